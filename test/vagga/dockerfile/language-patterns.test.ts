@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { readIgnore } from '../../../src/vagga/dockerfile/language/ignore.ts';
-import { hasWildcard, matchesName } from '../../../src/vagga/dockerfile/language/wildcard.ts';
+import { matchesName } from '../../../src/vagga/dockerfile/language/wildcard.ts';
 
 describe('a wildcard', () => {
   it.each([
@@ -26,10 +26,6 @@ describe('a wildcard', () => {
     ['a\\', 'a', false],
   ])('%j against %j is %s', (pattern, name, matches) => {
     expect(matchesName(pattern, name)).toBe(matches);
-  });
-
-  it('is not one after a backslash', () => {
-    expect(['a*', 'a?', '[a]', 'a\\*', 'a'].map(hasWildcard)).toEqual([true, true, true, false, false]);
   });
 });
 

@@ -1,33 +1,43 @@
 // Unpacks the archives of ADD.
-import { copyFileSync, mkdirSync } from 'node:fs';
+import { chmodSync, copyFileSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { recordedFolders } from '../../../oci/folders.ts';
-import { copyMatch, type Destination } from './copy-files.ts';
+import { type Destination, makeFolders, type Owner, setOwner, textPath } from './copy-files.ts';
 import type { Overlays } from './overlays.ts';
-import { select } from './select.ts';
 
 const blockBytes = 512;
 
-/** False: the file is not a tar archive, compressed or plain. As in Docker, its name does not count. */
+/**
+ * False: the file is not a tar archive, compressed or plain. As in Docker, its name does not count, and `path` is the root
+ * for the links in its way.
+ */
 export function unpackArchive(file: Buffer, to: Destination, path: string, overlays: Overlays): Promise<boolean> {
   return overlays.scratch(async (scratch) => {
     const [{ decompressed }, { applyLayer }] = await Promise.all([
       import('../../build/tar.ts'),
       import('../../../oci/layer.ts'),
     ]);
-    const [archive, root] = [join(scratch, 'archive'), join(scratch, 'root')];
+    const archive = join(scratch, 'archive');
     copyFileSync(file, archive);
     if (!(await beginsWithHeader((await decompressed(archive)).stream))) return false;
-    mkdirSync(root);
+    const root = textPath(to.root, makeFolders(to.root, path, to.owner));
     const { stream, ended } = await decompressed(archive);
     const [losses, folders] = [{ owners: 0, devices: 0, attributes: 0 }, recordedFolders(root)];
-    await applyLayer(stream, { root, isRoot: true, losses, folders, count() {} });
+    const onWritten = (written: string): void => {
+      if (to.owner !== null) changeOwner(written, to.owner);
+    };
+    await applyLayer(stream, { root, isRoot: true, losses, folders, count() {}, onWritten });
     await ended;
     folders.settle();
-    const [all] = select(root, { pattern: '/', ignore: '', excludes: [] });
-    copyMatch({ root, mayChange: false }, all!, { ...to, chmod: null }, path);
     return true;
   });
+}
+
+/** Keeps the set-id bits. Devices and pipes have been skipped, so they do not exist. */
+function changeOwner(path: string, owner: Owner): void {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats !== undefined) setOwner(Buffer.from(path), owner);
+  if (stats?.isFile()) chmodSync(path, stats.mode);
 }
 
 /** The checksum of a header is the sum of its bytes, with blanks in place of the checksum (tar(5)). */

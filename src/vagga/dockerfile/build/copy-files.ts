@@ -12,7 +12,7 @@ import {
   unlinkSync,
 } from 'node:fs';
 import { posix } from 'node:path';
-import { fromBytes } from '../../../base/byte-text.ts';
+import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { changedMode } from './copy-mode.ts';
 import { foldersTo, hostPath, resolveIn, statIn } from './root-paths.ts';
 import { type Match, type Selected, stampOf } from './select.ts';
@@ -35,6 +35,12 @@ export function setOwner(path: Buffer, [uid, gid]: Owner): void {
   }
 }
 
+/** The host path of a resolved path, for functions that take text. Replacing a byte could turn it into the name of a link. */
+export function textPath(root: string, path: string): string {
+  if (toBytes(fromBytes(path)) !== path) throw new Error(`the path ${fromBytes(path)} is not valid UTF-8`);
+  return root + fromBytes(path);
+}
+
 /** Creates the missing folders of a path, and returns it without links. */
 export function makeFolders(root: string, path: string, owner: Owner | null): string {
   const real = resolveIn(root, path);
@@ -49,8 +55,8 @@ export function makeFolders(root: string, path: string, owner: Owner | null): st
 }
 
 /**
- * Copies a file to `path`, or the content of a folder into it. With `whole`, the folder at `path` also gets the attributes
- * of the match.
+ * Copies a file to `path`, or the content of a folder into it. A file replaces a link at `path`. With `whole`, the folder at
+ * `path` also gets the attributes of the match.
  */
 export function copyMatch(
   from: { readonly root: string; readonly mayChange: boolean },
@@ -61,21 +67,19 @@ export function copyMatch(
 ): void {
   const [top] = entries;
   if (top === undefined) return;
-  const places = new Map<string, string>();
+  const start =
+    top.kind === 'folder'
+      ? makeFolders(to.root, path, to.owner)
+      : posix.join(makeFolders(to.root, posix.dirname(path), to.owner), posix.basename(path));
   const firstNames = new Map<number, Buffer>();
   const folders: [Buffer, Selected][] = [];
   for (const entry of entries) {
-    const place =
-      entry === top
-        ? resolveIn(to.root, path)
-        : posix.join(places.get(posix.dirname(entry.below))!, posix.basename(entry.below));
+    const place = posix.join(start, entry.below);
     if (entry.kind === 'folder') {
-      const real = entry === top ? makeFolders(to.root, place, to.owner) : ensureFolder(to.root, place);
-      places.set(entry.below || '/', real);
-      if ((entry !== top || whole) && real === place) folders.push([hostPath(to.root, real), entry]);
+      ensureFolder(to.root, place);
+      if (entry !== top || whole) folders.push([hostPath(to.root, place), entry]);
       continue;
     }
-    if (entry === top) makeFolders(to.root, posix.dirname(place), to.owner);
     const [source, target] = [hostPath(from.root, entry.path), hostPath(to.root, place)];
     const there = statIn(to.root, place);
     if (there?.isDirectory()) throw new Error(`${fromBytes(place)} is a folder, and cannot be replaced by a file`);
@@ -94,13 +98,14 @@ export function copyMatch(
   for (const [target, entry] of folders.reverse()) setAttributes(target, entry, to);
 }
 
-/** A link to a folder, such as /lib, stays. */
-function ensureFolder(root: string, path: string): string {
+/** Like Docker, this does not follow a link, such as /lib. */
+function ensureFolder(root: string, path: string): void {
   const stats = statIn(root, path);
-  if (stats?.isDirectory()) return path;
-  if (stats !== undefined) return makeFolders(root, path, null);
-  mkdirSync(hostPath(root, path));
-  return path;
+  if (stats === undefined) mkdirSync(hostPath(root, path));
+  else if (!stats.isDirectory()) {
+    const kind = stats.isSymbolicLink() ? 'symbolic link' : 'file';
+    throw new Error(`${fromBytes(path)} is a ${kind}, and cannot be replaced by a folder`);
+  }
 }
 
 function setAttributes(path: Buffer, { kind, uid, gid, mode, mtimeMs }: Selected, { owner, chmod }: Destination): void {

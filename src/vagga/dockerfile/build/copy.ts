@@ -1,13 +1,12 @@
 // Performs COPY, ADD and WORKDIR in the worker.
-import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { toBytes } from '../../../base/byte-text.ts';
-import { userIds } from '../../../oci/user.ts';
 import type { Copy, CopySource, MakeFolder } from '../plan.ts';
 import { unpackArchive } from './copy-archive.ts';
 import { copyMatch, type Destination, makeFolders, type Owner } from './copy-files.ts';
 import type { Overlays } from './overlays.ts';
-import { foldersTo, hostPath, resolveIn, statIn, textIn } from './root-paths.ts';
+import { hostPath, resolveIn, statIn, textIn } from './root-paths.ts';
 import { type Match, select } from './select.ts';
 import type { Input, Lowers } from './tasks.ts';
 
@@ -21,29 +20,34 @@ export function makeWorkdir(root: string, { path, user }: MakeFolder): void {
   makeFolders(root, toBytes(path), user === '' ? null : ownerOf(root, user));
 }
 
-/** A user without a group has the group of its entry in /etc/passwd, or its own number. */
+/**
+ * A user without a group has the group of its entry in /etc/passwd, or its own number. As in Docker, an unknown name stands
+ * for root.
+ */
 function ownerOf(root: string, text: string): Owner {
-  const isNumber = /^\d+$/.test(text);
-  const { uid = 0, gid } =
-    (isNumber ? { uid: Number(text), gid: null } : userIds(text, (file) => textIn(root, file))) ?? {};
-  return [uid, gid ?? uid];
+  const rowOf = (file: string, name: string): readonly number[] => {
+    if (/^\d+$/.test(name)) return [Number(name), Number(name)];
+    const row = textIn(root, file)
+      .split('\n')
+      .find((line) => line.startsWith(`${name}:`));
+    return row?.split(':').slice(2, 4).map(Number) ?? [];
+  };
+  const [user = '', group] = text.split(':');
+  const [uid = 0, ownGid = 0] = rowOf('/etc/passwd', user);
+  return [uid, group ? (rowOf('/etc/group', group)[0] ?? ownGid) : ownGid];
 }
 
+/** `--link` changes nothing, as in Docker with its classic image store. */
 export async function copy(action: Copy, inputs: readonly Input[], { overlays, lowers, folder }: Place): Promise<void> {
-  const { chown, chmod, from, link } = action;
-  const usual: Owner | null = from.kind === 'context' ? [0, 0] : null;
-  const copyInto = async (root: string, owner: Owner | null): Promise<void> => {
+  const { chown, chmod, from } = action;
+  if (lowers.length === 0 && chown?.split(':').some((name) => !/^(?:\d*|root)$/.test(name)))
+    throw new Error(`the image is empty, so it has no names for --chown=${chown}; use numbers`);
+  await overlays.writing(lowers, folder, async (root) => {
+    const usual: Owner | null = from.kind === 'context' ? [0, 0] : null;
+    const to = { root, owner: chown === null ? usual : ownerOf(root, chown), chmod };
     for (const [index, source] of action.sources.entries())
-      await copySource(action, source, inputs[index]!, { root, owner, chmod }, overlays);
-  };
-  if (!link)
-    return overlays.writing(lowers, folder, (root) => copyInto(root, chown === null ? usual : ownerOf(root, chown)));
-  // With --link, the result does not depend on the files below it.
-  mkdirSync(join(folder, 'fs'), { recursive: true });
-  await copyInto(
-    join(folder, 'fs'),
-    chown === null ? usual : await overlays.reading(lowers, (root) => ownerOf(root, chown)),
-  );
+      await copySource(action, source, inputs[index]!, to, overlays);
+  });
 }
 
 async function copySource(
@@ -61,13 +65,9 @@ async function copySource(
       const archiveTo = { ...to, owner: action.chown === null ? null : to.owner };
       if (unpacks && kind === 'file' && (await unpackArchive(hostPath(root, path), archiveTo, destination, overlays)))
         continue;
-      if (action.parents && source.kind === 'path')
-        copyWithParents({ root, mayChange }, match, source.pattern, to, destination);
-      else {
-        const isInto = destination.endsWith('/') || statIn(to.root, resolveIn(to.root, destination))?.isDirectory();
-        const place = kind !== 'folder' && isInto ? posix.join(destination, posix.basename(match.name)) : destination;
-        copyMatch({ root, mayChange }, match, to, place);
-      }
+      const real = resolveIn(to.root, destination);
+      const isInto = kind !== 'folder' && (destination.endsWith('/') || statIn(to.root, real)?.isDirectory());
+      copyMatch({ root, mayChange }, match, to, isInto ? posix.join(real, posix.basename(match.name)) : real);
     }
   };
   if (input.kind === 'context') return copyAll(input.root, input.matches, true);
@@ -84,24 +84,4 @@ async function copySource(
 
 function nameOfUrl(url: string): string {
   return posix.basename(posix.resolve('/', decodeURIComponent(new URL(url).pathname))) || '__unnamed__';
-}
-
-/** `/./` in the pattern marks the first of the parents that is kept. */
-function copyWithParents(
-  from: Parameters<typeof copyMatch>[0],
-  match: Match,
-  pattern: string,
-  to: Destination,
-  destination: string,
-): void {
-  const pivot = pattern.includes('/./') ? foldersTo(posix.resolve('/', pattern.slice(0, pattern.indexOf('/./')))) : [];
-  const kept = (path: string): string => posix.join(destination, ...path.split('/').slice(pivot.length + 1));
-  for (const parent of foldersTo(match.name).slice(pivot.length, -1)) {
-    const stats = statIn(from.root, resolveIn(from.root, parent));
-    if (stats === undefined || statIn(to.root, resolveIn(to.root, kept(parent))) !== undefined) continue;
-    const { uid, gid, mode, mtimeMs } = stats;
-    const folder = { ...match.entries[0]!, kind: 'folder', uid, gid, mode: mode & 0o7777, mtimeMs } as const;
-    copyMatch(from, { name: parent, entries: [folder] }, to, kept(parent), true);
-  }
-  copyMatch(from, match, to, kept(match.name), true);
 }

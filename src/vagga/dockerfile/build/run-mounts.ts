@@ -14,10 +14,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { fromBytes, toBytes } from '../../../base/byte-text.ts';
-import type { Mount } from '../../../native/container.ts';
+import { toBytes } from '../../../base/byte-text.ts';
+import type { Filling, Mount } from '../../../native/container.ts';
 import type { Run, RunMount } from '../plan.ts';
-import { copyMatch, setOwner } from './copy-files.ts';
+import { copyMatch, setOwner, textPath } from './copy-files.ts';
 import type { Overlays } from './overlays.ts';
 import { foldersTo, hostPath, resolveIn, statIn } from './root-paths.ts';
 import type { Input } from './tasks.ts';
@@ -31,7 +31,12 @@ export interface MountPlace {
 
 type Use = (mounts: readonly Mount[]) => Promise<void>;
 
-export async function withMounts(action: Run, inputs: readonly Input[], place: MountPlace, use: Use): Promise<void> {
+type Start = (mounts: readonly (Mount | Filling)[]) => Promise<void>;
+
+/** Docker leaves these mount points in the image. */
+const lastingPoints = ['/dev', '/proc', '/sys'];
+
+export async function withMounts(action: Run, inputs: readonly Input[], place: MountPlace, use: Start): Promise<void> {
   const memory = mkdtempSync(join(place.memory, 'run-'));
   // Each source exists while the mounts after it are prepared and the program runs.
   const from = (index: number, mounts: readonly Mount[]): Promise<void> => {
@@ -96,7 +101,7 @@ async function withSource(mount: RunMount, input: Input, overlays: Overlays, fil
   const useAt = (source: string): Promise<void> => use([bind(source, mount.target, mount.isWritable)]);
   if (input.kind === 'host') return useAt(input.path);
   if (input.kind === 'root')
-    return overlays.reading(input.lowers, (root) => useAt(root + fromBytes(resolveIn(root, toBytes(mount.source)))));
+    return overlays.reading(input.lowers, (root) => useAt(textPath(root, resolveIn(root, toBytes(mount.source)))));
   // A copy applies .dockerignore, and protects the project.
   return overlays.scratch((root) => {
     const [match] = input.kind === 'context' ? input.matches : [];
@@ -107,28 +112,48 @@ async function withSource(mount: RunMount, input: Input, overlays: Overlays, fil
 }
 
 /** Creates the missing mount points while `use` runs. One that lies in another mount is created in its source. */
-async function withMountPoints(root: string, mounts: readonly Mount[], use: Use): Promise<void> {
+async function withMountPoints(root: string, mounts: readonly Mount[], use: Start): Promise<void> {
   const resolved = mounts
-    .map((mount) => ({ ...mount, target: fromBytes(resolveIn(root, toBytes(mount.target))) }))
+    .map((mount) => placed(root, mount))
     .sort((a, b) => a.target.split('/').length - b.target.split('/').length);
   const made: Buffer[] = [];
+  const steps: (Mount | Filling)[] = [];
   try {
     for (const [index, mount] of resolved.entries()) {
       const outer = resolved.slice(0, index).findLast(({ target }) => mount.target.startsWith(`${target}/`));
-      if (outer !== undefined && outer.kind !== 'bind') continue;
-      const top = outer?.source ?? root;
-      const path = resolveIn(top, toBytes(mount.target.slice(outer?.target.length ?? 0)));
+      const inner = mount.target.slice(outer?.target.length ?? 0);
       const isFile = mount.kind === 'bind' && statIn(mount.source, '')?.isDirectory() === false;
-      for (const each of foldersTo(path).filter((it) => statIn(top, it) === undefined)) {
-        if (each === path && isFile) writeFileSync(hostPath(top, each), '');
-        else mkdirSync(hostPath(top, each));
-        made.push(hostPath(top, each));
+      if (outer === undefined || outer.kind === 'bind') {
+        const points = makeMountPoint(outer?.source ?? root, inner, isFile);
+        if (!lastingPoints.includes(mount.target)) made.push(...points);
+      } else if (outer.kind === 'tmpfs') {
+        for (const each of foldersTo(inner))
+          steps.push({ kind: each === inner && isFile ? 'file' : 'folder', target: outer.target + each, mode: 0o755 });
       }
+      steps.push(mount);
     }
-    await use(resolved);
+    await use(steps);
   } finally {
     for (const path of made.reverse()) removeIfEmpty(path);
   }
+}
+
+/** Resolves the target. A tmpfs gets the mode of the folder that it hides. */
+function placed(root: string, mount: Mount): Mount {
+  const real = resolveIn(root, toBytes(mount.target));
+  const hidden = mount.kind === 'tmpfs' && !real.startsWith('/dev/') ? statIn(root, real) : undefined;
+  return { ...mount, target: textPath('', real), ...(hidden && { mode: hidden.mode & 0o7777 }) };
+}
+
+/** Returns what it has created, the outermost folder first. */
+function makeMountPoint(top: string, target: string, isFile: boolean): readonly Buffer[] {
+  const path = resolveIn(top, toBytes(target));
+  const missing = foldersTo(path).filter((each) => statIn(top, each) === undefined);
+  for (const each of missing) {
+    if (each === path && isFile) writeFileSync(hostPath(top, each), '');
+    else mkdirSync(hostPath(top, each));
+  }
+  return missing.map((each) => hostPath(top, each));
 }
 
 function removeIfEmpty(path: Buffer): void {

@@ -36,9 +36,8 @@ export async function run(action: Run, inputs: readonly Input[], place: RunPlace
   const others = action.user.includes(':') ? [] : groupsOf(uid, read('/etc/passwd'), read('/etc/group'));
   const secrets = action.mounts.flatMap((mount, index) => {
     const input = inputs[index];
-    return mount.kind === 'secret' && mount.variable !== null && input?.kind === 'secret'
-      ? [[mount.variable, Buffer.from(input.value, 'base64').toString()] as const]
-      : [];
+    const value = input?.kind === 'secret' ? Buffer.from(input.value, 'base64').toString() : '';
+    return mount.kind === 'secret' && mount.variable !== null ? [[mount.variable, value] as const] : [];
   });
   const env: Readonly<Record<string, string>> = Object.fromEntries([
     ['HOME', homeFolder(uid, read('/etc/passwd'))],
@@ -46,7 +45,7 @@ export async function run(action: Run, inputs: readonly Input[], place: RunPlace
     ...action.env,
     ...secrets,
   ]);
-  makeFolders(root, toBytes(action.workdir), null);
+  makeFolders(root, toBytes(action.workdir), [uid, gid]);
   await withMounts(action, inputs, place, (mounts) =>
     execute(place, {
       ...plainSpec({

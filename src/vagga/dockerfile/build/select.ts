@@ -2,11 +2,12 @@
 import { readdirSync, readlinkSync, type Stats } from 'node:fs';
 import { posix } from 'node:path';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
-import { readIgnore } from '../language/ignore.ts';
+import { type Ignore, readIgnore } from '../language/ignore.ts';
 import { matchesName } from '../language/wildcard.ts';
 import { hostPath, resolveIn, statIn } from './root-paths.ts';
 
 export interface Wanted {
+  /** `FOLDER/./PATTERN` selects the folder with only the paths that match, as `COPY --parents` needs it. */
   readonly pattern: string;
   /** The text of `.dockerignore`. */
   readonly ignore: string;
@@ -40,28 +41,47 @@ export interface Selected {
   readonly stamp: string;
 }
 
-type Ignore = ReturnType<typeof readIgnore>;
-
 export function stampOf({ ino, size, mtimeMs, ctimeMs }: Stats): string {
   return `${ino} ${size} ${mtimeMs} ${ctimeMs}`;
 }
 
-/** Throws if a name without wildcards is missing. Devices, pipes and sockets are left out. */
+/** Throws if a name without wildcards, or the target of a link, is missing. Devices, pipes and sockets are left out. */
 export function select(root: string, { pattern, ignore, excludes }: Wanted): readonly Match[] {
-  const [ignored, excluded] = [readIgnore(ignore), readIgnore(excludes.join('\n'))];
-  const path = posix.resolve('/', pattern);
-  const hasWildcard = /[*?[]/.test(path);
-  const names = hasWildcard ? expand(root, '/', path.slice(1).split('/')) : [toBytes(path)];
-  const matches = names.flatMap((name) => {
-    const entries = walk(root, resolveIn(root, name), '', ignored, excluded);
-    const isExcluded = entries[0]?.kind !== 'folder' && excluded.isExcluded(fromBytes(posix.basename(name)));
-    return entries.length === 0 ? [] : [{ name, entries: isExcluded ? [] : entries }];
+  const [start = '', kept = ''] = pattern.split('/./');
+  const [path, only] = [posix.resolve('/', start), posix.resolve('/', kept).slice(1)];
+  const ignored = readIgnore(ignore);
+  const filters = [excludes, only === '' ? [] : ['*', `!/${only}`]].map((lines) =>
+    readIgnore(lines.join('\n'), pattern),
+  );
+  const names = hasWildcard(path)
+    ? expand(root, '/', path.slice(1).split('/')).filter((name) => !isIgnored(root, unfollowed(root, name), ignored))
+    : [toBytes(path)];
+  const check = (name: string, real: string): void => {
+    const shown = fromBytes(name.slice(1));
+    if (statIn(root, real) === undefined) throw new Error(`${shown} is not found`);
+    if (isIgnored(root, real, ignored)) throw new Error(`${shown} is excluded by .dockerignore`);
+  };
+  return names.flatMap((name) => {
+    const real = resolveIn(root, name);
+    const wanted = hasWildcard(only) ? name : posix.join(name, toBytes(only));
+    check(wanted, unfollowed(root, wanted));
+    check(name, real);
+    const entries = walk(root, real, '', ignored, filters);
+    return entries.length === 0 ? [] : { name, entries };
   });
-  if (matches.length === 0 && !hasWildcard) {
-    const exists = statIn(root, resolveIn(root, toBytes(path))) !== undefined;
-    throw new Error(`${pattern} ${exists && ignore !== '' ? 'is excluded by .dockerignore' : 'is not found'}`);
-  }
-  return matches.filter(({ entries }) => entries.length > 0);
+}
+
+function hasWildcard(pattern: string): boolean {
+  return /[*?[]/.test(pattern);
+}
+
+/** Follows all links but the last name. */
+function unfollowed(root: string, path: string): string {
+  return posix.join(resolveIn(root, posix.dirname(path)), posix.basename(path));
+}
+
+function isIgnored(root: string, path: string, ignored: Ignore): boolean {
+  return ignored.isExcluded(fromBytes(path.slice(1))) && walk(root, path, '', ignored, []).length === 0;
 }
 
 function expand(root: string, folder: string, [first, ...rest]: readonly string[]): readonly string[] {
@@ -77,18 +97,25 @@ function namesIn(root: string, folder: string): readonly string[] {
   return readdirSync(hostPath(root, folder), 'latin1').sort();
 }
 
-function walk(root: string, path: string, below: string, ignored: Ignore, excluded: Ignore): readonly Selected[] {
+/** `ignored` applies to paths from the root, and `filters` apply to paths from the match. */
+function walk(
+  root: string,
+  path: string,
+  below: string,
+  ignored: Ignore,
+  filters: readonly Ignore[],
+): readonly Selected[] {
   const rules = [
-    [ignored, fromBytes(path.slice(1))],
-    [excluded, fromBytes(below.slice(1))],
-  ] as const;
+    [ignored, fromBytes(path.slice(1))] as const,
+    ...filters.map((filter) => [filter, fromBytes(below.slice(1))] as const),
+  ];
   const against = rules.filter(([rule, name]) => name !== '' && rule.isExcluded(name));
   if (against.some(([rule, name]) => !rule.mayIncludeBelow(name))) return [];
   const stats = statIn(root, path);
   const kind = stats?.isFile() ? 'file' : stats?.isDirectory() ? 'folder' : stats?.isSymbolicLink() ? 'link' : null;
   if (stats === undefined || kind === null) return [];
   const content = (kind === 'folder' ? namesIn(root, path) : []).flatMap((name) =>
-    walk(root, `${path === '/' ? '' : path}/${name}`, `${below}/${name}`, ignored, excluded),
+    walk(root, `${path === '/' ? '' : path}/${name}`, `${below}/${name}`, ignored, filters),
   );
   // An excluded folder remains if an exception selects something in it.
   if (against.length > 0 && content.length === 0) return [];

@@ -47,12 +47,20 @@ function sourceOf(text: string, { keyword, flags }: Instruction, checksum: strin
   if (keyword === 'COPY' && isUrl) throw new Mistake(`COPY cannot download ${text}; use ADD`);
   if (gitForm.test(text)) throw unsupported('a git repository as a source', 'use RUN git clone, or ADD an archive');
   const unpacks = (flags.unpack?.[0] ?? String(keyword === 'ADD' && !isUrl)) === 'true';
-  if (!isUrl) return { kind: 'path', pattern: text, unpacks };
+  if (!isUrl) return { kind: 'path', pattern: patternOf(text, flags.parents?.[0] === 'true'), unpacks };
   if (!URL.canParse(text)) throw new Mistake(`${text} is not a valid address`);
   if (checksum !== null && !/^sha256:[0-9a-f]{64}$/.test(checksum)) {
     throw new Mistake(`--checksum=${checksum} must be sha256: and 64 hex digits`);
   }
   return { kind: 'url', url: text, sha256: checksum?.slice('sha256:'.length) ?? null, unpacks };
+}
+
+/** `/./` precedes the part of the path that `--parents` keeps, and occurs in no other pattern. */
+function patternOf(text: string, keepsParents: boolean): string {
+  const pivot = text.indexOf('/./');
+  if (!keepsParents) return posix.normalize(text);
+  const [folder, kept] = pivot < 0 ? ['', text] : [text.slice(0, pivot), text.slice(pivot + 3)];
+  return `${posix.resolve('/', folder)}/.${posix.resolve('/', kept)}`;
 }
 
 function documentOf(heredoc: Heredoc, { variables }: Scope): CopySource {

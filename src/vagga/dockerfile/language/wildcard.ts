@@ -13,10 +13,6 @@ export function matchesName(pattern: string, name: string): boolean {
   return expression?.test(name) ?? false;
 }
 
-export function hasWildcard(pattern: string): boolean {
-  return /[*?[]/.test(pattern.replace(/\\./gs, ''));
-}
-
 const token = /\*\*\/?|\[\^?(?:\\.|[^\\\]])*\]|\\?./gsu;
 const classMember = /(\\.|[^\\-])(?:-(\\.|[^\\-]))?/gsuy;
 
