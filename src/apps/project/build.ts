@@ -32,6 +32,14 @@ type Input = ProgramInput & { readonly draft: Draft };
 
 /** Builds the images of a project, and records all values in `settings`. Throws a ManifestError for mistakes. */
 export async function buildProject(context: BuildContext, settings: Settings): Promise<Built> {
+  const { keys, originOf } = context.project.manifest;
+  const command = chooser(appKeys, keys, originOf, settings)('build-command');
+  if (command === null) return buildImages(context, settings);
+  const { runBuildCommand } = await import('./sources/build-command.ts');
+  return buildImages({ ...context, buildOutput: await runBuildCommand(context, command) }, settings);
+}
+
+async function buildImages(context: BuildContext, settings: Settings): Promise<Built> {
   const { keys, originOf, ...manifest } = context.project.manifest;
   const site = staticSite(context.project);
   const daemons = manifest.processes.filter((each) => each !== site);

@@ -183,7 +183,10 @@ describe('the files of a project', () => {
       cwd: folder,
     });
     const { work, warnings } = await build();
-    expect([work, warnings]).toEqual([['index.html'], [expect.stringContaining('left out: new.html.')]]);
+    expect([work, warnings]).toEqual([
+      ['index.html'],
+      ['left out: new.html.', 'left out: dist.'].map((text) => expect.stringContaining(text)),
+    ]);
     expect((await build('static: {/js: dist}')).work).toEqual(['dist/a.map', 'dist/ä b.js', 'index.html']);
   });
 });

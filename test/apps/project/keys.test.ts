@@ -36,8 +36,8 @@ const cases = sections.flatMap(({ prefix, keys, manifestWith }) =>
   })),
 );
 
-/** `deploy` reads the first three itself. `command` and `build` need containers, so other tests use them. */
-const notBuiltHere = /^(?:name|cluster|secrets|.*\.(?:command|build))$/;
+/** `deploy` reads the first three itself. The other keys need containers, so other tests use them. */
+const notBuiltHere = /^(?:name|cluster|secrets|build-command|.*\.(?:command|build))$/;
 
 describe('each key of stellwerk.yaml', () => {
   beforeEach(async () => {

@@ -62,7 +62,7 @@ export class Drafts {
     const { kind, root } = source;
     const given = apart === null ? this.#context.project.manifest.keys.files : apart.keys.files;
     const patterns = given ?? (kind === 'vagga' || kind === 'static' ? null : []);
-    const found = projectFiles(this.#context, patterns, apart?.pathOf('files') ?? 'files');
+    const found = projectFiles(this.#context, patterns, apart?.pathOf('files') ?? 'files', source.uses);
     const isListed = patterns?.some((pattern) => !pattern.startsWith('!'));
     // The router publishes every file of a static site.
     const files = kind === 'static' && !isListed ? found.filter(([path]) => !isHidden(path)) : found;

@@ -1,5 +1,5 @@
 // Copies files of the project into an image at the paths that `mounts` names.
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { toBytes } from '../../../base/byte-text.ts';
 import { errorText } from '../../../base/error-text.ts';
@@ -8,9 +8,10 @@ import type { BuildContext } from '../sources/source.ts';
 import { readFolder } from './read-folder.ts';
 import type { Items, Tree } from './tree.ts';
 
-export function addMounts({ project, cache }: BuildContext, { keys, pathOf }: Declared, tree: Tree): void {
+export function addMounts({ project, cache, buildOutput }: BuildContext, { keys, pathOf }: Declared, tree: Tree): void {
   const read = (source: string): Items => {
-    const real = realpathSync(join(project.folder, source));
+    const built = buildOutput && join(buildOutput.folder, source);
+    const real = realpathSync(built && existsSync(built) ? built : join(project.folder, source));
     const memory = { cache, key: `mount ${real}` };
     const top = toBytes(`/${basename(real)}`);
     const wants = (path: string): boolean => (path === top || path.startsWith(`${top}/`)) && !path.endsWith('/.git');

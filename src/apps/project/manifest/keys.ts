@@ -7,6 +7,7 @@ import { signalName, sigterm, stopSignal } from '../../../config/signal.ts';
 import { environment, run } from '../../../vagga/config/common.ts';
 import { mostInstances, usualStopMs } from '../../model/release.ts';
 import { buildKey } from './build.ts';
+import { buildCommandKey } from './build-command.ts';
 import { checkKey } from './check.ts';
 import { checkCron } from './cron.ts';
 import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
@@ -283,6 +284,7 @@ export const appKeys = {
     description: 'Glob patterns for the [files](#files) in `/work`. A pattern that begins with `!` excludes files.',
     example: '[public, "!**/*.map"]',
   }),
+  'build-command': buildCommandKey,
   environ: key({
     type: environment,
     default: null,

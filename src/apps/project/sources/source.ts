@@ -3,9 +3,18 @@ import type { BuildCache } from '../cache.ts';
 import type { Items } from '../image/tree.ts';
 import type { Project } from '../locate.ts';
 
+/** The copy of the project in which `build-command` has run. */
+export interface BuildOutput {
+  readonly folder: string;
+  /** Dot files that the command could read, but that are not sent by default. */
+  readonly withheld: ReadonlySet<string>;
+}
+
 export interface BuildContext {
   readonly project: Project;
   readonly cache: BuildCache;
+  /** The result of `build-command`. It replaces the files of the project. */
+  readonly buildOutput?: BuildOutput;
   /** Hosts that run version 0.2.0. A release must not use what they lack. */
   readonly outdatedHosts: readonly string[];
   /** Absent: all hosts allow the image mode. */
@@ -55,6 +64,8 @@ export interface Source {
   readonly shell?: readonly string[];
   readonly environ?: ReadonlyMap<string, string>;
   readonly workdir?: string;
+  /** Paths of the project that the program probably needs. */
+  readonly uses?: readonly string[];
   readonly user?: Ids;
   /** `User` of an OCI image. */
   readonly userText?: string;

@@ -1,9 +1,11 @@
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { fromBytes } from '../../../base/byte-text.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { Refusal } from '../../../vagga/base/refusal.ts';
+import { projectWritesOf } from '../../../vagga/build/project-writes.ts';
 import { containersOf } from '../../../vagga/build/ready.ts';
+import type { Containers, Workplace } from '../../../vagga/build/workplace.ts';
 import { findCommand } from '../../../vagga/command-line/find-command.ts';
 import { namedContainer, refuseMistakes } from '../../../vagga/config/named-container.ts';
 import type { Project } from '../../../vagga/config/project.ts';
@@ -17,18 +19,53 @@ import { ManifestError } from '../failure.ts';
 import { readFolder } from '../image/read-folder.ts';
 import type { Items } from '../image/tree.ts';
 import type { Declared, Manifest } from '../manifest/manifest.ts';
+import { scriptReads } from './script-reads.ts';
 import type { BuildContext, Source } from './source.ts';
+import { projectView, staleSteps } from './vagga-stale.ts';
 
 type Chosen = Partial<RunsInContainer> & { readonly container: string; readonly name?: string };
 
-/** Returns a function that builds the container of a program. */
-export function openVagga(context: BuildContext): (program: Declared) => Promise<Source> {
-  const { folder, manifest } = context.project;
+interface OpenContainers {
+  readonly place: Workplace;
+  readonly containers: Containers;
+  /** Warns of steps of a built container whose result may be stale. Returns the paths that they have written. */
+  warnOfSteps(container: string): readonly string[];
+}
+
+export function openContainers(context: BuildContext): OpenContainers {
+  const { folder } = context.project;
   const loaded = load(folder);
   if (typeof loaded === 'number') throw new ManifestError('vagga.yaml cannot be used');
   if (ownerProblem(folder, false) !== null) throw new Error(`run this command as the owner of ${folder}`);
   const { project, settings } = loaded;
-  const containers = containersOf(workplaceOf(project, settings), { force: false, build: true, versionCheck: true });
+  const place = workplaceOf(project, settings);
+  const containers = containersOf(place, { force: false, build: true, versionCheck: true });
+  const warnOfSteps = (name: string): readonly string[] => {
+    const written: string[] = [];
+    const writesOf = (container: string) => {
+      const root = containers.roots().get(container);
+      const writes = root === undefined ? [] : projectWritesOf(dirname(root));
+      written.push(...writes.flatMap(({ paths }) => paths));
+      return writes;
+    };
+    for (const text of staleSteps(name, { containers: project.containers, project: projectView(folder), writesOf }))
+      context.warn(text);
+    return written;
+  };
+  return { place, containers, warnOfSteps };
+}
+
+export function withManifestErrors<T>(work: Promise<T>): Promise<T> {
+  return work.catch((error: Error) => {
+    throw error instanceof Refusal && error.code === 'config' ? new ManifestError(error.message) : error;
+  });
+}
+
+/** Returns a function that builds the container of a program. */
+export function openVagga(context: BuildContext): (program: Declared) => Promise<Source> {
+  const { folder, manifest } = context.project;
+  const { place, containers, warnOfSteps } = openContainers(context);
+  const { project } = place;
   const roots = new Map<string, Promise<Items>>();
   const sourceOf = async (program: Declared): Promise<Source> => {
     const command = chooseCommand(project, manifest, program);
@@ -43,8 +80,19 @@ export function openVagga(context: BuildContext): (program: Declared) => Promise
     const origin = command.name === undefined ? title : `command ${command.name} of vagga.yaml`;
     for (const path of mounted('BindRW', 'BindRO', 'Container', 'Snapshot', 'VaggaBin'))
       context.warn(`The volume ${path} of ${origin} is not mounted in the cluster.`);
-    if (command.prerequisites?.length)
-      context.warn(`The prerequisites of ${origin} are not run: ${command.prerequisites.join(', ')}.`);
+    const skipped = command.prerequisites?.filter((each) => each !== manifest.keys.buildCommand) ?? [];
+    if (skipped.length > 0) {
+      const advice = 'To run one for each release, name it as "build-command" in stellwerk.yaml.';
+      context.warn(`The prerequisites of ${origin} are not run: ${skipped.join(', ')}. ${advice}`);
+    }
+    if (existsSync(join(built, 'pip3-freeze.txt')) && lacksCertificates(await root)) {
+      const advice = `Build it again:  vagga _build --force ${command.container}`;
+      context.warn(`Python in ${title} has no CA certificates, so it cannot verify any server. ${advice}`);
+    }
+    const workdir = workFolder(command.workDir ?? null, folder, folder);
+    const run = program.keys.run ?? command.run;
+    const script = run?.kind === 'shell' ? run.script : (run?.words.join(' ') ?? '');
+    const uses = [...warnOfSteps(command.container), ...scriptReads(script, workdir, projectView(folder))];
     return {
       ...{ kind: 'vagga', title, origin, root: await root, shell: container.defaultShell },
       ...(command.name === undefined || command.run === undefined ? {} : { command: command.name, run: command.run }),
@@ -53,21 +101,28 @@ export function openVagga(context: BuildContext): (program: Declared) => Promise
         ...container.environ,
         ...(command.environ ?? []),
       ]),
-      workdir: workFolder(command.workDir ?? null, folder, folder),
+      workdir,
+      uses,
       user: [command.userId ?? 0, command.groupId ?? 0],
       scratch: ['/run', ...mounted('Tmpfs', 'CacheDir')],
       data: mounted('Persistent'),
     };
   };
-  return (program) =>
-    sourceOf(program).catch((error: Error) => {
-      throw error instanceof Refusal && error.code === 'config' ? new ManifestError(error.message) : error;
-    });
+  return (program) => withManifestErrors(sourceOf(program));
+}
+
+/** True for a container with packages of pip that vagga 0.2.0 has built on Debian or Ubuntu. */
+function lacksCertificates(root: Items): boolean {
+  return (
+    root.some(([path]) => /^\/usr\/local\/lib\/python[\d.]+\/dist-packages\/./.test(path)) &&
+    !root.some(([path]) => path === '/etc/ssl/certs/ca-certificates.crt')
+  );
 }
 
 /** Children of a !Supervise are called COMMAND/CHILD. */
 function chooseCommand(project: Project, manifest: Manifest, { name, keys, pathOf }: Declared): Chosen {
   const all = [...project.commands].flatMap(([own, { tag, value }]): readonly (Chosen & { name: string })[] => {
+    if (own === manifest.keys.buildCommand && own !== keys.command) return [];
     if (tag === 'Command') return [{ ...value, name: own }];
     return tag === 'Supervise'
       ? [...value.children].map(([child, its]) => ({ ...its.value, name: `${own}/${child}` }))
