@@ -1,6 +1,8 @@
 // The layers of a build: finds them in the cache, or has the worker make them.
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { entriesOf } from '../../../base/folder-entries.ts';
 import { type CollectPolicy, collectLayers } from '../../build/layers/collect.ts';
 import {
   addKey,
@@ -128,6 +130,16 @@ export class Layers {
     return folders;
   }
 
+  /** Losing one only makes a build read its files again. */
+  #oldMemories({ unusedForMs }: CollectPolicy): readonly string[] {
+    const folder = join(this.session.store.folder, 'digests');
+    const isOld = (file: string): boolean =>
+      unusedForMs !== null && Date.now() - (statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0) > unusedForMs;
+    return entriesOf(folder)
+      .map(({ name }) => join(folder, name))
+      .filter(isOld);
+  }
+
   /** Ends running steps, and limits the size of the cache if it may have grown. */
   async close(policy: CollectPolicy): Promise<void> {
     const worker = this.#worker;
@@ -135,7 +147,7 @@ export class Layers {
     try {
       if (worker === null) return;
       const { trash } = await collectLayers(this.session.store, policy, Date.now(), false);
-      await worker.ask('close', { remove: trash });
+      await worker.ask('close', { remove: [...trash, ...this.#oldMemories(policy)] });
     } finally {
       await worker?.end();
       this.session.end();
