@@ -20,6 +20,7 @@ const longest = [
   'system/deploy-faults.test',
   'system/deploy-updates.test',
   'system/lithos-cgroup2.test',
+  'system/dockerfile.test',
   'system/deploy-commands.test',
   'system/deploy-volumes.test',
   'system/deploy-pages.test',

@@ -55,7 +55,7 @@ async function build(more: Partial<BuildRequest> = {}, mostBytes: number | null 
     output: events.flatMap((event) => (event.kind === 'output' ? event.line : [])),
     paths: entries
       .map(({ path }) => path)
-      .filter((path) => !path.startsWith('/bin'))
+      .filter((path) => !/^\/(?:bin|dev|proc|sys)/.test(path))
       .sort(),
     read(path: string): string | null {
       const entry = entries.find((each) => each.path === path);

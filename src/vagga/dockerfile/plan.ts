@@ -97,12 +97,13 @@ export interface Copy {
   /** Octal or symbolic, as for chmod(1). */
   readonly chmod: string | null;
   readonly excludes: readonly string[];
-  readonly link: boolean;
-  readonly parents: boolean;
 }
 
 export type CopySource =
-  /** May have wildcards. `unpacks`: an archive is replaced by its content. */
+  /**
+   * May have wildcards. With `--parents`, `/./` precedes the part of the path that is kept.
+   * `unpacks`: an archive is replaced by its content.
+   */
   | { readonly kind: 'path'; readonly pattern: string; readonly unpacks: boolean }
   | { readonly kind: 'text'; readonly name: string; readonly text: string }
   | { readonly kind: 'url'; readonly url: string; readonly sha256: string | null; readonly unpacks: boolean };

@@ -37,7 +37,6 @@ function ownerOf(root: string, text: string): Owner {
   return [uid, group ? (rowOf('/etc/group', group)[0] ?? ownGid) : ownGid];
 }
 
-/** `--link` changes nothing, as in Docker with its classic image store. */
 export async function copy(action: Copy, inputs: readonly Input[], { overlays, lowers, folder }: Place): Promise<void> {
   const { chown, chmod, from } = action;
   if (lowers.length === 0 && chown?.split(':').some((name) => !/^(?:\d*|root)$/.test(name)))

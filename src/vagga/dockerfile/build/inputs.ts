@@ -82,7 +82,7 @@ async function ofFiles(
 async function ofMount(mount: RunMount, around: Surroundings): Promise<StepInput> {
   switch (mount.kind) {
     case 'bind':
-      return ofFiles(mount.from, { pattern: mount.source, excludes: [] }, around);
+      return ofFiles(mount.from, { pattern: literally(mount.source), excludes: [] }, around);
     case 'cache':
       return { name: null, lock: mount.id, open: () => openCache(mount, around) };
     case 'secret':
@@ -92,6 +92,11 @@ async function ofMount(mount: RunMount, around: Surroundings): Promise<StepInput
     default:
       return mount satisfies never;
   }
+}
+
+/** The source of a mount is a path, not a pattern. */
+function literally(path: string): string {
+  return path.replace(/[*?[]/g, '[$&]');
 }
 
 function secretOf({ id, isRequired }: RunMount & { kind: 'secret' }, { secrets }: BuildRequest): Input {
@@ -106,7 +111,10 @@ async function openCache(mount: RunMount & { kind: 'cache' }, { layers, rootOf }
   const { id, uid, gid, mode, from, source, sharing } = mount;
   const seed = from && (await rootOf(from));
   const key = layers.keyOf(null, { cache: id, uid, gid, mode, seed, source });
-  const first = from && { lowers: layers.lowersOf(seed), wanted: { pattern: source, ignore: '', excludes: [] } };
+  const first = from && {
+    lowers: layers.lowersOf(seed),
+    wanted: { pattern: literally(source), ignore: '', excludes: [] },
+  };
   const name =
     (await layers.find(key)) ??
     (await layers.make(key, null, false, ({ folder }) =>

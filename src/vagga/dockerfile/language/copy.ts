@@ -12,6 +12,7 @@ import { jsonWords, plainWords } from './words.ts';
 const modeForm = /^(?:0*[0-7]{1,4}|[ugoa]*(?:[-+=][rwxXstugo]*)+(?:,[ugoa]*(?:[-+=][rwxXstugo]*)+)*)$/;
 const gitForm = /^(?:git|ssh):\/\/|^[\w.-]+@[\w.-]+:|^https?:\/\/[^?#]*\.git(?:[?#]|$)/;
 
+/** `--link` changes nothing, as in Docker with its classic image store. */
 export function copyOf(instruction: Instruction, scope: Scope): Copy {
   const { keyword, flags, rest, heredocs } = instruction;
   const words = jsonWords(rest) ?? plainWords(rest);
@@ -36,9 +37,6 @@ export function copyOf(instruction: Instruction, scope: Scope): Copy {
     chown: flagValue('chown'),
     chmod,
     excludes: (flags.exclude ?? []).map(checkedPattern),
-    // BuildKit ignores --link together with --chmod.
-    link: flags.link?.[0] === 'true' && chmod === null,
-    parents: flags.parents?.[0] === 'true',
   };
 }
 
