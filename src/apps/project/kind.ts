@@ -15,7 +15,8 @@ export type ProjectKind = 'vagga' | 'lithos' | 'static' | 'dockerfile' | 'starte
 /** Each language of `starter/` has one of these. Most commands need only the kind, and do not load that code. */
 const sourceMarks = [
   ...['package.json', 'pyproject.toml', 'requirements.txt', 'uv.lock', 'Pipfile', 'manage.py'],
-  ...['go.mod', 'Gemfile', 'composer.json', 'index.php', 'public/index.php'],
+  ...['go.mod', 'Gemfile', 'composer.json', 'index.php'],
+  ...['public', 'web', 'public_html'].map((folder) => `${folder}/index.php`),
 ];
 
 /** The kinds of version 0.2.0 come first, so that a project keeps its source. */
