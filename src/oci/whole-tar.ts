@@ -32,6 +32,7 @@ export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boo
   const input = byteReader(chunks);
   let hasEnd = false;
   let extended: Extended | null = null;
+  let hasLongName = false;
   for (;;) {
     const header = await input.take(block);
     if (header.length < block) {
@@ -48,12 +49,13 @@ export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boo
     hasEnd = false;
     const type = String.fromCharCode(header[156] ?? 0);
     const own = numberAt(header, 124, 12);
-    const stored = isFolder(header, type) ? 0 : ((isAboutNext(type) ? null : extended?.size) ?? own);
+    const stored = isFolder(header, type, hasLongName) ? 0 : ((isAboutNext(type) ? null : extended?.size) ?? own);
     if (type === 'x') {
       const body = await input.whole(own);
       await input.whole(padded(own) - own);
       const read = readPax(body);
       extended = read;
+      hasLongName ||= [...recordsOf(body)].some(({ key }) => key === 'path');
       yield* read.sparse === null ? entry(header, body) : entry(header, withoutSparse(body, read.sparse.realSize));
       continue;
     }
@@ -64,6 +66,7 @@ export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boo
       yield* input.pass(padded(stored));
     }
     if (!isAboutNext(type)) extended = null;
+    hasLongName = type === 'L' || (hasLongName && isAboutNext(type));
   }
 }
 
@@ -72,8 +75,12 @@ function isAboutNext(type: string): boolean {
   return 'LKxg'.includes(type);
 }
 
-/** Folders have no data, regardless of their size field. Older archives mark them only by their names. */
-function isFolder(header: Buffer, type: string): boolean {
+/**
+ * Folders have no data, regardless of their size field. Older archives mark them only by their names. Of a long name,
+ * the header has only the first 100 bytes, which may also end with a slash.
+ */
+function isFolder(header: Buffer, type: string, hasLongName: boolean): boolean {
+  if (hasLongName) return type === '5';
   return type === '5' || ((type === '0' || type === '\0') && /\/\0|\/$/.test(header.toString('latin1', 0, 100)));
 }
 

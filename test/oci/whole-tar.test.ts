@@ -62,6 +62,17 @@ describe('a tar archive', () => {
     expect(readFileSync(join(dir, 'layer/sparse')).equals(content)).toBe(true);
   });
 
+  it.each(['gnu', 'posix'])('has a file with a slash as byte 100 of its name (%s)', async (format) => {
+    const folder = 'a'.repeat(97);
+    mkdirSync(join(dir, 'from', folder));
+    // If this were read as a header, it would have a size.
+    const content = '7'.repeat(512);
+    writeFileSync(join(dir, 'from', folder, 'file'), content);
+    tar(`--format=${format}`, '-cf', join(dir, 'a.tar'));
+    await unpack('a.tar');
+    expect(readFileSync(join(dir, 'root', folder, 'file'), 'utf8')).toBe(content);
+  });
+
   it('that is empty or ends too early is refused', async () => {
     writeFileSync(join(dir, 'from/a'), 'x'.repeat(5000));
     writeFileSync(join(dir, 'empty.tar'), '');
