@@ -48,8 +48,8 @@ export class AppHost {
   readonly #checker: Checker;
   readonly #wiped: Record<string, number> = {};
   readonly #architectures = hostArchitectures();
-  /** As the tree has last reported. Until then, assume the narrower sandbox. */
-  #isStrict = true;
+  /** As the tree has last reported. A host whose tree is down must not keep the others from the image mode. */
+  #isStrict = false;
   readonly #volumes = new HostVolumes();
   #dead: ReadonlyMap<string, number> = new Map();
   #applied = { doors: 0, roles: 0, routes: 0 };

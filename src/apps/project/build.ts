@@ -48,6 +48,15 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
     const inherits = main !== null && own !== main && !hasOwnImage(own) && !own.keys.command;
     const declared = inherits ? inherit(own, main, heir) : own;
+    // Version 0.2.0 ignored the Dockerfile, so such a project keeps its source.
+    if (
+      inherits &&
+      heir === 'process' &&
+      main.name !== 'web' &&
+      main.keys.image &&
+      context.project.kind === 'dockerfile'
+    )
+      context.warn(`${own.name} uses the image of ${main.name}. To use the Dockerfile instead, add "build: ." to it.`);
     const isLikeMain = inherits && (has(own.keys, 'run') || own.name === 'run');
     // Without `command`, vagga would look for a child of `run` with the name of this program.
     const source = await sourceOf(isLikeMain && context.project.kind === 'vagga' ? main : declared);

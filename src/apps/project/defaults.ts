@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Project } from './locate.ts';
 import { withDefaults } from './manifest/defaults.ts';
-import { manifestFile } from './manifest/manifest.ts';
+import { hasOwnImage, manifestFile } from './manifest/manifest.ts';
 
 /** `servesFolder` tells whether the app that runs now publishes the project folder as it is. */
 export async function withProjectDefaults(project: Project, servesFolder: () => Promise<boolean>): Promise<Project> {
@@ -11,8 +11,7 @@ export async function withProjectDefaults(project: Project, servesFolder: () => 
   if (kind !== 'dockerfile' && kind !== 'starter') return project;
   const exists = (file: string): boolean => existsSync(join(folder, file));
   const web = manifest.processes.find(({ name }) => name === 'web');
-  const main = web ?? manifest.processes[0];
-  if (main?.keys.image || main?.keys.build) return project;
+  if ((web === undefined ? [...manifest.processes, ...manifest.jobs] : [web]).some(hasOwnImage)) return project;
   const asBefore: Project = { ...project, kind: exists('index.html') ? 'static' : null };
   // Version 0.2.0 published such a folder without its build.
   if (

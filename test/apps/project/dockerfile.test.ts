@@ -38,6 +38,15 @@ describe('the source of a project', () => {
     expect((await withProjectDefaults(projectAt(folder), async () => false)).starter?.title).toMatch(/Vite/);
   });
 
+  it.each(['processes: {}\njobs: {clean: {image: db, at: "@daily"}}', 'processes: {worker: {}, db: {image: db}}'])(
+    'stays its images with %j',
+    async (manifest) => {
+      write({ ...vite, 'stellwerk.yaml': manifest });
+      const project = { ...projectAt(folder), kind: 'starter' } as const;
+      expect(await withProjectDefaults(project, async () => false)).toBe(project);
+    },
+  );
+
   it('gets the processes of a Procfile, and the values of stellwerk.yaml before them', async () => {
     const Procfile = 'web: node server.js\nworker: node work.js\nrelease: node migrate.js\n';
     write({
