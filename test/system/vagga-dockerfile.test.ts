@@ -4,9 +4,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
+import { makeLayout, missingForImages, missingRegistry, run, serveRegistry } from './vagga/images.ts';
 
 const missing = missingForRootless();
 const cannotRun = skipped(missing === null, 'Dockerfiles in vagga', missing ?? '');
+const missingTool = missingForImages() ?? missingRegistry();
+const noRegistry = cannotRun || skipped(missingTool === null, 'base images of !Dockerfile', missingTool ?? '');
 
 const base = 'FROM scratch AS base\nADD root.tar.gz /\n';
 let host: Awaited<ReturnType<typeof vaggaHost>>;
@@ -143,4 +146,27 @@ commands:
     const cache = join(project.folder, '../.cache/stellwerk/dockerfile');
     expect(execFileSync('find', [cache, '-inum', String(ino)], { encoding: 'utf8' })).toBe('');
   });
+});
+
+it.skipIf(noRegistry)('keeps the image of a tag, also without its registry, until a build is forced', async () => {
+  const project = host.project('user', 'containers: { app: { setup: [!Dockerfile ] } }');
+  const layout = project.file('layout');
+  makeLayout(layout, project.file('scratch'));
+  const registry = await serveRegistry(project.file('registry'));
+  const image = `${registry.host}/base:latest`;
+  const push = (tag: string) =>
+    run('skopeo', 'copy', '--dest-tls-verify=false', `oci:${layout}:${tag}`, `docker://${image}`);
+  const files = (): string => says(project, ['_run', 'app', 'ls', '/data']).stdout;
+  try {
+    writeFileSync(project.file('Dockerfile'), `FROM ${image}`);
+    push('v1');
+    const first = files();
+    push('v2');
+    expect(files()).toBe(first);
+    expect(says(project, ['_build', '--force', 'app']).stderr).not.toContain('WARNING');
+    expect(files()).not.toBe(first);
+  } finally {
+    registry.stop();
+  }
+  expect(says(project, ['_run', 'app', 'echo']).stderr).toBe('');
 });

@@ -90,7 +90,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     expect(readlinkSync(join(store, 'app/.lnk'))).toBe(project.file('a/app'));
     expect(readlinkSync(project.file('a/app/.vagga/app'))).toMatch(/^\.lnk\/\.roots\/app\.[0-9a-f]{8}\/root$/);
     expect(readFileSync(project.file('a/app/.vagga/app/etc/hello'), 'utf8')).toBe('Hello\n');
-    expect(readdirSync(project.file('a/app/.vagga')).sort()).toEqual(['.lnk', 'app']);
+    expect(readdirSync(project.file('a/app/.vagga')).sort()).toEqual(['.gitignore', '.lnk', 'app']);
 
     expect(vagga('b/app', ['_build', 'app']).status).toBe(0);
     expect(readlinkSync(project.file('b/app/.vagga/.lnk'))).toBe(join(store, 'app-1'));
