@@ -6,7 +6,7 @@ import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluste
 import { stellwerk } from '../support/cluster/host.ts';
 import { type Running, succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
-import { missingForRootless } from './vagga/host.ts';
+import { accountsLock, missingForRootless } from './vagga/host.ts';
 
 const obstacle = clusterObstacle() ?? missingForRootless();
 const cannotRun = skipped(obstacle === null, 'the build command of a release', obstacle ?? '');
@@ -36,11 +36,21 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
       exec setpriv --reuid=65534 --regid=65534 --clear-groups "$@"`;
     const key = readFileSync(join(cluster.home, '.ssh/id_ed25519'), 'utf8');
     const env = { HOME: home, STELLWERK_SYNC_KEY: key, VAGGA_SETTINGS: `external-volumes: { test: ${home} }` };
-    return cluster.exec(['unshare', '--mount', 'sh', '-c', script, 'sh', ...words], { cwd, env });
+    // useradd of another test replaces /etc/subuid, which would remove the mount on it.
+    const locked = ['flock', '--shared', accountsLock];
+    return cluster.exec([...locked, 'unshare', '--mount', 'sh', '-c', script, 'sh', ...words], { cwd, env });
   }
 
-  function deploy(): Running {
-    return asNobody(...stellwerk, 'deploy', '--to', cluster.entry.addr, '--token-file', join(home, 'tokens'));
+  function deploy(...options: readonly string[]): Running {
+    return asNobody(
+      ...stellwerk,
+      'deploy',
+      ...options,
+      '--to',
+      cluster.entry.addr,
+      '--token-file',
+      join(home, 'tokens'),
+    );
   }
 
   function get(path: string) {
@@ -50,7 +60,7 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
   beforeAll(async () => {
     cluster = new DeployCluster(1);
     await cluster.start();
-    home = cluster.sample('user', { manifest: '' });
+    home = cluster.sample('user');
     cwd = join(home, 'site');
     execFileSync('sh', ['-c', 'tar -cf root.tar bin $(ls -d lib* usr 2>/dev/null) && mkdir site'], { cwd: home });
     write({ '../tokens': `root admin ${cluster.token}\n`, '../subids': 'nobody:700000:65536\n' });
@@ -61,15 +71,7 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
   afterAll(() => cluster?.stop());
 
   it('gets warnings for a step that writes into the project, and for its ignored output', async () => {
-    const plan = await asNobody(
-      ...stellwerk,
-      'deploy',
-      '--plan',
-      '--to',
-      cluster.entry.addr,
-      '--token-file',
-      '../tokens',
-    );
+    const plan = await deploy('--plan');
     expect(plan.output).toMatch(/warning: The step "!Sh .* wrote dist into the project.*"build-command"/);
     expect(plan.output).toMatch(/warning: Ignored by git, and therefore left out: dist\. .*"build-command"/);
     expect((await succeed(asNobody('git', 'status', '--short'))).output).not.toContain('.vagga');

@@ -153,9 +153,11 @@ function ended(child: ChildProcessByStdio<null, Readable, Readable>): Promise<En
   });
 }
 
+export const accountsLock = join(tmpdir(), 'vagga-test-accounts.lock');
+
 /** useradd and userdel fail while another one has locked /etc/passwd, so the test files take turns. */
 function changeAccount(program: 'useradd' | 'userdel', ...options: readonly string[]): void {
-  execFileSync('flock', [join(tmpdir(), 'vagga-test-accounts.lock'), program, ...options, account], { stdio: 'pipe' });
+  execFileSync('flock', [accountsLock, program, ...options, account], { stdio: 'pipe' });
 }
 
 /** Busybox with a link for each of its programs, and other files that distributions have. */
