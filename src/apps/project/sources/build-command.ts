@@ -1,7 +1,8 @@
 // Runs `build-command` in a fresh copy of the project, so that no result of an earlier build gets into a release.
-import { toBytes } from '../../../base/byte-text.ts';
+
 import { constants, copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { toBytes } from '../../../base/byte-text.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { isAlive } from '../../../vagga/base/is-alive.ts';
 import { findCommand } from '../../../vagga/command-line/find-command.ts';
