@@ -35,7 +35,10 @@ describe('a devcontainer.json', () => {
   });
 
   it.each([
-    ['{"build": {"dockerfile": "Dockerfile"}}', 'd.json: build: a Dockerfile is not built here; expected an image'],
+    [
+      '{"build": {"dockerfile": "Dockerfile"}}',
+      'd.json: build: a Dockerfile is not built here; expected an image, or use the step !Dockerfile',
+    ],
     [
       '{"dockerComposeFile": "x", "image": "a"}',
       'd.json: dockerComposeFile: Docker Compose is not supported; expected an image',
