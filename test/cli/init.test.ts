@@ -28,6 +28,12 @@ it('writes the missing files, and names the next step', () => {
   expect(projectAt(folder).manifest.processes.map(({ name }) => name)).toEqual(['web']);
 });
 
+it('prints the keys that an existing manifest needs from now on', () => {
+  write({ ...app, Procfile: 'release: migrate', 'stellwerk.yaml': 'name: shop' });
+  expect(init().stdout).toContain('your stellwerk.yaml lacks:\n\nprepare: migrate\n');
+  expect(read('stellwerk.yaml')).toBe('name: shop');
+});
+
 it('converts only the Procfile of a project with its own Containerfile', () => {
   write({ ...app, Containerfile: 'FROM scratch', Procfile: 'release: migrate' });
   expect(init().status).toBe(0);

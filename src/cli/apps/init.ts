@@ -63,9 +63,19 @@ function init(folder: string, prints: boolean): readonly string[] {
   }
   if (starter === null) throw new Error(files.has('index.html') ? needsNoBuild : notRecognised);
   if (prints) return filesOf(starter).map(([name, text]) => `==> ${name} <==\n${text}`);
+  // With a Dockerfile in the folder, deploy no longer adds these keys, among which are the volumes.
+  const lacksKeys = files.has(manifestFile) && !files.text(manifestFile).includes(starter.manifest);
   return [
     `Found ${starter.title}.`,
     ...filesOf(starter).map((file) => write(folder, file)),
+    ...(lacksKeys
+      ? [
+          '',
+          `The Dockerfile needs these keys. Add those that your ${manifestFile} lacks:`,
+          '',
+          starter.manifest.trimEnd(),
+        ]
+      : []),
     ...(starter.notes.length > 0 ? ['', ...starter.notes.map((note) => `- ${note}`)] : []),
     '',
     nextStep,

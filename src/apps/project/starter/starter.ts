@@ -33,13 +33,12 @@ export function starterFor(files: Files): Starter | null {
   for (const language of languagesFor(procfile)) {
     const recipe = language(files, procfile);
     if (recipe === null) continue;
-    const values = manifestValues(recipe, procfile);
     return {
       title: recipe.title,
       dockerfile: textOf(recipe.dockerfile),
       ignore: textOf([...neverCopied, ...(recipe.site ? ['**/.env*.local'] : envFiles), ...recipe.ignore]),
-      manifest: manifestText(values),
-      notes: present([...(recipe.notes ?? []), ...generalNotes(files, recipe, values)]),
+      manifest: manifestText(manifestValues(recipe, procfile)),
+      notes: present([...(recipe.notes ?? []), ...generalNotes(files, recipe)]),
     };
   }
   return null;
@@ -81,23 +80,17 @@ function manifestValues(recipe: Recipe, procfile: Procfile): ManifestValues {
   };
 }
 
-function generalNotes(files: Files, recipe: Recipe, values: ManifestValues): Lines {
+function generalNotes(files: Files, recipe: Recipe): Lines {
   const [envFile] = recipe.site ? [] : existing(files, ['.env.production', '.env', '.env.local']);
   const copiesEnv = files.has('.dockerignore') && !files.text('.dockerignore').includes('.env');
-  const own = files.text(manifestFile);
-  const wanted = Object.keys({ ...values, ...values.processes, ...values.processes?.web });
-  const missing = wanted.filter((key) => key !== 'web' && !new RegExp(`(?:^|[\\s{,])${key}:`).test(own));
   return [
     recipe.postgres &&
       'PostgreSQL runs as the process db. Set the secret POSTGRES_PASSWORD to a new password, and DATABASE_URL to ' +
-        `postgres://postgres:PASSWORD@db/postgres. To use another database, remove db from ${manifestFile}.`,
+        'postgres://postgres:PASSWORD@db/postgres. To use another database, remove db from the ' +
+        `${manifestFile} that "stellwerk init" writes.`,
     envFile !== undefined &&
       (copiesEnv
         ? `Your .dockerignore does not exclude ${envFile}. Add it there to keep its values out of the image.`
         : `${envFile} is not copied into the image. Set the values for production with "stellwerk secret".`),
-    files.has(manifestFile) &&
-      missing.length > 0 &&
-      `Your ${manifestFile} lacks keys that this project probably needs: ${missing.join(', ')}. ` +
-        '"stellwerk init --print" shows their values.',
   ];
 }

@@ -105,15 +105,9 @@ describe('a project in any language', () => {
     });
   });
 
-  it('is told what its own manifest and .dockerignore lack', () => {
-    const { said } = starter({
-      ...mixed,
-      Procfile: 'web: node a.js\nmailer: node b.js\nrelease: node c.js',
-      'stellwerk.yaml': 'name: shop',
-      '.dockerignore': '.git',
-      '.env': '',
-    });
-    expect(said).toMatch(/does not exclude \.env[\s\S]*needs: prepare, processes, mailer\./);
+  it('is told if its own .dockerignore lets .env into the image', () => {
+    const { said } = starter({ ...mixed, Procfile: 'web: node a.js', '.dockerignore': '.git', '.env': '' });
+    expect(said).toContain('does not exclude .env');
   });
 });
 
