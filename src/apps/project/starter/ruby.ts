@@ -16,6 +16,9 @@ const libraries = [
   ['image_processing', 'libvips', 'libvips'],
 ] as const;
 
+/** Only these gems define the task assets:precompile. */
+const assetPipeline = /\b(?:propshaft|sprockets|sassc?-rails|webpacker|shakapacker|vite_rails)\b/;
+
 type Uses = (gem: string) => boolean;
 
 export function ruby(files: Files, procfile: Procfile): Recipe | null {
@@ -87,7 +90,7 @@ function rails(files: Files, uses: Uses): Rails {
   const movesSqlite = hasSqlite && !databases.includes('storage/production');
   const key = ['config/credentials/production.key', 'config/master.key'].find((path) => files.has(path));
   const packages = files.has('package.json') ? nodePackages(files) : undefined;
-  const hasAssets = files.has('app/assets') || packages !== undefined;
+  const hasAssets = assetPipeline.test(codeOf(files, 'Gemfile') + files.text('Gemfile.lock'));
   const kept = [hasSqlite && 'the SQLite database', hasUploads && 'uploads'].filter(Boolean).join(' and ');
   return {
     start: 'bundle exec rails server --binding 0.0.0.0',

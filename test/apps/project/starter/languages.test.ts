@@ -51,10 +51,19 @@ describe('Ruby', () => {
   });
 
   it('builds the assets of Rails with Node.js, and adds PostgreSQL', () => {
-    const { title, keys, dockerfile } = starter({ ...rails, Gemfile: "gem 'pg'", 'package.json': {}, 'yarn.lock': '' });
+    const { title, keys, dockerfile } = starter({
+      ...rails,
+      Gemfile: "gem 'pg'\ngem 'propshaft'",
+      'package.json': {},
+      'yarn.lock': '',
+    });
     expect(title).toBe('Rails');
     expect(keys.secrets).toEqual(['SECRET_KEY_BASE', 'POSTGRES_PASSWORD', 'DATABASE_URL']);
     expect(dockerfile).toMatch(/libpq-dev[\s\S]*yarn install[\s\S]*assets:precompile/);
+  });
+
+  it('compiles no assets if Rails has no pipeline for them', () => {
+    expect(starter({ ...rails, Gemfile: '', 'app/assets/a.css': '' }).dockerfile).not.toContain('precompile');
   });
 
   it('starts another Rack application with its server', () => {
