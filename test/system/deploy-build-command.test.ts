@@ -102,4 +102,17 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
     expect(await deploy()).toMatchObject({ code: 1, output });
     expect((await cluster.app('site')).release).toBe(2);
   });
+
+  it('with only a Dockerfile shares its steps between vagga and deploy, which warns of an incomplete context', async () => {
+    cwd = join(home, 'docker');
+    execFileSync('sh', ['-c', 'mkdir docker && cp root.tar docker && ln -s ../site docker/common'], { cwd: home });
+    write({ Dockerfile: 'FROM scratch\nADD root.tar /\nCOPY . /app\nRUN echo > /made\nCMD ["/bin/server"]' });
+    const layers = (): readonly string[] => readdirSync(join(home, '.cache/stellwerk/dockerfile/layers/65534/kept'));
+    await succeed(asNobody(...stellwerk, 'vagga', 'busybox', 'test', '-f', '/made'));
+    const before = layers();
+    const { output } = await succeed(deploy('--plan'));
+    expect(output).toMatch(/warning: Links whose target is not deployed: common -> \.\.\/site/);
+    expect(output).not.toContain('vagga.yaml');
+    expect(layers()).toEqual(before);
+  });
 });

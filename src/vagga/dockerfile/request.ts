@@ -21,6 +21,8 @@ export interface BuildRequest {
   /** Has the place of the cache, and the proxies. */
   readonly env: NodeJS.ProcessEnv;
   onEvent(event: BuildEvent): void;
+  /** Takes the paths of the context that a step reads. Each character of a path is one byte. */
+  onRead?(paths: readonly string[]): void;
 }
 
 /** `step` is unique within a build, such as `build 2/5`. Steps of independent stages overlap. */

@@ -5,6 +5,7 @@ import { machinePlatform } from '../../../oci/platform.ts';
 import { type DockerfileInput, readDockerfile } from '../../../vagga/dockerfile/read.ts';
 import type { BuildRequest, ImageEntry } from '../../../vagga/dockerfile/request.ts';
 import { buildSecrets, secretFile } from '../../../vagga/dockerfile/secrets.ts';
+import { warnOfIncompleteFiles } from '../image/incomplete.ts';
 import type { Item } from '../image/tree.ts';
 import { type Build, usualBuild } from '../manifest/build.ts';
 import type { Declared } from '../manifest/manifest.ts';
@@ -68,14 +69,17 @@ async function byVagga(context: BuildContext, request: DockerfileRequest): Promi
     import('../../../vagga/dockerfile/build/policy.ts'),
   ]);
   const progress = buildProgress(context);
+  const read: (readonly string[])[] = [];
   try {
     const built = await buildDockerfile(
-      { ...request, onEvent: progress.onEvent },
+      { ...request, onEvent: progress.onEvent, onRead: (paths) => read.push(paths) },
       userPolicy(context.project.folder, request.env),
     );
     return { id: built.id, config: built.config, root: listImage(built).map((entry) => [entry.path, itemOf(entry)]) };
   } finally {
     progress.end();
+    // Also after a failure, which a missing file may have caused.
+    warnOfIncompleteFiles(request.context, read.flat(), context.warn);
   }
 }
 

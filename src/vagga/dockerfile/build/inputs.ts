@@ -69,6 +69,7 @@ async function ofFiles(
   if (from.kind === 'context') {
     const root = request.context;
     const matches = select(root, { ...files, ignore: request.ignore });
+    request.onRead?.(matches.flatMap(({ entries }) => entries.map(({ path }) => path)));
     return fixed(digestOfMatches(root, matches, false, memory), { kind: 'context', root, matches });
   }
   const top = await rootOf(from);
