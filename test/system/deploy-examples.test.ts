@@ -19,7 +19,7 @@ import { stellwerk } from '../support/cluster/host.ts';
 import { follow, type Running, succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { isThorough } from '../support/thorough.ts';
-import { missingForRootless } from './vagga/host.ts';
+import { accountsLock, missingForRootless } from './vagga/host.ts';
 
 const obstacle = clusterObstacle();
 const noCluster = skipped(obstacle === null, 'deployment of the examples', obstacle ?? '');
@@ -246,7 +246,10 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
     const words = [...stellwerk, 'deploy', '--to', cluster.entry.addr, '--token-file', 'tokens'];
     const env = { HOME: cwd, STELLWERK_SYNC_KEY: readFileSync(path('.ssh', 'id_ed25519'), 'utf8') };
     const ended = await succeed(
-      cluster.exec(['unshare', '--mount', 'sh', '-c', asNobody, 'sh', ...words], { cwd, env }),
+      cluster.exec(['flock', '--shared', accountsLock, 'unshare', '--mount', 'sh', '-c', asNobody, 'sh', ...words], {
+        cwd,
+        env,
+      }),
     );
     expect(ended.output).toMatch(/ {4}kept\n {2}prepare done/);
     await expectPage('rootless', 'v1');

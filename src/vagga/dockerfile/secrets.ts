@@ -1,9 +1,10 @@
 // The sources of build secrets.
 import { homedir } from 'node:os';
-import { resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { readRegularFile } from '../../config/load.ts';
 import { optional, record } from '../../config/record.ts';
 import { checked, nullable, path, text, type ValueOf } from '../../config/schema.ts';
+import type { BuildRequest } from './request.ts';
 
 export const secretSchema = checked(
   record('a build secret', { env: optional(nullable(text), null), file: optional(nullable(path), null) }),
@@ -13,7 +14,7 @@ export const secretSchema = checked(
 export type SecretSource = ValueOf<typeof secretSchema>;
 
 /** Relative to the project. `~/` is the home folder. */
-export function secretFile(project: string, file: string): string {
+function secretFile(project: string, file: string): string {
   return resolve(project, file.replace(/^~(?=\/)/, homedir));
 }
 
@@ -32,4 +33,17 @@ export function buildSecrets(
       return [id, value];
     }),
   );
+}
+
+/** The rules of `.dockerignore`, extended so that `COPY .` takes neither the files of secrets nor earlier builds. */
+export function privateIgnore(
+  project: string,
+  { context, ignore }: Pick<BuildRequest, 'context' | 'ignore'>,
+  sources: ReadonlyMap<string, SecretSource>,
+): string {
+  const files = [...sources.values()]
+    .flatMap(({ file }) => (file === null ? [] : relative(context, secretFile(project, file))))
+    .filter((path) => !path.startsWith('../'))
+    .map((path) => `/${path.replace(/[*?[\\]/g, '\\$&')}`);
+  return [ignore, '**/.vagga', ...files].join('\n');
 }

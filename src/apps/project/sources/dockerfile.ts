@@ -1,10 +1,9 @@
 // Builds the Dockerfile of a program.
-import { relative } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { machinePlatform } from '../../../oci/platform.ts';
 import { type DockerfileInput, readDockerfile } from '../../../vagga/dockerfile/read.ts';
 import type { BuildRequest, ImageEntry } from '../../../vagga/dockerfile/request.ts';
-import { buildSecrets, secretFile } from '../../../vagga/dockerfile/secrets.ts';
+import { buildSecrets, privateIgnore } from '../../../vagga/dockerfile/secrets.ts';
 import { warnOfIncompleteFiles } from '../image/incomplete.ts';
 import type { Item } from '../image/tree.ts';
 import { type Build, usualBuild } from '../manifest/build.ts';
@@ -47,13 +46,9 @@ function requestOf(
             text: starter.dockerfile,
             ignore: starter.ignore,
           };
-    // COPY . would otherwise put the file of a secret into the image.
-    const secretFiles = [...build.secrets.values()].flatMap(({ file }) =>
-      file === null ? [] : relative(input.context, secretFile(folder, file)).replace(/[*?[\\]/g, '\\$&'),
-    );
     return {
       ...input,
-      ignore: [input.ignore, '.vagga', ...secretFiles.filter((each) => !each.startsWith('../'))].join('\n'),
+      ignore: privateIgnore(folder, input, build.secrets),
       ...{ target: build.target, args: build.args, secrets: buildSecrets(folder, build.secrets, process.env) },
       ...{ platform: architecture === undefined ? null : `linux/${architecture}`, force, env: process.env },
     };
