@@ -83,14 +83,13 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
 
     it('do not declare a node dead that only one of them cannot reach', async () => {
       inBoth((network) => network.deafen(2, [7]));
+      const first = (await seenBy(2, 7))?.probes_sent ?? 0;
+      const untilProbed = (times: number) =>
+        until(`2 has sent probe ${times} to 7`, [2], [7], (peer) => peer.probes_sent >= first + times);
+      // Packets that arrived before the rule may still wait in the socket of a busy agent.
+      await untilProbed(1);
       const before = await seenBy(2, 7);
-      // Several rounds of probes without a direct answer.
-      await until(
-        '2 has probed 7 without an answer',
-        [2],
-        [7],
-        (peer) => peer.probes_sent >= (before?.probes_sent ?? 0) + 3,
-      );
+      await untilProbed(3);
       expect((await seenBy(2, 7))?.last_report_direct).toBeLessThanOrEqual((before?.last_report_direct ?? 0) + 1_000);
       expect((await seenBy(2, 7))?.liveness).not.toBe('dead');
       expect((await seenBy(3, 7))?.liveness).not.toBe('dead');
