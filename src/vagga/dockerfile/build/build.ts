@@ -87,7 +87,7 @@ async function unpackImage(
   bases: BaseImages,
   { onEvent, file }: BuildRequest,
 ): Promise<Top> {
-  const [step, title] = [name, 'download'];
+  const [step, title] = [name, 'download and unpack'];
   let startMs: number | undefined;
   try {
     const top = await bases.rootOf(name, platform, (line) => {
