@@ -59,11 +59,14 @@ export async function measure(): Promise<readonly BenchRow[]> {
       { figure: 'first build', words: ['--no-cache'], maxRatio: 1, own: [] as number[] },
       { figure: 'one changed source file', words: [], maxRatio: 0.7, own: [] as number[] },
       { figure: 'nothing changed', words: [], maxRatio: 0.5, own: [] as number[] },
+      { figure: 'one changed source file, pinned base', words: [], maxRatio: 0.7, own: [] as number[] },
+      { figure: 'nothing changed, pinned base', words: [], maxRatio: 0.5, own: [] as number[] },
     ];
     for (let round = 0; round < rounds; round++) {
       for (const { figure, words, own } of cases) {
-        if (figure.includes('source file')) writeFileSync(join(project, 'src/0.js'), `${dir} ${round}`);
-        own.push(ours(...words));
+        if (figure.includes('source file')) writeFileSync(join(project, 'src/0.js'), `${dir} ${round} ${figure}`);
+        // Docker has the base image and asks no registry. Our builder asks unless the image is pinned.
+        own.push(ours(...words, ...(figure.includes('pinned') ? ['--pinned'] : [])));
         await peers.measure(figure, () => timed('docker', ['build', '--quiet', `--tag=${base}-result`, ...words, '.']));
       }
     }

@@ -6,6 +6,7 @@ import { readDockerfile } from '../../src/vagga/dockerfile/read.ts';
 const built = await buildDockerfile({
   ...readDockerfile(process.cwd(), null, null),
   ...{ target: null, args: new Map(), secrets: new Map(), platform: null },
-  ...{ force: process.argv.includes('--no-cache'), env: process.env, onEvent() {} },
+  ...{ force: process.argv.includes('--no-cache'), keepsTags: process.argv.includes('--pinned') },
+  ...{ env: process.env, onEvent() {} },
 });
 process.stdout.write(`${listImage(built).length}\n`);
