@@ -1,3 +1,4 @@
+/** As in kill(2), a negative number stands for a process group. */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);

@@ -1,5 +1,6 @@
 import { Socket } from 'node:net';
 import { type ContainerSpec, containerAddon, isFailure, type NativeFailure } from '../../native/container.ts';
+import { isAlive } from '../base/is-alive.ts';
 import { type JobEffect, type JobEvent, type JobSignal, jobSignals, jobStep } from './job-control.ts';
 
 /** 0 to 255: the command's own code, or 128 + the signal that ended it. */
@@ -109,17 +110,11 @@ function send(to: number, signal: JobSignal): void {
 export function takeBack(terminal: number, own: number, group: number): void {
   if (terminal < 0) return;
   const now = containerAddon().foregroundGroup(terminal);
-  if (now === group || !isAlive(now)) containerAddon().setForegroundGroup(terminal, own);
+  if (now === group || !hasMembers(now)) containerAddon().setForegroundGroup(terminal, own);
 }
 
-function isAlive(group: number | NativeFailure): boolean {
-  if (typeof group !== 'number' || group <= 0) return false;
-  try {
-    process.kill(-group, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
-  }
+function hasMembers(group: number | NativeFailure): boolean {
+  return typeof group === 'number' && group > 0 && isAlive(-group);
 }
 
 /** Reads waitpid(2) statuses of stops: the low byte is 0x7f, and the next byte is the signal. */

@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { serialize } from 'node:v8';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { packageRoot } from '../../native/load.ts';
+import { isAlive } from '../base/is-alive.ts';
 import { Refusal } from '../base/refusal.ts';
 import { maximumIdMaps } from '../run/own-id-maps.ts';
 import { plainSpec } from '../run/process.ts';
@@ -113,15 +114,6 @@ export function runningKeepers(storage: string): readonly number[] {
     const file = join(runFolders(storage), pid, keeperFile);
     return isAlive(Number(pid)) && existsSync(file) ? [Number(readFileSync(file, 'utf8'))] : [];
   });
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
-  }
 }
 
 function makeSpaces(guests: readonly Guest[], open: number[]): TestSpaces {
