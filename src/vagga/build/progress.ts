@@ -1,3 +1,5 @@
+import { shortened } from '../../base/shortened.ts';
+
 /** Where the builder writes its events. */
 export const eventsFd = 3;
 
@@ -67,7 +69,7 @@ export function statusLine({ name, step, amount, sinceMs }: RunningBuild, nowMs:
   const end = amount === null ? seconds : `${textOf(amount)}, ${seconds}`;
   const room = Math.max(columns - end.length - 2, 10);
   const start = `${name} ${place}`;
-  return `${start.length > room ? `${start.slice(0, room - 1)}…` : start}  ${end}`;
+  return `${shortened(start, room)}  ${end}`;
 }
 
 function textOf(amount: Amount): string {

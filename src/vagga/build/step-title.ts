@@ -1,3 +1,4 @@
+import { shortened } from '../../base/shortened.ts';
 import type { Step } from '../config/steps.ts';
 
 const mostLetters = 70;
@@ -8,7 +9,7 @@ const tellingKeys = ['container', 'source', 'url', 'codename', 'image', 'path', 
 export function stepTitle({ tag, value }: Step): string {
   const text = words(value).replace(/\s+/g, ' ').trim();
   const title = text === '' ? `!${tag}` : `!${tag} ${text}`;
-  return title.length > mostLetters ? `${title.slice(0, mostLetters - 1)}…` : title;
+  return shortened(title, mostLetters);
 }
 
 function words(value: unknown): string {

@@ -1,4 +1,5 @@
 // Shows the steps of a build in the progress of a deployment.
+import { shortened } from '../../../base/shortened.ts';
 import type { BuildEvent } from '../../../vagga/dockerfile/request.ts';
 import type { BuildContext } from './source.ts';
 
@@ -23,7 +24,9 @@ export function buildProgress({ tell, warn, finished, output }: BuildContext): {
     if (step === undefined) return;
     const seconds = Math.floor((performance.now() - step.startMs) / 1000);
     const others = running.size > 1 ? ` (and ${running.size - 1} more)` : '';
-    tell(`[${name}] ${short(step.title)}${others}, ${seconds} s${step.line === '' ? '' : `: ${step.line}`}`);
+    tell(
+      `[${name}] ${shortened(step.title, titleWidth)}${others}, ${seconds} s${step.line === '' ? '' : `: ${step.line}`}`,
+    );
   };
   const timer = setInterval(show, 200);
   return {
@@ -37,12 +40,8 @@ export function buildProgress({ tell, warn, finished, output }: BuildContext): {
       }
       if (event.kind !== 'done') return;
       running.delete(event.step);
-      finished?.(`[${event.step}] ${short(event.title)}`, event.ms);
+      finished?.(`[${event.step}] ${shortened(event.title, titleWidth)}`, event.ms);
     },
     end: () => clearInterval(timer),
   };
-}
-
-function short(title: string): string {
-  return title.length > titleWidth ? `${title.slice(0, titleWidth - 1)}…` : title;
 }

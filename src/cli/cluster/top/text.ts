@@ -1,4 +1,5 @@
 import { formatBytes } from '../../../base/quantities.ts';
+import { shortened } from '../../../base/shortened.ts';
 import type { TopAnswer, TopProcess } from '../../../cantal/top/routes.ts';
 import { plain } from '../../../terminal/plain.ts';
 import { aligned } from '../../../terminal/table.ts';
@@ -51,5 +52,5 @@ function clock(ms: number): string {
 }
 
 function cut(line: string, width: number | null): string {
-  return width === null || line.length <= width ? line : `${line.slice(0, Math.max(1, width - 1))}…`;
+  return width === null ? line : shortened(line, width);
 }
