@@ -20,18 +20,31 @@ const program: Complete<Program> = {
   environTemplates: { URL: `http://\${WEB_HOST}/` },
   volumes: ['data'],
   user: 1000,
+  memoryLimit: 2 ** 30,
+  secrets: ['API_KEY'],
+  sealed: { PASSWORD: 'sealed' },
+  secretFiles: {
+    '/run/secrets/key': { secret: 'KEY', sealed: 'sealed', base64: true, mode: 0o400, user: 0, group: 0 },
+  },
+  sealedWords: { word: 'sealed' },
+  ownEnviron: true,
 };
 
 const web: Complete<ReleaseProcess> = {
   ...program,
   instances: 2,
-  port: 3000,
+  port: 'none',
   check: '/',
   checkCommand: { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 30_000, retries: 3, ofImage: true },
   publish: [{ protocol: 'tcp', port: 2222, target: 22 }],
   after: ['db'],
+  aliases: ['Shop_Web'],
+  once: true,
+  restart: 'on-failure',
   update: { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'stop-first' },
 };
+
+const { once: _, ...api } = { ...web, port: 3000 };
 
 const release: Complete<Release> = {
   format: 1,
@@ -39,13 +52,14 @@ const release: Complete<Release> = {
   by: 'anna',
   commit: 'c0ffee',
   note: 'Add a cart',
+  source: 'compose',
   image: 'a1',
-  processes: { web, db: { ...web, after: [] } },
+  processes: { web, db: { ...web, after: [] }, api: api as Complete<ReleaseProcess> },
   prepare: program,
   jobs: { clean: { ...program, at: '@daily' } },
   shell: program,
   secrets: { API_KEY: 'sealed' },
-  routes: [{ domain: 'shop.test', path: '/', process: 'web' }],
+  routes: [{ domain: 'shop.test', path: '/', process: 'api' }],
   redirects: ['www.shop.test'],
   static: { '/assets': '/work/public' },
   limits: { bodyBytes: 2 ** 20, timeMs: 60_000 },
@@ -78,6 +92,15 @@ const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
   volumes: 'through the image',
   user: 'through the image',
   after: 'keeps',
+  memoryLimit: 'through the image',
+  secrets: 'replaces',
+  sealed: 'replaces',
+  secretFiles: 'replaces',
+  sealedWords: 'replaces',
+  ownEnviron: 'replaces',
+  aliases: 'keeps',
+  once: 'replaces',
+  restart: 'replaces',
   update: 'keeps',
 };
 
@@ -87,6 +110,7 @@ const releaseEffects: Readonly<Record<Exclude<keyof Release, 'processes'>, Effec
   by: 'keeps',
   commit: 'keeps',
   note: 'keeps',
+  source: 'keeps',
   image: 'keeps',
   prepare: 'keeps',
   jobs: 'keeps',

@@ -48,6 +48,23 @@ const programFields: Fields<Program> = {
   environTemplates: optional(table(text)),
   volumes: optional(list(text)),
   user: optional(number),
+  memoryLimit: optional(either(number, oneOf('none'))),
+  secrets: optional(list(text)),
+  sealed: optional(table(text)),
+  secretFiles: optional(
+    table(
+      record({
+        secret: optional(text),
+        sealed: optional(text),
+        base64: flag,
+        mode: number,
+        user: number,
+        group: number,
+      }),
+    ),
+  ),
+  sealedWords: optional(table(text)),
+  ownEnviron: flag,
 };
 
 const releaseProcess = record<ReleaseProcess>({
@@ -61,6 +78,9 @@ const releaseProcess = record<ReleaseProcess>({
   publish: optional(list(record({ protocol: oneOf('tcp', 'udp'), port: number, target: number }))),
   volumes: list(text),
   after: optional(list(text)),
+  aliases: optional(list(text)),
+  once: flag,
+  restart: optional(oneOf('on-failure')),
   update: record({
     watchMs: number,
     readyWithinMs: number,
@@ -75,6 +95,7 @@ const release = record<Release>({
   by: text,
   commit: optional(text),
   note: optional(text),
+  source: optional(oneOf('compose')),
   image: text,
   processes: table(releaseProcess),
   prepare: optional(record<Program>(programFields)),

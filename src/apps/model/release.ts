@@ -5,6 +5,8 @@ export const releaseFile = 'release.json';
 export const mostInstances = 1_000;
 /** The time that a program gets to stop. Workers and databases need it to finish. Releases state only longer times. */
 export const usualStopMs = 10_000;
+/** The memory limit in the container config of a program without a limit. Sandboxes require one. */
+export const unlimitedMemory = 2 ** 50;
 
 export interface Release {
   readonly format: 1;
@@ -14,6 +16,8 @@ export interface Release {
   readonly commit?: string;
   /** The subject of the commit, or the change if there is no new commit: `secret API_KEY`. */
   readonly note?: string;
+  /** It was converted from a Compose file. */
+  readonly source?: 'compose';
   /** The image /apps/APP/ID with the files of the project. */
   readonly image: string;
   /** Empty for a static site. */
@@ -54,6 +58,8 @@ export interface Program {
   /** Reserved bytes and cores. */
   readonly memory: number;
   readonly cpu: number;
+  /** In bytes. Absent: the limit is `memory`. */
+  readonly memoryLimit?: number | 'none';
   /** Networks (`10.0.3.0/24`) and processes of other apps (`billing/api`). */
   readonly reaches: readonly string[];
   /** Labels that the host must have. */
@@ -68,6 +74,28 @@ export interface Program {
   readonly volumes?: readonly string[];
   /** Its user id in the container. Absent: it has no volumes, or a release of version 0.2.0. */
   readonly user?: number;
+  /** The secrets of the release that it gets, if they are set. `*` adds those that no program names. Absent: all. */
+  readonly secrets?: readonly string[];
+  /** Its own sealed variables. A secret that it gets overrides the variable of the same name. */
+  readonly sealed?: Readonly<Record<string, string>>;
+  /** By the path in the container. */
+  readonly secretFiles?: Readonly<Record<string, SecretFile>>;
+  /** An argument or a word of `checkCommand` that equals a key stands for the sealed text. */
+  readonly sealedWords?: Readonly<Record<string, string>>;
+  /** The scheduler sets no PROCESS_HOST and PROCESS_PORT, so it keeps running when other processes come and go. */
+  readonly ownEnviron?: true;
+}
+
+export interface SecretFile {
+  /** The name of a secret of the release. */
+  readonly secret?: string;
+  /** The content if there is no such secret. */
+  readonly sealed?: string;
+  /** The sealed text is the content in Base64. */
+  readonly base64?: true;
+  readonly mode: number;
+  readonly user: number;
+  readonly group: number;
 }
 
 export interface CheckCommand {
@@ -101,6 +129,12 @@ export interface ReleaseProcess extends Program {
   readonly volumes: readonly string[];
   /** Processes of the release that must be ready before an instance starts. */
   readonly after?: readonly string[];
+  /** Further names within the app. Several processes may have the same one. */
+  readonly aliases?: readonly string[];
+  /** A one-off: it runs to its end once in each careful update, and is then ready for `after`. */
+  readonly once?: true;
+  /** An instance that exits with 0 is finished. Absent: every instance that ends is restarted. */
+  readonly restart?: 'on-failure';
   readonly update: {
     readonly watchMs: number;
     readonly readyWithinMs: number;

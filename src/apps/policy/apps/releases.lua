@@ -59,7 +59,8 @@ local function identity(spec, name)
     for other, each in pairs(spec.processes) do doors[other] = each.port ~= 'none' or nil end
   end
   return json.encode { process.image, process.config, process.port, process.check, process.reaches, process.labels, spec.secrets, doors, process.ownAddresses,
-    process.environTemplates, process.checkCommand }
+    process.environTemplates, process.checkCommand, process.secrets, process.sealed, process.secretFiles, process.sealedWords, process.ownEnviron,
+    process.once, process.restart }
 end
 
 --- Whether an instance of the process in one release can stand for one in the other.

@@ -40,6 +40,11 @@ local function list(item) return map(whole(1, 100), item) end
 local any, name, id, path = text('', 1000), text('^%w[%w_-]*$', 64), text '^%w[%w_.-]*$', text('^/%C*$', 1000)
 local domain = either(text '^[%l%d][%l%d.-]*$', text '^%*%.[%l%d][%l%d.-]*$')
 local duration = number(0, 7 * 86400000)
+local flag = optional(function(value) return value ~= true and '' or nil end)
+local variable, wire = text '^[%a_][%w_]*$', text('', 256 << 10)
+local file_fields = record { secret = optional(variable), sealed = optional(wire), base64 = flag, mode = whole(0, 4095),
+  user = whole(0, (1 << 32) - 2), group = whole(0, (1 << 32) - 2) }
+local function secret_file(value) return file_fields(value) or not (value.secret or value.sealed) and '' or nil end
 
 local function program(fields)
   fields.image, fields.config, fields.memory, fields.cpu = id, path, number(1, 1 << 50), number(0, 10000)
@@ -47,7 +52,11 @@ local function program(fields)
   fields.stopWithinMs, fields.ownAddresses = optional(duration), optional(list(text '^[%w_]+$'))
   fields.architecture = optional(name)
   fields.environTemplates = optional(map(text '^[^=%c]+$', text('', 65536)))
-  fields.imageMode = optional(function(value) return value ~= true and '' or nil end)
+  fields.imageMode, fields.ownEnviron = flag, flag
+  fields.memoryLimit = optional(either(number(1, 1 << 50), text '^none$'))
+  fields.secrets = optional(map(whole(1, 1000), either(variable, text '^%*$')))
+  fields.sealed, fields.sealedWords = optional(map(text '^[^=%c]+$', wire)), optional(map(text '^%C+$', wire))
+  fields.secretFiles = optional(map(path, secret_file))
   fields.volumes, fields.user = fields.volumes or optional(list(id)), optional(whole(0, 1 << 32))
   return record(fields)
 end
@@ -57,22 +66,26 @@ local release = record {
   by = any,
   commit = optional(any),
   note = optional(any),
+  source = optional(name),
   image = id,
   processes = map(name, program {
     instances = optional(whole(0, shape.most_instances)),
     port = either(whole(1, 65535), either(text '^find$', text '^none$')),
     check = text('^%g+$', 1000),
     checkCommand = optional(record { words = list(text('', 65536)), intervalMs = duration, timeoutMs = duration, retries = whole(1, 1000),
-      ofImage = function(value) return value ~= nil and value ~= true and '' or nil end }),
+      ofImage = flag }),
     publish = optional(list(record { protocol = either(text '^tcp$', text '^udp$'), port = whole(1, 65535), target = whole(1, 65535) })),
     volumes = list(id),
     after = optional(list(name)),
+    aliases = optional(list(text('^[%w_][%w_.-]*$', 253))),
+    once = flag,
+    restart = optional(text '^on%-failure$'),
     update = record { watchMs = duration, readyWithinMs = duration, drainMs = duration, order = name },
   }),
   prepare = optional(program {}),
   shell = optional(program {}),
   jobs = map(name, program { at = function(at) return any(at) or not cron.next(at, 0) and '' or nil end }),
-  secrets = map(text '^[%a_][%w_]*$', text('', 65536)),
+  secrets = map(variable, text('', 65536)),
   routes = list(record { domain = optional(domain), path = path, process = optional(name) }),
   redirects = list(domain),
   static = map(path, path),
@@ -89,6 +102,7 @@ function shape.problem(spec)
   end
   for process in pairs(spec.processes) do
     if spec.jobs[process] or process == 'prepare' or process == 'run' then return 'processes.' .. process end
+    if spec.processes[process].once and spec.processes[process].port ~= 'none' then return ('processes.%s.port'):format(process) end
     for _, other in ipairs(spec.processes[process].after or {}) do
       if not spec.processes[other] then return ('processes.%s.after'):format(process) end
     end
