@@ -49,11 +49,12 @@ describe('the keys of the configuration files', () => {
       ),
     );
     expect(Object.keys(processSchema.fields).sort()).toEqual(
-      names(`${specified.process} environ secret-environ door reaches volumes`),
+      names(`${specified.process} environ secret-environ secret-files secret-words door reaches volumes`),
     );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(
       names(`${specified.container} stop-signal memory-high cpu-limit pids-limit io-weight restart-timeout-max
-        image-mode overlay-size init idle supplementary-groups shared-volumes`),
+        image-mode overlay-size init idle supplementary-groups shared-volumes
+        rlimits read-only-root read-only-paths hostname extra-hosts`),
     );
   });
 
@@ -301,6 +302,8 @@ describe('a process', () => {
       extraSecretsNamespaces: [],
       environ: new Map(),
       secretEnviron: new Map(),
+      secretFiles: new Map(),
+      secretWords: new Map(),
       door: null,
       reaches: [],
       volumes: new Map(),

@@ -24,6 +24,7 @@ import {
 import { sigterm, stopSignal } from '../../config/signal.ts';
 import { bare, shorthand, tagged } from '../../config/tagged.ts';
 import { idMap, ipAddress } from './common.ts';
+import { type Rlimit, type RlimitName, rlimit, rlimitName } from './rlimits.ts';
 
 const msPerSecond = 1000;
 
@@ -33,7 +34,7 @@ export const duration = checked(decimal({ min: 0, max: 86_400 }, 'seconds'), (se
 }));
 
 /** One or more ciphertexts. The first one that decrypts is used. */
-const ciphertexts: Schema<readonly string[]> = {
+export const ciphertexts: Schema<readonly string[]> = {
   expected: 'a ciphertext or a list of them',
   read(reading, given, key) {
     const node = reading.resolve(given, key);
@@ -82,12 +83,24 @@ const folderFields = {
   group: optional(idNumber, 0),
 } as const;
 
-const persistentFields = record('a persistent volume', { ...folderFields, mkdir: optional(boolean, false) });
+const subpath = checked(path, (value) =>
+  value.startsWith('/') || value.split('/').includes('..')
+    ? { problem: `${value}: expected a relative path without ..` }
+    : { value: normalPath(`/${value}`).slice(1) },
+);
+
+const persistentFields = record('a persistent volume', {
+  ...folderFields,
+  mkdir: optional(boolean, false),
+  // Extensions.
+  'read-only': optional(boolean, undefined),
+  subpath: optional(subpath, undefined),
+});
 type Persistent = ValueOf<typeof persistentFields>;
 
 const persistent: Schema<Persistent> = shorthand(
   checked(plainAbsolutePath, (path): { value: Persistent } => ({
-    value: { path, mkdir: false, mode: 0o777, user: 0, group: 0 },
+    value: { path, mkdir: false, mode: 0o777, user: 0, group: 0, readOnly: undefined, subpath: undefined },
   })),
   persistentFields,
 );
@@ -99,11 +112,21 @@ export const volumeSchema = tagged({
   Tmpfs: record('a tmpfs volume', {
     size: optional(integer({ min: 1, max: Number.MAX_SAFE_INTEGER }, 'bytes'), 100 * 1024 ** 2),
     mode: optional(mode, 0o777),
+    // Extensions.
+    exec: optional(boolean, undefined),
+    user: optional(idNumber, undefined),
+    group: optional(idNumber, undefined),
   }),
   Statedir: record('a statedir volume', folderFields),
 });
 
-export type Volume = ValueOf<typeof volumeSchema>;
+type Sparse<V> = V extends { readonly tag: infer Tag extends 'Persistent' | 'Tmpfs'; readonly value: infer T }
+  ? { readonly tag: Tag; readonly value: Omit<T, Unset<T>> & Partial<Pick<T, Unset<T>>> }
+  : V;
+type Unset<T> = { [Key in keyof T]: undefined extends T[Key] ? Key : never }[keyof T];
+
+/** Extensions have no defaults here, because `deploy` writes a volume back as JSON, which older trees must accept. */
+export type Volume = Sparse<ValueOf<typeof volumeSchema>>;
 
 const sharedVolume = record('a shared volume', {
   // Other container configs, which must name this one too.
@@ -135,6 +158,10 @@ const program = checked(path, (value) =>
 );
 export const environmentName = matching(/^[^=\0]+$/, 'the name of an environment variable');
 
+const hostsName = matching(/^\w[\w.-]{0,252}$/, 'a host name of letters, digits, _, . and -');
+/** HOST_NAME_MAX is 64, gethostname(2). */
+const utsName = matching(/^\w[\w.-]{0,63}$/, 'a host name of up to 64 letters, digits, _, . and -');
+
 const oneFile = { mount: optional(nullable(boolean), null), 'copy-from-host': optional(boolean, true) } as const;
 
 /** The keys of a container config with their defaults. */
@@ -163,6 +190,8 @@ export const containerSchema = record('container config', {
   'cpu-shares': optional(nullable(integer({ min: 2, max: 262_144 }, 'shares')), null),
   // NR_OPEN, the maximum that Linux allows (proc(5), /proc/sys/fs/nr_open).
   'fileno-limit': optional(integer({ min: 3, max: 1_048_576 }, 'a count of files'), 1024),
+  // Extension. `nofile` overrides `fileno-limit`.
+  rlimits: optional(mapping(rlimitName, rlimit), new Map<RlimitName, Rlimit>()),
   'restart-timeout': optional(duration, 1 * msPerSecond),
   'kill-timeout': optional(duration, 5 * msPerSecond),
   // Extension.
@@ -174,12 +203,15 @@ export const containerSchema = record('container config', {
   // Extensions, described in docs/images.md.
   'image-mode': optional(boolean, false),
   'overlay-size': optional(nullable(integer({ min: 2 ** 20, max: Number.MAX_SAFE_INTEGER }, 'bytes')), null),
+  'read-only-root': optional(boolean, false),
   init: optional(boolean, false),
   // Extension: `executable` is not started, and the container only serves exec sessions.
   idle: optional(boolean, false),
   interactive: optional(boolean, false),
   'stdout-stderr-file': optional(nullable(plainAbsolutePath), null),
   volumes: optional(mapping(plainAbsolutePath, volumeSchema), new Map<string, Volume>()),
+  // Extension: what the image has at these paths is mounted read-only, also inside a volume.
+  'read-only-paths': optional(list(plainAbsolutePath), []),
   // Extension: exceptions to `exclusive-volumes`, by the name of the folder in `volumes-dir`.
   'shared-volumes': optional(mapping(text, sharedVolume), new Map<string, SharedVolume>()),
   'resolv-conf': optional(record('resolv-conf', oneFile), { mount: null, copyFromHost: true }),
@@ -191,6 +223,9 @@ export const containerSchema = record('container config', {
     }),
     { mount: null, copyFromHost: true, localhost: null, publicHostname: null },
   ),
+  // Extensions.
+  hostname: optional(nullable(utsName), null),
+  'extra-hosts': optional(mapping(hostsName, list(ipAddress)), new Map<string, readonly string[]>()),
   'tcp-ports': optional(mapping(matching(/^.+$/, 'a port'), tcpPort), new Map<string, TcpPort>()),
 });
 

@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
+import { idNumber } from '../../config/ids.ts';
 import { type LoadedConfig, type RefusedConfig, readRegularFile, readSource } from '../../config/load.ts';
 import { plainAbsolutePath } from '../../config/paths.ts';
 import type { ConfigProblem, Position } from '../../config/problem.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
 import {
+  boolean,
   integer,
   invalid,
   matching,
@@ -19,7 +21,7 @@ import { makeProblem, parseYaml, type YamlSource } from '../../config/yaml-sourc
 import { doorPorts } from '../doors/api.ts';
 import { parseNetwork } from '../doors/networks.ts';
 import { configName, ipAddress, namePattern } from './common.ts';
-import { duration, environmentName, secretsSchema } from './container.ts';
+import { ciphertexts, duration, environmentName, secretsSchema } from './container.ts';
 import { volumeIdentity } from './volume-identity.ts';
 
 const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digits, _, . and -');
@@ -38,6 +40,19 @@ const reached = scalar('an IPv4 network as 10.0.3.0/24, or a door as SANDBOX/NAM
   parseNetwork(value) !== null || /^[\w-]+(?:@[\w-]+)?\/[\w-]+$/.test(value) ? value : null,
 );
 
+const secretFile = record('a secret file', {
+  sealed: required(ciphertexts),
+  // A secret is text without NUL, so other content is encoded before it is sealed.
+  base64: optional(boolean, false),
+  mode: optional(integer({ min: 0, max: 0o777 }, 'a mode as 0o440,'), 0o444),
+  user: optional(idNumber, 0),
+  group: optional(idNumber, 0),
+});
+
+export type SecretFile = ValueOf<typeof secretFile>;
+
+const secretWord = matching(/^[^\0]+$/, 'a word');
+
 /** The keys of a process config with their defaults. */
 export const processSchema = record('process config', {
   kind: optional(oneOf(['Daemon', 'Command', 'Job']), 'Daemon'),
@@ -50,6 +65,8 @@ export const processSchema = record('process config', {
   // Extensions that the sandbox has to allow.
   environ: optional(mapping(environmentName, text), new Map<string, string>()),
   'secret-environ': optional(secretsSchema, new Map<string, readonly string[]>()),
+  'secret-files': optional(mapping(plainAbsolutePath, secretFile), new Map<string, SecretFile>()),
+  'secret-words': optional(mapping(secretWord, ciphertexts), new Map<string, readonly string[]>()),
   door: optional(nullable(door), null),
   reaches: optional(list(reached), []),
   volumes: optional(mapping(text, volumeIdentity), new Map<string, ValueOf<typeof volumeIdentity>>()),
@@ -151,8 +168,9 @@ export function instanceJson(config: ProcessConfig, index: number): string {
 }
 
 /** A digest, because the text is logged. A Job has none: stopping it for a change could not apply that change. */
-function environDigest({ kind, environ, secretEnviron }: ProcessConfig): readonly string[] {
-  if (kind === 'Job' || environ.size + secretEnviron.size === 0) return [];
-  const entries = [...environ, ...secretEnviron].map((entry) => JSON.stringify(entry)).sort();
+function environDigest({ kind, environ, secretEnviron, secretFiles, secretWords }: ProcessConfig): readonly string[] {
+  const words = [...secretWords].map((entry) => ['word', ...entry]);
+  const entries = [...environ, ...secretEnviron, ...secretFiles, ...words].map((entry) => JSON.stringify(entry)).sort();
+  if (kind === 'Job' || entries.length === 0) return [];
   return [`"environ_digest":"${createHash('sha256').update(entries.join()).digest('hex').slice(0, 32)}"`];
 }
