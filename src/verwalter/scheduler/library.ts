@@ -6,6 +6,7 @@ import instances from '../../apps/policy/apps/instances.lua';
 import jobs from '../../apps/policy/apps/jobs.lua';
 import leftovers from '../../apps/policy/apps/leftovers.lua';
 import move from '../../apps/policy/apps/move.lua';
+import once from '../../apps/policy/apps/once.lua';
 import place from '../../apps/policy/apps/place.lua';
 import plan from '../../apps/policy/apps/plan.lua';
 import ports from '../../apps/policy/apps/ports.lua';
@@ -16,6 +17,7 @@ import replace from '../../apps/policy/apps/replace.lua';
 import roles from '../../apps/policy/apps/roles.lua';
 import round from '../../apps/policy/apps/round.lua';
 import router from '../../apps/policy/apps/router.lua';
+import secrets from '../../apps/policy/apps/secrets.lua';
 import shape from '../../apps/policy/apps/shape.lua';
 import sharing from '../../apps/policy/apps/sharing.lua';
 import update from '../../apps/policy/apps/update.lua';
@@ -54,6 +56,7 @@ const appSteps = {
   jobs,
   leftovers,
   move,
+  once,
   place,
   plan,
   ports,
@@ -64,6 +67,7 @@ const appSteps = {
   roles,
   round,
   router,
+  secrets,
   shape,
   sharing,
   update,
