@@ -306,6 +306,9 @@ describe('a process', () => {
       secretWords: new Map(),
       door: null,
       reaches: [],
+      ownName: null,
+      aliases: new Map(),
+      restart: 'always',
       volumes: new Map(),
     } as const;
     const json = instanceJson(

@@ -246,7 +246,7 @@ function planInstance(
   env.set('LITHOS_NAME', name).set('LITHOS_CONFIG', process.config);
 
   const { doorNetwork, recordsDir } = sandbox.value;
-  const runsOnce = command !== null || process.kind === 'Job';
+  const mayEnd = command !== null || process.kind === 'Job' || process.restart === 'on-failure';
   // In a door network, the tree adds the link at each start.
   const unbridged = doorNetwork === null ? null : { bridge: null, afterSetup: [] };
   const planWords = encodePlan({
@@ -254,7 +254,7 @@ function planInstance(
     killTimeoutMs: value.killTimeout,
     stopSignal: value.stopSignal,
     // A Daemon must not end, so every end is a failure. A Command or Job that returns 0 has succeeded.
-    normalExitCodes: runsOnce && value.normalExitCodes.length === 0 ? [0] : value.normalExitCodes,
+    normalExitCodes: mayEnd && value.normalExitCodes.length === 0 ? [0] : value.normalExitCodes,
     logFile: logFileOf(master, sandboxName, sandbox.value),
     logLevel: sandbox.value.logLevel ?? master.logLevel,
     output: {
@@ -264,7 +264,7 @@ function planInstance(
       files: master.stdioLogFiles,
     },
     interactive: command !== null && value.interactive,
-    restartInPlaceMs: !runsOnce && value.restartProcessOnly ? value.restartTimeout : null,
+    restartInPlaceMs: !mayEnd && value.restartProcessOnly ? value.restartTimeout : null,
     root: imageRoot,
     idMappedRoot: sandbox.value.idmappedImage && imageMode === null,
     imageMode,
@@ -305,7 +305,8 @@ function planInstance(
       restartTimeoutMs: value.restartTimeout,
       killTimeoutMs: value.killTimeout,
       restartTimeoutMaxMs: value.restartTimeoutMax ?? value.restartTimeout,
-      restartsInPlace: !runsOnce && value.restartProcessOnly,
+      restartsInPlace: !mayEnd && value.restartProcessOnly,
+      ...(process.restart === 'on-failure' && { mayFinish: true }),
       sockets: ports.treeSockets,
       secrets,
       limits: {

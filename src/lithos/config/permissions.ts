@@ -72,7 +72,8 @@ function refusingKey(network: DoorNetwork, own: string, target: string): string 
   return isAllowed ? null : 'allow-sandboxes';
 }
 
-export function networkWish({ sandbox, process: { door, reaches } }: Entry): { network?: NetworkWish } {
+export function networkWish({ sandbox, process }: Entry): { network?: NetworkWish } {
+  const { door, reaches, ownName, aliases } = process;
   const { doorNetwork, resolvConf } = sandbox.value;
   if (doorNetwork === null) return {};
   return {
@@ -82,6 +83,8 @@ export function networkWish({ sandbox, process: { door, reaches } }: Entry): { n
       networks: reaches.filter((target) => allowsNetwork(doorNetwork, target)),
       hostPorts: doorNetwork.hostPorts,
       resolvConf,
+      ...(ownName !== null && { ownName }),
+      ...(aliases.size > 0 && { aliases: Object.fromEntries(aliases) }),
     },
   };
 }

@@ -40,6 +40,8 @@ const reached = scalar('an IPv4 network as 10.0.3.0/24, or a door as SANDBOX/NAM
   parseNetwork(value) !== null || /^[\w-]+(?:@[\w-]+)?\/[\w-]+$/.test(value) ? value : null,
 );
 
+const alias = matching(/^\w[\w.-]{0,252}$/, 'a host name of letters, digits, _, . and -');
+
 const secretFile = record('a secret file', {
   sealed: required(ciphertexts),
   // A secret is text without NUL, so other content is encoded before it is sealed.
@@ -69,6 +71,9 @@ export const processSchema = record('process config', {
   'secret-words': optional(mapping(secretWord, ciphertexts), new Map<string, readonly string[]>()),
   door: optional(nullable(door), null),
   reaches: optional(list(reached), []),
+  'own-name': optional(nullable(configName), null),
+  aliases: optional(mapping(configName, list(alias)), new Map<string, readonly string[]>()),
+  restart: optional(oneOf(['always', 'on-failure']), 'always'),
   volumes: optional(mapping(text, volumeIdentity), new Map<string, ValueOf<typeof volumeIdentity>>()),
 });
 

@@ -10,4 +10,8 @@ export interface NetworkWish {
   readonly hostPorts: readonly NumberRange[];
   /** The file of the host that names its resolvers. */
   readonly resolvConf: string;
+  /** The process of the sandbox that it belongs to. Its name and aliases lead to the instance itself. */
+  readonly ownName?: string;
+  /** Further names, by the process of the sandbox. */
+  readonly aliases?: Readonly<Record<string, readonly string[]>>;
 }

@@ -26,8 +26,8 @@ const supervisorLeaf = 'supervisor.scope';
 
 /** The controllers used by default. `name` is the hierarchy in which systemd manages services. */
 const usualControllers = ['name', 'cpu', 'cpuacct', 'memory', 'blkio', 'pids'];
-/** lithos uses this value for "no limit". memory.limit_in_bytes of v1 accepts any number. */
-const noMemoryLimit = 2 ** 53;
+/** No host has this much, so such a limit is not set and appears in no metric. Apps without a limit use this value. */
+const noMemoryLimit = 2 ** 50;
 
 /** Finds the mounted hierarchies and a process's cgroup in each, given the text of its files in /proc. */
 export function findHierarchies(mountinfo: string, cgroup: string): readonly Hierarchy[] {

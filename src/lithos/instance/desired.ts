@@ -129,6 +129,8 @@ export interface DesiredInstance {
   readonly restartTimeoutMaxMs: number;
   /** The knot starts the program again by itself. */
   readonly restartsInPlace: boolean;
+  /** It is not restarted after it has exited with 0 by itself. */
+  readonly mayFinish?: true;
   /** From the stop signal to SIGKILL. */
   readonly killTimeoutMs: number;
   readonly limits: InstanceLimits;
