@@ -9,9 +9,11 @@ import { namesOf } from './manifest/declaration.ts';
 import { type Heir, inherit } from './manifest/inherit.ts';
 import { appKeys, processKeys } from './manifest/keys.ts';
 import { type Declared, has, hasOwnImage, manifestFile } from './manifest/manifest.ts';
+import { withImageVolumes } from './program/image-volumes.ts';
 import type { ProgramInput } from './program/input.ts';
+import { refuseNewKeys } from './program/newer-keys.ts';
 import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
-import { inheritedVolumes, refuseNewKeys, warnOfJob } from './program/sharing.ts';
+import { inheritedVolumes, warnOfJob } from './program/sharing.ts';
 import { routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
 import { keptBy } from './sources/mode.ts';
@@ -47,7 +49,7 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   const [drafts, sourceOf] = [new Drafts(context), openSources(context)];
   const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
     const inherits = main !== null && own !== main && !hasOwnImage(own) && !own.keys.command;
-    const declared = inherits ? inherit(own, main, heir) : own;
+    const written = inherits ? inherit(own, main, heir) : own;
     // Version 0.2.0 ignored the Dockerfile, so such a project keeps its source.
     if (
       inherits &&
@@ -59,7 +61,8 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
       context.warn(`${own.name} uses the image of ${main.name}. To use the Dockerfile instead, add "build: ." to it.`);
     const isLikeMain = inherits && (has(own.keys, 'run') || own.name === 'run');
     // Without `command`, vagga would look for a child of `run` with the name of this program.
-    const source = await sourceOf(isLikeMain && context.project.kind === 'vagga' ? main : declared);
+    const source = await sourceOf(isLikeMain && context.project.kind === 'vagga' ? main : written);
+    const declared = withImageVolumes(written, source);
     const owner = inherits && !own.keys.files ? main : own;
     const isApart = owner.keys.files || (hasOwnImage(owner) && (owner !== main || site !== null));
     const draft = drafts.of(source, isApart ? owner : null, declared);
@@ -96,7 +99,8 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
     warnOfJob(context, job, main);
     jobInputs.push([await inputOf(job, 'job', settings.below('jobs', job.name)), job.at]);
   }
-  const inherited = main && inheritedVolumes(context, main, await sourceOf(main));
+  const inherited =
+    main && inheritedVolumes(context, withImageVolumes(main, await sourceOf(main)), await sourceOf(main));
   const taskOf = (name: string, its: Declared['keys']): Promise<Input> =>
     inputOf({ name, keys: { ...its, ...inherited }, pathOf: () => name }, 'job', new Settings());
   const prepareInput = keys.prepare && (await taskOf('prepare', { run: keys.prepare }));
@@ -114,6 +118,7 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   return {
     content: {
       format: 1,
+      ...(context.project.compose && { source: 'compose' }),
       image: imageOf(served).id,
       processes: byName(processes),
       jobs: byName(jobs),

@@ -7,6 +7,14 @@ import { type Manifest, manifestFile } from './manifest/manifest.ts';
 import { readManifest } from './manifest/read.ts';
 import type { Starter } from './starter/starter.ts';
 
+/** What a build needs of a Compose project, beside its manifest. */
+export interface ComposeSource {
+  /** The values of build secrets that come from variables. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** Whether a mount of the folder `top` leaves out `path`, which is empty or begins with a slash. */
+  withholds(top: string, path: string): boolean;
+}
+
 export interface Project {
   readonly folder: string;
   /** Not necessarily valid if it comes from the folder. */
@@ -17,6 +25,8 @@ export interface Project {
   readonly kind: ProjectKind | null;
   /** Stands for the Dockerfile that the project lacks. */
   readonly starter?: Starter;
+  /** Set if the manifest is converted from Compose files. */
+  readonly compose?: ComposeSource;
 }
 
 /** Finds the project that contains a folder. Throws a ManifestError. */

@@ -1,5 +1,6 @@
+import { createPrivateKey, createPublicKey, diffieHellman, randomBytes } from 'node:crypto';
 import { hsalsa, xsalsa20poly1305 } from '@noble/ciphers/salsa.js';
-import { ed25519, x25519 } from '@noble/curves/ed25519.js';
+import { ed25519 } from '@noble/curves/ed25519.js';
 import { blake2b } from '@noble/hashes/blake2.js';
 
 /**
@@ -10,12 +11,14 @@ import { blake2b } from '@noble/hashes/blake2.js';
 const keyBytes = 32;
 const nonceBytes = 24;
 const tagBytes = 16;
+const basePoint = Uint8Array.from({ length: keyBytes }, (_, index) => (index === 0 ? 9 : 0));
 
-export function seal(publicKey: Uint8Array, text: Uint8Array): Uint8Array {
+/** A given `secret` must never be used with another text. */
+export function seal(publicKey: Uint8Array, text: Uint8Array, secret: Uint8Array = randomBytes(keyBytes)): Uint8Array {
   const recipient = ed25519.utils.toMontgomery(publicKey);
-  const ephemeral = x25519.keygen();
-  const box = boxOf(ephemeral.secretKey, recipient, nonceOf(ephemeral.publicKey, recipient)).encrypt(text);
-  return new Uint8Array([...ephemeral.publicKey, ...box]);
+  const ephemeral = x25519(secret, basePoint);
+  const box = boxOf(secret, recipient, nonceOf(ephemeral, recipient)).encrypt(text);
+  return new Uint8Array([...ephemeral, ...box]);
 }
 
 /** Null where it was not sealed for this key, or is damaged. */
@@ -37,7 +40,21 @@ function nonceOf(ephemeral: Uint8Array, recipient: Uint8Array): Uint8Array {
 
 /** The key of a box is HSalsa20 of the shared secret under a nonce of zeros. */
 function boxOf(secretKey: Uint8Array, publicKey: Uint8Array, nonce: Uint8Array) {
-  return xsalsa20poly1305(hsalsa20(x25519.getSharedSecret(secretKey, publicKey)), nonce);
+  return xsalsa20poly1305(hsalsa20(x25519(secretKey, publicKey)), nonce);
+}
+
+/** The function of RFC 7748. That of Node.js is faster than one in JavaScript, and a release may have hundreds of boxes. */
+function x25519(scalar: Uint8Array, point: Uint8Array): Uint8Array {
+  const der = (prefix: string, key: Uint8Array): Buffer => Buffer.concat([Buffer.from(prefix, 'hex'), key]);
+  // The prefixes are those of RFC 8410.
+  return diffieHellman({
+    privateKey: createPrivateKey({
+      key: der('302e020100300506032b656e04220420', scalar),
+      format: 'der',
+      type: 'pkcs8',
+    }),
+    publicKey: createPublicKey({ key: der('302a300506032b656e032100', point), format: 'der', type: 'spki' }),
+  });
 }
 
 function words(bytes: Uint8Array): Uint32Array {

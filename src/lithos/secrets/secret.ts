@@ -37,11 +37,15 @@ export function parseWire(text: string): Wire | { readonly problem: string } {
   return { keyHash, namespaceHash, secretHash, cipher: new Uint8Array(Buffer.from(cipher, 'base64')) };
 }
 
-/** Seals a text for a public key as `ssh-keygen` writes it. */
+/**
+ * Seals a text for a public key as `ssh-keygen` writes it. With `isRepeatable`, equal texts give equal results. That
+ * reveals nothing further, because each result has a hash of its text.
+ */
 export function sealSecret(
   publicLine: string,
   namespace: string,
   secret: string,
+  isRepeatable = false,
 ): { readonly wire: string } | { readonly problem: string } {
   const parsed = parsePublicKey(publicLine);
   if ('problem' in parsed) return parsed;
@@ -50,7 +54,8 @@ export function sealSecret(
   }
   if (secret.includes('\0')) return { problem: 'the secret holds a NUL, which no environment variable can' };
   const { publicKey } = parsed;
-  const cipher = seal(publicKey, new TextEncoder().encode(`${namespace}:${secret}`));
+  const text = new TextEncoder().encode(`${namespace}:${secret}`);
+  const cipher = seal(publicKey, text, isRepeatable ? blake2b(text, { key: publicKey, dkLen: 32 }) : undefined);
   const fields = ['v2', keyHashOf(publicKey), textHash(namespace), textHash(secret)];
   return { wire: [...fields, Buffer.from(cipher).toString('base64')].join(':') };
 }

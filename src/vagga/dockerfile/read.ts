@@ -12,8 +12,13 @@ export function dockerfileIn(folder: string): string | null {
   return ['Dockerfile', 'Containerfile', 'dockerfile'].find((name) => existsSync(join(folder, name))) ?? null;
 }
 
-/** `file` and `context` are relative to the project. Throws an error that names the path. */
-export function readDockerfile(project: string, file: string | null, context: string | null): DockerfileInput {
+/** `file` and `context` are relative to the project. `text` replaces the file. Throws an error that names the path. */
+export function readDockerfile(
+  project: string,
+  file: string | null,
+  context: string | null,
+  text: string | null = null,
+): DockerfileInput {
   const folder = resolve(project, context ?? '.');
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new Error(`${context} is not a folder`);
@@ -28,8 +33,8 @@ export function readDockerfile(project: string, file: string | null, context: st
   );
   return {
     context: folder,
-    file: relative(project, path),
-    text: read(path),
+    file: text === null ? relative(project, path) : 'inline Dockerfile',
+    text: text ?? read(path),
     ignore: rules === undefined ? '' : read(rules),
   };
 }

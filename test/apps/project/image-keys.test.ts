@@ -69,6 +69,18 @@ describe('mounts', () => {
     ).toEqual(['/etc/db.conf 3', '/init.d/1.sql 3', '/init.d/more/2.sql 3', '/init.d/own.conf 3']);
   });
 
+  it('are read-only, also inside a volume, unless they are its first content', async () => {
+    const { content, configOf } = await buildDb(
+      'mounts: {/init.d: init, /data/a: db.conf, /seeded: init}\nvolumes: {/data: d, /seeded: s}',
+    );
+    expect(configOf(content.processes.web).readOnlyPaths).toEqual(['/init.d', '/data/a']);
+  });
+
+  it('can keep a path of the image', async () => {
+    const { files } = await buildDb('mounts: {/etc: init, /etc/db.conf: "image:/etc/db.conf"}');
+    expect(files.find(({ path }) => path === '/etc/db.conf')?.size).toBe('of the image'.length);
+  });
+
   it('change only the image of their process', async () => {
     write({ 'bin/server': 'x' });
     const manifest = 'processes: {web: {image: ./db.tar}, other: {run: start, mounts: {/init.d: init}}}';
@@ -87,7 +99,10 @@ it.each([
   ['user: 70000', /:2:1: user: .*only ids below 65536/],
   ['mounts: {/a: missing}', /:2:10: .*missing: not in the project/],
   ['mounts: {/a: /etc}', /relative to the project/],
-  ['mounts: {/a: ../b}', /without \.\./],
   ['mounts: {/init.d: db.conf}', /\/init.d is a folder in the image, but must become a file/],
-  ['mounts: {/data/a: db.conf}\nvolumes: {/data: d}', /the writable folder \/data would hide it/],
+  ['mounts: {/data: init}\ntmpfs: {/data: {}}', /the writable folder \/data would hide it/],
+  ['volumes: {/etc/db.conf: d}', /is a file in the image/],
+  ['volumes: {/a: d/../e}', /without \. and \.\./],
+  ['groups: none', /group none is not in its \/etc\/group/],
+  ['memory: 1Gi\nmemory-limit: 64Mi', /less than memory reserves/],
 ])('refuses %j', (keys, message) => expect(buildDb(keys)).rejects.toThrow(message));

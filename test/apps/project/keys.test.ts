@@ -27,7 +27,10 @@ const sections = [
   { prefix: 'jobs.clean.', keys: jobKeys, manifestWith: (keys: object) => ({ jobs: { clean: { ...job, ...keys } } }) },
 ];
 /** Other keys without which a key has no effect. */
-const needs: Readonly<Record<string, object>> = { init: { 'read-only': false } };
+const needs: Readonly<Record<string, object>> = {
+  init: { 'read-only': false },
+  'read-only-root': { 'read-only': false },
+};
 const cases = sections.flatMap(({ prefix, keys, manifestWith }) =>
   [...byPath(keys)].map(([path, { example }]) => ({
     path: prefix + path,
@@ -36,8 +39,8 @@ const cases = sections.flatMap(({ prefix, keys, manifestWith }) =>
   })),
 );
 
-/** `deploy` reads the first three itself. The other keys need containers, so other tests use them. */
-const notBuiltHere = /^(?:name|cluster|secrets|build-command|.*\.(?:command|build))$/;
+/** `deploy` reads the first three itself. The other keys need containers or Compose files, so other tests use them. */
+const notBuiltHere = /^(?:name|cluster|secrets|build-command|compose\..*|.*\.(?:command|build|image-volumes))$/;
 
 describe('each key of stellwerk.yaml', () => {
   beforeEach(async () => {

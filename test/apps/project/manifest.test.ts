@@ -52,7 +52,6 @@ processes:
     ['volumes: {/data: d}\ninstances: 2', /:2:1: instances: .*at most one/],
     ['port: none\ncheck: /', /cannot be checked/],
     ['cpu: 1\nprocesses: {web: {cpu: 2}}', /:1:1: cpu: processes.web has this key too/],
-    ['processes:\n a: {volumes: {/a: d,\n  /b: d}}', /:3:.*already used by processes.a/],
     ['processes:\n a: {after: b}', /:2:.*after: there is no process b; the app has a/],
     ['after: j\njobs: {j: {run: x, at: "@daily"}}', /:1:.*there is no process j/],
     ['after: web', /:1:.*web would wait for itself: web after web/],
@@ -102,7 +101,7 @@ describe('a manifest from the values of a converter', () => {
     expect(() => manifestFromValues(values, map)).toThrow(
       [
         'compose.yaml: tls: "on"; expected one of auto, own, off; did you mean own?',
-        'compose.yaml:2:3: services.db: "0"; expected a port from 1 to 65535, or none',
+        'compose.yaml:2:3: services.db: "0"; expected a port from 1 to 65535, detect or none',
         'compose.yaml:4:5: services.db.mem_limit: "1"; expected a size of at least 4Mi, such as 256Mi or 2Gi',
         'override.yaml:7:9: processes.db.instances: "-1"; expected a count from 0 to 1000',
       ].join('\n'),

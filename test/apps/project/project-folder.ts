@@ -51,6 +51,7 @@ export async function build(
     outdatedHosts,
     hostArchitectures,
     tell() {},
+    seal: (text: string) => `sealed:${Buffer.from(text).toString('hex')}`,
     warn: (text: string) => warnings.push(text),
     ...more,
   };

@@ -1,26 +1,35 @@
 // Copies files of the project into an image at the paths that `mounts` names.
+
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { toBytes } from '../../../base/byte-text.ts';
+import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { isBelow } from '../../../config/paths.ts';
 import type { Declared } from '../manifest/manifest.ts';
+import { ofImagePrefix } from '../manifest/values.ts';
 import type { BuildContext } from '../sources/source.ts';
 import { readFolder } from './read-folder.ts';
-import type { Items, Tree } from './tree.ts';
+import { type Items, Tree } from './tree.ts';
 
 export function addMounts({ project, cache, buildOutput }: BuildContext, { keys, pathOf }: Declared, tree: Tree): void {
+  if (!keys.mounts) return;
+  const image = new Tree([...tree.items]);
   const read = (source: string): Items => {
+    if (source.startsWith(`${ofImagePrefix}/`)) return image.part(source.slice(ofImagePrefix.length));
     const built = buildOutput && join(buildOutput.folder, source);
     const real = realpathSync(built && existsSync(built) ? built : join(project.folder, source));
     const memory = { cache, key: `mount ${real}` };
     const top = toBytes(`/${basename(real)}`);
-    const wants = (path: string): boolean => (path === top || path.startsWith(`${top}/`)) && !path.endsWith('/.git');
+    const withholds = (path: string): boolean =>
+      project.compose?.withholds(real, fromBytes(path.slice(top.length))) === true;
+    const wants = (path: string): boolean =>
+      (path === top || path.startsWith(`${top}/`)) && !path.endsWith('/.git') && !withholds(path);
     const items = readFolder(dirname(real), { keepsTimes: false, wants, memory });
     if (items.length === 0) throw new Error('it is neither a file nor a folder');
     return items.map(([path, item]) => [path.slice(top.length), item]);
   };
   // A mount inside another one must come after it.
-  for (const [point, source] of [...(keys.mounts ?? [])].sort(([a], [b]) => a.length - b.length)) {
+  for (const [point, source] of [...keys.mounts].sort(([a], [b]) => a.length - b.length)) {
     try {
       tree.replace(point, read(source));
     } catch (error) {
@@ -30,5 +39,11 @@ export function addMounts({ project, cache, buildOutput }: BuildContext, { keys,
         `${source}: ${isMissing ? 'not in the project' : errorText(error)}`,
       );
     }
+  }
+  // A volume inside a mount gets its first content from the image, as it would without the mount.
+  for (const point of keys.volumes?.keys() ?? []) {
+    const isHidden = !keys.mounts.has(point) && [...keys.mounts.keys()].some((other) => isBelow(point, other));
+    if (!isHidden || image.find(point)?.kind !== 'folder') continue;
+    if (![...keys.mounts.keys()].some((other) => isBelow(other, point))) tree.replace(point, image.part(point));
   }
 }

@@ -94,6 +94,16 @@ export class Tree {
     for (const [path, item] of items) this.#put(top === '/' ? path : top + path, item);
   }
 
+  /** The entries at and below a path, in the form that `replace` takes. A missing path gives an empty folder. */
+  part(path: string): Items {
+    const top = toBytes(this.resolve(path));
+    const below = [...this.items].filter(([each]) => each.startsWith(`${top}/`));
+    return [
+      ['', this.items.get(top) ?? { kind: 'folder' }],
+      ...below.map(([each, item]) => [each.slice(top.length), item] as const),
+    ];
+  }
+
   /** Hides what was at the path, as a mount would. The paths of `items` are relative to it, and the first is empty. */
   replace(path: string, items: Items): void {
     const top = toBytes(this.resolve(path));

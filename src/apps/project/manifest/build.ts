@@ -8,6 +8,7 @@ import { key } from './declaration.ts';
 const fields = record('a build', {
   context: optional(nullable(path), null),
   file: optional(nullable(path), null),
+  text: optional(nullable(text), null),
   target: optional(nullable(text), null),
   args: optional(mapping(text, text), new Map<string, string>()),
   secrets: optional(mapping(text, secretSchema), new Map<string, SecretSource>()),
@@ -15,7 +16,14 @@ const fields = record('a build', {
 
 export type Build = ValueOf<typeof fields>;
 
-export const usualBuild: Build = { context: null, file: null, target: null, args: new Map(), secrets: new Map() };
+export const usualBuild: Build = {
+  context: null,
+  file: null,
+  text: null,
+  target: null,
+  args: new Map(),
+  secrets: new Map(),
+};
 
 function withoutNulls(value: object): object {
   return Object.fromEntries(Object.entries(value).filter(([, each]) => each !== null));
@@ -29,7 +37,7 @@ export const buildKey = key({
   default: null,
   inheritedBy: 'all',
   description:
-    'Builds a [Dockerfile](#dockerfiles): the folder of its context, or the keys `context`, `file`, `target`, `args` and `secrets`.',
+    'Builds a [Dockerfile](#dockerfiles): the folder of its context, or the keys `context`, `file`, `text`, `target`, `args` and `secrets`.',
   example: '{file: deploy/Dockerfile, target: server}',
   show: ({ args, secrets, ...rest }) => ({
     ...withoutNulls({ ...rest, context: rest.context ?? '.' }),

@@ -16,7 +16,7 @@ export interface CommandCheck {
 
 export const mostRetries = 1_000;
 
-const byPort = matching(/^(?:tcp|none|\/[!-~]*)$/, 'a path such as /health, tcp, none or {run: COMMAND}');
+const byPort = matching(/^(?:tcp|auto|none|\/[!-~]*)$/, 'a path such as /health, tcp, auto, none or {run: COMMAND}');
 
 const byCommand = record('a check', {
   run: required(run),
@@ -43,9 +43,9 @@ export function checkText(value: string | CommandCheck): unknown {
 export const checkKey = key({
   type: check,
   default: null,
-  defaultText: '`HEALTHCHECK` of the image, else `/` with `http`, else `tcp` if the program listens',
+  defaultText: '`HEALTHCHECK` of the image, else `/` with `http`, else `auto`',
   description:
-    'The [readiness check](deploy.md#checks): `tcp`, `none`, a path that must answer with a status below 500, or `{run: COMMAND}`.',
+    'The [readiness check](deploy.md#checks): `tcp`, `none`, `auto` (`tcp` if the program listens), a path that must answer with a status below 500, or `{run: COMMAND}`.',
   example: '/health',
   show: checkText,
 });

@@ -1,6 +1,6 @@
 import { namesOf } from './declaration.ts';
 import { programKeys } from './keys.ts';
-import { type Declared, has, isPathOf, only } from './manifest.ts';
+import { type Declared, has, isPathOf, only, withoutVariables } from './manifest.ts';
 
 /** `prepare` and `stellwerk run` count as jobs. */
 export type Heir = 'process' | 'job';
@@ -15,11 +15,14 @@ export function inherit(own: Declared, main: Declared, heir: Heir): Declared {
   const taken = shared.filter((name) => name !== 'files' && !has(own.keys, name) && has(main.keys, name));
   const variables = new Map(shared.includes('environ') ? main.keys.environ : null);
   for (const name of own.keys.environ?.keys() ?? []) variables.delete(name);
+  const isInherited = (name: string): boolean =>
+    variables.has(name) || (main.sealed?.environ.has(name) === true && !own.keys.environ?.has(name));
   return {
     name: own.name,
+    ...(heir === 'job' && main.sealed && { sealed: withoutVariables(main.sealed, own.keys.environ) }),
     keys: { ...own.keys, ...only(main.keys, taken), environ: new Map([...variables, ...(own.keys.environ ?? [])]) },
     pathOf(key) {
-      const isVariable = key.startsWith('environ.') && variables.has(key.slice('environ.'.length));
+      const isVariable = key.startsWith('environ.') && isInherited(key.slice('environ.'.length));
       return (isVariable || isPathOf(key, taken) ? main : own).pathOf(key);
     },
   };

@@ -9,10 +9,14 @@ import { mostInstances, usualStopMs } from '../../model/release.ts';
 import { buildKey } from './build.ts';
 import { buildCommandKey } from './build-command.ts';
 import { checkKey } from './check.ts';
+import { composeKey } from './compose-key.ts';
+import { containerKeys } from './container-keys.ts';
 import { checkCron } from './cron.ts';
 import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
 import { publishKey } from './publish.ts';
+import { secretKeys } from './secret-keys.ts';
 import * as values from './values.ts';
+import { volumeUse } from './volume-use.ts';
 
 /** Keys of everything that runs in a container. */
 export const programKeys = {
@@ -88,7 +92,7 @@ export const programKeys = {
     example: '[public]',
   }),
   mounts: key({
-    type: mapping(values.mountPoint, values.projectPath),
+    type: mapping(values.mountPoint, values.mountSource),
     default: null,
     inheritedBy: 'jobs',
     description: '[Files and folders of the project](#mounts) by their path in the container. They are read-only.',
@@ -101,11 +105,20 @@ export const programKeys = {
     description: 'Environment variables in addition to those of the app.',
     example: '{LOG_LEVEL: debug}',
   }),
+  'default-environ': key({
+    type: boolean,
+    default: null,
+    defaultText: '`true`',
+    inheritedBy: 'jobs',
+    description: 'Whether the program gets `PORT` and the [addresses of the processes](#processes) as variables.',
+    example: 'false',
+  }),
+  ...secretKeys,
   memory: key({
     type: values.bytes('4Mi'),
     default: 512 * 1024 ** 2,
     inheritedBy: 'jobs',
-    description: 'The memory that is reserved for each instance. It is also the limit.',
+    description: 'The memory that is reserved for each instance. It is also the default of `memory-limit`.',
     example: '2Gi',
     show: values.sizeText,
   }),
@@ -150,6 +163,7 @@ export const programKeys = {
     example: '5min',
     show: values.durationText,
   }),
+  ...containerKeys,
   reaches: key({
     type: values.oneOrMore(values.reach),
     default: [],
@@ -175,8 +189,8 @@ export const processOnlyKeys = {
   port: key({
     type: values.port,
     default: null,
-    defaultText: 'detected',
-    description: 'The port on which the program listens, or `none`.',
+    defaultText: 'the one that the image exposes, else `detect`',
+    description: 'The port on which the program listens, `detect` or `none`.',
     example: '3000',
   }),
   check: checkKey,
@@ -198,11 +212,38 @@ export const processOnlyKeys = {
     example: '3',
   }),
   volumes: key({
-    type: mapping(values.mountPoint, values.volumeName),
+    type: mapping(values.mountPoint, volumeUse),
     default: new Map<string, string>(),
     description:
-      'The names of persistent volumes by mount point. The process then has one instance and [stays on its host](volumes.md). Several processes may name the same volume.',
+      'Persistent volumes by mount point: `NAME`, or `NAME/FOLDER` for a part. `:ro` at the end forbids writes. The process then has one instance and [stays on its host](volumes.md). Several processes may name the same volume.',
     example: '{/data: uploads}',
+  }),
+  'image-volumes': key({
+    type: boolean,
+    default: null,
+    defaultText: '`false`',
+    description: 'Adds [a volume for each `VOLUME`](volumes.md#volumes-of-the-image) of the image that has none.',
+    example: 'true',
+  }),
+  aliases: key({
+    type: values.oneOrMore(values.hostAlias),
+    default: null,
+    description: 'Further [names](lithos-apps.md#names) by which the programs of the app reach the process.',
+    example: '[shop_db, Database]',
+  }),
+  once: key({
+    type: boolean,
+    default: null,
+    defaultText: '`false`',
+    description: 'Makes it a one-off, which runs to its end in each deployment. It is ready when it has succeeded.',
+    example: 'true',
+  }),
+  restart: key({
+    type: oneOf(['always', 'on-failure']),
+    default: null,
+    defaultText: '`always`',
+    description: 'With `on-failure`, an instance that exits with 0 is finished, and does not start again.',
+    example: 'on-failure',
   }),
   after: key({
     type: values.oneOrMore(values.processName),
@@ -285,6 +326,7 @@ export const appKeys = {
     example: '[public, "!**/*.map"]',
   }),
   'build-command': buildCommandKey,
+  compose: composeKey,
   environ: key({
     type: environment,
     default: null,

@@ -6,10 +6,23 @@ import type { ManifestKeys, ProcessKeyName, ProcessKeys } from './keys.ts';
 
 export const manifestFile = 'stellwerk.yaml';
 
+/** Values of the project that reach the hosts only encrypted. A converter supplies them; stellwerk.yaml has none. */
+export interface Sealed {
+  /** `masked` has the names of variables in place of their values. */
+  readonly environ: ReadonlyMap<string, { readonly value: string; readonly masked: string }>;
+  /** Variables that the program asks for without a value. It gets the secrets with these names. */
+  readonly unset: readonly string[];
+  /** The content for paths of `secret-files`. */
+  readonly files: ReadonlyMap<string, Uint8Array>;
+  /** The text for masked words of `run`, `args` and `check`. */
+  readonly words: ReadonlyMap<string, string>;
+}
+
 /** A process, a job or `prepare`, as the manifest describes it. */
 export interface Declared {
   readonly name: string;
   readonly keys: Partial<ProcessKeys>;
+  readonly sealed?: Sealed;
   /** The path of one of its keys in the manifest. */
   pathOf(key: string): string;
 }
@@ -47,5 +60,10 @@ export function isPathOf(path: string, names: readonly ProcessKeyName[]): boolea
 }
 
 export function routesOf({ name, keys }: Declared): NonNullable<ProcessKeys['http']> {
-  return keys.http ?? (name === 'web' && keys.port !== 'none' ? [{ path: '/' }] : []);
+  return keys.http ?? (name === 'web' && keys.port !== 'none' && !keys.once ? [{ path: '/' }] : []);
+}
+
+/** Removes the variables for which the user has given another value. */
+export function withoutVariables(sealed: Sealed, given: ReadonlyMap<string, string> | null | undefined): Sealed {
+  return { ...sealed, environ: new Map([...sealed.environ].filter(([name]) => !given?.has(name))) };
 }

@@ -15,7 +15,7 @@ export function mistakesOf(manifest: Manifest): readonly Mistake[] {
 /** Between the keys of one program. */
 function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
   const { image, command, run, args, volumes, instances, update, port, http, check, cpu, cpuLimit } = keys;
-  const checksPort = typeof check === 'string' && check !== 'none';
+  const checksPort = typeof check === 'string' && check !== 'none' && check !== 'auto';
   const rules = [
     [image && command, 'command', 'a command of vagga.yaml has its own container; with image, use run'],
     [
@@ -29,6 +29,14 @@ function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
     [port === 'none' && http?.length, 'http', 'a process with port: none cannot answer requests'],
     [port === 'none' && checksPort, 'check', 'a process with port: none cannot be checked by port; use {run: COMMAND}'],
     [cpu && cpuLimit && cpuLimit < cpu, 'cpu-limit', `less than the ${cpu} cores that cpu reserves`],
+    [
+      typeof keys.memoryLimit === 'number' && (keys.memory ?? 0) > keys.memoryLimit,
+      'memory-limit',
+      'less than memory reserves',
+    ],
+    [keys.once && http?.length, 'http', 'a one-off cannot answer requests'],
+    [keys.once && keys.publish?.length, 'publish', 'a one-off has no ports'],
+    [keys.once && (instances ?? 1) !== 1, 'instances', 'a one-off has one instance'],
   ] as const;
   return rules.filter(([applies]) => applies).map(([, key, message]) => [pathOf(key), message]);
 }
@@ -63,18 +71,15 @@ function pathBetween(
 function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
   const mistakes: Mistake[] = [];
   const owners = new Map<string, string>();
-  const claim = (what: string, path: string, scope = ''): void => {
-    const owner = owners.get(`${scope} ${what}`);
-    if (owner === undefined) owners.set(`${scope} ${what}`, path);
+  const claim = (what: string, path: string): void => {
+    const owner = owners.get(what);
+    if (owner === undefined) owners.set(what, path);
     else mistakes.push([path, `${what} is already used by ${owner}`]);
   };
   for (const process of processes) {
     const { name, pathOf } = process;
     claim(`the name ${name}`, `processes.${name}`);
     for (const route of routesOf(process)) claim(`the address ${routeText(route)}`, pathOf('http'));
-  }
-  for (const { name, keys, pathOf } of [...processes, ...jobs]) {
-    for (const [point, volume] of keys.volumes ?? []) claim(`the volume ${volume}`, pathOf(`volumes.${point}`), name);
   }
   for (const domain of keys.redirects ?? []) claim(`the address ${domain}`, 'redirects');
   for (const { name, keys } of jobs) {

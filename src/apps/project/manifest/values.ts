@@ -1,4 +1,5 @@
 // The types of single values in stellwerk.yaml, and the functions that print them.
+import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { domainToASCII } from 'node:url';
 import { isSeq } from 'yaml';
@@ -29,8 +30,17 @@ function nameExcept(reserved: readonly string[]): Schema<string> {
 
 export const appName = nameExcept(reservedAppNames);
 export const processName = nameExcept(reservedProcessNames);
-export const volumeName = nameExcept([]);
 export const secretName = matching(variablePattern, 'the name of a variable, such as API_KEY');
+
+export const hostAlias = matching(/^\w[\w.-]{0,252}$/, 'a host name of letters, digits, _, . and -');
+
+/** Derives a valid name of a process or volume. The result must never change, because it locates stored data. */
+export function nameFrom(text: string): string {
+  const name = (text.toLowerCase().match(/[a-z\d]+/g) ?? []).join('-');
+  if (name !== '' && name.length <= 32) return name;
+  const digest = createHash('sha256').update(text).digest('hex').slice(0, 6);
+  return `${name.slice(-25)}-${digest}`.replace(/^-/, '');
+}
 
 /** A list whose brackets may be left out if it has one item. */
 export function oneOrMore<T>(item: Schema<T>): Schema<readonly T[]> {
@@ -53,11 +63,26 @@ export function duration(least: '0s' | '1s'): Schema<number> {
 }
 
 export function bytes(least: string): Schema<number> {
-  return scalar(`a size of at least ${least}, such as 256Mi or 2Gi`, (value) => {
-    const [, count, unit] = /^(\d+(?:\.\d+)?) ?([kKMGT]i?)B?$/.exec(value) ?? [];
-    const size = Math.round(Number(count ?? 1) * Number(parseInteger(unit === undefined ? value : `1${unit}`)));
-    return Number.isSafeInteger(size) && size >= Number(parseInteger(least)) ? size : null;
-  });
+  return scalar(`a size of at least ${least}, such as 256Mi or 2Gi`, (value) => parseBytes(value, least));
+}
+
+export function parseBytes(value: string, least: string): number | null {
+  const [, count, unit] = /^(\d+(?:\.\d+)?) ?([kKMGT]i?)B?$/.exec(value) ?? [];
+  const size = Math.round(Number(count ?? 1) * Number(parseInteger(unit === undefined ? value : `1${unit}`)));
+  return Number.isSafeInteger(size) && size >= Number(parseInteger(least)) ? size : null;
+}
+
+export const fileMode = scalar('an octal mode such as "0640"', (value) =>
+  /^(?:0o?)?1?[0-7]{3}$/.test(value) ? Number.parseInt(value.replace('o', ''), 8) : null,
+);
+
+export function fileModeText(mode: number): string {
+  return mode.toString(8).padStart(4, '0');
+}
+
+/** A mapping in the form in which users write it. */
+export function mapped<T>(all: ReadonlyMap<string, T>, show: (value: T) => unknown): object {
+  return Object.fromEntries([...all].map(([name, value]) => [name, show(value)]));
 }
 
 export function sizeText(bytes: number): string {
@@ -75,8 +100,12 @@ export function runText(run: Run): string | readonly string[] {
 
 export const cores = decimal({ min: 0.01, max: 4096 }, 'cores');
 
-export const port = scalar<number | 'none'>('a port from 1 to 65535, or none', (value) =>
-  value === 'none' ? value : /^[1-9]\d*$/.test(value) && Number(value) <= 65_535 ? Number(value) : null,
+export const port = scalar<number | 'none' | 'detect'>('a port from 1 to 65535, detect or none', (value) =>
+  value === 'none' || value === 'detect'
+    ? value
+    : /^[1-9]\d*$/.test(value) && Number(value) <= 65_535
+      ? Number(value)
+      : null,
 );
 
 /** Names an image of the Docker or Podman on the user's machine. */
@@ -93,7 +122,10 @@ export const innerPath = checked(path, (value) =>
   /(?:^!?|\/)\.\.(?:\/|$)/.test(value) ? { problem: `${value}: expected a path without ..` } : { value },
 );
 
-export const projectPath = checked(innerPath, (value) =>
+/** Begins a value of `mounts` that names a path of the image. */
+export const ofImagePrefix = 'image:';
+
+export const mountSource = checked(path, (value) =>
   value.startsWith('/') ? { problem: `${value}: expected a path relative to the project` } : { value },
 );
 

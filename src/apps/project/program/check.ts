@@ -24,18 +24,19 @@ const mostReadyMs = 3_600_000;
 
 export function checkOf(input: ProgramDraft, { port, hasRoutes, place }: CheckedProcess): Checking {
   const { declared, source, settings, given } = input;
-  const ofImage = declared.keys.check ? null : healthcheckOf(input, place);
+  const ofImage = declared.keys.check || declared.keys.once ? null : healthcheckOf(input, place);
   const byPort = port === 'none' ? 'none' : port === 'find' && !hasRoutes ? 'auto' : 'tcp';
   const chosen = settings.pick<string | CommandCheck>(
     'check',
-    [given('check', declared.keys.check), [ofImage?.check, source.origin]],
+    [given('check', declared.keys.once ? null : declared.keys.check), [ofImage?.check, source.origin]],
     hasRoutes ? '/' : byPort,
-    (it) => (it === 'auto' ? null : checkText(it)),
+    (it) => (it === 'auto' && !declared.keys.check ? null : checkText(it)),
   );
   const usualMs = processKeys.update.keys['ready-within'].default;
   const readyMs = ofImage?.startPeriodMs ? Math.min(mostReadyMs, ofImage.startPeriodMs + usualMs) : null;
   const readyWithin = [readyMs, source.origin] as const;
-  if (typeof chosen === 'string') return { fields: { check: chosen }, readyWithin };
+  if (typeof chosen === 'string')
+    return { fields: { check: chosen === 'auto' && port === 'none' ? 'none' : chosen }, readyWithin };
   const command = commandOf(input, chosen, place);
   const checkCommand: CheckCommand = ofImage === null ? command : { ...command, ofImage: true };
   return { fields: { check: byPort, checkCommand }, readyWithin };

@@ -11,7 +11,7 @@ export interface ProgramPlace {
   readonly path: string | undefined;
   /** `default-shell` of vagga. */
   readonly shell: readonly string[] | undefined;
-  /** Mount points of host folders, whose content is not known here. */
+  /** Mount points of volumes and host folders, whose content is not known here. */
   readonly foreign: readonly string[];
 }
 

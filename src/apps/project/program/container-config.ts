@@ -50,7 +50,13 @@ export function configText(
   const lines = [
     ...Object.entries(keys).flatMap(([key, value]) => (value === undefined ? [] : `${key}: ${JSON.stringify(value)}`)),
     'volumes:',
-    ...[...volumes].map(([path, { tag, value }]) => `  ${JSON.stringify(path)}: !${tag} ${JSON.stringify(value)}`),
+    ...[...volumes].map(([path, { tag, value }]) => `  ${JSON.stringify(path)}: !${tag} ${fieldsText(value)}`),
   ];
   return `${kept}${lines.join('\n')}\n`;
+}
+
+function fieldsText(value: Volume['value']): string {
+  if (typeof value === 'string' || !('readOnly' in value)) return JSON.stringify(value);
+  const { readOnly, ...rest } = value;
+  return JSON.stringify({ ...rest, 'read-only': readOnly });
 }

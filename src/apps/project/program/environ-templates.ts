@@ -11,6 +11,7 @@ export function environTemplates(
   environ: ReadonlyMap<string, string>,
   ownAddresses: readonly string[],
 ): Pick<Program, 'environTemplates'> {
+  if (declared.keys.defaultEnviron === false) return {};
   const { keys } = project.manifest;
   // A secret overrides the address, and must not become part of a value that is stored in clear text.
   const known = addressVariables(project.manifest).filter((name) => !keys.secrets?.includes(name));

@@ -18,7 +18,7 @@ export function homeOf(
   [uid]: Ids,
   volumes: ReadonlyMap<string, Volume>,
 ): readonly (readonly [name: string, value: string])[] {
-  if (environ.has('HOME')) return [];
+  if (environ.has('HOME') || declared.sealed?.environ.has('HOME')) return [];
   if (source.mode === 'image') {
     const home = homeFolder(uid, tree.read('/etc/passwd')?.toString() ?? '');
     return [['HOME', settings.below('environ').pick('HOME', [[home, '/etc/passwd of the image']], home)]];
@@ -36,12 +36,14 @@ export function environOf(input: ProgramDraft, port: ReleaseProcess['port']): Re
   const { manifest } = project;
   const all = new Map<string, readonly [value: string, origin: string]>();
   all.set('PATH', [defaultPath, 'default']);
-  if (port === 'find') all.set('PORT', [`${usualPort}`, 'default']);
+  const setsPort = declared.keys.defaultEnviron !== false;
+  if (setsPort && port === 'find') all.set('PORT', [`${usualPort}`, 'default']);
   for (const [name, value] of source.environ ?? []) all.set(name, [value, source.origin]);
   for (const [name, value] of own.environ) all.set(name, [value, own.file]);
-  if (typeof port === 'number') all.set('PORT', [`${port}`, 'the value of port']);
+  if (setsPort && typeof port === 'number') all.set('PORT', [`${port}`, 'the value of port']);
   for (const [name, value] of manifest.keys.environ ?? []) all.set(name, [value, manifest.originOf(`environ.${name}`)]);
   for (const [name, value] of declared.keys.environ ?? []) all.set(name, [value, given(`environ.${name}`, value)[1]]);
+  for (const name of declared.sealed?.environ.keys() ?? []) all.delete(name);
   for (const [name, [value, origin]] of all) {
     refuseSubstitution(input, `environ.${name}`, value);
     settings.below('environ').note(name, value, origin);

@@ -1,7 +1,9 @@
 // The keys of a container config that the image mode needs.
+
 import { groupsOf } from '../../../oci/user.ts';
 import { appId } from '../../model/app-sandbox.ts';
 import type { Ids } from '../sources/source.ts';
+import { furtherGroups } from './adjustments.ts';
 import type { ProgramDraft } from './input.ts';
 
 /** In the image mode, /config belongs to the image: many have their volume there. */
@@ -19,11 +21,12 @@ export function imageModeKeys(input: ProgramDraft, user: Ids): Readonly<Record<s
       declared.pathOf('config'),
       `${own.file} has image-mode; set read-only: false instead`,
     );
-  if (!isImageMode) return {};
+  const groups = [...own.supplementaryGroups, ...furtherGroups(input)];
+  if (!isImageMode) return declared.keys.groups ? { 'supplementary-groups': groups } : {};
   return {
     'image-mode': true,
     init: choose('init', [[own.init || null, own.file]]) || undefined,
-    'supplementary-groups': [...new Set([user[1], ...memberships(input, user), ...own.supplementaryGroups])],
+    'supplementary-groups': [...new Set([user[1], ...memberships(input, user), ...groups])],
   };
 }
 

@@ -4,7 +4,7 @@ import type { ProgramDraft } from './input.ts';
 /** The variables PROCESS_HOST and PROCESS_PORT that the scheduler sets. */
 export function addressVariables({ processes }: Manifest): readonly string[] {
   return processes
-    .filter((process) => process.keys.port !== 'none')
+    .filter((process) => process.keys.port !== 'none' && !process.keys.once)
     .map(({ name }) => name.toUpperCase().replaceAll('-', '_'))
     .flatMap((prefix) => [`${prefix}_HOST`, `${prefix}_PORT`]);
 }
@@ -14,6 +14,7 @@ export function addressVariables({ processes }: Manifest): readonly string[] {
  * not count: they are defaults for other places, such as localhost.
  */
 export function ownAddresses({ declared, own, project, outdatedHosts, warn }: ProgramDraft): readonly string[] {
+  if (declared.keys.defaultEnviron === false) return [];
   const { keys } = project.manifest;
   const names = addressVariables(project.manifest)
     .filter((name) => [declared.keys, keys, own].some(({ environ }) => environ?.has(name)))

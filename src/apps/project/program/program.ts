@@ -11,7 +11,9 @@ import { Tree } from '../image/tree.ts';
 import { processKeys } from '../manifest/keys.ts';
 import { errorOf } from '../manifest/manifest.ts';
 import { runText } from '../manifest/values.ts';
+import { volumeNames } from '../manifest/volume-use.ts';
 import { type Candidate, Settings } from '../settings.ts';
+import { adjustments, memoryOf } from './adjustments.ts';
 import { architectureOf } from './architecture.ts';
 import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
@@ -23,10 +25,11 @@ import { configPathOf, imageModeKeys } from './image-mode.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
 import { publishOf } from './publish.ts';
+import { sealedWordsOf, secretsOf } from './secrets.ts';
 import { sharedVolumes, type VolumeMount, volumeMountsOf } from './sharing.ts';
 import { stoppingOf } from './stopping.ts';
 import { userOf } from './user.ts';
-import { checkData, volumesOf } from './volumes.ts';
+import { checkData, readOnlyPaths, volumesOf } from './volumes.ts';
 
 /** The id of the image is known only after all configs are in it. */
 export type Unpacked<T extends Program> = Omit<T, 'image'>;
@@ -34,10 +37,13 @@ export type Unpacked<T extends Program> = Omit<T, 'image'>;
 /** Each connection takes one, so the 1 024 of lithos are too few for a server. */
 const openFiles = 16_384;
 
+/** The time for a one-off, as for `prepare`. */
+const onceMs = 600_000;
+
 export function volumeMounts(program: ProgramInput, isProcess: boolean): readonly VolumeMount[] {
   if (!program.declared.keys.volumes?.size) return [];
   const input = inputOf({ ...program, settings: new Settings() });
-  return volumeMountsOf(input, userOf(input), isProcess);
+  return volumeMountsOf(input, userOf(input), isProcess && !program.declared.keys.once);
 }
 
 /** `mounts` are those of all programs of the release. */
@@ -49,23 +55,26 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   // The exposed port says nothing about another program, or about one that is told another port.
   const isChanged = keys.run || [keys, project.manifest.keys, own].some(({ environ }) => environ?.has('PORT'));
   const exposed = isChanged || own.executable ? null : exposedPort(source, usual.length > 0);
-  const ports = [given('port', keys.port), [exposed, source.origin] as const];
-  const container = addContainer(input, { port: keys.port ?? exposed ?? 'find', run: null, usesSignal: true, mounts });
-  const port = settings.pick<ReleaseProcess['port']>('port', ports, 'find', (it) => (it === 'find' ? null : it));
+  const wish = keys.once ? 'none' : keys.port;
+  const port = wish === 'detect' ? 'find' : (wish ?? exposed ?? 'find');
+  const container = addContainer(input, { port, run: null, usesSignal: true, mounts });
+  if (!keys.once) settings.pick<unknown>('port', [given('port', wish), [exposed, source.origin]], null);
   const routes = choose('http', [], [...usual]);
   // The plan already lists the variables.
   const place = placeOf(input, environOf({ ...input, settings: new Settings() }, port));
   const check = checkOf(input, { port, hasRoutes: routes.length > 0, place });
-  const volumes = [...choose('volumes').values()];
-  const instances = choose('instances', [], volumes.length > 0 ? 1 : null);
+  const volumes = volumeNames(choose('volumes'));
+  if (keys.imageVolumes) choose('image-volumes');
+  const instances = choose('instances', [], volumes.length > 0 || keys.once ? 1 : null);
   const update: ReleaseProcess['update'] = {
     watchMs: choose('update.watch'),
-    readyWithinMs: choose('update.ready-within', [check.readyWithin]),
+    readyWithinMs: choose('update.ready-within', [check.readyWithin, [keys.once ? onceMs : null, 'default']]),
     drainMs: choose('update.drain'),
     order: volumes.length > 0 ? choose('update.order', [], 'stop-first') : choose('update.order'),
   };
   const after = keys.after?.length ? choose('after') : null;
   checkData(input);
+  const { sealedWords } = sealedWordsOf(input, check.fields.checkCommand?.words ?? []);
   return {
     ...container,
     ...(instances === null ? {} : { instances }),
@@ -73,6 +82,10 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
     ...check.fields,
     volumes,
     ...(after && { after }),
+    ...(keys.aliases && { aliases: choose('aliases') ?? [] }),
+    ...(keys.once && choose('once') && { once: true }),
+    ...(keys.restart && choose('restart') === 'on-failure' && !keys.once && { restart: 'on-failure' }),
+    ...(sealedWords && { sealedWords: { ...container.sealedWords, ...sealedWords } }),
     update,
     ...publishOf(input),
   };
@@ -134,21 +147,23 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   const environ = environOf(input, port);
   const place = placeOf(input, environ);
   const [executable = '', ...args] = run === 'idle' ? ['/'] : wordsOf(input, run, place);
-  const memory = choose('memory', [[own.memoryLimit, own.file]]);
+  const memory = memoryOf(input);
   const cpuLimit = choose('cpu-limit', [[own.cpuLimit, own.file]]);
   const cpu = choose('cpu', [], Math.min(processKeys.cpu.default, cpuLimit ?? Number.POSITIVE_INFINITY));
   const user = userOf(input);
   // Keys with a leading underscore are ignored, so the printed plan is a valid manifest.
-  settings.pick(
-    '_work-dir',
-    [
-      [own.workdir, own.file],
-      [source.workdir, source.origin],
-    ],
-    place.workdir,
-  );
+  if (keys.workDir) choose('work-dir');
+  else
+    settings.pick(
+      '_work-dir',
+      [
+        [own.workdir, own.file],
+        [source.workdir, source.origin],
+      ],
+      place.workdir,
+    );
   tree.makeFolder(place.workdir);
-  const volumes = volumesOf(input, user, memory);
+  const volumes = volumesOf(input, user, memory.limit);
   const home = homeOf(input, environ, user, volumes);
   const stopping = stoppingOf(input, usesSignal);
   const config = configPathOf(input);
@@ -159,7 +174,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
     workdir: place.workdir,
     'user-id': user[0],
     'group-id': user[1],
-    'memory-limit': memory,
+    'memory-limit': memory.limit,
     'cpu-limit': cpuLimit,
     'cpu-shares': (keys.cpu ? null : own.cpuShares) ?? Math.min(262_144, Math.round(cpu * 1024)),
     'fileno-limit': own.filenoLimit ?? openFiles,
@@ -168,6 +183,8 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
     'stop-signal': stopping.signal === sigterm ? undefined : signalName(stopping.signal),
     'shared-volumes': sharedVolumes(declared.name, mounts),
     ...imageModeKeys(input, user),
+    ...readOnlyPaths(input, volumes),
+    ...adjustments(input),
     ...(run === 'idle' && { idle: true }),
   };
   const text = configText(own, values, volumes);
@@ -181,22 +198,29 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   return {
     ...(architecture === undefined ? {} : { architecture }),
     ...(source.mode === 'image' && { imageMode: true }),
-    ...{ config, memory, cpu, reaches, labels: Object.fromEntries(labels) },
+    ...{ config, ...memory.fields, cpu, reaches, labels: Object.fromEntries(labels) },
     ...(stopping.withinMs > usualStopMs ? { stopWithinMs: stopping.withinMs } : {}),
-    ...(keys.volumes?.size ? { volumes: [...keys.volumes.values()], user: user[0] } : {}),
+    ...(keys.volumes?.size ? { volumes: volumeNames(keys.volumes), user: user[0] } : {}),
     ...(addresses.length > 0 ? { ownAddresses: addresses } : {}),
     ...environTemplates(input, environ, addresses),
+    ...(keys.defaultEnviron === false && !choose('default-environ') && { ownEnviron: true }),
+    ...secretsOf(input),
+    ...sealedWordsOf(input, args),
   };
 }
 
-function placeOf({ tree, own, source }: ProgramDraft, environ: ReadonlyMap<string, string>): ProgramPlace {
+function placeOf({ declared, tree, own, source }: ProgramDraft, environ: ReadonlyMap<string, string>): ProgramPlace {
   const hasFiles = source.kind === 'oci' && tree.find('/work')?.kind === 'folder';
   return {
     tree,
-    workdir: own.workdir ?? source.workdir ?? (hasFiles ? '/work' : '/'),
-    path: environ.get('PATH'),
+    workdir: declared.keys.workDir ?? own.workdir ?? source.workdir ?? (hasFiles ? '/work' : '/'),
+    path: declared.sealed?.environ.get('PATH')?.value ?? environ.get('PATH'),
     shell: source.shell,
-    foreign: [...own.volumes].filter(([, { tag }]) => tag === 'Readonly').map(([path]) => path),
+    foreign: [
+      ...[...own.volumes].filter(([, { tag }]) => tag === 'Readonly').map(([path]) => path),
+      ...(declared.keys.volumes?.keys() ?? []),
+      ...(declared.keys.secretFiles?.keys() ?? []),
+    ],
   };
 }
 

@@ -1,5 +1,7 @@
 // Decides which programs of a release may have a volume at once, and to whose user it belongs.
+
 import type { Declared } from '../manifest/manifest.ts';
+import { volumeUseOf } from '../manifest/volume-use.ts';
 import type { BuildContext, Ids, Source } from '../sources/source.ts';
 import { configPathOf } from './image-mode.ts';
 import type { ProgramDraft } from './input.ts';
@@ -8,7 +10,9 @@ export interface VolumeMount {
   readonly volume: string;
   readonly program: string;
   readonly config: string;
+  /** It runs permanently. */
   readonly isProcess: boolean;
+  readonly readOnly: boolean;
   /** Programs with the same value would give the files to the same user. */
   readonly owner: string;
   /** False for root without a hint at the user as whom it continues. */
@@ -17,11 +21,12 @@ export interface VolumeMount {
 
 export function volumeMountsOf(input: ProgramDraft, user: Ids, isProcess: boolean): readonly VolumeMount[] {
   const { declared, source, tree } = input;
-  return [...(declared.keys.volumes ?? [])].map(([path, volume]) => {
+  return [...(declared.keys.volumes ?? [])].map(([path, value]) => {
+    const { name: volume, readOnly = false } = volumeUseOf(value);
     const { uid = 0, gid = 0 } = (source.mode === 'image' && tree.find(path)?.attributes) || {};
     const owner = user[0] === 0 ? `root for ${uid}:${gid}` : user.join(':');
-    const needsOwner = user[0] !== 0 || uid !== 0;
-    return { volume, program: declared.name, config: configPathOf(input), isProcess, owner, needsOwner };
+    const needsOwner = !readOnly && (user[0] !== 0 || uid !== 0);
+    return { volume, program: declared.name, config: configPathOf(input), isProcess, readOnly, owner, needsOwner };
   });
 }
 
@@ -35,31 +40,13 @@ export function sharedVolumes(program: string, all: readonly VolumeMount[]): obj
     .flatMap((own): readonly (readonly [string, object])[] => {
       const users = all.filter(({ volume }) => volume === own.volume);
       const processes = users.filter(({ isProcess }) => isProcess);
-      const first = processes.find(({ needsOwner }) => needsOwner) ?? users[0];
+      const first = processes.find(({ needsOwner }) => needsOwner) ?? users.find(({ readOnly }) => !readOnly);
       const ownership = first?.owner === own.owner ? {} : { 'keeps-owner': true };
       if (!own.isProcess) return [[own.volume, { guest: true, ...ownership }]];
-      const others = processes.filter((each) => each !== own).map(({ config }) => config);
+      const others = [...new Set(processes.filter((each) => each.program !== program).map(({ config }) => config))];
       return others.length === 0 ? [] : [[own.volume, { with: others.sort(), ...ownership }]];
     });
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
-}
-
-/** Refuses what the manifest asks for and version 0.2.0 lacks. */
-export function refuseNewKeys({ project: { manifest }, outdatedHosts }: BuildContext): void {
-  if (outdatedHosts.length === 0) return;
-  const refuse = (path: string, what: string): never => {
-    const hosts = outdatedHosts.join(', ');
-    throw manifest.errorAt(path, `${what} needs a newer version of Stellwerk on ${hosts}; upgrade all hosts first`);
-  };
-  const seen = new Set<string>();
-  for (const { keys, pathOf } of manifest.processes) {
-    if (keys.after?.length) refuse(pathOf('after'), 'this key');
-    for (const [point, volume] of keys.volumes ?? []) {
-      if (seen.has(volume)) refuse(pathOf(`volumes.${point}`), 'a shared volume');
-      seen.add(volume);
-    }
-  }
-  for (const { keys, pathOf } of manifest.jobs) if (keys.volumes?.size) refuse(pathOf('volumes'), 'a volume of a job');
 }
 
 /** The volumes of the main program, which `prepare` and `stellwerk run` get. */

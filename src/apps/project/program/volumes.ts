@@ -1,6 +1,8 @@
 // Decides the writable folders of a program.
+
 import { isBelow } from '../../../config/paths.ts';
 import type { Volume } from '../../../lithos/config/container.ts';
+import { volumeUseOf } from '../manifest/volume-use.ts';
 import type { Ids } from '../sources/source.ts';
 import type { ProgramDraft } from './input.ts';
 
@@ -10,13 +12,23 @@ export function volumesOf(
   memory: number,
 ): ReadonlyMap<string, Volume> {
   const volumes = new Map<string, Volume>();
+  const mountPoint = (key: string, path: string): string => {
+    if (tree.find(path)?.kind !== 'file') return tree.makeFolder(path);
+    throw project.manifest.errorAt(
+      declared.pathOf(key),
+      `${path} is a file in the image; only a folder can be mounted`,
+    );
+  };
   for (const [path, volume] of own.volumes) {
     if (volume.tag !== 'Persistent') volumes.set(tree.find(path) ? tree.resolve(path) : tree.makeFolder(path), volume);
   }
-  for (const [path, name] of declared.keys.volumes ?? []) {
-    const value = { path: `/volumes/${name}`, mkdir: true, mode: 0o700, user, group };
-    volumes.set(tree.makeFolder(path), { tag: 'Persistent', value });
+  for (const [path, use] of declared.keys.volumes ?? []) {
+    const { name, ...part } = volumeUseOf(use);
+    const value = { path: `/volumes/${name}`, mkdir: true, mode: 0o700, user, group, ...part };
+    volumes.set(mountPoint(`volumes.${path}`, path), { tag: 'Persistent', value });
   }
+  for (const [path, { size, ...rest }] of (declared.keys.tmpfs && choose('tmpfs')) ?? [])
+    volumes.set(mountPoint(`tmpfs.${path}`, path), { tag: 'Tmpfs', value: { size: size ?? memory, ...rest } });
   // The root of an OCI image in the image mode is writable where its author intended.
   const isWritable = source.mode === 'image' && source.kind === 'oci';
   if (isWritable) {
@@ -31,15 +43,25 @@ export function volumesOf(
   }
   const shm = choose('shm');
   if (shm !== null) volumes.set('/dev/shm', { tag: 'Tmpfs', value: { size: shm, mode: 0o1777 } });
-  for (const point of choose('mounts')?.keys() ?? []) {
-    const above = [...volumes.keys()].find((other) => isBelow(tree.resolve(point), other));
-    if (above === undefined) continue;
+  return volumes;
+}
+
+/** The key `read-only-paths`. A write to a mount must fail, because the next start would discard it. */
+export function readOnlyPaths(input: ProgramDraft, volumes: ReadonlyMap<string, Volume>): object {
+  const { declared, source, tree, choose, project, outdatedHosts } = input;
+  const paths = [...(choose('mounts')?.keys() ?? [])].flatMap((point) => {
+    const real = tree.resolve(point);
+    // This mount is the first content of the volume.
+    if (volumes.get(real)?.tag === 'Persistent') return [];
+    const above = [...volumes.keys()].find((other) => isBelow(real, other));
+    if (above === undefined) return source.mode === 'image' ? [real] : [];
+    if (outdatedHosts.length === 0 && above !== real) return [real];
     throw project.manifest.errorAt(
       declared.pathOf(`mounts.${point}`),
       `the writable folder ${above} would hide it; choose a path outside it`,
     );
-  }
-  return volumes;
+  });
+  return paths.length === 0 ? {} : { 'read-only-paths': paths };
 }
 
 function overlap(a: string, b: string): boolean {
@@ -57,8 +79,12 @@ export function checkData({ declared, source, tree, own, project, warn }: Progra
       `${own.file} has a persistent volume; add volumes: {${path}: NAME}`,
     );
   }
-  // A container config that mounts something else at the path has decided about its content.
-  const settled = [...mounted, ...[...own.volumes.keys()].map((path) => tree.resolve(path))];
+  // Whoever mounts something else at the path has decided about its content.
+  const { tmpfs, mounts } = declared.keys;
+  const settled = [
+    ...mounted,
+    ...[own.volumes, tmpfs, mounts].flatMap((all) => [...(all?.keys() ?? [])]).map((path) => tree.resolve(path)),
+  ];
   for (const path of source.data ?? []) {
     const real = tree.resolve(path);
     if (settled.some((other) => isBelow(real, other))) continue;

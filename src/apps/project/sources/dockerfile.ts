@@ -39,7 +39,7 @@ function requestOf(
   try {
     const input: DockerfileInput =
       starter === undefined || program.keys.build
-        ? readDockerfile(folder, build.file, build.context)
+        ? readDockerfile(folder, build.file, build.context, build.text)
         : {
             context: folder,
             file: `generated Dockerfile for ${starter.title}`,
@@ -49,7 +49,11 @@ function requestOf(
     return {
       ...input,
       ignore: privateIgnore(folder, input, build.secrets),
-      ...{ target: build.target, args: build.args, secrets: buildSecrets(folder, build.secrets, process.env) },
+      ...{
+        target: build.target,
+        args: build.args,
+        secrets: buildSecrets(folder, build.secrets, { ...process.env, ...project.compose?.variables }),
+      },
       ...{ platform: architecture === undefined ? null : `linux/${architecture}`, force, env: process.env },
     };
   } catch (error) {

@@ -1,4 +1,4 @@
-import type { PlanAnswer, PlanRequest, SecretsView } from '../../../apps/model/api.ts';
+import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { buildProject, packRelease } from '../../../apps/project/build.ts';
 import { BuildCache } from '../../../apps/project/cache.ts';
@@ -16,6 +16,7 @@ import { buildText, historyText } from './changes.ts';
 import { hostsForBuild } from './hosts.ts';
 import { withImage } from './image-option.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
+import { chooseSecrets, seal } from './release-secrets.ts';
 import { send, signerOf } from './send.ts';
 import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
 import { deployUnchanged } from './unchanged.ts';
@@ -92,7 +93,8 @@ async function deployProject(
   const sign = isPlan ? null : signerOf(session);
   // Makes the nodes start their placers during the build.
   if (!isPlan) cluster.get('/v1/sync/ticket').catch(() => {});
-  const secrets = chooseSecrets(session, project, await secretsOf(session), settings);
+  const known = await secretsOf(session);
+  const secrets = chooseSecrets(session, project, known, settings);
   if (secrets.refusal !== null && !isPlan) throw new Error(secrets.refusal);
 
   const startMs = performance.now();
@@ -104,6 +106,8 @@ async function deployProject(
   const built = await buildProject(
     {
       ...{ project, cache, ...hosts, tell, warn, force: !options.cache },
+      // A process keeps running only if its unchanged values are sealed as before.
+      seal: (text) => seal(session, known, text, true),
       ...(builder !== 'vagga' && { builder }),
       // The output of --plan must remain a valid manifest.
       ...(!isPlan && { finished: (text: string, ms: number) => report.step('build', text, ms) }),
@@ -144,38 +148,6 @@ async function deployProject(
   const code = await start(session, release, packed.id);
   cache.removeUnused();
   return code;
-}
-
-function chooseSecrets(
-  { app, report }: Session,
-  { manifest }: Project,
-  { secrets, unverified = [] }: SecretsView,
-  settings: Settings,
-): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
-  const set = Object.keys(secrets).sort();
-  const origin = manifest.originOf('secrets');
-  const names = settings.pick(
-    'secrets',
-    [
-      [manifest.keys.secrets, origin],
-      [set, 'stellwerk secret'],
-    ],
-    [],
-  );
-  const unused = set.filter((name) => !names.includes(name));
-  if (unused.length > 0)
-    report.warn(`Not listed in secrets (${origin}), and therefore left out: ${unused.join(', ')}.`);
-  const missing = names
-    .filter((name) => !set.includes(name))
-    .map((name) => `the secret ${name} (${origin}) is not set. Set it:  stellwerk secret ${app} ${name}`);
-  if (unverified.length > 0)
-    missing.unshift(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
-  return {
-    sealed: Object.fromEntries(
-      set.filter((name) => names.includes(name)).map((name) => [name, secrets[name]?.sealed ?? '']),
-    ),
-    refusal: missing.join('\n') || null,
-  };
 }
 
 async function planOf({ app, cluster, report }: Session, request: PlanRequest): Promise<PlanAnswer> {

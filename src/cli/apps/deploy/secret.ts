@@ -7,10 +7,10 @@ import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { accepted } from '../../../client/agent.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
-import { sealSecret } from '../../../lithos/secrets/secret.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { timeText } from '../../cluster/status/text.ts';
 import { appView, patiently } from '../requests.ts';
+import { seal } from './release-secrets.ts';
 import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
 import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
@@ -81,13 +81,6 @@ function list({ app, report }: Session, { secrets }: SecretsView): number {
     lines.length > 0 ? lines : [`${app} has no secrets. Set one:  stellwerk secret ${app} NAME`],
   );
   return exits.fine;
-}
-
-function seal({ app, cluster }: Session, { publicKey }: SecretsView, value: string): string {
-  if (publicKey === null) throw new Error(`${cluster.targets()[0]} is not set up for apps; run there: stellwerk setup`);
-  const sealed = sealSecret(publicKey, app, value);
-  if ('problem' in sealed) throw new Error(sealed.problem);
-  return sealed.wire;
 }
 
 async function store({ app, cluster }: Session, changes: Changes, { takesSeveral }: SecretsView): Promise<void> {

@@ -1,0 +1,55 @@
+// Decides which sealed values a program gets.
+import type { Program, SecretFile } from '../../model/release.ts';
+import { otherSecrets } from '../manifest/secret-keys.ts';
+import type { ProgramDraft } from './input.ts';
+
+type Secrets = Pick<Program, 'secrets' | 'sealed' | 'secretFiles'>;
+
+export function secretsOf(input: ProgramDraft): Secrets {
+  const variables = [...(input.declared.sealed?.environ ?? [])];
+  for (const [name, { masked }] of variables)
+    input.settings.below('_sealed').note(name, masked, input.given(`environ.${name}`, null)[1]);
+  const names = selection(input);
+  const files = [...((input.declared.keys.secretFiles && input.choose('secret-files')) ?? [])];
+  return {
+    ...(names !== null && { secrets: names }),
+    ...(variables.length > 0 && {
+      sealed: Object.fromEntries(variables.map(([name, { value }]) => [name, input.seal(value)])),
+    }),
+    ...(files.length > 0 && {
+      secretFiles: Object.fromEntries(
+        files.map(([path, { secret, ...access }]) => {
+          const content = input.declared.sealed?.files.get(path);
+          const file: SecretFile = content
+            ? { ...access, sealed: input.seal(Buffer.from(content).toString('base64')), base64: true }
+            : { ...access, secret };
+          return [path, file];
+        }),
+      ),
+    }),
+  };
+}
+
+/** Null: all secrets of the release. */
+function selection({ declared, project: { manifest }, choose }: ProgramDraft): readonly string[] | null {
+  const shared = manifest.keys.secrets;
+  if (!declared.keys.secrets) {
+    // The release also has the secrets that only other programs name.
+    const hasOthers = [...manifest.processes, ...manifest.jobs].some(({ keys }) => keys.secrets || keys.secretFiles);
+    return shared && hasOthers ? [...shared, otherSecrets] : null;
+  }
+  const overridden = [declared.keys.environ, manifest.keys.environ, declared.sealed?.environ]
+    .flatMap((variables) => [...(variables?.keys() ?? [])])
+    .concat(declared.sealed?.unset ?? [])
+    .filter((name) => /^[A-Za-z_]\w*$/.test(name));
+  return [...new Set([...(shared ?? []), ...(choose('secrets') ?? []), ...overridden])].sort();
+}
+
+/** `words` are the arguments of the program and the words of its check. */
+export function sealedWordsOf(
+  { declared, seal }: ProgramDraft,
+  words: readonly string[],
+): Pick<Program, 'sealedWords'> {
+  const used = [...(declared.sealed?.words ?? [])].filter(([word]) => words.includes(word));
+  return used.length === 0 ? {} : { sealedWords: Object.fromEntries(used.map(([word, text]) => [word, seal(text)])) };
+}

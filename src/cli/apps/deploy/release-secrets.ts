@@ -1,0 +1,68 @@
+// Selects the secrets of a new release.
+import type { SecretsView } from '../../../apps/model/api.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import type { Project } from '../../../apps/project/locate.ts';
+import type { Manifest } from '../../../apps/project/manifest/manifest.ts';
+import { otherSecrets } from '../../../apps/project/manifest/secret-keys.ts';
+import type { Settings } from '../../../apps/project/settings.ts';
+import { sealSecret } from '../../../lithos/secrets/secret.ts';
+import type { Session } from './session.ts';
+
+export function chooseSecrets(
+  { app, report }: Session,
+  { manifest }: Project,
+  { secrets, unverified = [] }: SecretsView,
+  settings: Settings,
+): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
+  const set = Object.keys(secrets).sort();
+  const origin = manifest.originOf('secrets');
+  const shared = settings.pick(
+    'secrets',
+    [
+      [manifest.keys.secrets, origin],
+      [set, 'stellwerk secret'],
+    ],
+    [],
+  );
+  const origins = new Map([...namedByPrograms(manifest), ...shared.map((name) => [name, origin] as const)]);
+  const unused = set.filter((name) => !origins.has(name));
+  if (unused.length > 0)
+    report.warn(`Not listed in secrets (${origin}), and therefore left out: ${unused.join(', ')}.`);
+  const missing = [...origins]
+    .filter(([name]) => !set.includes(name))
+    .map(([name, place]) => `the secret ${name} (${place}) is not set. Set it:  stellwerk secret ${app} ${name}`);
+  if (unverified.length > 0)
+    missing.unshift(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
+  return {
+    sealed: Object.fromEntries(
+      set.filter((name) => origins.has(name)).map((name) => [name, secrets[name]?.sealed ?? '']),
+    ),
+    refusal: missing.join('\n') || null,
+  };
+}
+
+/** The secrets that single programs require, each with the place that names it. */
+export function namedByPrograms({ processes, jobs, originOf }: Manifest): ReadonlyMap<string, string> {
+  return new Map(
+    [...processes, ...jobs].flatMap(({ keys, sealed, pathOf }) => [
+      ...(keys.secrets ?? [])
+        .filter((name) => name !== otherSecrets)
+        .map((name) => [name, originOf(pathOf('secrets'))] as const),
+      ...[...(keys.secretFiles ?? [])]
+        .filter(([path]) => !sealed?.files.has(path))
+        .map(([path, { secret }]) => [secret, originOf(pathOf(`secret-files.${path}`))] as const),
+    ]),
+  );
+}
+
+export function seal(
+  { app, cluster }: Session,
+  { publicKey }: SecretsView,
+  value: string,
+  isRepeatable = false,
+): string {
+  if (publicKey === null) throw new Error(`${cluster.targets()[0]} is not set up for apps; run there: stellwerk setup`);
+  const sealed = sealSecret(publicKey, app, value, isRepeatable);
+  if ('problem' in sealed) throw new Error(sealed.problem);
+  return sealed.wire;
+}
