@@ -7,6 +7,7 @@ local leftovers = require 'stellwerk/apps/leftovers'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
+local secrets = require 'stellwerk/apps/secrets'
 local shape = require 'stellwerk/apps/shape'
 local sharing = require 'stellwerk/apps/sharing'
 local wanted = require 'stellwerk/apps/wanted'
@@ -106,8 +107,8 @@ function plan.of(round, app, spec, bytes)
     local planned, ambiguity = with_existing(round, app, spec, result.warnings)
     local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)
-    result.refusal = router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place or pause_problem(round, app, spec)
-      or disk_problem(round, bytes, result.warnings)
+    result.refusal = secrets.refusal(app.name, spec) or router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place
+      or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
   end
   return result
 end

@@ -2,6 +2,7 @@
 -- that a new leader needs no file to keep the app running.
 local func = require 'stellwerk/func'
 local json = require 'stellwerk/json'
+local secrets = require 'stellwerk/apps/secrets'
 local releases = {}
 
 local kept_served, kept_failed = 5, 3
@@ -51,16 +52,25 @@ function releases.add(round, app, id, spec)
   return app.releases[1]
 end
 
-local function identity(spec, name)
+local function encoded_identity(spec, name)
   local process, doors = spec.processes[name], {}
   if not process then return nil end
   -- A database does not restart to learn the address of a new process.
-  if #process.volumes == 0 then
+  if #process.volumes == 0 and (not process.ownEnviron or process.environTemplates) then
     for other, each in pairs(spec.processes) do doors[other] = each.port ~= 'none' or nil end
   end
-  return json.encode { process.image, process.config, process.port, process.check, process.reaches, process.labels, spec.secrets, doors, process.ownAddresses,
-    process.environTemplates, process.checkCommand, process.secrets, process.sealed, process.secretFiles, process.sealedWords, process.ownEnviron,
-    process.once, process.restart }
+  return json.encode { process.image, process.config, process.port, process.check, process.reaches, process.labels, secrets.environ(spec, process), doors,
+    process.ownAddresses or false, process.environTemplates or false, process.checkCommand or false, secrets.files(spec, process) or false,
+    process.sealedWords or false, process.ownEnviron or false, process.once or false, process.restart or false }
+end
+
+--- By release and process. A round compares them many times, and never changes a release.
+local identities = setmetatable({}, { __mode = 'k' })
+
+local function identity(spec, name)
+  local known = identities[spec] or {}
+  identities[spec], known[name] = known, known[name] or encoded_identity(spec, name)
+  return known[name]
 end
 
 --- Whether an instance of the process in one release can stand for one in the other.

@@ -6,6 +6,7 @@ local instances = require 'stellwerk/apps/instances'
 local releases = require 'stellwerk/apps/releases'
 local rounds = require 'stellwerk/apps/round'
 local router = require 'stellwerk/apps/router'
+local secrets = require 'stellwerk/apps/secrets'
 local volumes = require 'stellwerk/apps/volumes'
 local roles = {}
 
@@ -20,8 +21,9 @@ local function process_config(app, instance)
     end
   end
   for _, variable in ipairs(program.ownAddresses or {}) do environ[variable] = nil end
-  local addresses = {}
-  for variable, value in pairs(program.environTemplates and environ or {}) do addresses[variable] = not spec.secrets[variable] and value end
+  local addresses, sealed = {}, secrets.environ(spec, program)
+  for variable, value in pairs(program.environTemplates and environ or {}) do addresses[variable] = not sealed[variable] and value end
+  if program.ownEnviron then environ = {} end
   for variable, template in pairs(program.environTemplates or {}) do environ[variable] = template:gsub('%${([%w_]+)}', addresses) end
   -- The tree learns the names from the door table too, but that may arrive after the container has started.
   local reaches = func.map(program.reaches, reach)
@@ -32,7 +34,9 @@ local function process_config(app, instance)
     image = program.image,
     config = program.config,
     environ = environ,
-    ['secret-environ'] = next(spec.secrets) and spec.secrets,
+    ['secret-environ'] = next(sealed) and sealed,
+    ['secret-files'] = secrets.files(spec, program),
+    ['secret-words'] = next(program.sealedWords or {}) and program.sealedWords,
     reaches = reaches[1] and reaches,
     volumes = volumes.expected(app, program),
     door = has_door and { port = app.doors[instance.process], target = tonumber(program.port), drain = program.update.drainMs / 1000 } or nil,
