@@ -32,6 +32,7 @@ const actions = members<AppAction['action']>({
 const phases = members<NonNullable<UpdateState['phase']>>({
   backing: 1,
   prepare: 1,
+  once: 1,
   first: 1,
   switch: 1,
   watch: 1,

@@ -10,6 +10,7 @@ import type {
   JobState,
   KeptRelease,
   Mark,
+  OneOffState,
   ProcessState,
   UpdateState,
   VolumeState,
@@ -128,7 +129,7 @@ const keptRelease = record<KeptRelease>({
 });
 
 const step = record<UpdateStep>({
-  name: oneOf('prepare', 'start', 'watch', 'serve', 'back'),
+  name: oneOf('prepare', 'once', 'start', 'watch', 'serve', 'back'),
   text,
   from: number,
   to: optional(number),
@@ -144,15 +145,25 @@ const update = record<UpdateState>({
   steps: list(step),
   failure: optional(record<At<UpdateState, 'failure'>>({ text, container: optional(text), host: optional(text) })),
   successor: optional(record<At<UpdateState, 'successor'>>({ release: number, by: text })),
-  phase: optional(oneOf('backing', 'prepare', 'first', 'switch', 'watch', 'rest', 'serve', 'back')),
+  phase: optional(oneOf('backing', 'prepare', 'once', 'first', 'switch', 'watch', 'rest', 'serve', 'back')),
   entered: number,
   job: optional(text),
+  once: optional(
+    table(
+      record<OneOffState>({
+        job: optional(text),
+        done: optional(text),
+        waits_for: optional(text),
+        since: optional(number),
+      }),
+    ),
+  ),
   mark: optional(mark),
   unready: optional(table(number)),
 });
 
 const instance = record<InstanceState>({
-  kind: optional(oneOf('job', 'prepare', 'run')),
+  kind: optional(oneOf('job', 'prepare', 'once', 'run')),
   process: text,
   release: number,
   index: number,
@@ -161,6 +172,7 @@ const instance = record<InstanceState>({
   reason: text,
   ready: flag,
   was_ready: flag,
+  finished: flag,
   port: optional(number),
   ports: optional(list(text)),
   detail: optional(text),
@@ -186,6 +198,7 @@ const process = record<ProcessState>({
   busy: flag,
   outdated: flag,
   successor: optional(text),
+  listens: optional(boolean),
 });
 
 const job = record<JobState>({

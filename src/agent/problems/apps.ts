@@ -52,7 +52,9 @@ function ofApp(app: AppState): readonly Finding[] {
   if (app.updates[0]?.outcome === 'running') return warnings;
   const lacking = Object.entries(app.processes).flatMap(([name, { wanted, unplaced }]): readonly Finding[] => {
     const subject = `${app.name}/${name}`;
-    const instances = Object.values(app.instances).filter(({ process, leaving }) => process === name && !leaving);
+    const instances = Object.values(app.instances).filter(
+      ({ process, kind, leaving }) => process === name && !kind && !leaving,
+    );
     const ready = instances.filter((instance) => instance.ready && !instance.failing).length;
     if (ready >= wanted || warnings.some((warning) => warning.subject === subject)) return [];
     const reasons =

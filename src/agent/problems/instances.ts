@@ -94,12 +94,13 @@ function appHints(
   if (found === null) return [];
   const { app, name, release } = found;
   const processes = Object.keys(release?.processes ?? {});
+  const program = programIn(release, name);
   return hintsFor({
     app,
     name,
-    end: appEndText(lastEnd),
+    end: appEndText(lastEnd, program?.memoryLimit),
     output: lastOutput,
-    program: programIn(release, name),
+    program,
     processes,
   });
 }

@@ -76,6 +76,11 @@ export function withStableProblem(before: Series, next: Series): Series {
   return patternOf(before.problem) === patternOf(next.problem) ? { ...next, problem: before.problem } : next;
 }
 
+/** In the problem of a command, everything after the first colon comes from the container. */
+export function withoutOutput(series: Series): Series {
+  return { ...series, problem: series.problem?.replace(/: .*/s, ' (see stellwerk logs)') ?? null };
+}
+
 export function commandOutcome(end: CommandEnd, { timeoutMs, ofImage }: CheckCommand): Outcome {
   const subject = ofImage ? 'the HEALTHCHECK of the image' : 'the command';
   if (end.kind === 'no-session') return { kind: 'unknown', problem: `${subject} cannot run: ${end.reason}` };

@@ -9,6 +9,7 @@ import {
   portPauseAfter,
   resultOf,
   type Series,
+  withoutOutput,
   withStableProblem,
 } from './check-series.ts';
 import type { Probe } from './probe.ts';
@@ -16,6 +17,8 @@ import type { CommandEnd } from './run-command.ts';
 
 export interface CommandProbe extends CheckCommand {
   run(): Promise<CommandEnd>;
+  /** If set, it gets each new problem with the output of the command, and the result has the problem without it. */
+  readonly log?: (problem: string) => void;
 }
 
 export interface CheckTarget {
@@ -91,6 +94,7 @@ export class Checker {
     const outcome = commandOutcome(await command.run(), command);
     const next = withStableProblem(before, nextSeries(before, outcome, performance.now() - startMs));
     if (!this.#record(entry, 'command', next)) return;
+    if (next.problem !== null && next.problem !== before.problem) command.log?.(next.problem);
     const pauseMs = commandPauseAfter(next, command, performance.now() - firstMs);
     entry.timers.command = setTimeout(() => void this.#checkCommand(entry, command, firstMs), pauseMs).unref();
   }
@@ -107,7 +111,8 @@ export class Checker {
 }
 
 function entryResult({ series, target }: Entry): CheckResult {
-  return resultOf(series.port, series.command, target.command?.retries ?? 1);
+  const command = target.command?.log === undefined ? series.command : withoutOutput(series.command);
+  return resultOf(series.port, command, target.command?.retries ?? 1);
 }
 
 function isSame(old: CheckTarget, next: CheckTarget | undefined): boolean {

@@ -3,6 +3,8 @@ import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import { sandboxOf } from '../model/names.ts';
+import { programIn } from '../model/programs.ts';
+import type { Release } from '../model/release.ts';
 import {
   type AppState,
   type AppsState,
@@ -15,6 +17,7 @@ import {
 import type { Checker, CheckTarget } from './checker.ts';
 import type { InstanceFacts } from './facts.ts';
 import { type CheckedProcess, commandOf, instanceFacts, isAdmitted, needsNoPort, portOf } from './instance-facts.ts';
+import { portWaitMs } from './port-wait.ts';
 import { runCommand } from './run-command.ts';
 
 /** An instance that the schedule assigns to this host. */
@@ -31,15 +34,38 @@ export interface LocalInstance {
 export function localInstances(state: AppsState, hostname: string): readonly LocalInstance[] {
   return appsOf(state).flatMap((app) =>
     Object.entries(app.instances).flatMap(([name, instance]) => {
-      if (instance.host !== hostname) return [];
+      if (instance.host !== hostname || instance.finished) return [];
       const spec = specOf(app, instance.release);
       const route = spec?.routes.find(({ process }) => process === instance.process);
       const domain = (route && domainOf(state, app.name, route))?.replace('*', 'www') ?? hostname;
-      const stored = instance.kind ? undefined : spec?.processes[instance.process];
-      const process = stored && { ...stored, hasRoutes: route !== undefined };
+      const process = spec && checkedProcess(app, spec, instance, route !== undefined);
       return [{ app, name, container: containerName(app.name, name), instance, process, domain }];
     }),
   );
+}
+
+function checkedProcess(
+  app: AppState,
+  spec: Release,
+  instance: InstanceState,
+  hasRoutes: boolean,
+): CheckedProcess | undefined {
+  const stored = instance.kind ? undefined : spec.processes[instance.process];
+  if (stored === undefined) return undefined;
+  const [update] = app.updates;
+  const history = {
+    listens: app.processes[instance.process]?.listens,
+    isReady: instance.ready === true,
+    isWatched: update?.release === instance.release && (update.phase === 'first' || update.phase === 'switch'),
+  };
+  return {
+    ...stored,
+    hasRoutes,
+    portWaitMs: portWaitMs(spec, instance.process, stored, history),
+    hidesOutput: [stored.sealed, stored.sealedWords, stored.secretFiles].some(
+      (each) => Object.keys(each ?? {}).length > 0,
+    ),
+  };
 }
 
 function byName({ containers }: TreeStatus): ReadonlyMap<string, ContainerStatus> {
@@ -48,7 +74,7 @@ function byName({ containers }: TreeStatus): ReadonlyMap<string, ContainerStatus
 
 /** Gives the tree the door table and the results of the checks. Returns its status after that. */
 export async function tendDoors(
-  tree: Pick<TreeClient, 'status' | 'putDoors' | 'putChecks' | 'exec'>,
+  tree: Pick<TreeClient, 'status' | 'putDoors' | 'putChecks' | 'exec' | 'logCheck'>,
   checker: Checker,
   locals: readonly LocalInstance[],
   table: DoorTable | null,
@@ -78,7 +104,7 @@ export async function tendDoors(
 
 /** Null: there is nothing to check now. */
 function checkTarget(
-  tree: Pick<TreeClient, 'exec'>,
+  tree: Pick<TreeClient, 'exec' | 'logCheck'>,
   { container: name, instance, process, domain }: LocalInstance,
   container: ContainerStatus,
   agentStartMs: number,
@@ -86,7 +112,9 @@ function checkTarget(
   const { phase, pid, network, startedAtMs } = container;
   if (phase !== 'running' || !pid || !network || !process) return null;
   const [port, given] = [portOf(container, process), commandOf(container, process)];
-  const command = given && { ...given, run: () => runCommand(tree, name, given) };
+  // The output only explains a failure that is reported anyway.
+  const log = (text: string): void => void tree.logCheck(name, text).catch(() => {});
+  const command = given && { ...given, run: () => runCommand(tree, name, given), ...(process.hidesOutput && { log }) };
   if (port !== null) {
     const probe = { address: network.address, port, domain, check: process.check };
     return { pid, probe, command, hasPassed: network.door === 'open' };
@@ -110,7 +138,8 @@ export function containerFacts(
   for (const { app, name, container, instance, process } of locals) {
     const found = containers.get(container);
     const refusal = status.refused?.[`${sandboxOf(app.name)}/${name}`] ?? renderErrors.get(app.name);
-    if (found) facts[`${app.name}/${name}`] = instanceFacts(found, process, checker.result(container), nowMs);
+    const limit = programIn(specOf(app, instance.release), instance.process)?.memoryLimit;
+    if (found) facts[`${app.name}/${name}`] = instanceFacts(found, process, checker.result(container), nowMs, limit);
     else if (refusal && !instance.stopping)
       facts[`${app.name}/${name}`] = { fatal: true, detail: `cannot start: ${refusal}` };
   }

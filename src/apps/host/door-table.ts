@@ -64,7 +64,8 @@ function serving(
   listens: (instance: InstanceState) => unknown,
 ): readonly InstanceState[] {
   const all = Object.values(app.instances).filter(
-    (each) => each.process === process && !each.kind && each.leaving?.part !== 'doors' && !each.stopping,
+    (each) =>
+      each.process === process && !each.kind && !each.finished && each.leaving?.part !== 'doors' && !each.stopping,
   );
   const ready = all.filter((each) => each.ready && listens(each) && !each.shut && !dead.has(each.host));
   // Containers outlive their agent, and restart without a leader. Trying them is better than refusing.

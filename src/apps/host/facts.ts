@@ -54,6 +54,8 @@ export interface AppFacts {
 export interface InstanceFacts {
   /** It gets requests, or has no port and runs. */
   readonly ready?: true | undefined;
+  /** It has `restart: on-failure`, and has exited with 0. */
+  readonly finished?: true;
   readonly port?: number | undefined;
   /** The other ports of a ready instance, as `53/udp`. */
   readonly ports?: readonly string[];

@@ -1,17 +1,18 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
 import type { ContainerEnd, ContainerStatus } from '../../lithos/tree/status.ts';
-import type { CheckCommand, ReleaseProcess } from '../model/release.ts';
+import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './check-series.ts';
 import type { InstanceFacts } from './facts.ts';
+import { usualPortWaitMs } from './port-wait.ts';
 
 export interface CheckedProcess extends Pick<ReleaseProcess, 'port' | 'check' | 'checkCommand' | 'volumes'> {
   /** An HTTP route leads to it. */
   readonly hasRoutes: boolean;
+  /** The result of `portWaitMs`. Absent: the usual time. */
+  readonly portWaitMs?: number;
+  /** The output of its check could quote a sealed value. */
+  readonly hidesOutput?: boolean;
 }
-
-/** A program that does not listen is ready after this time. One with a volume may have to initialize it first. */
-const steadyMs = 2_000;
-const steadyWithVolumeMs = 10_000;
 
 /** Whether the door should be open. `isShut` is the scheduler's finding that other instances pass their checks. */
 export function isAdmitted(check: CheckResult, isShut: boolean): boolean {
@@ -42,15 +43,18 @@ export function instanceFacts(
   process: CheckedProcess | undefined,
   check: CheckResult | undefined,
   nowMs: number,
+  memoryLimit?: Program['memoryLimit'],
 ): InstanceFacts {
   const { phase, lastEnd, restarts } = container;
   if (phase === 'stopping') return {};
   if (container.waitsFor) return { detail: `waits for ${container.waitsFor}, which still has its volume` };
-  if (phase === 'ended') return { result: { ok: lastEnd?.exitCode === 0, text: `ended ${endText(lastEnd)}` } };
-  const ends = lastEnd === null ? {} : { ends: restarts + Number(phase === 'waiting'), last_end: endText(lastEnd) };
+  if (phase === 'ended' && process !== undefined) return { ready: true, finished: true };
+  const end = endText(lastEnd, memoryLimit);
+  if (phase === 'ended') return { result: { ok: lastEnd?.exitCode === 0, text: `ended ${end}` } };
+  const ends = lastEnd === null ? {} : { ends: restarts + Number(phase === 'waiting'), last_end: end };
   if (phase === 'starting' && container.knotPid === null && process?.volumes.length)
     return { ...ends, detail: 'waits while its volume gets the files of the image or another owner' };
-  if (phase !== 'running') return { ...ends, detail: lastEnd === null ? undefined : `has ended ${endText(lastEnd)}` };
+  if (phase !== 'running') return { ...ends, detail: lastEnd === null ? undefined : `has ended ${end}` };
   if (process === undefined) return { ready: true };
 
   return { ...ends, ...whileRunning(container, process, check, nowMs) };
@@ -74,7 +78,9 @@ function whileRunning(
   const port = portOf(container, process);
   if (port !== null) return { ready: network?.door === 'open' || undefined, port, ...checked };
   const ageMs = nowMs - (startedAtMs ?? nowMs);
-  if (ageMs < (process.volumes.length > 0 ? steadyWithVolumeMs : steadyMs)) return {};
+  const usualMs = usualPortWaitMs(process);
+  if (ageMs < (process.portWaitMs ?? usualMs))
+    return ageMs < usualMs ? {} : { detail: 'does not listen yet, although earlier instances did' };
   const problem = portProblem(process, network?.listens ?? []);
   if (problem !== null) return problem;
   if (!hasCommand || check?.hasPassed) return { ready: true, ...checked };
@@ -102,9 +108,9 @@ function reachablePorts(listens: readonly string[]): readonly number[] {
 }
 
 /** The rest of a sentence that begins with "has ended". */
-export function endText(end: ContainerEnd | null): string {
+export function endText(end: ContainerEnd | null, memoryLimit?: Program['memoryLimit']): string {
   if (end?.failure) return `before its start: ${end.failure.message}`;
-  if (end?.oomKilled) return 'at its memory limit';
+  if (end?.oomKilled) return memoryLimit === 'none' ? 'because its host ran out of memory' : 'at its memory limit';
   if (end?.signal) return `by signal ${end.signal}`;
   return end?.exitCode == null ? 'for an unknown reason' : `with code ${end.exitCode}`;
 }

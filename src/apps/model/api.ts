@@ -107,7 +107,7 @@ export interface AppView {
   readonly certificates: readonly CertificateView[];
   readonly processes: readonly ProcessView[];
   readonly jobs: readonly JobView[];
-  /** Containers of jobs, `prepare` and `run`. */
+  /** Containers of jobs, `prepare`, one-offs and `run`. */
   readonly runs: readonly InstanceView[];
   /** Newest first. */
   readonly releases: readonly ReleaseView[];
@@ -122,11 +122,17 @@ export interface AppView {
 export interface ProcessView {
   readonly name: string;
   readonly wanted: number;
+  /** Includes the instances that are finished. */
   readonly ready: number;
+  /** Set for a one-off. It wants no instances, and its container is among the `runs` of the app. */
+  readonly once?: 'waiting' | 'running' | 'done' | 'disabled';
   /** Set while `scale` overrides the manifest. */
   readonly scaled: { readonly by: string; readonly manifest: number | null } | null;
   readonly door: number | null;
+  /** Reserved for each instance. */
   readonly memory: number;
+  /** Absent: the limit is `memory`. */
+  readonly memoryLimit?: number | 'none';
   readonly cpu: number;
   readonly volumes: readonly { readonly name: string; readonly host: string | null; readonly bytes: number | null }[];
   readonly instances: readonly InstanceView[];
@@ -143,7 +149,7 @@ export interface InstanceView {
   readonly container: string;
   readonly host: string;
   readonly release: number;
-  readonly state: 'starting' | 'ready' | 'failing' | 'leaving' | 'draining' | 'lost';
+  readonly state: 'starting' | 'ready' | 'finished' | 'failing' | 'leaving' | 'draining' | 'lost';
   /** Why it is not ready. */
   readonly detail: string | null;
   /** Why it is on this host. */
@@ -183,7 +189,7 @@ export interface UpdateView {
 }
 
 export interface UpdateStep {
-  readonly name: 'prepare' | 'start' | 'watch' | 'serve' | 'back';
+  readonly name: 'prepare' | 'once' | 'start' | 'watch' | 'serve' | 'back';
   readonly text: string;
   readonly from: number;
   /** Absent while the step is under way. */

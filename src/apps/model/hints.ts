@@ -1,10 +1,12 @@
 // Derives from a failed start the keys of stellwerk.yaml that may fix it.
 import { stripVTControlCharacters } from 'node:util';
 import { formatBytes } from '../../base/quantities.ts';
+import { memoryLimitOf } from './process-text.ts';
 
 /** The part of a release's program that hints depend on. */
 export interface HintedProgram {
   readonly memory: number;
+  readonly memoryLimit?: number | 'none';
   readonly imageMode?: true;
   readonly after?: readonly string[];
 }
@@ -82,8 +84,10 @@ const outputRules: readonly Rule[] = [
   [/connection refused|\bECONNREFUSED\b|couldn't connect to server/i, refused],
 ];
 
+const outOfMemoryEnd = /at its memory limit|because its host ran out of memory/;
+
 const endRules: readonly Rule[] = [
-  [/at its memory limit/, outOfMemory],
+  [outOfMemoryEnd, outOfMemory],
   [
     /listens only on (?:(?:127\.[\d.]+|\[::1\]):\d+, )+and/,
     () =>
@@ -107,7 +111,12 @@ const endRules: readonly Rule[] = [
   [/its check: the command did not end/, () => 'If the command needs more time, raise check.timeout.'],
   [
     /times with code 0$/,
-    () => 'A process must keep running in the foreground. Turn off its daemon mode with args or run, or make it a job.',
+    () =>
+      'A process must keep running in the foreground. Turn off its daemon mode with args or run, or make it a job. If it is meant to end, set once: true.',
+  ],
+  [
+    /has not ended within [\d.]+ s$/,
+    () => 'If the one-off needs more time, raise update.ready-within. If it is meant to keep running, remove once.',
   ],
 ];
 
@@ -127,7 +136,7 @@ export function hintsFor(failed: FailedStart): readonly string[] {
   const hints = lines.flatMap((line) => apply(outputRules, line));
   const ofEnd = apply(endRules, failed.end);
   // The kernel's verdict is certain. Otherwise the output usually has the reason for the end.
-  const all = failed.end.includes('at its memory limit') ? [...ofEnd, ...hints] : [...hints, ...ofEnd];
+  const all = outOfMemoryEnd.test(failed.end) ? [...ofEnd, ...hints] : [...hints, ...ofEnd];
   return [...new Set(all)].slice(0, mostHints);
 }
 
@@ -138,15 +147,23 @@ function readOnly({ program }: FailedStart): string {
 }
 
 function noSpace({ program }: FailedStart): string {
-  const limit = program?.imageMode
-    ? `${formatBytes(0.75 * program.memory)}, which is 3/4 of memory`
-    : 'a part of memory';
-  return `Files outside of volumes may use only ${limit}. Raise memory, or add the folder to volumes. If it is a volume, the disk of the host is full.`;
+  const [key, bytes] = [limitKey(program), program && memoryLimitOf(program)];
+  if (bytes === null) return 'A volume or a tmpfs is full. If it is a volume, the disk of the host is full.';
+  const limit =
+    program?.imageMode && bytes ? `${formatBytes(0.75 * bytes)}, which is 3/4 of ${key}` : `a part of ${key}`;
+  return `Files outside of volumes may use only ${limit}. Raise ${key}, or add the folder to volumes. If it is a volume, the disk of the host is full.`;
 }
 
 function outOfMemory({ program }: FailedStart): string {
   const files = program?.imageMode ? ' Files that it writes outside of volumes count as memory.' : '';
-  return `The program needs more memory. Raise memory${program ? `, which is ${formatBytes(program.memory)}` : ''}.${files}`;
+  const bytes = program && memoryLimitOf(program);
+  if (bytes === null)
+    return `The program has no memory limit, so its host or its own heap is full. Set memory to what it needs, so that it gets a host with enough.${files}`;
+  return `The program needs more memory. Raise ${limitKey(program)}${bytes ? `, which is ${formatBytes(bytes)}` : ''}.${files}`;
+}
+
+function limitKey(program: HintedProgram | undefined): string {
+  return program?.memoryLimit === undefined ? 'memory' : 'memory-limit';
 }
 
 function notPermitted({ program }: FailedStart): string {

@@ -49,7 +49,7 @@ export interface AppState {
   readonly changed: number;
   /** The highest number that a release has had. */
   readonly numbered: number;
-  /** Counts the containers of jobs, `prepare` and `run`, so that each gets a new index. */
+  /** Counts the containers of jobs, `prepare`, one-offs and `run`, so that each gets a new index. */
   readonly runs: number;
   readonly release?: number;
   /** The release to which `rollback` returns. */
@@ -119,19 +119,29 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
   readonly since: number;
   readonly failure?: NonNullable<UpdateView['failure']>;
   readonly successor?: NonNullable<UpdateView['successor']>;
-  readonly phase?: 'backing' | 'prepare' | 'first' | 'switch' | 'watch' | 'rest' | 'serve' | 'back';
+  readonly phase?: 'backing' | 'prepare' | 'once' | 'first' | 'switch' | 'watch' | 'rest' | 'serve' | 'back';
   /** When the phase began. */
   readonly entered: number;
   /** The instance that runs `prepare`. */
   readonly job?: string;
+  /** The one-offs that it runs. Absent after its end. */
+  readonly once?: Table<OneOffState>;
   /** The schedule in which the new release began to serve. */
   readonly mark?: Mark;
   /** Since when each watched instance has not been ready. */
   readonly unready?: Table<number>;
 }
 
+/** `Run` in apps/once.lua describes the fields. */
+export interface OneOffState {
+  readonly job?: string;
+  readonly done?: string;
+  readonly waits_for?: string;
+  readonly since?: number;
+}
+
 export interface InstanceState {
-  readonly kind?: 'job' | 'prepare' | 'run';
+  readonly kind?: 'job' | 'prepare' | 'once' | 'run';
   readonly process: string;
   readonly release: number;
   readonly index: number;
@@ -140,6 +150,8 @@ export interface InstanceState {
   readonly reason: string;
   readonly ready?: true;
   readonly was_ready?: true;
+  /** It has `restart: on-failure` and has exited with 0. It counts as ready, and has no container. */
+  readonly finished?: true;
   readonly port?: number;
   /** The other ports that it had when it was last ready, as `53/udp`. */
   readonly ports?: readonly string[];
@@ -176,6 +188,8 @@ export interface ProcessState {
   readonly outdated?: true;
   /** The process that has taken its volume. */
   readonly successor?: string;
+  /** Whether its instances listen. Only for a process that can be ready either way. */
+  readonly listens?: boolean;
 }
 
 export interface JobState {

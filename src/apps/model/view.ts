@@ -73,7 +73,8 @@ function isSettled(app: AppState): boolean {
   );
 }
 
-function stateOf({ lost, leaving, ready, failing }: InstanceState): InstanceView['state'] {
+function stateOf({ lost, leaving, ready, failing, finished }: InstanceState): InstanceView['state'] {
+  if (finished) return 'finished';
   if (lost) return 'lost';
   if (leaving) return ready ? 'leaving' : 'draining';
   if (failing) return 'failing';
@@ -103,16 +104,19 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
 function processViews(app: AppState, { volumeBytes }: AppDetails): readonly ProcessView[] {
   const lost = lostVolumes(app);
   return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null }]) => {
-    const { memory = 0, cpu = 0, volumes = [] } = specOf(app, release)?.processes[name] ?? {};
+    const settings = specOf(app, release)?.processes[name];
+    const { memory = 0, memoryLimit, cpu = 0, volumes = [] } = settings ?? {};
     const instances = instanceViews(app, ({ process, kind }) => process === name && !kind);
     const scaled = app.scaled[name];
     return {
       name,
       wanted,
-      ready: instances.filter(({ state }) => state === 'ready').length,
+      ready: instances.filter(({ state }) => state === 'ready' || state === 'finished').length,
+      ...(settings?.once && { once: settings.instances === 0 ? 'disabled' : oneOffState(app, name) }),
       scaled: scaled === undefined ? null : { by: scaled.by, manifest: scaled.manifest ?? null },
       door: app.doors[name] ?? null,
       memory,
+      ...(memoryLimit !== undefined && { memoryLimit }),
       cpu,
       volumes: volumes.map((volume) => {
         const host = app.volumes[volume] ?? null;
@@ -123,6 +127,13 @@ function processViews(app: AppState, { volumeBytes }: AppDetails): readonly Proc
       ...(lost.some(({ process }) => process === name) && { lacksVolume: true }),
     };
   });
+}
+
+function oneOffState({ instances, updates: [update] }: AppState, name: string): 'waiting' | 'running' | 'done' {
+  if (Object.values(instances).some(({ process, kind, leaving }) => process === name && kind && !leaving))
+    return 'running';
+  const run = update?.failure === undefined ? update?.once?.[name] : undefined;
+  return run === undefined || run.done !== undefined ? 'done' : 'waiting';
 }
 
 function releaseView(app: AppState, release: KeptRelease): ReleaseView {

@@ -8,6 +8,7 @@ import type {
   UsageView,
 } from '../../apps/model/api.ts';
 import { idleVolumeLabels } from '../../apps/model/api.ts';
+import { readyText } from '../../apps/model/process-text.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import { aligned } from '../../terminal/table.ts';
@@ -63,10 +64,11 @@ export function table(rows: readonly (readonly string[])[]): readonly string[] {
   return aligned(rows, { gap: '   ' }).map((line) => `  ${line}`);
 }
 
-function countText({ ready, wanted, scaled }: ProcessView): string {
-  if (scaled === null) return `${ready} of ${wanted}`;
+function countText(process: ProcessView): string {
+  const { scaled } = process;
+  if (scaled === null) return readyText(process);
   const manifest = scaled.manifest === null ? '' : `; stellwerk.yaml says ${scaled.manifest}`;
-  return `${ready} of ${wanted} (scale, by ${scaled.by}${manifest})`;
+  return `${readyText(process)} (scale, by ${scaled.by}${manifest})`;
 }
 
 /** `web1 2, web2 1`, or `web2, volume data 2.1 GiB`. */
@@ -175,7 +177,7 @@ export function unplacedLines(
     ...table(Object.entries(unplaced).sort(([a], [b]) => a.localeCompare(b))),
   ];
   if (peakBytes === null || !Object.values(unplaced).some((reason) => /B free/.test(reason))) return lines;
-  // The value is also the limit, so leave a quarter for peaks between two measurements.
+  // The value is usually also the limit, so leave a quarter for peaks between two measurements.
   const enough = Math.max(32, 2 ** Math.ceil(Math.log2((1.25 * peakBytes) / mebibyte)));
   if (enough * mebibyte >= memory) return lines;
   return [
@@ -194,7 +196,7 @@ export function topLines(apps: readonly MeasuredApp[]): readonly string[] {
       const [rate = '-', errors = '-', time = '-'] = trafficCells(usage?.processes[name]);
       return [
         `${app}/${name}`,
-        process === undefined ? '-' : `${process.ready} of ${process.wanted}`,
+        process === undefined ? '-' : readyText(process),
         ...[rate, errors, time],
         memoryBytes === null ? '-' : formatBytes(memoryBytes),
         cores?.toFixed(2) ?? '-',

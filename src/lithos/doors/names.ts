@@ -58,20 +58,51 @@ export function hostsEntries(reach: Reach, addresses: NameAddresses): ReadonlyMa
   return new Map(
     [...reach].map(([lease, keys]) => [
       lease.name,
-      keys
-        .toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0))
-        .flatMap((key) =>
-          addresses[key] === undefined ? [] : { address: addresses[key], names: namesOf(key, lease) },
-        ),
+      [
+        ...ownEntries(lease),
+        ...keys
+          .toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0))
+          .flatMap((key) => (addresses[key] === undefined ? [] : entriesOf(key, addresses[key], lease))),
+      ],
     ]),
   );
 }
 
-/** `app@billing/api` is `api.billing`, and within its own sandbox also `api`. */
-function namesOf(key: string, lease: Lease): readonly string[] {
+/** A program may bind to its own name, or check itself by it before it is ready. */
+function ownEntries(lease: Lease): readonly HostsEntry[] {
+  const { ownName } = lease.wish;
+  return ownName === undefined ? [] : lineEach(lease.address, [ownName, ...aliasesOf(ownName, lease)]);
+}
+
+/** `app@billing/api` is `api.billing`, and within its own sandbox also `api` and each of its aliases. */
+function entriesOf(key: string, address: string, lease: Lease): readonly HostsEntry[] {
   const [sandbox = '', name = ''] = key.split('/');
-  const short = sandbox === lease.sandbox && name !== 'localhost' ? [name] : [];
-  return [...short, `${name}.${sandbox.replace(/^.*@/, '')}`];
+  const full = `${name}.${sandbox.replace(/^.*@/, '')}`;
+  if (sandbox !== lease.sandbox || name === lease.wish.ownName) return [{ address, names: [full] }];
+  const names = name === 'localhost' ? [full] : [name, full];
+  return [
+    { address, names },
+    ...lineEach(
+      address,
+      aliasesOf(name, lease).filter((alias) => !names.includes(alias)),
+    ),
+  ];
+}
+
+function aliasesOf(name: string, { wish: { aliases = {} } }: Lease): readonly string[] {
+  return Object.hasOwn(aliases, name) ? (aliases[name] ?? []) : [];
+}
+
+/**
+ * The first name of a line is the canonical one, which `hostname -f` prints, and musl ignores the end of a long line.
+ * musl also compares the case, whereas clients that parse a URL convert the name to lower case.
+ */
+function lineEach(address: string, names: readonly string[]): readonly HostsEntry[] {
+  const usable = names.filter((name) => name.toLowerCase() !== 'localhost');
+  return [...groupBy(usable, (name) => name.toLowerCase())].map(([lower, written]) => ({
+    address,
+    names: [...new Set([...written, lower])],
+  }));
 }
 
 /** Also removes the names from other lines. Resolvers return all matches, and a host can have the name of a process. */

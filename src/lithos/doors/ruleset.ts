@@ -296,7 +296,7 @@ function permissions({ sandbox, wish }: Lease, doors: readonly Door[], names: re
     ...doors
       .filter((door) => door.sandbox === sandbox || named(door))
       .map(({ port }) => [asked(gatewayNetwork), tcp, askedPort(port), goto('enter')]),
-    ...names.map(({ address }) => [asked(address), goto('enter')]),
+    ...[...new Set(names.map(({ address }) => address))].map((address) => [asked(address), goto('enter')]),
     ...wish.hostPorts.flatMap((range) =>
       [toThisHost, asked('@hosts')].map((host): Rule => [tcp, { kind: 'asked-port', ...range }, host, accept]),
     ),

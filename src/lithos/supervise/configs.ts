@@ -10,6 +10,7 @@ import { configLog } from '../logs/config-log.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import { earlierEnd, removeJobRecords } from '../tree/job-records.ts';
 import type { ContainerEnd } from '../tree/status.ts';
+import { earlierFinish } from './finished.ts';
 import { isRefused, keptInstances } from './keep.ts';
 import type { State } from './state.ts';
 
@@ -67,9 +68,11 @@ export function treeConfigs({ master, log, nowMs, state, enableDoors, changed }:
 
   function endedJobs(): ReadonlyMap<string, ContainerEnd> {
     return new Map(
-      desired.instances.flatMap(({ name, jobRecord }) => {
-        if (jobRecord === undefined || state().instances.has(name)) return [];
-        const end = earlierEnd(jobRecord, stateDirOf(master.stateDir, name), nowMs());
+      desired.instances.flatMap((wanted) => {
+        const { name, jobRecord } = wanted;
+        if (state().instances.has(name)) return [];
+        const dir = stateDirOf(master.stateDir, name);
+        const end = jobRecord === undefined ? earlierFinish(wanted, dir) : earlierEnd(jobRecord, dir, nowMs());
         return end === null ? [] : [[name, end]];
       }),
     );

@@ -103,7 +103,7 @@ export type Event =
   | {
       readonly kind: 'configured';
       readonly desired: DesiredState;
-      /** By name: the Jobs that an earlier tree has run. */
+      /** By name: the Jobs that an earlier tree has run, and the daemons that have finished under it. */
       readonly endedJobs?: ReadonlyMap<string, ContainerEnd>;
       readonly nowMs: number;
     }

@@ -29,6 +29,7 @@ const sigterm = 15;
  * - Two starts of a name are at least its restart-timeout apart.
  * - A knot that runs the desired definition gets no signal.
  * - A Job is started at most once.
+ * - A daemon with `restart: on-failure` that has exited with 0 starts again only on request or with a new definition.
  * - An instance does not start while another one has one of its exclusive volumes, unless their configs share it.
  */
 export function step(state: State, event: Event): Step {
@@ -186,7 +187,7 @@ function configured(state: State, event: Event & { readonly kind: 'configured' }
       const added = lastEnd === undefined ? done(put(next, fresh)) : afterEnd(next, { ...fresh, lastEnd }, nowMs);
       next = added.state;
       effects.push(...added.effects);
-    } else if (instance.phase === 'ended' && wanted.jobRecord === undefined) {
+    } else if (instance.phase === 'ended' && !staysEnded(instance, wanted)) {
       next = put(next, newInstance(wanted, undefined, nowMs));
     } else if (instance.knot === null || instance.knot.instanceJson === wanted.instanceJson) {
       next = put(next, { ...instance, desired: wanted });
@@ -205,6 +206,10 @@ function configured(state: State, event: Event & { readonly kind: 'configured' }
     effects.push(...retired.effects);
   }
   return { state: { ...next, remembered: new Map() }, effects };
+}
+
+function staysEnded({ desired }: Instance, wanted: DesiredInstance): boolean {
+  return wanted.jobRecord !== undefined || (wanted.mayFinish === true && desired?.instanceJson === wanted.instanceJson);
 }
 
 function newInstance(wanted: DesiredInstance, before: Remembered | undefined, nowMs: number): Instance {
@@ -262,9 +267,9 @@ function restart(state: State, name: string, nowMs: number): Step {
   if (instance === undefined || instance.desired === null || state.stopping) return done(state);
   if (instance.desired.jobRecord !== undefined) return done(state);
   const fresh: Instance = { ...instance, gapMs: null };
-  if (instance.phase === 'waiting') {
+  if (instance.phase === 'waiting' || instance.phase === 'ended') {
     const nextStartAtMs = earliestStart(instance.desired, instance.lastStartMs, null, nowMs);
-    return done(put(state, { ...fresh, nextStartAtMs }));
+    return done(put(state, { ...fresh, phase: 'waiting', nextStartAtMs }));
   }
   const stopped = stop(fresh, nowMs);
   return { state: put(state, stopped.instance), effects: stopped.effects };
@@ -376,7 +381,9 @@ function afterEnd(state: State, instance: Instance, nowMs: number): Step {
     inPlace: 0,
     oomKills: 0,
   };
-  if (record !== undefined) {
+  // Many programs exit with 0 after their stop signal.
+  const hasFinished = desired.mayFinish && end?.exitCode === 0 && instance.stopSentAtMs === null;
+  if (record !== undefined || hasFinished) {
     return { state: put(state, { ...idle, phase: 'ended', nextStartAtMs: null, failing: null }), effects };
   }
   const gapMs = nextGapMs(instance, desired, nowMs);

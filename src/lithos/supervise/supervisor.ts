@@ -5,6 +5,7 @@ import type { DoorNetwork } from '../doors/network.ts';
 import type { ExecTarget } from '../instance/exec.ts';
 import { findKnots } from '../instance/state-dirs.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import { logCheck } from '../tree/check-log.ts';
 import type { ReloadAnswer } from '../tree/client.ts';
 import type { RestartAnswer, TreeStatus } from '../tree/status.ts';
 import { diskMeter, volumePlaces } from '../volumes/disks.ts';
@@ -28,6 +29,8 @@ export interface Supervisor
   reload(only?: string): ReloadAnswer;
   /** Stops an instance so that it restarts. Returns null if it does not exist or could not be started again. */
   restart(name: string, by: string): RestartAnswer | null;
+  /** Adds the problem of a check to the log of an instance. */
+  logCheck(name: string, problem: string): void;
   /** Returns the target for running an additional program in a container. */
   entranceOf(name: string): ExecTarget | { readonly refusal: string };
   /** Stops all containers. `stopped` is called when they have exited. Returns the longest kill-timeout. */
@@ -76,6 +79,10 @@ export function supervisor(options: ChoresOptions): Supervisor {
     },
     putChecks: network.putChecks,
     putReadiness: network.putReadiness,
+    logCheck(name, problem) {
+      if (!state().instances.has(name)) throw new BadRequest(`there is no ${name}`, 404);
+      logCheck(master.stdioLogDir, name, problem, nowMs());
+    },
     entranceOf: (name) => entranceOf(state(), master.stateDir, name),
     start() {
       leaves.open();

@@ -28,6 +28,8 @@ export interface TreeClient {
   putChecks(verdicts: CheckVerdicts): Promise<void>;
   /** Only trees that report `isServing` accept it. */
   putReadiness(verdicts: CheckVerdicts): Promise<void>;
+  /** Adds the problem of a check to the log of `SANDBOX/PROCESS.N`. */
+  logCheck(name: string, problem: string): Promise<void>;
   /** Returns the last measurement, and starts another if that is a minute old. */
   volumes(): Promise<VolumeSizes>;
   /** Reads the folders and records of all volumes. Only trees with `checksVolumes` can. */
@@ -105,6 +107,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     putDoors: async (table) => void (await ask('PUT', '/v1/doors', table)),
     putChecks: async (verdicts) => void (await ask('PUT', '/v1/checks', verdicts)),
     putReadiness: async (verdicts) => void (await ask('PUT', '/v1/readiness', verdicts)),
+    logCheck: async (name, problem) => void (await ask('POST', `/v1/checks/${name}`, { problem })),
     volumes: async () => (await ask('GET', '/v1/volumes')) as VolumeSizes,
     copies: async () => (await ask('GET', '/v1/copies')) as VolumeCopies,
     claimVolume: async (sandbox, volume, claim) => void (await ask('PUT', `/v1/volumes/${sandbox}/${volume}`, claim)),

@@ -8,6 +8,7 @@ import { parseDoorTable, parseVerdicts } from '../doors/requests.ts';
 import type { ExecRefusal } from '../instance/exec.ts';
 import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
 import { BadRequest } from './bad-request.ts';
+import { parseCheckProblem } from './check-log.ts';
 
 export interface SocketHandlers {
   status(): unknown;
@@ -16,6 +17,7 @@ export interface SocketHandlers {
   putDoors(table: DoorTable): void;
   putChecks(verdicts: CheckVerdicts): void;
   putReadiness(verdicts: CheckVerdicts): void;
+  logCheck(name: string, problem: string): void;
   volumes(): unknown;
   copies(): unknown;
   claimVolume(name: string, claim: VolumeClaim): void;
@@ -100,6 +102,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
     '/v1/shutdown': { POST: handlers.shutdown },
     '/v1/doors': { PUT: (body) => handlers.putDoors(parseDoorTable(jsonOf(body))) },
     '/v1/checks': { PUT: (body) => handlers.putChecks(parseVerdicts(jsonOf(body))) },
+    '/v1/checks/NAME': { POST: (body) => handlers.logCheck(name, parseCheckProblem(jsonOf(body))) },
     '/v1/readiness': { PUT: (body) => handlers.putReadiness(parseVerdicts(jsonOf(body))) },
     '/v1/volumes': { GET: handlers.volumes },
     '/v1/volumes/NAME': {

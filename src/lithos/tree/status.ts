@@ -43,7 +43,7 @@ export interface RestartAnswer {
   readonly withinMs: number;
 }
 
-/** `waiting` means that the next start is not due yet. Only a Job becomes `ended`. */
+/** `waiting` means that the next start is not due yet. Only a Job becomes `ended`, or a finished daemon with `restart: on-failure`. */
 export type ContainerPhase = 'waiting' | 'starting' | 'running' | 'stopping' | 'ended';
 
 export interface ContainerStatus {

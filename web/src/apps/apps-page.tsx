@@ -1,5 +1,6 @@
 import './apps.css';
 import type { AppsView, AppView, UsageView } from '../../../src/apps/model/api.ts';
+import { readyText } from '../../../src/apps/model/process-text.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import type { PageProps } from '../lazy-page.tsx';
@@ -61,14 +62,12 @@ function AppEntry({ app, isMeasured }: { app: AppView; isMeasured: boolean }) {
       </h3>
       <div>
         <Headline app={app} now={now} />
-        {app.processes.map(({ name, ready, wanted, instances }) => (
-          <p key={name} class="app-line">
-            <b>{name}</b>
-            <span class={ready < wanted ? 'count missing' : undefined}>
-              {ready} of {wanted}
-            </span>
-            <span>{hostsOf(instances)}</span>
-            <span class="muted">{isMeasured && trafficOf(usage?.processes[name])}</span>
+        {app.processes.map((process) => (
+          <p key={process.name} class="app-line">
+            <b>{process.name}</b>
+            <span class={process.ready < process.wanted ? 'count missing' : undefined}>{readyText(process)}</span>
+            <span>{hostsOf(process.instances)}</span>
+            <span class="muted">{isMeasured && trafficOf(usage?.processes[process.name])}</span>
           </p>
         ))}
         {app.jobs.map((job) => (

@@ -8,6 +8,7 @@ import { TableSection } from './table.tsx';
 const tones: Readonly<Record<InstanceView['state'], Tone>> = {
   starting: 'warn',
   ready: 'good',
+  finished: 'idle',
   failing: 'bad',
   leaving: 'idle',
   draining: 'idle',

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { type AppView, idleVolumeLabels, type ProcessView, type UsageView } from '../../../src/apps/model/api.ts';
+import { memoryLimitOf, readyText } from '../../../src/apps/model/process-text.ts';
 import { formatBytes, formatCpu, unknown } from '../format.ts';
 import { AppButton } from './app-button.tsx';
 import { TableSection } from './table.tsx';
@@ -16,26 +17,34 @@ export function Processes({ app, usage }: { app: AppView; usage: UsageView | nul
         { title: 'Ready', cell: (process) => <Ready {...process} /> },
         {
           title: 'Memory',
-          cell: ({ used, memory }) => (
+          cell: (process) => (
             <>
-              {formatBytes(used?.memoryBytes ?? null)} <small>limit {formatBytes(memory)} each</small>
+              {formatBytes(process.used?.memoryBytes ?? null)} <small>{limitText(process)}</small>
             </>
           ),
         },
         { title: 'CPU', cell: ({ used }) => formatCpu(used?.cores ?? null) },
         { title: 'Last minute', kind: 'text', cell: ({ used }) => trafficOf(used) },
-        { title: 'Actions', kind: 'acts', cell: (process) => <Actions app={app.name} process={process} /> },
+        {
+          title: 'Actions',
+          kind: 'acts',
+          cell: (process) => process.once === undefined && <Actions app={app.name} process={process} />,
+        },
       ]}
     />
   );
 }
 
-function Ready({ ready, wanted, scaled }: ProcessView) {
+function limitText(process: ProcessView): string {
+  const limit = memoryLimitOf(process);
+  return limit === null ? 'no limit' : `limit ${formatBytes(limit)} each`;
+}
+
+function Ready(process: ProcessView) {
+  const { ready, wanted, scaled } = process;
   return (
     <>
-      <span class={ready < wanted ? 'count missing' : undefined}>
-        {ready} of {wanted}
-      </span>{' '}
+      <span class={ready < wanted ? 'count missing' : undefined}>{readyText(process)}</span>{' '}
       {scaled !== null && (
         <small>
           scaled by {scaled.by}

@@ -16,7 +16,8 @@ export function stateOf(app: AppView): { readonly tone: Tone; readonly text: str
   if (down !== undefined) return { tone: 'bad', text: `${down.name} is down` };
   if (short.length > 0) return { tone: 'warn', text: 'instances are missing' };
   if (!app.settled) return { tone: 'warn', text: 'changing' };
-  const isStopped = app.processes.length > 0 && app.processes.every(({ wanted }) => wanted === 0);
+  const lasting = app.processes.filter(({ once }) => once === undefined);
+  const isStopped = lasting.length > 0 && lasting.every(({ wanted }) => wanted === 0);
   return isStopped ? { tone: 'idle', text: 'scaled to 0' } : { tone: 'good', text: 'running' };
 }
 

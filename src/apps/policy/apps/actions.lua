@@ -35,6 +35,7 @@ end
 
 local function process_of(app, name)
   local processes = app.release and releases.spec(app, app.release).processes or {}
+  if (processes[name or ''] or {}).once then return nil, refusal('%s is a one-off: it runs once in each deployment, and has no instances.', name) end
   if processes[name or ''] then return processes[name] end
   return nil, refusal('%s has no process %s. It has: %s.', app.name, tostring(name), next(processes) and table.concat(func.keys(processes), ', ') or 'none')
 end

@@ -32,15 +32,51 @@ function after.order(processes)
   return names, cyclic
 end
 
+--- By release and process.
+local known_ancestors = setmetatable({}, { __mode = 'k' })
+
+--- The processes that this one waits for, directly or through others, as a set.
+---@param spec table
+---@param name string
+---@return table<string, true>
+function after.ancestors(spec, name)
+  local known = known_ancestors[spec] or {}
+  known_ancestors[spec] = known
+  if known[name] then return known[name] end
+  local set = {}
+  for _, other in ipairs(spec.processes[name].after or {}) do
+    set[other] = true
+    for each in pairs(after.ancestors(spec, other)) do set[each] = true end
+  end
+  known[name] = set
+  return set
+end
+
 ---@param app table
 ---@param goal Goal
 ---@return boolean
-local function is_ready(app, goal)
+function after.is_ready(app, goal)
   for _, instance in pairs(app.instances) do
-    local serves = instance.process == goal.name and instance.ready and not (instance.failing or instance.leaving or instance.replace)
+    local serves = instance.process == goal.name and instance.ready and not (instance.kind or instance.failing or instance.leaving or instance.replace)
     if serves and releases.alike(releases.spec(app, instance.release), goal.spec, goal.name) then return true end
   end
   return false
+end
+
+--- The key `after` of the goal. A one-off stands for the processes that it waits for.
+---@param goal Goal
+---@return string[]
+local function direct(goal)
+  local names, is_seen = {}, {}
+  local function add(process)
+    for _, name in ipairs(process.after or {}) do
+      local other = not is_seen[name] and goal.spec.processes[name]
+      is_seen[name] = true
+      if other and other.once then add(other) elseif other then names[#names + 1] = name end
+    end
+  end
+  add(goal.program)
+  return names
 end
 
 --- The first process for which a new instance of the goal must wait. One that is scaled to 0 does not count.
@@ -50,12 +86,12 @@ end
 ---@return string?
 function after.awaited(app, goals, goal)
   local coming = (releases.update(app) or {}).release
-  for _, name in ipairs(goal.program.after or {}) do
+  for _, name in ipairs(direct(goal)) do
     local other = goals[name]
     if other and goal.release == coming then other = other.canary or other end
     -- The old release never waits for the new one, which may have the opposite order.
     local counts = other and other.count > 0 and (goal.release == coming or other.release ~= coming)
-    if counts and not is_ready(app, other) then return name end
+    if counts and not after.is_ready(app, other) then return name end
   end
   return nil
 end

@@ -14,15 +14,15 @@ function instances.container(app, instance) return ('app@%s/%s.0'):format(app.na
 
 function instances.program(app, instance)
   local spec, kind = releases.spec(app, instance.release), instance.kind
-  if not kind then return spec.processes[instance.process] end
+  if not kind or kind == 'once' then return spec.processes[instance.process] end
   return kind == 'job' and spec.jobs[instance.process] or kind == 'run' and spec.shell or spec.prepare
 end
 
---- `prepare` and `run` reserve no room if they have volumes. They can run on only one host, which may be full.
+--- `prepare`, one-offs and `run` reserve no room if they have volumes. They can run on only one host, which may be full.
 function instances.room(app, instance)
   local program = instances.program(app, instance)
-  local is_bound = (instance.kind == 'prepare' or instance.kind == 'run') and (program.volumes or {})[1]
-  return is_bound and { memory = 0, cpu = 0 } or program
+  local is_bound = instance.kind and instance.kind ~= 'job' and (program.volumes or {})[1]
+  return (is_bound or instance.finished) and { memory = 0, cpu = 0 } or program
 end
 
 --- What its host reports about it, or nil.
@@ -62,7 +62,7 @@ local function is_held(round, app, instance)
     or has_stray_holder(round, app, instance)
 end
 
---- `instance` has `process`, `release` and `reason`. Its `kind` is absent, 'job', 'prepare' or 'run'.
+--- `instance` has `process`, `release` and `reason`. Its `kind` is absent, 'job', 'prepare', 'once' or 'run'.
 function instances.start(round, app, host, instance)
   -- lithos starts a job only once per name.
   if instance.kind then app.runs = app.runs + 1 end
@@ -100,7 +100,7 @@ end
 --- With `counts`, only the instances for which it returns true count.
 function instances.holder(app, program, counts)
   for _, instance in pairs(program.volumes[1] and app.instances or {}) do
-    local volume = volumes.shared(program, instances.program(app, instance))[1]
+    local volume = not instance.finished and volumes.shared(program, instances.program(app, instance))[1]
     if volume and (not instance.lost or app.volumes[volume] == instance.host) and (not counts or counts(instance)) then return instance end
   end
   return nil
@@ -128,7 +128,7 @@ function instances.follow_volumes(round, app)
   for _, instance in pairs(next(app.volumes) and app.instances or {}) do
     if instance.held and not instance.leaving and not is_held(round, app, instance) then instance.held = nil end
     -- apps/jobs ends the others with a result.
-    if not instance.kind and instances.loses_volume(app, instance) then instances.retire(round, app, instance) end
+    if not (instance.kind or instance.finished) and instances.loses_volume(app, instance) then instances.retire(round, app, instance) end
   end
 end
 
@@ -140,8 +140,11 @@ function instances.observe(round, app)
   for name, instance in pairs(app.instances) do
     local host = round:host(instance.host)
     local reported, is_gone = host.facts and host.facts.instances, false
-    instance.lost = not host.alive and (instance.lost or round.now) or nil
-    if instance.lost then
+    instance.lost = not (host.alive or instance.finished) and (instance.lost or round.now) or nil
+    if instance.finished then
+      -- It has no container any more, so it does not depend on its host.
+      is_gone = instance.leaving
+    elseif instance.lost then
       -- It may still use its volume when the host returns, and its successor must wait for that.
       local has_volume = not app.removing and place.home(app, instances.program(app, instance)) == host.name
       instance.ready, is_gone = nil, instance.leaving and not has_volume
@@ -151,7 +154,7 @@ function instances.observe(round, app)
       facts = facts or {}
       instance.ready, instance.port, instance.detail = facts.ready, facts.port, facts.detail
       instance.failing = facts.failing and (instance.failing or round.now) or nil
-      instance.was_ready = instance.was_ready or facts.ready
+      instance.was_ready, instance.finished = instance.was_ready or facts.ready, facts.finished
     end
     if is_gone then
       app.instances[name] = nil

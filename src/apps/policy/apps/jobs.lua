@@ -1,4 +1,4 @@
---- Runs programs once: scheduled jobs, `prepare`, and the containers of `stellwerk run`.
+--- Runs programs once: scheduled jobs, `prepare`, one-offs, and the containers of `stellwerk run`.
 local cron = require 'stellwerk/cron'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
@@ -42,6 +42,20 @@ local function result_of(round, app, instance)
   return facts.result and { ok = facts.result.ok, text = facts.result.text }
 end
 
+--- The result of a one-off that has exceeded its time. The limit also applies after its update has been superseded.
+local function overdue(round, app, instance)
+  local limit_ms = instance.kind == 'once' and not instance.pending and instances.program(app, instance).update.readyWithinMs
+  return limit_ms and round:reached(instance.since + limit_ms) and { ok = false, text = ('has not ended within %g s'):format(limit_ms / 1000) } or nil
+end
+
+--- Whether a one-off has not started, and its update has failed or has been superseded.
+local function is_abandoned(app, instance)
+  if instance.kind ~= 'once' or not (instance.pending or instance.held) then return false end
+  local update = releases.update(app)
+  local run = update and not update.failure and (update.once or {})[instance.process]
+  return not run or run.job ~= instances.name(instance)
+end
+
 local function follow(round, app, instance)
   local job = instance.kind == 'job' and app.jobs[instance.process]
   if instance.pending and instance.lost and not instance.on_leader then
@@ -50,8 +64,12 @@ local function follow(round, app, instance)
     if job then job.timer.next = instance.since end
     return
   end
-  if instance.pending and instances.is_applied(round, instance.pending) then instance.pending = nil end
-  local result = result_of(round, app, instance)
+  if is_abandoned(app, instance) then return instances.retire(round, app, instance) end
+  if instance.pending and instances.is_applied(round, instance.pending) then
+    instance.pending = nil
+    if instance.kind == 'once' then instance.since = round.now end
+  end
+  local result = result_of(round, app, instance) or overdue(round, app, instance)
   instance.result = result
   if result or app.removing or instance.expires and round:reached(instance.expires) then instances.retire(round, app, instance) end
   if result and job then

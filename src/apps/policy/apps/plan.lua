@@ -4,6 +4,7 @@ local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local json = require 'stellwerk/json'
 local leftovers = require 'stellwerk/apps/leftovers'
+local once = require 'stellwerk/apps/once'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
@@ -50,6 +51,17 @@ local function pause_problem(round, app, spec)
   return nil
 end
 
+--- A one-off needs its room only for a while, so this checks only the other properties of the hosts.
+local function one_off_problem(round, app, spec)
+  for name in pairs(once.runs(spec) or {}) do
+    local demand = func.copy(spec.processes[name])
+    demand.memory, demand.cpu = -math.huge, -math.huge
+    local host, reasons = place.choose(round, app, demand, {}, true)
+    if not host then return ('%s/%s: %s'):format(app.name, name, place.text(spec.processes[name], reasons)) end
+  end
+  return nil
+end
+
 --- Places the release as if the app's instances had ended.
 local function predict(round, app, spec, processes)
   local free, problem = func.map(round.host_list, function(host) return { host.free_memory, host.free_cpu } end), nil
@@ -57,7 +69,7 @@ local function predict(round, app, spec, processes)
   for _, instance in pairs(app.instances) do place.reserve(round:host(instance.host), instances.room(app, instance), -1) end
   for name, process in pairs(spec.processes) do
     local placed, entry = {}, { name = name, memory = process.memory, cpu = process.cpu, hosts = {}, unplaced = json.null }
-    entry.wanted, processes[#processes + 1] = wanted.count(round, app, spec, name), entry
+    entry.wanted, processes[#processes + 1] = wanted.count(round, app, spec, name), not process.once and entry or nil
     local demand = sharing.demand(app, spec, process)
     while #placed < entry.wanted do
       local host, reasons = place.choose(round, app, demand, placed, true)
@@ -108,7 +120,7 @@ function plan.of(round, app, spec, bytes)
     local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)
     result.refusal = secrets.refusal(app.name, spec) or router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place
-      or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
+      or one_off_problem(round, app, spec) or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
   end
   return result
 end

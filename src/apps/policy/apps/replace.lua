@@ -25,6 +25,7 @@ end
 local function matches(app, instance, goal) return goal and releases.alike(releases.spec(app, instance.release), goal.spec, goal.name) end
 
 local function must_move(round, app, instance, goal)
+  if instance.finished then return false end
   local host, home = round:host(instance.host), place.home(app, goal.program)
   if home then return home ~= host.name end
   local is_stuck = not instance.was_ready and host.facts and host.facts.problem and round:reached(instance.since + stuck_ms)
@@ -38,7 +39,7 @@ local function sorted(round, app, goal, all)
     local host = round:host(instance.host)
     local list = matches(app, instance, goal) and group.current or matches(app, instance, goal.canary) and group.canaries
     local has_failed = not list and not instance.ready and not releases.find(app, instance.release).served
-    if host.stopped or has_failed then instances.retire(round, app, instance) end
+    if host.stopped and not instance.finished or has_failed then instances.retire(round, app, instance) end
     if instance.leaving then
       group.leaving = group.leaving + (instance.lost and 0 or 1)
     else
@@ -84,7 +85,7 @@ end
 local function in_the_way(round, app, goal, list)
   for index, instance in ipairs(list) do
     local host = round:host(instance.host)
-    local fits = place.fits_instead(app, goal.program, host, instances.program(app, instance))
+    local fits = place.fits_instead(app, goal.program, host, instances.room(app, instance))
     if fits and round:has_image(host, app, goal.program.image) then return index end
   end
   return nil
@@ -143,7 +144,7 @@ end
 local function spread_out(round, app, goal, all)
   if #all < 2 or #all ~= goal.count or releases.update(app) then return end
   for _, instance in ipairs(all) do
-    if instance.host ~= all[1].host or not instance.ready or instance.replace or instance.leaving then return end
+    if instance.host ~= all[1].host or not instance.ready or instance.finished or instance.replace or instance.leaving then return end
   end
   local host = place.choose(round, app, goal.program, all)
   if host and host.name ~= all[1].host then all[#all].replace = true end
@@ -164,7 +165,15 @@ local function follow_after(round, app, goals, goal, list)
   end
 end
 
---- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy, successor] }` by process.
+--- Whether the ready instances listen, or the last ones did. Nil: unknown, or the settings of the process say it.
+local function listens(goal, all, before)
+  if goal.program.port ~= 'find' or goal.program.check ~= 'auto' then return nil end
+  if count_of(all, 'port') > 0 then return true end
+  if count_of(all, 'ready') > 0 then return false end
+  return before and before.listens
+end
+
+--- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy, successor, listens] }` by process.
 function replace.step(round, app)
   local goals, by_process = wanted.goals(round, app), {}
   for _, instance in pairs(app.instances) do
@@ -176,6 +185,7 @@ function replace.step(round, app)
       instances.retire(round, app, instance, 'routes')
     end
   end
+  local before = app.processes
   app.processes = {}
   local programs, update = {}, releases.update(app)
   for name, goal in pairs(goals) do programs[name] = goal.program end
@@ -183,6 +193,7 @@ function replace.step(round, app)
   for _, name in ipairs((after.order(programs))) do
     local goal = goals[name]
     local all, report = by_process[name] or {}, { release = goal.release, wanted = goal.count, successor = goal.successor }
+    report.listens = listens(goal, all, before[name])
     judge_checks(round, app, all)
     spread_out(round, app, goal, all)
     local group = sorted(round, app, goal, all)

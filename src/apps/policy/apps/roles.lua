@@ -12,7 +12,23 @@ local roles = {}
 
 local function reach(target) return target:find '^[%l%d][%l%d-]*/' and 'app@' .. target or target end
 
-local function process_config(app, instance)
+--- By process. An instance that an update has kept follows the serving release, and learns new names from the coming one.
+local function aliases_of(app, instance)
+  local own, coming = releases.spec(app, instance.release), (releases.update(app) or {}).release
+  local is_fixed = instance.kind or instance.release == coming
+  local found, owners = {}, {}
+  for _, spec in ipairs(is_fixed and { own } or { releases.spec(app, app.release) or own, coming ~= app.release and releases.spec(app, coming) or nil }) do
+    for name, process in pairs(spec.processes) do
+      for _, alias in ipairs(process.aliases or {}) do
+        owners[alias] = owners[alias] or spec
+        if owners[alias] == spec then found[name] = found[name] or {} table.insert(found[name], alias) end
+      end
+    end
+  end
+  return next(found) and found or nil
+end
+
+local function process_config(round, app, instance)
   local spec, program, environ = releases.spec(app, instance.release), instances.program(app, instance), {}
   for name, process in pairs(spec.processes) do
     if process.port ~= 'none' then
@@ -38,6 +54,10 @@ local function process_config(app, instance)
     ['secret-files'] = secrets.files(spec, program),
     ['secret-words'] = next(program.sealedWords or {}) and program.sealedWords,
     reaches = reaches[1] and reaches,
+    -- A tree of version 0.2.0 would refuse the key.
+    ['own-name'] = spec.processes[instance.process] and (round.state.hosts[instance.host] or {}).level and instance.process or nil,
+    aliases = aliases_of(app, instance),
+    restart = not instance.kind and program.restart or nil,
     volumes = volumes.expected(app, program),
     door = has_door and { port = app.doors[instance.process], target = tonumber(program.port), drain = program.update.drainMs / 1000 } or nil,
   }
@@ -48,9 +68,9 @@ local function add_app(round, app, schedule, why)
   for name, instance in pairs(app.instances) do
     -- A lost host keeps its entry, so that nothing restarts if it returns in time.
     local node = round.hosts[instance.host] and (schedule.nodes[instance.host] or { roles = {} })
-    if node and not instance.stopping and not instance.pending and not instance.held then
+    if node and not instance.stopping and not instance.pending and not instance.held and not instance.finished then
       schedule.nodes[instance.host], node.roles[app.name] = node, node.roles[app.name] or { processes = {} }
-      node.roles[app.name].processes[name] = process_config(app, instance)
+      node.roles[app.name].processes[name] = process_config(round, app, instance)
       why:placed(app.name, instance.host, ('%s.%d: %s'):format(instance.process, instance.index, instance.reason))
     end
   end

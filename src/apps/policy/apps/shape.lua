@@ -42,7 +42,7 @@ local domain = either(text '^[%l%d][%l%d.-]*$', text '^%*%.[%l%d][%l%d.-]*$')
 local duration = number(0, 7 * 86400000)
 local flag = optional(function(value) return value ~= true and '' or nil end)
 local variable, wire = text '^[%a_][%w_]*$', text('', 256 << 10)
-local file_fields = record { secret = optional(variable), sealed = optional(wire), base64 = flag, mode = whole(0, 4095),
+local file_fields = record { secret = optional(variable), sealed = optional(wire), base64 = flag, mode = whole(0, 511),
   user = whole(0, (1 << 32) - 2), group = whole(0, (1 << 32) - 2) }
 local function secret_file(value) return file_fields(value) or not (value.secret or value.sealed) and '' or nil end
 

@@ -15,7 +15,8 @@ local sharing = {}
 ---@field memory number
 ---@field cpu number
 
---- All processes and jobs that are connected to the program by volumes, as one program. Jobs reserve no room in it.
+--- All processes and jobs that are connected to the program by volumes, as one program. Jobs and one-offs reserve
+-- no room in it.
 ---@param spec table
 ---@param program table
 ---@return Group
@@ -42,7 +43,7 @@ function sharing.group(spec, program)
   for _, volume in ipairs(group.volumes) do
     for _, name in ipairs(users[volume] or {}) do
       local process = not is_member[name] and spec.processes[name]
-      if process and process.instances ~= 0 then group.memory, group.cpu = group.memory + process.memory, group.cpu + process.cpu end
+      if process and process.instances ~= 0 and not process.once then group.memory, group.cpu = group.memory + process.memory, group.cpu + process.cpu end
       if not is_member[name] then
         is_member[name], group.members[#group.members + 1] = true, name
         add(process or spec.jobs[name])
@@ -98,7 +99,8 @@ end
 ---@param other string
 ---@return boolean
 function sharing.compete(spec, name, other_spec, other)
-  if not volumes.shared(spec.processes[name], other_spec.processes[other])[1] then return false end
+  local one, two = spec.processes[name], other_spec.processes[other]
+  if one.once or two.once or not volumes.shared(one, two)[1] then return false end
   return name == other or not (releases.alike(spec, other_spec, name) or releases.alike(spec, other_spec, other))
 end
 

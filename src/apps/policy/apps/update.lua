@@ -1,9 +1,10 @@
---- Takes an app from one release to another, or back. The phases are backing, prepare, first, switch, watch, rest and
--- serve. This step only changes the phase. apps/wanted derives the instances from it.
+--- Takes an app from one release to another, or back. The phases are backing, prepare, once, first, switch, watch, rest
+-- and serve. This step only changes the phase. apps/wanted derives the instances from it.
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
+local once = require 'stellwerk/apps/once'
 local place = require 'stellwerk/apps/place'
 local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
@@ -30,7 +31,7 @@ local function enter(round, update, phase)
 end
 
 local function finish(round, app, update, outcome)
-  update.outcome, update.mark, update.unready = outcome, nil, nil
+  update.outcome, update.mark, update.unready, update.once = outcome, nil, nil, nil
   releases.find(app, update.release).outcome = outcome
   round:note(app, ('r%d %s'):format(update.release, outcome))
   return enter(round, update, nil)
@@ -42,7 +43,9 @@ local function fail(round, app, update, step, text, instance)
   return enter(round, update, 'back')
 end
 
-local function after_prepare(update) return update.careful and update.from and 'first' or 'rest' end
+local function after_one_offs(update) return update.careful and update.from and 'first' or 'rest' end
+
+local function after_prepare(update) return update.once and 'once' or after_one_offs(update) end
 
 --- Returns true when the new instances are ready. Otherwise the second result says whether the update has failed.
 local function await_start(round, app, update)
@@ -62,9 +65,31 @@ end
 
 local phases = {}
 
+--- Returns the progress of the one-offs, or nil if the goals have changed.
+local function run_one_offs(round, app, update, step)
+  local found = once.step(round, app, update, wanted.goals(round, app), wanted.one_offs(app, update))
+  if found.failure then fail(round, app, update, step, found.failure, found.instance) end
+  -- The processes that have waited for a one-off get their full time to start.
+  if found.has_advanced then update.entered = round.now end
+  return not (found.failure or found.has_advanced) and found or nil
+end
+
 function phases.backing(round, app, update)
   local is_ready, has_failed = await_start(round, app, update)
-  return is_ready and enter(round, update, 'prepare') or has_failed
+  if has_failed then return true end
+  local found = run_one_offs(round, app, update, 'start')
+  if not found then return true end
+  if not found.is_done then show(update, 'start', found.text) end
+  return is_ready and found.is_done and enter(round, update, 'prepare')
+end
+
+function phases.once(round, app, update)
+  local start = verdict.of_start(round, app, update)
+  if start.failure then return fail(round, app, update, 'once', start.failure, start.instance) end
+  local found = run_one_offs(round, app, update, 'once')
+  if not found then return true end
+  show(update, 'once', found.text)
+  return found.is_done and enter(round, update, after_one_offs(update))
 end
 
 --- An instance whose user is to lose a volume of `prepare`, or nil.
@@ -185,7 +210,7 @@ function updates.begin(round, app, number, spec, by, careful)
   updates.cancel(round, app, { release = number, by = by })
   app.specs['r' .. number] = releases.spec(app, number) or func.copy(spec)
   local update = { id = app.revision + 1, release = number, from = app.release, careful = careful, since = round.now }
-  update.outcome, update.steps = 'running', json.array {}
+  update.outcome, update.steps, update.once = 'running', json.array {}, careful and once.runs(spec) or nil
   enter(round, update, careful and spec.prepare and 'backing' or after_prepare(update))
   table.insert(app.updates, 1, update)
   app.updates[kept_updates + 1] = nil

@@ -25,7 +25,7 @@ local function new_goals(round, app, update)
         if is_new then table.insert(goal.instances, instance) else goal.has_old = true end
       end
     end
-    if goal.release == update.release and (is_changed or goal.has_old) then found[#found + 1] = goal end
+    if goal.release == update.release and (is_changed and not goal.program.once or goal.has_old) then found[#found + 1] = goal end
   end
   return found
 end

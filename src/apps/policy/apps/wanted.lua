@@ -1,6 +1,7 @@
 --- Decides how many instances of which release each process should have now.
 local after = require 'stellwerk/apps/after'
 local handover = require 'stellwerk/apps/handover'
+local once = require 'stellwerk/apps/once'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
@@ -19,6 +20,7 @@ function wanted.stops_first(process) return #process.volumes > 0 or process.upda
 --- `scale` applies until the number in the manifest changes.
 function wanted.count(round, app, spec, name)
   local process, scaled = spec.processes[name], app.scaled[name]
+  if process.once then return 0 end
   local count = scaled and scaled.manifest == process.instances and scaled.count or process.instances
   count = count or (round.host_count > 1 and wanted.is_routed(spec, name) and 2 or 1)
   return #process.volumes > 0 and math.min(count, 1) or count
@@ -74,7 +76,7 @@ local function backing(app, spec)
     local process = spec.processes[name]
     local keeps_data = #process.volumes > 0 and not wanted.is_routed(spec, name) and not needs_migration(spec, name)
     local has_own_image = process.image ~= spec.image and process.image ~= spec.prepare.image
-    set[name] = (has_own_image or keeps_data) and not joins(releases.spec(app, app.release), spec, name)
+    set[name] = (has_own_image or keeps_data or process.once) and not joins(releases.spec(app, app.release), spec, name)
     for _, other in ipairs(process.after or {}) do set[name] = set[name] and set[other] end
   end
   return set
@@ -88,6 +90,13 @@ local function yields_to_prepare(round, app, update, old)
   return round:has_image(round:host(place.home(app, old.program) or ''), app, spec.prepare.image)
 end
 
+--- The one-offs that run in this phase or have run before it, as a set. Those that a database needs run before `prepare`.
+function wanted.one_offs(app, update)
+  if not update.once then return {} end
+  local spec = releases.spec(app, update.release)
+  return once.due(update, spec, (update.phase == 'backing' or update.phase == 'prepare') and backing(app, spec) or nil)
+end
+
 --- By process: `{ name, release, spec, program, count, [canary] }`. `canary` is a goal of one additional instance.
 function wanted.goals(round, app)
   local goals, update = {}, releases.update(app)
@@ -98,14 +107,24 @@ function wanted.goals(round, app)
   local spec = releases.spec(app, update.release)
   local is_prepared = update.phase ~= 'backing' and update.phase ~= 'prepare'
   local is_backing = not is_prepared and backing(app, spec) or {}
+  local is_needed = once.needs(spec, wanted.one_offs(app, update))
   for _, old in pairs(goals) do
     if yields_to_prepare(round, app, update, old) then old.count, old.has_yielded = 0, true end
   end
   for name, process in pairs(spec.processes) do
     local old, new = goals[name], goal(round, app, update.release, name)
-    if old and is_void(round, app, old) then old = nil end
-    if not is_prepared then
+    if old and (old.program.once or is_void(round, app, old)) then old = nil end
+    if process.once and not old then
+      goals[name] = new
+    elseif once.awaited(update, spec, name) then
+      goals[name] = old
+    elseif is_needed[name] then
+      goals[name] = new
+    elseif not is_prepared then
       goals[name] = old or is_backing[name] and new or nil
+    elseif update.phase == 'once' and update.from then
+      -- A database that has started for `prepare` keeps running.
+      goals[name] = old or spec.prepare and backing(app, spec)[name] and new or nil
     elseif update.phase == 'rest' or not old or old.has_yielded then
       goals[name] = new
     elseif wanted.stops_first(process) or wanted.stops_first(old.program) then
@@ -119,7 +138,8 @@ function wanted.goals(round, app)
     end
   end
   handover.resolve(round, app, goals, update.release, function(name)
-    return (is_prepared or is_backing[name]) and spec.processes[name] and goal(round, app, update.release, name)
+    return (is_prepared or is_backing[name]) and spec.processes[name] and not once.awaited(update, spec, name)
+      and goal(round, app, update.release, name)
   end)
   return goals
 end

@@ -1,0 +1,120 @@
+// What the scheduler passes to each program: secrets, names, and the knowledge whether it listens.
+import { describe, expect, it } from 'vitest';
+import { localInstances } from '../../src/apps/host/containers.ts';
+import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
+import { processOf, releaseOf } from '../support/model-cluster.ts';
+import { ready, Shop, shopWith } from './scheduled.ts';
+
+const service = (image: string, more: Partial<ReleaseProcess> = {}) =>
+  processOf(image, { ownEnviron: true, instances: 1, ...more });
+
+/** The process config of an instance on h1. */
+function configOf(shop: Shop, instance: string): Record<string, unknown> | undefined {
+  type Nodes = { h1: { roles: { shop: { processes: Record<string, Record<string, unknown>> } } } };
+  const { nodes } = shop.parents[0] ?? {};
+  return Object.entries((nodes as Nodes).h1.roles.shop.processes).find(([name]) => name.startsWith(instance))?.[1];
+}
+
+describe('secrets of a program', () => {
+  const file = { mode: 0o400, user: 5, group: 6 };
+  const processes = {
+    web: service('w', {
+      secrets: ['*', 'SHARED', 'UNSET'],
+      sealed: { OWN: 'own', SHARED: 'default', UNSET: 'fallback' },
+    }),
+    db: service('d', {
+      secrets: ['SHARED'],
+      secretFiles: { '/run/key': { secret: 'KEY', ...file }, '/run/own': { sealed: 'bytes', base64: true, ...file } },
+      sealedWords: { word: 'text' },
+    }),
+    cache: service('c', { secrets: [] }),
+  };
+  const secrets = { SHARED: 's', KEY: 'k', OTHER: 'o' };
+  const of = (id: string, more: Release['secrets'] = {}) =>
+    releaseOf(id, { processes, secrets: { ...secrets, ...more } });
+
+  it('are those that it names', async () => {
+    const shop = await shopWith(of('a'), 1);
+    expect(configOf(shop, 'web-r1')?.['secret-environ']).toEqual({
+      OWN: 'own',
+      SHARED: 's',
+      UNSET: 'fallback',
+      OTHER: 'o',
+    });
+    expect(configOf(shop, 'db-r1')?.['secret-environ']).toEqual({ SHARED: 's' });
+    expect(configOf(shop, 'db-r1')).toMatchObject({
+      'secret-files': {
+        '/run/key': { sealed: 'k', base64: false, ...file },
+        '/run/own': { sealed: 'bytes', base64: true },
+      },
+      'secret-words': { word: 'text' },
+    });
+    expect(configOf(shop, 'cache-r1')).not.toHaveProperty('secret-environ');
+    expect(configOf(shop, 'cache-r1')?.environ).toEqual({});
+  });
+
+  it('restart only their users', async () => {
+    const shop = await shopWith(of('a'), 1);
+    await shop.deploy(of('b', { OTHER: 'new' }));
+    expect(shop.running()).toEqual(['cache-r1', 'db-r1', 'web-r2']);
+    const next = of('c', { OTHER: 'new', KEY: 'new' });
+    await shop.deploy({ ...next, processes: { ...processes, added: service('x', { secrets: [] }) } });
+    expect(shop.running()).toEqual(['added-r3', 'cache-r1', 'db-r3', 'web-r2']);
+  });
+
+  it('must be set if a file needs them', async () => {
+    const shop = new Shop(1);
+    expect(await shop.round(shop.upload(releaseOf('a', { processes })))).toMatchObject([
+      {
+        error: 'db needs the secret KEY for the file /run/key, but it is not set. To set it: stellwerk secret shop KEY',
+      },
+    ]);
+  });
+});
+
+describe('aliases', () => {
+  const of = (id: string, image: string, web: readonly string[], db: readonly string[]) =>
+    releaseOf(id, { processes: { web: service(image, { aliases: web }), db: service('pg', { aliases: db }) } });
+
+  it('change without a restart, and a new instance has those of its release', async () => {
+    const shop = await shopWith(of('a', 'a', ['Both'], ['Both', 'moved']), 1);
+    expect(configOf(shop, 'db-r1')).not.toHaveProperty('own-name');
+    shop.host('h1').more = { level: 2 };
+    await shop.round(shop.upload(of('b', 'b', ['moved', 'new'], [])));
+    expect(configOf(shop, 'web-r2')?.aliases).toEqual({ web: ['moved', 'new'] });
+    expect(configOf(shop, 'db-r1')?.aliases).toEqual({ web: ['Both', 'new'], db: ['Both', 'moved'] });
+    await shop.settle();
+    expect(configOf(shop, 'db-r1')?.aliases).toEqual({ web: ['moved', 'new'] });
+    expect(configOf(shop, 'db-r1')?.['own-name']).toBe('db');
+  });
+});
+
+describe('the time for which a new instance may not listen', () => {
+  async function waitOf(
+    more: Partial<ReleaseProcess>,
+    old: typeof ready | { ready: true },
+  ): Promise<readonly unknown[]> {
+    const of = (id: string) =>
+      releaseOf(id, { routes: [], processes: { api: service(id, { check: 'auto', ...more }) } });
+    const shop = new Shop(1);
+    const wait = (release: number) =>
+      localInstances(shop.state, 'h1').find(({ instance }) => instance.release === release)?.process?.portWaitMs;
+    shop.behave = (image) => (image === 'a' ? old : {});
+    await shop.round(shop.upload(of('a')));
+    const first = wait(1);
+    await shop.settle();
+    await shop.round(shop.upload(of('b')));
+    for (let round = 0; round < 5; round++) await shop.round();
+    return [first, wait(2)];
+  }
+
+  it('is most of ready-within if its predecessor has listened, even if that has stopped first', async () => {
+    expect(await waitOf({}, ready)).toEqual([2_000, 45_000]);
+    expect(await waitOf({ volumes: ['data'] }, ready)).toEqual([10_000, 45_000]);
+  });
+
+  it('is short for a known worker, unless no watch follows', async () => {
+    expect(await waitOf({ volumes: ['data'] }, { ready: true })).toEqual([10_000, 500]);
+    expect(await waitOf({ update: { ...processOf('a').update, watchMs: 0 } }, { ready: true })).toEqual([2_000, 2_000]);
+  });
+});
