@@ -34,6 +34,18 @@ describe('the checker', () => {
     return { state, resultAfter };
   }
 
+  it('logs each new output instead of reporting it if it may quote a secret', async () => {
+    const logged: string[] = [];
+    const hidden = {
+      ...command,
+      run: async () => ended(1, 'wrong password: hunter'),
+      log: (text: string) => void logged.push(text),
+    };
+    const { resultAfter } = watching(ended(0), { command: hidden });
+    expect(await resultAfter(2_000)).toMatchObject({ problem: 'the command ended with code 1 (see stellwerk logs)' });
+    expect(logged).toEqual(['the command ended with code 1: wrong password: hunter']);
+  });
+
   it('runs a command often until its first success, and then at its interval', async () => {
     const { state, resultAfter } = watching(ended(2, 'no response\n'));
     expect(await resultAfter(900)).toMatchObject({

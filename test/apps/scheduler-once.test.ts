@@ -39,6 +39,11 @@ class Stack extends Shop {
     return this.facts[process] ?? (/^(fix|migrate|bucket|prepare)$/.test(process) ? ok : ready);
   };
 
+  /** A host keeps its id when it becomes the leader. */
+  override input(buttons: readonly object[]) {
+    return { ...super.input(buttons), current_id: this.leader };
+  }
+
   override async round(...buttons: readonly object[]) {
     const containers = () =>
       [...this.hosts].flatMap(([host, { running }]) => [...running.keys()].map((key) => `${key} ${host}`));
@@ -174,7 +179,7 @@ describe('a one-off', () => {
       shop.leader = `h${1 + (round % 3)}`;
       await shop.round();
     }
-    expect(shop.view.updates[0]?.outcome).toBe('done');
+    expect(shop.view.updates[0]).toMatchObject({ outcome: 'done', failure: null });
     expect(shop.startsOf(/fix|migrate|bucket/).sort()).toEqual(['bucket-r2', 'fix-r2', 'migrate-r2']);
   });
 

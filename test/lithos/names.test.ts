@@ -46,6 +46,25 @@ describe('a name', () => {
     expect(entries?.[0]?.address).toBe(before['app@shop/web']);
   });
 
+  it('has aliases, and leads an instance to itself', () => {
+    const aliases = { db: ['Shop_DB', 'store', 'localhost'], web: ['store', 'www.example.com'] };
+    const reach = reachOf([{ ...db, wish: { ...wish, ownName: 'db', aliases } }], tableOf('db', 'web'));
+    const entries = hostsEntries(reach, { 'app@shop/db': '10.82.7.7', 'app@shop/web': '10.82.8.8' }).get(db.name);
+    expect(
+      withHostsEntries('', entries ?? [])
+        .trim()
+        .split('\n'),
+    ).toEqual([
+      '10.82.1.0 db',
+      '10.82.1.0 Shop_DB shop_db',
+      '10.82.1.0 store',
+      '10.82.7.7 db.shop',
+      '10.82.8.8 web web.shop',
+      '10.82.8.8 store',
+      '10.82.8.8 www.example.com',
+    ]);
+  });
+
   it('shares no address with a container', () => {
     const [usual = ''] = Object.values(placeNames({}, reachOf([db], tableOf('db'))));
     expect(placeNames({}, reachOf([{ ...db, address: usual }], tableOf('db')))['app@shop/db']).not.toBe(usual);

@@ -653,3 +653,31 @@ describe('an exclusive volume', () => {
     expect(acts(play(adopted, wants(next)).effects)).toEqual([`stop ${name}`]);
   });
 });
+
+describe('a daemon with restart: on-failure', () => {
+  const load = (definition = 'a'): Event => ({
+    kind: 'configured',
+    desired: desired([{ ...wanted(name, definition), mayFinish: true }]),
+    nowMs: 0,
+  });
+  const exit = (exitCode: number): Event => ({
+    kind: 'ended',
+    name,
+    status: knotStatus({ phase: 'ended', exitCode }),
+    nowMs: 5_000,
+  });
+  const runs: readonly Event[] = [load(), { kind: 'spawned', name, knot: knot(100), nowMs: 0 }];
+  const restart: Event = { kind: 'restart', name, nowMs: 5_000 };
+  const phaseAfter = (...events: readonly Event[]) => play(...runs, ...events).state.instances.get(name)?.phase;
+
+  it('is finished only after it has exited with 0 by itself', () => {
+    expect(phaseAfter(exit(0), load(), { kind: 'tick', nowMs: 60_000 })).toBe('ended');
+    expect(phaseAfter(exit(1))).toBe('starting');
+    expect(phaseAfter(restart, exit(0))).toBe('starting');
+  });
+
+  it('starts again on request or with a new definition', () => {
+    expect(phaseAfter(exit(0), restart)).toBe('starting');
+    expect(phaseAfter(exit(0), load('b'))).toBe('starting');
+  });
+});

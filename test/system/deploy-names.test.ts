@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -31,12 +31,26 @@ const manifest = `processes:
     image: ../image.tar
     run: [/glibc, serve, "5432", "9187", 53/udp]
     environ: { WHO: db }
+    aliases: [Shop_DB.1]
     publish: ["2432:5432", "2187:9187", "2053:53/udp"]
     memory: 32Mi
     place: { labels: { side: web2 } }
     update: { watch: 0s }
   stats: { <<: *server, run: [/glibc, serve, 8125/udp], environ: { WHO: stats }, publish: [] }
 prepare: [/glibc, ask, "db:5432", "db:9187", "db:53/udp"]
+`;
+
+const onHost = (host: string, script: string) =>
+  `image: ../image.tar, memory: 32Mi, update: {watch: 0s}, place: {labels: {side: ${host}}}, run: [/bin/busybox, sh, -c, "${script}"]`;
+
+/** `db` needs the file of `seed`, binds to its own name, and checks itself by its alias. */
+const stack = (migration: string) => `processes:
+  seed: {${onHost('web2', 'mkdir -p /data/www; echo seeded >> /data/www/index.html')}, once: true, volumes: {/data: data}}
+  db: {${onHost('web2', 'exec httpd -f -p db:8080 -h /data/www')}, after: [seed], volumes: {/data: data}, aliases: [Store_1],
+    check: {run: [/bin/busybox, wget, -qO-, "http://Store_1:8080/"]}}
+  migrate: {${onHost('web1', migration)}, once: true, after: [db]}
+  task: {${onHost('web1', 'echo task ran')}, restart: on-failure, after: [migrate]}
+  api: {${onHost('web1', 'exec /glibc serve 80')}, after: [task], environ: {WHO: api}}
 `;
 
 describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? ''))('an app on two hosts', () => {
@@ -72,7 +86,9 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
         writeFileSync(host.path('hosts'), '127.0.0.1 localhost\n127.0.1.1 db.example.com db\n');
       },
     });
+    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
     await writeArchive(join(cluster.home, 'image.tar'), { Cmd: ['/glibc', 'serve', '80'] }, [
+      ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
       compile('glibc', 'gcc', '-static', '-s'),
       ...(hasMusl ? [compile('musl', 'musl-gcc', '-static')] : []),
       ...(hasGo ? [compile('go', 'go', 'build')] : []),
@@ -82,10 +98,19 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
   afterAll(() => cluster?.stop(), 60_000);
 
   it('reaches each port by name, from both hosts and from prepare', async () => {
-    const targets = ['db:5432', 'db:9187', 'db:53/udp', 'stats:8125/udp', 'web:80', 'db.shop:5432', 'db:81'];
+    const targets = [
+      'db:5432',
+      'db:9187',
+      'db:53/udp',
+      'stats:8125/udp',
+      'web:80',
+      'db.shop:5432',
+      'db:81',
+      'Shop_DB.1:5432',
+    ];
     for (const from of ['shop/web', 'shop/stats']) {
       const answers = await inside(from, '/glibc', 'ask', ...targets);
-      expect(names(answers)).toEqual(['db', 'db', 'db', 'stats', 'web', 'db', 'refused']);
+      expect(names(answers)).toEqual(['db', 'db', 'db', 'stats', 'web', 'db', 'refused', 'db']);
     }
     expect((await succeed(run('shop', 'logs'))).output.match(/prepare.* db \d+\./g)).toHaveLength(3);
   });
@@ -93,12 +118,17 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
   it.skipIf(skipped(hasMusl, 'names with musl', 'it is missing (apt-get install musl-tools)'))(
     'resolves names with musl',
     async () => {
-      expect(names(await inside('shop/web', '/musl', 'ask', 'db:5432', 'db.shop:53/udp'))).toEqual(['db', 'db']);
+      expect(
+        names(
+          await inside('shop/web', '/musl', 'ask', 'db:5432', 'db.shop:53/udp', 'Shop_DB.1:5432', 'shop_db.1:5432'),
+        ),
+      ).toEqual(Array(4).fill('db'));
     },
   );
 
   it.runIf(hasGo)('resolves names with Go', async () => {
-    for (const target of ['db:5432', 'db.shop:9187']) expect(await inside('shop/web', '/go', target)).toMatch(/^db /);
+    for (const target of ['db:5432', 'db.shop:9187', 'Shop_DB.1:5432'])
+      expect(await inside('shop/web', '/go', target)).toMatch(/^db /);
   });
 
   it('has the address of a door in a variable', async () => {
@@ -125,6 +155,22 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     expect(await refusal('22')).toContain(
       'web1 allows only 1024-19999, 25000-32767. Run stellwerk setup --publish-ports',
     );
+  });
+
+  it('runs one-offs in their order, and keeps the old release if one fails', async () => {
+    const { output } = await succeed(deploy('stack', stack('wget -qO- http://Store_1:8080/')));
+    expect(output).toContain('seed: done on web2; migrate: done on web1');
+    const status = (await succeed(run('stack', 'status'))).output;
+    expect(status).toMatch(/migrate +once, done.*task +finished/s);
+    const failed = await deploy('stack', stack('wget -qO- http://db:8080/; exit 3'));
+    expect(failed.output).toMatch(/migrate on web1 ended with code 3.*wrote last:\s+seeded\s+seeded\n/s);
+    expect(failed.code).toBe(1);
+    expect(await inside('stack/db', '/glibc', 'ask', 'api:80')).toMatch(/^api /);
+    const [api] = (await cluster.app('stack')).processes.flatMap(({ instances }) => instances);
+    await cluster.host(1).tree.logCheck(api?.container ?? '', 'two\nlines');
+    const logs = (await succeed(run('stack', 'logs', '--release', 'r1'))).output;
+    expect(logs.match(/task ran/g)).toHaveLength(1);
+    expect(logs).toContain('[check] two lines');
   });
 
   it('gets the name of a new process without a restart, and keeps it without agents and trees', async () => {
