@@ -36,17 +36,17 @@ const manifest = `processes:
     memory: 32Mi
     place: { labels: { side: web2 } }
     update: { watch: 0s }
-  stats: { <<: *server, run: [/glibc, serve, 8125/udp], environ: { WHO: stats }, publish: [] }
+  stats: { <<: *server, run: [/glibc, serve, 8125/udp], environ: { WHO: stats }, publish: [], aliases: [] }
 prepare: [/glibc, ask, "db:5432", "db:9187", "db:53/udp"]
 `;
 
 const onHost = (host: string, script: string) =>
   `image: ../image.tar, memory: 32Mi, update: {watch: 0s}, place: {labels: {side: ${host}}}, run: [/bin/busybox, sh, -c, "${script}"]`;
 
-/** `db` needs the file of `seed`, binds to its own name, and checks itself by its alias. */
+/** `db` needs the file of `seed`, and checks itself by its alias before it is ready. */
 const stack = (migration: string) => `processes:
   seed: {${onHost('web2', 'mkdir -p /data/www; echo seeded >> /data/www/index.html')}, once: true, volumes: {/data: data}}
-  db: {${onHost('web2', 'exec httpd -f -p db:8080 -h /data/www')}, after: [seed], volumes: {/data: data}, aliases: [Store_1],
+  db: {${onHost('web2', 'exec httpd -f -p 8080 -h /data/www')}, after: [seed], volumes: {/data: data}, aliases: [Store_1],
     check: {run: [/bin/busybox, wget, -qO-, "http://Store_1:8080/"]}}
   migrate: {${onHost('web1', migration)}, once: true, after: [db]}
   task: {${onHost('web1', 'echo task ran')}, restart: on-failure, after: [migrate]}
@@ -178,7 +178,7 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
       (await cluster.host(1).tree.status()).containers.find(({ process }) => process.startsWith('web'))?.pid;
     const pid = await pidOfWeb();
     const cache =
-      '  cache: { <<: *server, run: [/glibc, serve, "6379"], port: none, environ: { WHO: cache }, publish: [] }\n';
+      '  cache: { <<: *server, run: [/glibc, serve, "6379"], port: none, environ: { WHO: cache }, publish: [], aliases: [] }\n';
     await succeed(deploy('shop', manifest.replace('prepare:', `${cache}$&`)));
     expect(await pidOfWeb()).toBe(pid);
     const ask = ['nsenter', '-t', `${pid}`, '-n', '-m', '-r', '/glibc', 'ask', 'cache:6379', 'db:53/udp'];

@@ -426,6 +426,19 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     expect(lastEnd?.failure?.message).toBe('secrets: LISTEN: namespace "shop"; expected one of "blog"');
   });
 
+  it('leaves a daemon with restart: on-failure finished, also if it has ended without a tree', async () => {
+    const data = join(a.dir, 'volumes/shop/data');
+    const script = 'echo run >>/data/tries; until [ -e /data/end ]; do sleep 0.1; done';
+    await a.app('shop', { task: { restart: 'on-failure', environ: { SCRIPT: script } } });
+    const task = await a.instance('shop/task', ({ pid }) => pid && existsSync(join(data, 'tries')));
+    await a.endTree('SIGKILL');
+    writeFileSync(join(data, 'end'), '');
+    await until(() => !lives(task));
+    await a.start();
+    expect(await a.instance('shop/task', hasEnded)).toMatchObject({ lastEnd: { exitCode: 0 }, failing: null });
+    expect(readFileSync(join(data, 'tries'), 'utf8')).toBe('run\n');
+  });
+
   it('starts a job once, also over a killed tree and the loss of runtime-dir', async () => {
     const data = join(a.dir, 'volumes/shop/data');
     await a.app('shop', {
