@@ -24,7 +24,31 @@ export interface BridgeWords {
   readonly isolated: boolean;
 }
 
-type Always = 'uid' | 'gid' | 'uidMap' | 'gidMap' | 'namespaces' | 'mounts' | 'argv';
+type Placed = {
+  /** A missing target is created, with its parents. */
+  readonly makesPoint?: boolean;
+};
+
+/** The mounts of a plan, which can say more than the addon's specification. */
+export type WordedMount =
+  | Exclude<Mount, { readonly kind: 'bind' | 'tmpfs' }>
+  /** `sealed`: it becomes read-only once the mounts below it have their mount points. */
+  | (Mount & Placed & { readonly kind: 'bind'; readonly sealed?: boolean })
+  | (Mount &
+      Placed & { readonly kind: 'tmpfs'; readonly noExec?: boolean; readonly uid?: number; readonly gid?: number })
+  /** What the root has at the target before all other mounts, read-only. */
+  | (Placed & { readonly kind: 'image-path'; readonly target: string })
+  /** A read-only file in memory. Its content is not part of the plan. */
+  | (Placed & {
+      readonly kind: 'secret';
+      readonly target: string;
+      readonly mode: number;
+      readonly exec: boolean;
+      readonly uid: number;
+      readonly gid: number;
+    });
+
+type Always = 'uid' | 'gid' | 'uidMap' | 'gidMap' | 'namespaces' | 'argv';
 type Sometimes =
   | 'root'
   | 'hostname'
@@ -39,6 +63,7 @@ type Sometimes =
 export type WordedSpec = Pick<ContainerSpec, Always> & {
   readonly [Key in Sometimes]?: ContainerSpec[Key] | undefined;
 } & {
+  readonly mounts: readonly (WordedMount | Filling)[];
   readonly idMappedRoot?: boolean;
   /** Selects the image mode. Changes to the root may take this much. */
   readonly overlayBytes?: number | undefined;
@@ -131,7 +156,7 @@ function listeningWords(socket: ListeningWords): readonly string[] {
 }
 
 /** `unsaid` has no properties: a new field of a mount does not compile until it has a word here. */
-function mountWords(entry: Mount | Filling): readonly string[] {
+function mountWords(entry: WordedMount | Filling): readonly string[] {
   const owner = (uid: number | undefined, gid: number | undefined): readonly string[] => [
     ...optional('owner', uid?.toString()),
     ...optional('owner-group', gid?.toString()),
@@ -139,14 +164,25 @@ function mountWords(entry: Mount | Filling): readonly string[] {
   const said = (words: readonly string[], _unsaid: Record<string, never>): readonly string[] => words;
   switch (entry.kind) {
     case 'bind': {
-      const { kind, source, target, readonly, exec, base, devices, idMapped, ...unsaid } = entry;
+      const { kind, source, target, readonly, exec, base, devices, idMapped, sealed, makesPoint, ...unsaid } = entry;
       const access = [readonly ? 'ro' : 'rw', exec ? 'exec' : 'noexec'];
       const details = [...optional('beneath', base), ...flag('devices', devices), ...flag('idmapped', idMapped)];
-      return said([kind, source, target, ...access, ...details], unsaid);
+      const later = [...flag('sealed', sealed), ...flag('make-point', makesPoint)];
+      return said([kind, source, target, ...access, ...details, ...later], unsaid);
     }
     case 'tmpfs': {
-      const { kind, target, sizeBytes, mode, sealed, ...unsaid } = entry;
-      return said([kind, target, `${sizeBytes}`, mode.toString(8), ...flag('sealed', sealed)], unsaid);
+      const { kind, target, sizeBytes, mode, sealed, noExec, uid, gid, makesPoint, ...unsaid } = entry;
+      const flags = [...flag('sealed', sealed), ...flag('no-exec', noExec), ...flag('make-point', makesPoint)];
+      return said([kind, target, `${sizeBytes}`, mode.toString(8), ...flags, ...owner(uid, gid)], unsaid);
+    }
+    case 'image-path': {
+      const { kind, target, makesPoint, ...unsaid } = entry;
+      return said([kind, target, ...flag('make-point', makesPoint)], unsaid);
+    }
+    case 'secret': {
+      const { kind, target, mode, exec, uid, gid, makesPoint, ...unsaid } = entry;
+      const details = [...owner(uid, gid), ...flag('make-point', makesPoint)];
+      return said([kind, target, mode.toString(8), exec ? 'exec' : 'noexec', ...details], unsaid);
     }
     case 'proc': {
       const { kind, target, unmasked, ...unsaid } = entry;
