@@ -1,0 +1,87 @@
+import { type Document, LineCounter, parseAllDocuments, visit, type YAMLError } from 'yaml';
+import type { Position } from '../../../../config/problem.ts';
+
+export interface Syntax {
+  readonly documents: readonly Document.Parsed[];
+  readonly error: { readonly offset: number; readonly message: string } | null;
+  positionAt(offset: number): Position;
+}
+
+/** Each repair parses the file again. */
+const mostRepairs = 100;
+const quoted = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'`;
+
+/**
+ * Parses YAML as tolerantly as Compose does. Its parser ignores the indentation inside quotes and brackets, which YAML
+ * requires. Such lines are indented before another attempt; this does not change their value.
+ */
+export function parseSyntax(original: string): Syntax {
+  let text = original;
+  const originalLines = original.split('\n');
+  for (let repairs = 0; ; repairs++) {
+    const counter = new LineCounter();
+    const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter: counter } as const;
+    const documents = [...parseAllDocuments(text, options)];
+    const error = documents.flatMap(({ errors }) => errors).find(matters);
+    const repaired = error === undefined || repairs === mostRepairs ? null : indentContinuation(text, documents, error);
+    if (repaired !== null) {
+      text = repaired;
+      continue;
+    }
+    const lines = text.split('\n');
+    return {
+      documents,
+      error: error === undefined ? null : { offset: error.pos[0], message: explain(error) },
+      positionAt(offset) {
+        const { line, col } = counter.linePos(offset);
+        const added = (lines[line - 1]?.length ?? 0) - (originalLines[line - 1]?.length ?? 0);
+        return { line: Math.max(1, line), column: Math.max(1, col - added) };
+      },
+    };
+  }
+}
+
+function matters({ message }: YAMLError): boolean {
+  return !message.startsWith('Comments must be separated');
+}
+
+function explain({ code, message }: YAMLError): string {
+  if (code === 'TAB_AS_INDENT') return 'a tab in the indentation; use spaces';
+  const hint = code === 'BLOCK_AS_IMPLICIT_KEY' ? '; check the indentation, and quote a value that contains ": "' : '';
+  return `${message.split('\n', 1)[0]}${hint}`;
+}
+
+/** Indents the further lines of the value at which the error occurred. Returns null if that cannot help. */
+function indentContinuation(text: string, documents: readonly Document.Parsed[], error: YAMLError): string | null {
+  let start = -1;
+  for (const document of documents) {
+    visit(document, {
+      Node(_, node) {
+        const offset = node.range?.[0] ?? text.length;
+        const isDelimited = 'items' in node ? node.flow === true : /["']/.test(text[offset] ?? '');
+        if (!isDelimited) return undefined;
+        if (offset <= error.pos[0] && offset > start) start = offset;
+        return visit.SKIP;
+      },
+    });
+  }
+  const end = start === -1 ? -1 : endOfDelimited(text, start);
+  if (end < error.pos[0]) return null;
+  const indentation = ' '.repeat(start - text.lastIndexOf('\n', start));
+  const value = text.slice(start, end);
+  const indented = value.replace(new RegExp(`\n(?!${indentation})`, 'g'), `\n${indentation}`);
+  return indented === value ? null : text.slice(0, start) + indented + text.slice(end);
+}
+
+/** Returns the offset after the quote or bracket that closes the one at `start`, or -1. */
+function endOfDelimited(text: string, start: number): number {
+  const tokens = new RegExp(String.raw`(?<!\w)(?:${quoted})|(?<=\s)#[^\n]*|[[\]{}]`, 'gs');
+  tokens.lastIndex = start;
+  let depth = 0;
+  for (const { 0: token, index } of text.matchAll(tokens)) {
+    if (token === '[' || token === '{') depth++;
+    if (token === ']' || token === '}') depth--;
+    if (depth <= 0) return index + token.length;
+  }
+  return -1;
+}
