@@ -60,6 +60,21 @@ Result<Done> copyData(int from, int to, const char* name) noexcept {
   }
 }
 
+Result<Done> writeText(int file, const Mount& mount) noexcept {
+  const std::size_t size = mount.text ? mount.text->size() : 0;
+  for (std::size_t done = 0; done < size;) {
+    const ssize_t written = write(file, mount.text->data() + done, size - done);
+    if (written < 0 && errno != EINTR) {
+      return Failure::of(kFile, "write", mount.target.c_str());
+    }
+    done += written > 0 ? static_cast<std::size_t>(written) : 0;
+  }
+  if (fchmod(file, mount.mode) != 0) {
+    return Failure::of(kFile, "fchmod", mount.target.c_str());
+  }
+  return Done{};
+}
+
 class Copier {
 public:
   explicit Copier(const Mount& mount) noexcept : mount_(mount) {}
@@ -188,18 +203,18 @@ Result<Done> makeFileInRoot(int root, const Mount& mount) noexcept {
   if (!file) {
     return Failure::of(kFile, "openat", mount.target.c_str());
   }
-  const std::size_t size = mount.text ? mount.text->size() : 0;
-  for (std::size_t done = 0; done < size;) {
-    const ssize_t written = write(file.get(), mount.text->data() + done, size - done);
-    if (written < 0 && errno != EINTR) {
-      return Failure::of(kFile, "write", mount.target.c_str());
-    }
-    done += written > 0 ? static_cast<std::size_t>(written) : 0;
+  return writeText(file.get(), mount);
+}
+
+Result<Done> writeSecret(const char* path, const Mount& mount) noexcept {
+  if (!mount.text) {
+    return Failure::of(kFile, "", mount.target.c_str(), ENODATA);
   }
-  if (fchmod(file.get(), mount.mode) != 0) {
-    return Failure::of(kFile, "fchmod", mount.target.c_str());
+  const Fd file(open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!file || fchown(file.get(), ownerOf(mount, kAsItIs), groupOf(mount, static_cast<gid_t>(kAsItIs))) != 0) {
+    return Failure::of(kFile, file ? "fchown" : "open", mount.target.c_str());
   }
-  return Done{};
+  return writeText(file.get(), mount);
 }
 
 Result<Done> copyTree(int from, int to, const Mount& mount) noexcept {

@@ -12,6 +12,9 @@ Result<Done> makeFolderInRoot(int root, const Mount& mount) noexcept;
 // Mount::Kind::file.
 Result<Done> makeFileInRoot(int root, const Mount& mount) noexcept;
 
+// Mount::Kind::secret: creates the file under another path, from which the caller mounts it.
+Result<Done> writeSecret(const char* path, const Mount& mount) noexcept;
+
 // Mount::Kind::copy: copies the content of the folder `from` into the folder `to`, which gets the mode, owner and times
 // of `from`.
 Result<Done> copyTree(int from, int to, const Mount& mount) noexcept;

@@ -2,6 +2,7 @@
 
 #include "container/fill.hpp"
 #include "container/kernel.hpp"
+#include "container/mount_point.hpp"
 #include "container/overlay.hpp"
 #include "container/own_sys.hpp"
 #include "container/path.hpp"
@@ -10,6 +11,7 @@
 #include <cstdio>
 #include <fcntl.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 
 namespace stellwerk {
 namespace {
@@ -23,7 +25,12 @@ std::string tmpfsOptions(const Mount& mount) {
   } else {
     snprintf(text, sizeof text, "mode=%o,size=%llu", mount.mode, static_cast<unsigned long long>(mount.sizeBytes));
   }
-  return text;
+  return text + (mount.owner ? ",uid=" + std::to_string(*mount.owner) : "") +
+         (mount.ownerGroup ? ",gid=" + std::to_string(*mount.ownerGroup) : "");
+}
+
+unsigned long tmpfsFlags(const Mount& mount) noexcept {
+  return MS_NOSUID | MS_NODEV | (mount.sealed ? MS_RDONLY : 0) | (mount.noExec ? MS_NOEXEC : 0);
 }
 
 const char* stepOf(Mount::Kind kind) noexcept {
@@ -40,6 +47,10 @@ const char* stepOf(Mount::Kind kind) noexcept {
     return "mount devpts";
   case Mount::Kind::sys:
     return "mount sys";
+  case Mount::Kind::image:
+    return "mount read-only path";
+  case Mount::Kind::secret:
+    return "mount secret file";
   case Mount::Kind::folder:
     return "make folder";
   case Mount::Kind::file:
@@ -59,7 +70,7 @@ MountPlan::MountPlan(const Spec& spec, MountApi api) : spec_(spec), api_(api) {
     pingGroups_ = std::to_string(groups.inside) + ' ' + std::to_string(groups.inside + groups.count - 1);
   }
   for (const Mount& mount : spec.mounts) {
-    Entry entry = {.mount = &mount, .source = nullptr, .flags = {}, .tree = {}, .folder = {}, .options = {}};
+    Entry entry = {.mount = &mount, .source = nullptr, .flags = {}, .tree = {}, .folder = {}, .options = {}, .toSeal = {}};
     switch (mount.kind) {
     case Mount::Kind::bind:
       entry.source = mount.source.c_str();
@@ -82,6 +93,12 @@ MountPlan::MountPlan(const Spec& spec, MountApi api) : spec_(spec), api_(api) {
     case Mount::Kind::copy:
       entry.source = mount.source.c_str();
       entry.flags = {.readonly = true};
+      break;
+    case Mount::Kind::image:
+      entry.flags = {.exec = true};
+      break;
+    case Mount::Kind::secret:
+      entry.flags = {.readonly = true, .exec = mount.exec};
       break;
     case Mount::Kind::dev:
     case Mount::Kind::pts:
@@ -213,6 +230,82 @@ Result<Done> MountPlan::overlayRoot() const noexcept {
   return mountOverlayOver(lower.get(), upper.get(), work.get(), lower.get(), root);
 }
 
+// Must come first, because a volume may hide these paths.
+Result<Done> MountPlan::takeImagePaths() noexcept {
+  for (Entry& entry : entries_) {
+    if (entry.mount->kind != Mount::Kind::image) {
+      continue;
+    }
+    const char* step = stepOf(entry.mount->kind);
+    const auto source = openInRoot(root_.get(), entry.mount->target.c_str(), step);
+    auto tree = source ? takeTree(api_, source.value().get(), "", entry.flags, step) : Result<Tree>(source.failure());
+    if (!tree) {
+      return tree.failure();
+    }
+    entry.tree = std::move(tree).value();
+  }
+  return Done{};
+}
+
+Result<Fd> MountPlan::openTarget(const Entry& entry) const noexcept {
+  const Mount& mount = *entry.mount;
+  if (!mount.makesPoint) {
+    return openInRoot(root_.get(), mount.target.c_str(), stepOf(mount.kind));
+  }
+  struct stat source;
+  const bool isFile = mount.kind == Mount::Kind::secret ||
+                      (entry.tree.fd && fstat(entry.tree.fd.get(), &source) == 0 && !S_ISDIR(source.st_mode));
+  return openMountPoint(root_.get(), mount.target.c_str(), !isFile);
+}
+
+Result<Done> MountPlan::place(Entry& entry, int target) noexcept {
+  const Mount& mount = *entry.mount;
+  const char* step = stepOf(mount.kind);
+  Tree tree = std::move(entry.tree);
+  auto done = placeTree(tree, target, entry.flags, step, mount.target.c_str());
+  if (!done || !(mount.sealed || mount.kind == Mount::Kind::image)) {
+    return done;
+  }
+  auto top = tree.detached ? Result<Fd>(std::move(tree.fd)) : openInRoot(root_.get(), mount.target.c_str(), step);
+  if (!top) {
+    return top.failure();
+  }
+  entry.toSeal = std::move(top).value();
+  return Done{};
+}
+
+// The file is on a ramfs, which the kernel never writes to swap. For a moment, that covers a folder of the old root.
+Result<Done> MountPlan::mountSecret(Entry& entry, int target) noexcept {
+  constexpr const char* folder = "/sys";
+  constexpr const char* file = "/sys/secret";
+  const char* step = stepOf(entry.mount->kind);
+  if (mount("ramfs", folder, "ramfs", MS_NOSUID | MS_NODEV, "mode=700") != 0) {
+    return Failure::of(step, "mount", entry.mount->target.c_str());
+  }
+  if (auto done = writeSecret(file, *entry.mount); !done) {
+    return done;
+  }
+  auto tree = takeTree(api_, AT_FDCWD, file, entry.flags, step);
+  if (!tree) {
+    return tree.failure();
+  }
+  entry.tree = std::move(tree).value();
+  if (auto done = place(entry, target); !done) {
+    return done;
+  }
+  return umount2(folder, MNT_DETACH) == 0 ? Result<Done>(Done{}) : Failure::of(step, "umount2", folder);
+}
+
+Result<Done> MountPlan::sealAll() noexcept {
+  for (Entry& entry : entries_) {
+    const Fd top = std::move(entry.toSeal);
+    if (auto done = top ? sealMount(api_, top.get(), entry.mount->target.c_str()) : Result<Done>(Done{}); !done) {
+      return done;
+    }
+  }
+  return spec_.sealedRoot ? sealMount(api_, root_.get(), "/") : Result<Done>(Done{});
+}
+
 Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
   const Mount& mount = *entry.mount;
   const char* step = stepOf(mount.kind);
@@ -222,9 +315,12 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
   if (mount.kind == Mount::Kind::file) {
     return makeFileInRoot(root_.get(), mount);
   }
-  auto target = openInRoot(root_.get(), mount.target.c_str(), step);
+  auto target = openTarget(entry);
   if (!target) {
     return target.failure();
+  }
+  if (mount.kind == Mount::Kind::secret) {
+    return mountSecret(entry, target.value().get());
   }
   if (mount.kind == Mount::Kind::copy) {
     if (mount.overlay) {
@@ -243,9 +339,8 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
     entry.tree.fd.reset();
     return mountOwnCgroups(root_.get(), mount.target.c_str(), hierarchies_);
   }
-  if (entry.source != nullptr) {
-    auto done = placeTree(entry.tree, target.value().get(), entry.flags, step, mount.target.c_str());
-    entry.tree.fd.reset();
+  if (entry.tree.fd) {
+    auto done = place(entry, target.value().get());
     if (!done || mount.kind != Mount::Kind::proc || mount.unmasked) {
       return done;
     }
@@ -257,8 +352,7 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
   }
   switch (mount.kind) {
   case Mount::Kind::tmpfs:
-    if (::mount("tmpfs", ".", "tmpfs", MS_NOSUID | MS_NODEV | (mount.sealed ? MS_RDONLY : 0), entry.options.c_str()) !=
-        0) {
+    if (::mount("tmpfs", ".", "tmpfs", tmpfsFlags(mount), entry.options.c_str()) != 0) {
       return Failure::of(step, "mount", mount.target.c_str());
     }
     return Done{};
@@ -278,6 +372,8 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
     return fillDev(api_, root_.get(), mount.target.c_str(), spec_.overlayBytes.has_value());
   case Mount::Kind::bind:
   case Mount::Kind::sys:
+  case Mount::Kind::image:
+  case Mount::Kind::secret:
   case Mount::Kind::folder:
   case Mount::Kind::file:
   case Mount::Kind::copy:
@@ -287,12 +383,15 @@ Result<Done> MountPlan::mountOne(Entry& entry) noexcept {
 }
 
 Result<Done> MountPlan::mountAll() noexcept {
+  if (auto done = takeImagePaths(); !done) {
+    return done;
+  }
   for (Entry& entry : entries_) {
     if (auto done = mountOne(entry); !done) {
       return done;
     }
   }
-  return Done{};
+  return sealAll();
 }
 
 Result<Done> MountPlan::enterRoot() noexcept {

@@ -41,10 +41,16 @@ private:
     Tree tree;
     Fd folder;           // for a copy that may become an overlay: the source, opened before the root hides it
     std::string options; // for a tmpfs
+    Fd toSeal;           // a mount that becomes read-only after all others are in place
   };
 
   Result<Tree> take(const Entry& entry) const noexcept;
   Result<Done> overlayRoot() const noexcept;
+  Result<Done> takeImagePaths() noexcept;
+  Result<Fd> openTarget(const Entry& entry) const noexcept;
+  Result<Done> place(Entry& entry, int target) noexcept;
+  Result<Done> mountSecret(Entry& entry, int target) noexcept;
+  Result<Done> sealAll() noexcept;
   Result<Done> mountOne(Entry& entry) noexcept;
 
   const Spec& spec_;

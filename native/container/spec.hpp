@@ -22,7 +22,8 @@ struct IdMapping {
 
 struct Mount {
   // The last three are not mounts: they create files in what was mounted before.
-  enum class Kind { bind, tmpfs, proc, dev, pts, sys, folder, file, copy };
+  // `image` shows what the root has at the target before all other mounts. `secret` is a file in memory. Both are read-only.
+  enum class Kind { bind, tmpfs, proc, dev, pts, sys, image, secret, folder, file, copy };
 
   Kind kind = Kind::bind;
   std::string source; // bind, copy: a host path
@@ -33,18 +34,22 @@ struct Mount {
   bool devices = false; // bind: device files can be used
   bool idMapped = false; // bind: ids on disk are ids inside the user namespace
   std::uint64_t sizeBytes = 0; // tmpfs: 0 uses the kernel's default, half of the memory
-  unsigned mode = 01777;       // tmpfs, folder, file
-  bool sealed = false;         // tmpfs: read-only
+  unsigned mode = 01777;       // tmpfs, secret, folder, file
+  bool sealed = false;         // tmpfs: read-only. bind: read-only once the mounts below it have their mount points
+  bool noExec = false;         // tmpfs
+  bool makesPoint = false;     // bind, tmpfs, image, secret: a missing target is created, see mount_point.hpp
   bool unmasked = false;       // proc: without the masks that hide information about the host
   bool overlay = false;        // copy: onto a separate file system, use an overlay instead if the kernel allows it
-  std::optional<std::string> text;        // file: its content; std::nullopt keeps an existing file as it is
-  std::optional<std::uint32_t> owner;     // folder, copy: if not set, ids are kept
+  std::optional<std::string> text;        // file, secret: its content; std::nullopt keeps an existing file as it is
+  std::optional<std::uint32_t> owner;     // tmpfs, secret, folder, copy: if not set, ids are kept
   std::optional<std::uint32_t> ownerGroup;
 };
 
 struct Limit {
   std::string name; // as in getrlimit(2), in lower case without RLIMIT_
   std::uint64_t value = 0;
+  // If set, `value` is only the hard limit, and both are lowered to what the starter may give.
+  std::optional<std::uint64_t> soft = {};
 };
 
 // Passes a descriptor of the starter to the program under a given number.
@@ -105,6 +110,7 @@ struct Spec {
   // If set, the container has the image mode, see image_root.hpp. Its changes to the root may take this many bytes. It
   // also gets a writable /dev, its own /sys, and may use all ports of its own network.
   std::optional<std::uint64_t> overlayBytes;
+  bool sealedRoot = false; // in the image mode: the root becomes read-only after the mounts
   Namespaces namespaces;
   Joined join;
   std::vector<IdMapping> uidMap; // outside ids are those of join.user if it is set
@@ -116,6 +122,7 @@ struct Spec {
   std::string hostname;
   std::vector<Mount> mounts;
   std::vector<Limit> limits;
+  std::optional<unsigned> oomScoreAdjust; // proc_pid_oom_score_adj(5)
   std::vector<std::string> keepCapabilities;
   // Only programs of uid 0 have these. Unlike the kept ones, they are lost with a change to another user.
   std::vector<std::string> rootCapabilities;
@@ -155,6 +162,7 @@ struct Started {
   Fd restarts;      // with restartAfterMs: receives a message of each restarted program, see channel.hpp
   Fd stops;         // with ownGroup and an init: receives a wait status (int) for each stop of the program
   bool changedOwners = false; // in the image mode: see ImageOwners::changed
+  std::vector<Limit> loweredLimits; // with the hard limits that the program has got
 };
 
 } // namespace stellwerk

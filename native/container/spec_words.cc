@@ -1,5 +1,6 @@
 #include "container/spec_words.hpp"
 
+#include "base/private_arguments.hpp"
 #include "container/capabilities.hpp"
 #include "container/limits.hpp"
 #include "container/seccomp.hpp"
@@ -99,6 +100,11 @@ bool readMount(std::string_view key, WordReader& reader, std::vector<Mount>& mou
     mount.kind = key == "make-folder" ? Mount::Kind::folder : Mount::Kind::file;
     mount.target = reader.absolute();
     mount.mode = reader.mode();
+  } else if (key == "secret") {
+    mount.kind = Mount::Kind::secret;
+    mount.target = reader.absolute();
+    mount.mode = reader.mode();
+    mount.exec = reader.choice("exec", "noexec");
   } else if (key == "copy") {
     mount.kind = Mount::Kind::copy;
     mount.source = reader.absolute();
@@ -107,7 +113,8 @@ bool readMount(std::string_view key, WordReader& reader, std::vector<Mount>& mou
     const struct {
       std::string_view key;
       Mount::Kind kind;
-    } table[] = {{"proc", Mount::Kind::proc}, {"dev", Mount::Kind::dev}, {"pts", Mount::Kind::pts}, {"sys", Mount::Kind::sys}};
+    } table[] = {{"proc", Mount::Kind::proc}, {"dev", Mount::Kind::dev}, {"pts", Mount::Kind::pts}, {"sys", Mount::Kind::sys},
+                 {"image-path", Mount::Kind::image}};
     const auto* const row = std::find_if(std::begin(table), std::end(table), [&](const auto& each) { return each.key == key; });
     if (row == std::end(table)) {
       return false;
@@ -131,6 +138,10 @@ bool readMountDetail(std::string_view key, WordReader& reader, std::vector<Mount
     mount.idMapped = true;
   } else if (key == "sealed") {
     mount.sealed = true;
+  } else if (key == "no-exec") {
+    mount.noExec = true;
+  } else if (key == "make-point") {
+    mount.makesPoint = true;
   } else if (key == "unmasked") {
     mount.unmasked = true;
   } else if (key == "overlay") {
@@ -224,6 +235,8 @@ bool readSpecWord(std::string_view key, WordReader& reader, Spec& spec) {
     spec.idMappedRoot = true;
   } else if (key == "image-mode") {
     spec.overlayBytes = reader.number<std::uint64_t>();
+  } else if (key == "sealed-root") {
+    spec.sealedRoot = true;
   } else if (key == "first-process") {
     spec.firstProcess = true;
   } else if (key == "idle") {
@@ -261,6 +274,13 @@ bool readSpecWord(std::string_view key, WordReader& reader, Spec& spec) {
     spec.restartAfterMs = reader.number<std::uint64_t>();
   } else if (key == "rlimit") {
     spec.limits.push_back(readLimit(reader));
+  } else if (key == "rlimit-up-to") {
+    spec.limits.push_back(readLimit(reader));
+    spec.limits.back().soft = reader.number<std::uint64_t>();
+  } else if (key == "private-arguments") {
+    spec.limits.push_back({.name = "locks", .value = kLocksOfPrivateArguments});
+  } else if (key == "oom-score-adjust") {
+    spec.oomScoreAdjust = reader.number<unsigned>();
   } else if (key == "keep-capability" || key == "root-capability") {
     const auto known = [](const std::string& name) { return capabilityNumber(name).has_value(); };
     auto& list = key == "keep-capability" ? spec.keepCapabilities : spec.rootCapabilities;

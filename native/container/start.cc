@@ -214,7 +214,12 @@ Result<Done> admit(const Clone& clone, const Spec& spec, Prepared& prepared, int
   if (auto done = joinCgroups(clone.pid, spec.cgroups, clone.inCgroup); !done) {
     return done;
   }
-  if (auto done = raiseLimits(clone.pid, prepared.limits); !done) {
+  auto lowered = raiseLimits(clone.pid, prepared.limits);
+  if (!lowered) {
+    return lowered.failure();
+  }
+  started.loweredLimits = std::move(lowered).value();
+  if (auto done = spec.oomScoreAdjust ? adjustOomScore(clone.pid, *spec.oomScoreAdjust) : Result<Done>(Done{}); !done) {
     return done;
   }
   if (spec.namespaces.user) {

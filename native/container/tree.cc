@@ -195,4 +195,11 @@ Result<Done> placeTree(const Tree& tree, int target, TreeFlags flags, const char
   return Done{};
 }
 
+Result<Done> sealMount(MountApi api, int top, const char* subject) noexcept {
+  const kernel::MountAttributes attributes = {.set = kernel::kMountReadonly};
+  const bool isSealed = api == MountApi::detached ? kernel::mountSetattr(top, "", kernel::kEmptyPath, &attributes) == 0
+                                                  : remount(pathOf(top).text, {.readonly = true, .exec = true});
+  return isSealed ? Result<Done>(Done{}) : Failure::of("make read-only", "remount", subject);
+}
+
 } // namespace stellwerk

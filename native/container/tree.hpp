@@ -37,4 +37,7 @@ Result<Done> mapTreeIds(const Tree& tree, int userNamespace, const char* step, c
 // Attaches the tree over `target`. `subject` is the path for error messages.
 Result<Done> placeTree(const Tree& tree, int target, TreeFlags flags, const char* step, const char* subject) noexcept;
 
+// Makes the mount whose root is `top` read-only, but not the mounts below it.
+Result<Done> sealMount(MountApi api, int top, const char* subject) noexcept;
+
 } // namespace stellwerk

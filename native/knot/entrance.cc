@@ -85,6 +85,7 @@ Spec insideOf(const Spec& container, const Entrance& entrance) {
   spec.gid = container.gid;
   spec.supplementaryGroups = container.supplementaryGroups;
   spec.limits = container.limits;
+  spec.oomScoreAdjust = container.oomScoreAdjust;
   spec.keepCapabilities = container.keepCapabilities;
   spec.rootCapabilities = container.rootCapabilities;
   spec.noNewPrivileges = container.noNewPrivileges;

@@ -52,7 +52,7 @@ int refuse(const stellwerk::Fd& client, const std::string& reason) {
   return stellwerk::knot::kSetUpFailed;
 }
 
-// Descriptor 0 is the client, 3 a pipe with the secrets of the environment: NAME=VALUE, each followed by NUL.
+// Descriptor 0 is the client, 3 a pipe with the secrets, see secrets.hpp.
 int execute(char** words) {
   using namespace stellwerk;
   if (auto done = knot::continueInMemory(words); !done) {
@@ -72,16 +72,13 @@ int execute(char** words) {
     return refuse(client, *problem);
   }
   auto& decoded = std::get<knot::Plan>(plan);
-  std::string variables;
-  if (!readAll(secrets, variables)) {
+  std::string entries;
+  if (!readAll(secrets, entries)) {
     return refuse(client, std::string("read secrets: ") + strerror(errno));
-  }
-  for (std::size_t begin = 0, end = 0; (end = variables.find('\0', begin)) != std::string::npos; begin = end + 1) {
-    decoded.spec.env.push_back(variables.substr(begin, end - begin));
   }
   const knot::KnotIdentity knot = {.pid = static_cast<pid_t>(strtol(words[3], nullptr, 10)),
                                    .startTime = strtoull(words[4], nullptr, 10)};
-  return knot::runSession(decoded, knot, std::move(client));
+  return knot::runSession(decoded, knot, std::move(client), knot::decodeSecrets(entries));
 }
 
 } // namespace

@@ -56,7 +56,7 @@ Result<Pipe> openPipe() {
 
 class Session {
 public:
-  Session(const Plan& plan, Fd&& client) : plan_(plan), client_(std::move(client)) {}
+  Session(const Plan& plan, const Secrets& secrets, Fd&& client) : plan_(plan), secrets_(secrets), client_(std::move(client)) {}
 
   int run(const KnotIdentity& knot) {
     client_.sendBytes("HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: stellwerk-exec\r\n\r\n");
@@ -102,6 +102,7 @@ private:
     }
     Spec spec = insideOf(plan_.spec, entrance.value());
     spec.argv = request.argv;
+    applySecrets(secrets_, spec);
     spec.programs = candidates(request.argv[0], spec.env);
     std::array<Fd, 3> given;
     auto done = request.terminal ? openTerminalFor(request, entrance.value().root.get(), spec, given) : openPipes(given);
@@ -319,6 +320,7 @@ private:
   }
 
   const Plan& plan_;
+  const Secrets& secrets_;
   Connection client_;
   Started program_;
   Ending ending_;
@@ -358,8 +360,8 @@ std::variant<Request, std::string> decodeRequest(std::string_view words) {
   return request;
 }
 
-int runSession(const Plan& plan, const KnotIdentity& knot, Fd&& client) {
-  return Session(plan, std::move(client)).run(knot);
+int runSession(const Plan& plan, const KnotIdentity& knot, Fd&& client, const Secrets& secrets) {
+  return Session(plan, secrets, std::move(client)).run(knot);
 }
 
 } // namespace stellwerk::knot

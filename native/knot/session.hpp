@@ -4,6 +4,7 @@
 #include "base/fd.hpp"
 #include "knot/entrance.hpp"
 #include "knot/plan.hpp"
+#include "knot/secrets.hpp"
 
 #include <string_view>
 
@@ -29,7 +30,7 @@ std::variant<Request, std::string> decodeRequest(std::string_view words);
 // program could not be started.
 // Each side sends at most kWindow unacknowledged bytes, so that buffers stay bounded and signals do not wait behind
 // input.
-int runSession(const Plan& plan, const KnotIdentity& knot, Fd&& client);
+int runSession(const Plan& plan, const KnotIdentity& knot, Fd&& client, const Secrets& secrets = {});
 
 inline constexpr std::size_t kWindow = 128 * 1024;
 

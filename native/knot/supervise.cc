@@ -85,6 +85,10 @@ public:
       log_.say(Level::warn, "%s: starts slowly, because the kernel or the file system of %s cannot map ids in an overlay",
                plan_.name.c_str(), plan_.spec.root.c_str());
     }
+    for (const Limit& limit : container_.loweredLimits) {
+      log_.say(Level::warn, "%s: rlimits.%s is lowered to %llu, the most that this host gives to a container",
+               plan_.name.c_str(), limit.name.c_str(), static_cast<unsigned long long>(limit.value));
+    }
     status_.phase = Phase::running;
     status_.pid = container_.programPid;
     status_.startTime = startTimeOf(container_.programPid);
@@ -133,12 +137,11 @@ private:
   Result<Started> startContainer() {
     log_.say(Level::info, "Starting %s: %s", plan_.name.c_str(), plan_.spec.argv[0].c_str());
     memory_.open(plan_.spec.cgroups);
-    const std::size_t open = plan_.spec.env.size();
-    if (!plan_.secretsFile.empty()) {
-      if (auto done = takeSecrets(plan_.secretsFile, plan_.spec.env); !done) {
-        return done.failure();
-      }
+    auto secrets = plan_.secretsFile.empty() ? Result<Secrets>(Secrets{}) : takeSecrets(plan_.secretsFile);
+    if (!secrets) {
+      return secrets.failure();
     }
+    applySecrets(secrets.value(), plan_.spec);
     Fd writing;
     if (plan_.interactive) {
       plan_.spec.stdio = {0, 1, 2};
@@ -162,7 +165,7 @@ private:
     // Otherwise kill(0, …) of the program would reach the init. A command needs the group of its terminal.
     plan_.spec.ownSession = plan_.spec.overlayBytes && !plan_.foreground;
     auto started = start(plan_.spec);
-    wipe(plan_.spec.env, plan_.spec.env.size() - open);
+    wipe(secrets.value(), plan_.spec);
     return started;
   }
 

@@ -1,6 +1,7 @@
 #include "scanner/process_files.hpp"
 
 #include "base/number.hpp"
+#include "base/private_arguments.hpp"
 
 namespace stellwerk {
 
@@ -148,6 +149,18 @@ ProcessEnvironment parseEnvironment(std::string_view text) noexcept {
     }
   }
   return environment;
+}
+
+bool hasPrivateArguments(std::string_view limits) noexcept {
+  constexpr std::string_view kLocks = "Max file locks";
+  const std::size_t at = limits.find(kLocks);
+  if (at == std::string_view::npos) {
+    return false;
+  }
+  Cursor line(limits.substr(at + kLocks.size()));
+  line.word(); // the soft limit
+  std::uint64_t hard = 0;
+  return parseUnsigned(line.word(), hard) && hard == kLocksOfPrivateArguments;
 }
 
 } // namespace stellwerk

@@ -1,4 +1,5 @@
-// Parses files of /proc/PID: proc_pid_stat(5), proc_pid_status(5), proc_pid_io(5), proc_pid_environ(5); schedstat:
+// Parses files of /proc/PID: proc_pid_stat(5), proc_pid_status(5), proc_pid_io(5), proc_pid_environ(5),
+// proc_pid_limits(5); schedstat:
 // Documentation/scheduler/sched-stats.rst.
 #pragma once
 
@@ -58,5 +59,8 @@ struct ProcessEnvironment {
   std::string_view appname;
 };
 ProcessEnvironment parseEnvironment(std::string_view text) noexcept;
+
+// Whether the limits of a process have the mark of base/private_arguments.hpp.
+bool hasPrivateArguments(std::string_view limits) noexcept;
 
 } // namespace stellwerk

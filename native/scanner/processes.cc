@@ -317,6 +317,17 @@ void Processes::look(ScanContext& context, std::uint32_t pid, Process& process) 
   }
 }
 
+// Call it after reading the command line, because a process gets its mark before it gets its arguments.
+bool Processes::mayShowArguments(ScanContext& context, std::uint32_t pid) {
+  std::string_view text;
+  KeptFile file;
+  if (file.read(context.reader, proc_.get(), ProcPath(pid, "limits").text, text)) {
+    return !text.empty() && !hasPrivateArguments(text);
+  }
+  // The process may have just ended, and its mark with it. A recorded /proc has no such file.
+  return errno == ENOENT && faccessat(proc_.get(), ProcPath(pid, "cmdline").text, F_OK, 0) == 0;
+}
+
 void Processes::lookAtEnvironment(ScanContext& context, std::uint32_t pid, Process& process, std::string& appname,
                                   std::string& valuesPath) {
   Reader& reader = context.reader;
@@ -328,6 +339,10 @@ void Processes::lookAtEnvironment(ScanContext& context, std::uint32_t pid, Proce
       cmdline.pop_back();
     }
     std::replace(cmdline.begin(), cmdline.end(), '\0', ' ');
+    const bool isKnown = process.row.cmdline && *process.row.cmdline == cmdline;
+    if (!isKnown && !cmdline.empty() && !mayShowArguments(context, pid)) {
+      cmdline = process.row.name;
+    }
     if (!process.row.cmdline || *process.row.cmdline != cmdline) {
       process.row.cmdline = std::make_shared<const std::string>(std::move(cmdline));
     }

@@ -69,6 +69,7 @@ private:
   bool hasNotRun(ScanContext& context, std::uint32_t pid, Process& process);
   void countFiles(ScanContext& context, std::uint32_t pid, Process& process);
   void look(ScanContext& context, std::uint32_t pid, Process& process);
+  bool mayShowArguments(ScanContext& context, std::uint32_t pid);
   void lookAtEnvironment(ScanContext& context, std::uint32_t pid, Process& process, std::string& appname,
                          std::string& valuesPath);
   static void retire(ScanContext& context, const Process& process);

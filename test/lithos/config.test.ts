@@ -49,7 +49,9 @@ describe('the keys of the configuration files', () => {
       ),
     );
     expect(Object.keys(processSchema.fields).sort()).toEqual(
-      names(`${specified.process} environ secret-environ secret-files secret-words door reaches volumes`),
+      names(
+        `${specified.process} environ secret-environ secret-files secret-words aliases own-name restart door reaches volumes`,
+      ),
     );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(
       names(`${specified.container} stop-signal memory-high cpu-limit pids-limit io-weight restart-timeout-max
@@ -473,7 +475,7 @@ describe('volumes', () => {
     expect(told()).toEqual(['4:3: volumes./data: /disk/trap is a symbolic link; below /disk none is followed']);
   });
 
-  it('need an existing mount point in the image or in an outer volume', () => {
+  it('need an existing mount point unless they lie in a writable volume', () => {
     host.write('images/app/etc/file', '');
     symlinkSync('nowhere', join(host.dir, 'images/app/dangling'));
     volumes(
@@ -482,7 +484,6 @@ describe('volumes', () => {
     expect(told()).toEqual([
       '4:3: volumes./cache: mount point /cache is missing (/cache is not there)',
       '5:3: volumes./etc/file: mount point /etc/file is not a folder',
-      '7:3: volumes./tmp/in: mount point /tmp/in is in /tmp, which is made at the start',
       '8:3: volumes./dangling: mount point /dangling is missing (/nowhere is not there)',
     ]);
     volumes('  /usr/share: !Tmpfs {}\n  /dev/shm: !Tmpfs {}\n');

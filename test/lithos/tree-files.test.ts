@@ -173,7 +173,7 @@ describe('cgroups', () => {
     ]);
     expect(
       limitFiles({ controllers: ['memory'], unified: true, own: '' }, { ...noLimits, memoryBytes: 2 ** 63, pids: 9 }),
-    ).toEqual([]);
+    ).toMatchObject([{ text: 'max' }, { file: 'memory.max', text: 'max' }, { text: '0' }]);
     const device = { device: '/dev/null', readBytes: 5, writeBytes: null, reads: null, writes: 6 };
     expect(words(true, { ...noLimits, ioWeight: 50, ioMax: [device] })).toEqual([
       'io.weight default 50',

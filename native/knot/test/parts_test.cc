@@ -67,14 +67,35 @@ TEST_F(Parts, AFolderIsNotMadeThroughALinkNorUpwards) {
 TEST_F(Parts, SecretsAreTakenAndTheirFileGoes) {
   const std::string file = path("secrets");
   std::ofstream(file) << std::string("A=1\0B=two words", 15);
-  std::vector<std::string> env = {"X=0"};
-  ASSERT_TRUE(takeSecrets(file, env));
-  EXPECT_EQ(env, (std::vector<std::string>{"X=0", "A=1", "B=two words"}));
+  Spec spec;
+  spec.env = {"X=0"};
+  auto secrets = takeSecrets(file);
+  ASSERT_TRUE(secrets);
+  applySecrets(secrets.value(), spec);
+  EXPECT_EQ(spec.env, (std::vector<std::string>{"X=0", "A=1", "B=two words"}));
   EXPECT_FALSE(std::filesystem::exists(file));
-  wipe(env, 2);
-  EXPECT_EQ(env[0], "X=0");
-  EXPECT_EQ(env[2], std::string(11, '\0'));
-  EXPECT_FALSE(takeSecrets(file, env));
+  wipe(secrets.value(), spec);
+  EXPECT_EQ(spec.env[0], "X=0");
+  EXPECT_EQ(spec.env[2], std::string(11, '\0'));
+  EXPECT_FALSE(takeSecrets(file));
+}
+
+TEST_F(Parts, SecretsReplaceWholeArgumentsOnceAndFillFiles) {
+  using namespace std::string_literals;
+  Secrets secrets = decodeSecrets("=word\0A\0B\0=word\0B\0\0=file\0/key\0" "00ff\0=file\0/empty\0"s);
+  Spec spec;
+  spec.argv = {"A", "A", "B", "AB"};
+  for (const char* target : {"/key", "/empty"}) {
+    spec.mounts.emplace_back().kind = Mount::Kind::secret;
+    spec.mounts.back().target = target;
+  }
+  applySecrets(secrets, spec);
+  EXPECT_EQ(spec.argv, (std::vector<std::string>{"A", "B", "", "AB"}));
+  EXPECT_EQ(spec.mounts[0].text, "\0\xff"s);
+  EXPECT_EQ(spec.mounts[1].text, "");
+  wipe(secrets, spec);
+  EXPECT_EQ(spec.argv[1], "\0"s);
+  EXPECT_EQ(spec.mounts[0].text, "\0\0"s);
 }
 
 TEST_F(Parts, OutputGoesOnInANewFileAndIsRotated) {

@@ -194,6 +194,18 @@ TEST(Processes, HaveTheirOpenFilesSwitchesAndScore) {
   EXPECT_EQ(machine.processes->rows()[0].status.swap, 0u);
 }
 
+TEST(Processes, WithPrivateArgumentsShowOnlyTheirName) {
+  for (const std::string hard : {"2147483629", "unlimited"}) {
+    Machine machine;
+    writeProcess(machine.folder, {});
+    machine.folder.write("proc/100/cmdline", "server --password hunter2");
+    machine.folder.write("proc/100/limits", "Max file locks            5                    " + hard + "           locks\n");
+    machine.scan();
+    const ProcessRow& row = machine.processes->rows()[0];
+    EXPECT_EQ(*row.cmdline, hard == "unlimited" ? "server --password hunter2" : row.name);
+  }
+}
+
 TEST(Processes, OfContainersCarryTheirIdAndRuntime) {
   Machine machine;
   const std::string id(64, 'a');

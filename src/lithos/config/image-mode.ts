@@ -1,13 +1,17 @@
 // The image mode: a writable root with the image's owners, and a program that may be root of its id range.
+import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
-import { resolveInView, type View } from '../../config/view.ts';
+import type { View } from '../../config/view.ts';
 import type { Filling, Mount } from '../../native/container.ts';
+import type { WordedMount } from '../../native/spec-words.ts';
 import type { ImageModePlan } from '../instance/plan.ts';
 import { inRanges, mapId } from './common.ts';
 import type { ContainerConfig } from './container.ts';
 import type { Identity } from './identity.ts';
+import { findMountPoint } from './mount-points.ts';
+import { meansNoLimit } from './no-limit.ts';
 import type { SandboxConfig } from './sandbox.ts';
 
 /** Enough to prepare files, change the user and listen. They apply only to the ids and namespaces of the container. */
@@ -21,15 +25,21 @@ const shareOfMemory = 3 / 4;
 const overlayBytesWithoutLimit = 2 ** 30;
 
 export function planImageMode(container: ContainerConfig): ImageModePlan | null {
-  const { imageMode, overlaySize, memoryLimit, init, restartProcessOnly, idle } = container;
+  const { imageMode, readOnlyRoot, init, restartProcessOnly, idle } = container;
   if (!imageMode) return null;
   return {
-    overlayBytes:
-      overlaySize ?? (memoryLimit === null ? overlayBytesWithoutLimit : Math.ceil(memoryLimit * shareOfMemory)),
+    overlayBytes: overlayBytesOf(container),
     // The end of process 1 ends its container.
     firstProcess: !init && !restartProcessOnly && !idle,
     rootCapabilities,
+    isSealed: readOnlyRoot,
   };
+}
+
+function overlayBytesOf({ overlaySize, memoryLimit }: ContainerConfig): number {
+  // The kernel's default for a tmpfs.
+  if (meansNoLimit(overlaySize ?? memoryLimit)) return Math.floor(totalmem() / 2);
+  return overlaySize ?? (memoryLimit === null ? overlayBytesWithoutLimit : Math.ceil(memoryLimit * shareOfMemory));
 }
 
 export function imageModeProblems(
@@ -65,15 +75,21 @@ function obstacleOf(
   return null;
 }
 
-/** Adds what the image mode needs to the mounts of a container. */
-export function withImageMounts(mounts: readonly Mount[], view: View, hostname: string): readonly (Mount | Filling)[] {
+/** Adds what the image mode needs to the mounts of a container. A chosen host name gets its file even if the image has none. */
+export function withImageMounts(
+  mounts: readonly WordedMount[],
+  view: View,
+  hostname: string,
+  isChosen: boolean,
+): readonly (WordedMount | Filling)[] {
   // An overlay does not name its lower folder in the mount table, where sync looks before it deletes a replaced image.
   // The container's /proc covers this mount.
   const source = join(view.root, 'proc');
   const marker: Mount = { kind: 'bind', source, base: view.root, target: '/proc', readonly: true, exec: false };
   const target = '/etc/hostname';
-  const place = resolveInView(view, target);
-  const isInImage = place.kind === 'found' && place.path === target && place.mount === null && place.stats.isFile();
+  const place = findMountPoint(view, target);
+  const isWanted = place?.stats?.isFile() ?? (isChosen && findMountPoint(view, '/etc')?.stats?.isDirectory());
+  const isInImage = place?.path === target && place.mount === null && isWanted;
   const name: Filling = { kind: 'file', target, mode: 0o644, text: `${hostname}\n` };
   return [marker, ...mounts, ...(isInImage ? [name] : [])];
 }

@@ -12,6 +12,7 @@ import { imageModeProblems, planImageMode, withImageMounts } from './image-mode.
 import type { MasterConfig } from './master-config.ts';
 import { planMounts } from './mounts.ts';
 import { noAddress, planNetworkFiles } from './network-files.ts';
+import { meansNoLimit, oomScoreWithoutLimit } from './no-limit.ts';
 import { ownVolumes } from './own-volumes.ts';
 import { networkWish, permissionProblems } from './permissions.ts';
 import { planPorts } from './ports.ts';
@@ -177,7 +178,9 @@ const wholePid = /^@\{\s*lithos:pid\s*\}$/;
 function substitutionProblems(context: ProcessContext, container: LoadedContainer): readonly ConfigProblem[] {
   const values = valuesOf(context, container, '');
   const texts = [
-    ...container.value.arguments.map((text, index) => [`arguments[${index}]`, text] as const),
+    ...container.value.arguments
+      .map((text, index) => [`arguments[${index}]`, text] as const)
+      .filter(([, text]) => !context.process.secretWords.has(text)),
     ...[...container.value.tcpPorts.keys()].map((text) => [`tcp-ports.${text}`, text] as const),
     ...[...container.value.environ]
       .filter(([, text]) => !wholePid.test(text))
@@ -215,11 +218,13 @@ function planInstance(
     stateDir,
     hostUid: starter.uid,
     devfsDir: master.devfsDir,
+    secretFiles: process.secretFiles,
+    secretProblem: (path, message) => context.processes.problemAt(`${processName}.secret-files.${path}`, message),
   });
   const bridged = sandbox.value.bridgedNetwork;
   const address = hasOwnNetwork(sandbox.value) ? (process.ipAddresses[index] ?? noAddress) : null;
-  const hostname = hostnameOf(sandboxName, processName, command?.pid ?? number);
-  const files = planNetworkFiles(sandbox.value, container, mounts.view, stateDir, { name: hostname, address });
+  const hostname = value.hostname ?? hostnameOf(sandboxName, processName, command?.pid ?? number);
+  const files = planNetworkFiles(sandbox.value, container, mounts, stateDir, { name: hostname, address });
   const values = valuesOf(context, container, name);
   const imageMode = planImageMode(value);
   // Otherwise the knot's init is process 1, and starts only the program.
@@ -236,7 +241,7 @@ function planInstance(
 
   const expand = (text: string): string => (wholePid.test(text) ? programPid : substitute(text, values).text);
   // Images are made for runtimes that set HOSTNAME, and set TERM only with a terminal.
-  const env = new Map(imageMode === null ? [] : [['HOSTNAME', hostname]]);
+  const env = new Map(imageMode === null && value.hostname === null ? [] : [['HOSTNAME', hostname]]);
   if (imageMode === null || (command !== null && value.interactive)) env.set('TERM', starter.term);
   for (const [variable, text] of [...value.environ, ...ports.env]) env.set(variable, expand(text));
   for (const [variable, text] of process.environ) env.set(variable, text);
@@ -280,14 +285,19 @@ function planInstance(
     seccomp: sandbox.value.seccomp,
     seccompAllow: sandbox.value.seccompAllow,
     mounts: [
-      ...(imageMode === null ? mounts.mounts : withImageMounts(mounts.mounts, mounts.view, hostname)),
+      ...(imageMode === null
+        ? mounts.mounts
+        : withImageMounts(mounts.mounts, mounts.view, hostname, value.hostname !== null)),
       ...files.mounts,
     ],
     openFiles: value.filenoLimit,
+    rlimits: value.rlimits,
+    hasPrivateArguments: process.secretWords.size > 0,
+    oomScoreAdjust: meansNoLimit(value.memoryLimit) ? oomScoreWithoutLimit : null,
     env: [...env],
     argv: [
       value.executable,
-      ...value.arguments.map((text) => substitute(text, values).text),
+      ...value.arguments.map((text) => (process.secretWords.has(text) ? text : substitute(text, values).text)),
       ...(command?.arguments ?? []),
     ],
   });
@@ -320,10 +330,7 @@ function planInstance(
       },
       cgroupLeaf: `${sandboxName}:${leaf}.scope`,
       ...networkWish(context),
-      ...ownVolumes(
-        { sandboxName, sandbox: sandbox.value, process, container: value, identity, imageRoot },
-        mounts.mounts,
-      ),
+      ...ownVolumes({ sandboxName, sandbox: sandbox.value, process, container: value, identity, imageRoot }, mounts),
       ...(process.kind === 'Job' && recordsDir !== null ? { jobRecord: join(recordsDir, 'jobs', name) } : {}),
     },
   };

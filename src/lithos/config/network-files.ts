@@ -7,11 +7,15 @@ import { resolveInView, type View } from '../../config/view.ts';
 import type { Mount } from '../../native/container.ts';
 import type { DesiredInstance, Preparation } from '../instance/desired.ts';
 import type { ContainerConfig } from './container.ts';
+import { extraEntries, ownNames } from './hosts-lines.ts';
+import type { MountPlan } from './mounts.ts';
 import type { SandboxConfig } from './sandbox.ts';
 
 const fileMode = 0o644;
 /** Stands for a container that has its own network but no configured address. */
 export const noAddress = '127.0.1.1';
+
+type FileContent = Pick<Preparation & { kind: 'file' }, 'copyFrom' | 'append' | 'own' | 'extra'>;
 
 interface NetworkFiles {
   readonly mounts: readonly Mount[];
@@ -32,17 +36,17 @@ export interface OwnName {
 export function planNetworkFiles(
   sandbox: SandboxConfig,
   container: LoadedConfig<ContainerConfig>,
-  view: View,
+  { view, chosenFiles }: Pick<MountPlan, 'view' | 'chosenFiles'>,
   stateDir: string,
   own: OwnName,
 ): NetworkFiles {
   const mounts: Mount[] = [];
   const preparations: Preparation[] = [];
   const problems: ConfigProblem[] = [];
-  const { hostsFile, resolvConf } = container.value;
-  const add = (name: string, key: string, mount: boolean | null, copyFrom: string | null, append: string): void => {
+  const { hostsFile, resolvConf, hostname: chosen, imageMode } = container.value;
+  const add = (name: string, key: string, mount: boolean | null, content: FileContent): void => {
     const target = `/etc/${name}`;
-    if (mount === false) return;
+    if (mount === false || chosenFiles.has(target)) return;
     const place = resolveInView(view, target);
     // A path that resolves to itself has no symbolic link in it.
     const missing = place.kind === 'refused' && sandbox.modifyImages ? missingFile(view, name) : null;
@@ -53,14 +57,26 @@ export function planNetworkFiles(
     }
     const source = join(stateDir, name);
     const via = name === 'resolv.conf' && sandbox.doorNetwork !== null ? { viaGateway: true as const } : {};
-    preparations.push({ kind: 'file', path: source, copyFrom, append, mode: fileMode, ...via });
+    preparations.push({ kind: 'file', path: source, ...content, mode: fileMode, ...via });
     mounts.push({ kind: 'bind', source, target, readonly: true, exec: false });
   };
   const hostsCopy = hostsFile.copyFromHost ? sandbox.hostsFile : null;
-  add('hosts', 'hosts-file', hostsFile.mount, hostsCopy, hostsLines(sandbox, hostsFile, own));
+  const names = chosen === null || hostsFile.publicHostname === false ? [] : ownNames(chosen);
+  const extra = extraEntries(container.value);
+  add('hosts', 'hosts-file', hostsFile.mount, {
+    copyFrom: hostsCopy,
+    append: hostsLines(sandbox, hostsFile, chosen === null ? own : null),
+    ...(names.length > 0 && { own: { address: own.address ?? ownAddress(), names } }),
+    ...(extra.length > 0 && { extra }),
+  });
+  if (extra.length > 0 && mounts.length === 0) {
+    problems.push(container.problemAt('extra-hosts', 'lithos does not mount /etc/hosts in this container'));
+  }
+  // The image mode writes this file to its root.
+  if (chosen !== null && !imageMode) add('hostname', 'hostname', null, { copyFrom: null, append: `${chosen}\n` });
   if (resolvConf.mount === true || resolvConf.copyFromHost) {
     const copy = resolvConf.copyFromHost ? sandbox.resolvConf : null;
-    add('resolv.conf', 'resolv-conf', resolvConf.mount, copy, '');
+    add('resolv.conf', 'resolv-conf', resolvConf.mount, { copyFrom: copy, append: '' });
   }
   return { mounts, preparations, problems };
 }
@@ -68,9 +84,11 @@ export function planNetworkFiles(
 /** Puts the address that the tree has given to an instance into its hosts file. */
 export function withAddress<T extends Pick<DesiredInstance, 'preparations'>>(instance: T, address: string | null): T {
   if (address === null) return instance;
-  const preparations = instance.preparations.map((each) =>
-    each.kind === 'file' ? { ...each, append: each.append.replaceAll(`${noAddress} `, `${address} `) } : each,
-  );
+  const preparations = instance.preparations.map((each) => {
+    if (each.kind !== 'file') return each;
+    const append = each.append.replaceAll(`${noAddress} `, `${address} `);
+    return { ...each, append, ...(each.own && { own: { ...each.own, address } }) };
+  });
   return { ...instance, preparations };
 }
 
@@ -92,13 +110,13 @@ function missingFile(view: View, name: string): string | null {
 function hostsLines(
   sandbox: SandboxConfig,
   { copyFromHost, localhost, publicHostname }: ContainerConfig['hostsFile'],
-  own: OwnName,
+  own: OwnName | null,
 ): string {
   const lines: string[] = [];
   if (localhost ?? !copyFromHost) lines.push('127.0.0.1 localhost.localdomain localhost');
   if (publicHostname ?? !copyFromHost) lines.push(`${ownAddress()} ${hostname()}`);
   // Programs look up their own name, and many refuse to start without an answer.
-  if (publicHostname !== false) lines.push(`${own.address ?? ownAddress()} ${own.name}`);
+  if (publicHostname !== false && own !== null) lines.push(`${own.address ?? ownAddress()} ${own.name}`);
   for (const [name, ip] of sandbox.additionalHosts) lines.push(`${ip} ${name}`);
   return lines.map((line) => `${line}\n`).join('');
 }

@@ -2,6 +2,7 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import { maySearch, resolveInView, type View } from '../../config/view.ts';
 import type { LoadedContainer } from './container.ts';
 import { hostIdsOf, type Identity } from './identity.ts';
+import { innermost } from './mount-points.ts';
 import type { MountPlan } from './mounts.ts';
 
 /** Finds problems that would otherwise appear only at start: a missing, non-executable or inaccessible program. */
@@ -41,7 +42,7 @@ function executableProblem(view: View, unknown: MountPlan['unknown'], executable
   const program = resolveInView(view, executable);
   if (program.kind === 'refused') return program.reason;
   if (program.kind === 'made') {
-    const mayExist = unknown.has(program.mount) || isExecutable(view, program.mount);
+    const mayExist = unknown.has(program.mount) || isExecutable(view, innermost(view, program.path) ?? program.mount);
     return mayExist ? null : `${executable} is in ${program.mount}, which is made at the start`;
   }
   if (!program.stats.isFile() || (program.stats.mode & 0o111) === 0) return `${program.path} is not an executable file`;

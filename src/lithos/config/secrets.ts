@@ -1,8 +1,9 @@
 import { dirname, resolve } from 'node:path';
 import { readConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
-import { readPrivateKeys } from '../../ssh/private-key.ts';
+import { type PrivateKey, readPrivateKeys } from '../../ssh/private-key.ts';
 import type { SecretEnvironment } from '../instance/desired.ts';
+import type { PlainSecrets } from '../instance/secret-entries.ts';
 import { openSecret } from '../secrets/secret.ts';
 import { type LoadedContainer, secretsSchema } from './container.ts';
 import { readInImage } from './image.ts';
@@ -24,7 +25,9 @@ export function planSecrets(
   const sealed = sealedOf(context);
   if ('problems' in sealed) return sealed;
   const own = [...sealed.values].filter(([name]) => !process.environ.has(name) && !process.secretEnviron.has(name));
-  if (own.length + process.secretEnviron.size === 0) return { secrets: null };
+  const words = [...process.secretWords];
+  const files = [...process.secretFiles].map(([path, { sealed, base64 }]) => ({ path, wires: sealed, base64 }));
+  if (own.length + process.secretEnviron.size + words.length + files.length === 0) return { secrets: null };
   const refuse = (key: string, message: string) => ({ problems: [container.problemAt(key, message)] });
   if (sandbox.secretsPrivateKey === null) {
     // permissionProblems reports this for the secrets of the process config.
@@ -35,13 +38,15 @@ export function planSecrets(
     keyFile: sandbox.secretsPrivateKey,
     namespaces: [...sandbox.secretsNamespaces, ...process.extraSecretsNamespaces],
     values: new Map([...own, ...process.secretEnviron]),
+    ...(words.length > 0 && { words }),
+    ...(files.length > 0 && { files }),
   };
   for (const name of sealed.values.keys()) {
     if (container.value.environ.has(name)) return refuse(`${sealed.key}.${name}`, 'environ has this name too');
   }
   // Those of the process config are opened only at the start: whoever writes that file cannot read the key.
   if (own.length === 0) return { secrets };
-  const opened = openSecrets({ ...secrets, values: new Map(own) });
+  const opened = openSecrets({ ...secrets, values: new Map(own), words: [], files: [] });
   if ('opened' in opened) return { secrets };
   return {
     problems: opened.problems.map(({ name, message }) =>
@@ -67,19 +72,46 @@ function sealedOf({
 }
 
 export type OpenedSecrets =
-  | { readonly opened: readonly (readonly [name: string, value: string])[] }
+  | { readonly opened: PlainSecrets }
   | { readonly problems: readonly { readonly name: string | null; readonly message: string }[] };
 
+/** Each health check needs all variables again, while the tree does nothing else. Only the tree's user can read its memory. */
+const plaintexts = new Map<string, string>();
+const mostPlaintexts = 4096;
+
+function openKnown(wires: readonly string[], keys: readonly PrivateKey[], namespaces: readonly string[]) {
+  const asked = JSON.stringify([
+    wires,
+    keys.map(({ publicKey }) => Buffer.from(publicKey).toString('hex')),
+    namespaces,
+  ]);
+  const known = plaintexts.get(asked);
+  const result = known === undefined ? openSecret(wires, keys, namespaces) : { secret: known };
+  // The entry moves to the end, so the first one is the least recently used.
+  plaintexts.delete(asked);
+  if ('secret' in result) plaintexts.set(asked, result.secret);
+  if (plaintexts.size > mostPlaintexts) plaintexts.delete(plaintexts.keys().next().value ?? '');
+  return result;
+}
+
 /** Decrypts the secrets. For each one that fails, reports why every attempt failed. */
-export function openSecrets({ keyFile, namespaces, values }: SecretEnvironment): OpenedSecrets {
+export function openSecrets({ keyFile, namespaces, values, words = [], files = [] }: SecretEnvironment): OpenedSecrets {
   const read = readPrivateKeys(keyFile);
   if ('problem' in read) return { problems: [{ name: null, message: read.problem }] };
-  const opened: [string, string][] = [];
   const problems: { name: string; message: string }[] = [];
-  for (const [name, wires] of values) {
-    const result = openSecret(wires, read.keys, namespaces);
-    if ('secret' in result) opened.push([name, result.secret]);
-    else problems.push({ name, message: result.reasons.join('; ') });
-  }
+  const open = ([name, wires]: readonly [string, readonly string[]]): readonly [string, string] => {
+    const result = openKnown(wires, read.keys, namespaces);
+    if ('reasons' in result) problems.push({ name, message: result.reasons.join('; ') });
+    return [name, 'secret' in result ? result.secret : ''];
+  };
+  const opened: PlainSecrets = {
+    variables: [...values].map(open),
+    words: words.map(open),
+    files: files.map(({ path, wires, base64 }) => {
+      const [, text] = open([path, wires]);
+      if (base64 && !/^[A-Za-z0-9+/\s]*(?:=\s*){0,2}$/.test(text)) problems.push({ name: path, message: 'not base64' });
+      return [path, Buffer.from(text, base64 ? 'base64' : 'utf8')];
+    }),
+  };
   return problems.length === 0 ? { opened } : { problems };
 }

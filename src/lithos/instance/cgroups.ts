@@ -9,6 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { meansNoLimit } from '../config/no-limit.ts';
 import type { DeviceLimit, InstanceLimits } from './desired.ts';
 
 /** Where containers get their cgroups: one folder of v2, or one below each controller of v1 (cgroups(7)). */
@@ -26,8 +27,6 @@ const supervisorLeaf = 'supervisor.scope';
 
 /** The controllers used by default. `name` is the hierarchy in which systemd manages services. */
 const usualControllers = ['name', 'cpu', 'cpuacct', 'memory', 'blkio', 'pids'];
-/** No host has this much, so such a limit is not set and appears in no metric. Apps without a limit use this value. */
-const noMemoryLimit = 2 ** 50;
 
 /** Finds the mounted hierarchies and a process's cgroup in each, given the text of its files in /proc. */
 export function findHierarchies(mountinfo: string, cgroup: string): readonly Hierarchy[] {
@@ -356,12 +355,16 @@ export function limitFiles({ unified, controllers }: Hierarchy, limits: Instance
   const need = (file: string, text: string | number): void => void files.push({ file, text: `${text}`, needed: true });
   const help = (file: string, text: string | number): void => void files.push({ file, text: `${text}`, needed: false });
   const { memoryBytes, memoryHighBytes, cpuShares, cpuCores, pids, ioWeight, ioMax } = limits;
-  const memory = memoryBytes === null || memoryBytes >= noMemoryLimit ? null : memoryBytes;
   if (controllers.includes('memory')) {
-    if (memory !== null) {
-      need(unified ? 'memory.max' : 'memory.limit_in_bytes', memory);
+    if (meansNoLimit(memoryBytes)) {
+      // The cgroup may still have the limit of an earlier run.
+      help(unified ? 'memory.swap.max' : 'memory.memsw.limit_in_bytes', unified ? 'max' : -1);
+      help(unified ? 'memory.max' : 'memory.limit_in_bytes', unified ? 'max' : -1);
+      if (unified) help('memory.oom.group', 0);
+    } else if (memoryBytes !== null) {
+      need(unified ? 'memory.max' : 'memory.limit_in_bytes', memoryBytes);
       // The limit including swap must never be below the limit without it. Swap accounting may be disabled.
-      help(unified ? 'memory.swap.max' : 'memory.memsw.limit_in_bytes', unified ? 0 : memory);
+      help(unified ? 'memory.swap.max' : 'memory.memsw.limit_in_bytes', unified ? 0 : memoryBytes);
       if (unified) help('memory.oom.group', 1);
     }
     if (memoryHighBytes !== null) need(unified ? 'memory.high' : 'memory.soft_limit_in_bytes', memoryHighBytes);

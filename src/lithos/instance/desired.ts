@@ -1,5 +1,6 @@
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { IdMapRow } from '../config/common.ts';
+import type { HostsEntry } from '../doors/names.ts';
 import type { NetworkWish } from '../doors/wish.ts';
 import type { NextUser } from '../volumes/owners.ts';
 import type { ExpectedVolume } from '../volumes/record.ts';
@@ -37,6 +38,9 @@ export interface SecretEnvironment {
   readonly namespaces: readonly string[];
   /** Ciphertexts by variable name. The first one that decrypts is used. */
   readonly values: ReadonlyMap<string, readonly string[]>;
+  /** Ciphertexts by the argument that stands for them. */
+  readonly words?: readonly (readonly [word: string, wires: readonly string[]])[];
+  readonly files?: readonly { readonly path: string; readonly wires: readonly string[]; readonly base64: boolean }[];
 }
 
 /**
@@ -57,6 +61,9 @@ export type Preparation =
       readonly append: string;
       /** The copy is a resolv.conf for the door network. */
       readonly viaGateway?: true;
+      /** The first and the last lines of a hosts file. No other line has their names. */
+      readonly own?: HostsEntry;
+      readonly extra?: readonly HostsEntry[];
       readonly mode: number;
     }
   | { readonly kind: 'mount-point'; readonly path: string }
@@ -85,6 +92,14 @@ export interface VolumeSharing {
 export interface VolumeUse extends NextUser {
   /** The image's folder at the mount point, as a path of the host. */
   readonly source: string | null;
+  /** The mount points in `source`, relative to it. */
+  readonly points?: readonly string[];
+  /** Those of `points` whose content is not copied. */
+  readonly omitted?: readonly string[];
+  /** The container only reads, so the files do not follow its user. */
+  readonly isReadOnly?: true;
+  /** The owner and mode of a new folder, if the container mounts the volume more than once. */
+  readonly top?: Preparation & { readonly kind: 'folder' };
   /** Empty: the files have the ids of the container. */
   readonly uidMap: readonly IdMapRow[];
   readonly gidMap: readonly IdMapRow[];
@@ -100,6 +115,8 @@ export interface OwnVolume {
   readonly sharing?: VolumeSharing;
   /** Absent: it mounts only a part of the folder. */
   readonly use?: VolumeUse;
+  /** The mounts with a `subpath`. */
+  readonly parts?: readonly { readonly subpath: string; readonly use: VolumeUse }[];
 }
 
 /** One container that is to run. */

@@ -7,6 +7,7 @@ import { loadSandbox } from '../config/sandbox.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import { checkSender } from './check-sender.ts';
 import { knotProgram } from './knots.ts';
+import { encodeSecrets, type PlainSecrets } from './secret-entries.ts';
 
 /** The information needed to run an additional program in a running container. */
 export interface ExecTarget {
@@ -15,7 +16,7 @@ export interface ExecTarget {
   readonly plan: string;
   readonly knotPid: number;
   readonly knotStartTime: number;
-  readonly secrets: readonly (readonly [name: string, value: string])[];
+  readonly secrets: PlainSecrets;
 }
 
 export interface ExecRefusal {
@@ -81,7 +82,8 @@ export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
       helper.once('exit', () => running.delete(pid));
       const environment = helper.stdio[3] as Writable;
       environment.on('error', () => {});
-      environment.end(secrets.map(([variable, value]) => `${variable}=${value}\0`).join(''));
+      // The files are already in the container. A person's arguments stay as they were typed.
+      environment.end(encodeSecrets({ ...secrets, words: checked === null ? [] : secrets.words, files: [] }));
       // The helper has its own copy of the descriptor.
       socket.destroy();
       if (checked === null) log.info(`${name}: exec, requested by ${by}`);

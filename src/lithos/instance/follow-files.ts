@@ -16,7 +16,16 @@ const withoutFile: Readonly<Record<string, string>> = {
 };
 
 /** Returns the content of a container's file: a copy of the host's file plus the container's own lines. */
-export function contentOf({ copyFrom, append, viaGateway }: FilePreparation): string {
+export function contentOf(file: FilePreparation, names: readonly HostsEntry[] = []): string {
+  const { own, extra = [] } = file;
+  const text = withHostsEntries(withHostsEntries(copyWithLines(file), names), extra);
+  if (own === undefined) return text;
+  // The entry becomes the last line, from where it moves to the top.
+  const lines = withHostsEntries(text, [own]).split(/(?<=\n)/);
+  return [...lines.splice(-1), ...lines].join('');
+}
+
+function copyWithLines({ copyFrom, append, viaGateway }: FilePreparation): string {
   const copied = copyFrom === null ? '' : readHostFile(copyFrom);
   if (viaGateway) return withGatewayResolvers(copied);
   return copied + (copied === '' || copied.endsWith('\n') ? '' : '\n') + append;
@@ -84,7 +93,7 @@ function identityOf(path: string): string {
 /** Writes in place, because the container's mount refers to the inode and not to the name. */
 function update({ file, names }: Copy): void {
   try {
-    const text = withHostsEntries(contentOf(file), names);
+    const text = contentOf(file, names);
     const old = readFileSync(file.path, 'utf8');
     if (old === text) return;
     const fd = openSync(file.path, 'r+');

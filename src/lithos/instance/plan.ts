@@ -1,7 +1,8 @@
 import { sigterm } from '../../config/signal.ts';
-import type { Filling, IdMapping, Mount } from '../../native/container.ts';
-import { type BridgeWords, type ListeningWords, specWords } from '../../native/spec-words.ts';
+import type { Filling, IdMapping } from '../../native/container.ts';
+import { type BridgeWords, type ListeningWords, specWords, type WordedMount } from '../../native/spec-words.ts';
 import type { LogLevel } from '../config/master-config.ts';
+import { type Rlimit, unlimited } from '../config/rlimits.ts';
 
 /** Where the program's stdout and stderr go. */
 export interface OutputPlan {
@@ -31,6 +32,8 @@ export interface ImageModePlan {
   /** False: the knot's init is process 1. */
   readonly firstProcess: boolean;
   readonly rootCapabilities: readonly string[];
+  /** The root becomes read-only after the mounts. */
+  readonly isSealed: boolean;
 }
 
 /** The input of a knot, except `state-dir` and `cgroup`, which the tree adds. native/knot/plan.cc reads it. */
@@ -64,7 +67,7 @@ export interface KnotPlan {
   /** Empty, like `gidMap`: no user namespace. */
   readonly uidMap: readonly IdMapping[];
   readonly gidMap: readonly IdMapping[];
-  readonly mounts: readonly (Mount | Filling)[];
+  readonly mounts: readonly (WordedMount | Filling)[];
   /** Null: the host's network. */
   readonly network: NetworkPlan | null;
   /** Passed in this order from the knot's descriptor 3 on. */
@@ -76,12 +79,31 @@ export interface KnotPlan {
   readonly seccompAllow: readonly string[];
   /** RLIMIT_NOFILE, soft and hard. */
   readonly openFiles: number;
+  /** The knot lowers them to what it may give. `nofile` replaces `openFiles`. */
+  readonly rlimits: ReadonlyMap<string, Rlimit>;
+  /** cantal must not show the container's command lines. */
+  readonly hasPrivateArguments: boolean;
+  /** Null: that of the tree. */
+  readonly oomScoreAdjust: number | null;
   /** The whole environment, in this order. */
   readonly env: readonly (readonly [name: string, value: string])[];
   readonly argv: readonly string[];
 }
 
 const firstPassedFd = 3;
+/** RLIM_INFINITY. */
+const infinity = 2n ** 64n - 1n;
+
+function limitWords({ rlimits, hasPrivateArguments, oomScoreAdjust }: KnotPlan): readonly string[] {
+  const word = (value: number): string => `${value === unlimited ? infinity : value}`;
+  // The mark for private arguments is the limit `locks`, see native/base/private_arguments.hpp.
+  const limits = [...rlimits].filter(([name]) => !hasPrivateArguments || name !== 'locks');
+  return [
+    ...limits.flatMap(([name, { soft, hard }]) => ['rlimit-up-to', name, word(hard), word(soft)]),
+    ...(hasPrivateArguments ? ['private-arguments'] : []),
+    ...(oomScoreAdjust === null ? [] : ['oom-score-adjust', `${oomScoreAdjust}`]),
+  ];
+}
 
 /** Encodes the plan as words, which the plan file separates with NUL. The config readers reject NUL in values. */
 export function encodePlan(plan: KnotPlan): readonly string[] {
@@ -100,6 +122,8 @@ export function encodePlan(plan: KnotPlan): readonly string[] {
       : ['output-most-bytes', `${output.mostBytes}`, 'output-files', `${output.files}`]),
     ...(plan.interactive ? ['interactive'] : []),
     ...(restartInPlaceMs === null ? [] : ['restart-in-place-ms', `${restartInPlaceMs}`]),
+    ...(plan.imageMode?.isSealed ? ['sealed-root'] : []),
+    ...limitWords(plan),
     ...specWords({
       root: plan.root,
       idMappedRoot: plan.idMappedRoot,
@@ -126,7 +150,7 @@ export function encodePlan(plan: KnotPlan): readonly string[] {
       passedFds: plan.treeSockets.map(({ fd }, index) => ({ from: firstPassedFd + index, to: fd })),
       listen: plan.ownSockets,
       mounts: plan.mounts,
-      rlimits: { nofile: plan.openFiles },
+      rlimits: plan.rlimits.has('nofile') ? {} : { nofile: plan.openFiles },
       keepCapabilities: plan.capabilities,
       seccomp: plan.seccomp,
       seccompAllow: plan.seccompAllow,

@@ -9,6 +9,7 @@ import type { Cgroups } from './cgroups.ts';
 import type { DesiredInstance } from './desired.ts';
 import type { Listeners } from './listeners.ts';
 import { prepareInstance } from './prepare.ts';
+import { encodeSecrets } from './secret-entries.ts';
 import { stateDirOf, writeInstance } from './state-dirs.ts';
 
 /** The host resources used to prepare an instance. */
@@ -62,8 +63,7 @@ export function readyInstance(
     }
     // The knot deletes this file as soon as it has read it.
     rmSync(secrets, { force: true });
-    const text = unsealed.opened.map(([name, value]) => `${name}=${value}`).join('\0');
-    writeFileSync(secrets, text, { mode: 0o600, flag: 'wx' });
+    writeFileSync(secrets, encodeSecrets(unsealed.opened), { mode: 0o600, flag: 'wx' });
   }
   return { plan, fds: opened.fds };
 }

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { openSecrets } from '../config/secrets.ts';
 import type { ExecTarget } from '../instance/exec.ts';
+import { noSecrets } from '../instance/secret-entries.ts';
 import { readStatus, stateDirOf } from '../instance/state-dirs.ts';
 import type { State } from './state.ts';
 
@@ -14,7 +15,7 @@ export function entranceOf(state: State, stateDir: string, name: string): ExecTa
   if (knot === null || phase !== 'running' || status?.knotPid !== knot.pid) return { refusal: `${name} does not run` };
   // If the definition has changed, the running container may have different secrets.
   const secrets = desired?.instanceJson === knot.instanceJson ? desired.secrets : null;
-  const unsealed = secrets === null ? { opened: [] } : openSecrets(secrets);
+  const unsealed = secrets === null ? { opened: noSecrets } : openSecrets(secrets);
   if ('problems' in unsealed) return { refusal: `${name}: its secrets cannot be opened` };
   return {
     sandbox,

@@ -2,16 +2,19 @@
 // The record says what is still to be done, so only volumes with a record are prepared.
 import type { Stats } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { isBelow } from '../../config/paths.ts';
 import type { IdMapRow } from '../config/common.ts';
 import { outside } from '../config/identity.ts';
 import type { OwnVolume, Preparation, VolumeUse } from '../instance/desired.ts';
 import { prepareInstance } from '../instance/prepare.ts';
+import { hasContentBesides } from './contents.ts';
 import { identityProblem, noteUse } from './identity.ts';
 import { changeOwners, mayWrite, nextOwnership, type Ownership } from './owners.ts';
 import { copyOf, inspectFolder, readVolumeRecord, type VolumeRecord, writeVolumeRecord } from './record.ts';
-import { type Seed, seedVolume } from './seed.ts';
-import { type Owner, type Work, withFolder } from './work.ts';
+import { awaitsSeed, type Seed, seedVolume } from './seed.ts';
+import { type Owner, pathIn, type Work, withFolder } from './work.ts';
 
 export interface VolumeStart {
   readonly volume: OwnVolume;
@@ -33,12 +36,26 @@ function recordOf({ path, expected }: OwnVolume): VolumeRecord | null {
 }
 
 /** A guest may be of another release, and must not take the files away from a program that is using them. */
-function decidesOwner({ volume: { sharing }, others }: VolumeStart): boolean {
+function decidesOwner({ volume: { sharing, use }, others }: VolumeStart): boolean {
+  if (use?.isReadOnly) return false;
   return !sharing?.keepsOwner && !(sharing?.isGuest && others().some((other) => !other?.keepsOwner));
 }
 
 /** False for a usual start, which then needs no asynchronous step. */
 export function needsPreparation(start: VolumeStart): boolean {
+  return needsWhole(start) || partsToSeed(start.volume).length > 0;
+}
+
+/** The record knows nothing of subpaths, so each one is filled whenever it is empty. */
+function partsToSeed(volume: OwnVolume): NonNullable<OwnVolume['parts']> {
+  if (volume.parts === undefined || recordOf(volume) === null) return [];
+  return volume.parts.filter(
+    ({ subpath, use: { source, points = [] } }) =>
+      source !== null && awaitsSeed(join(volume.path, subpath)) && hasContentBesides(source, points),
+  );
+}
+
+function needsWhole(start: VolumeStart): boolean {
   const { use } = start.volume;
   const record = use && recordOf(start.volume);
   if (!use || !record) return false;
@@ -50,14 +67,52 @@ export function needsPreparation(start: VolumeStart): boolean {
 
 /** No other preparation of this volume may run meanwhile. */
 export async function prepareVolume(start: VolumeStart, work: Work): Promise<void> {
+  await prepareWhole(start, work);
+  const { volume, preparations, say } = start;
+  for (const { subpath, use } of partsToSeed(volume)) {
+    const path = join(volume.path, subpath);
+    const folders = preparations.filter((each) => each.kind === 'folder').filter((each) => isBelow(path, each.path));
+    const top = folders.find((each) => each.path === path);
+    if (top === undefined) continue;
+    createFolders(start, folders);
+    const seed: Seed = { ...use, ownerOf: ownersOfCopy(use, [top.uid, top.gid]), top };
+    const seeded = await withSubfolder(volume.path, subpath.split('/'), (folder) =>
+      seedVolume(folder, seed, false, work),
+    );
+    if (seeded === 'copied') say(`${path} has got the files of the image`);
+  }
+}
+
+/** Follows no symbolic link. */
+function withSubfolder<T>(
+  top: Buffer | string,
+  names: readonly string[],
+  use: (folder: FileHandle) => Promise<T>,
+): Promise<T> {
+  const [name, ...rest] = names;
+  return withFolder(top, (folder) =>
+    name === undefined ? use(folder) : withSubfolder(pathIn(folder, name), rest, use),
+  );
+}
+
+function createFolders({ volume, preparations }: VolumeStart, folders: readonly Preparation[]): void {
+  const [top, ...below] = folders;
+  const run = (steps: readonly Preparation[]): void => {
+    const refused = prepareInstance({ preparations: steps });
+    if (refused !== null) throw new Error(refused.message);
+  };
+  run([...preparations.filter(({ kind }) => kind === 'base'), ...(top ? [top] : [])]);
+  // A folder with files counts as a foreign copy unless the record has its stamp.
+  noteUse(volume.path, Date.now());
+  run(below);
+}
+
+async function prepareWhole(start: VolumeStart, work: Work): Promise<void> {
   const { volume, preparations, say } = start;
   const { path, use } = volume;
-  const top = preparations.find((each) => each.kind === 'folder' && each.path === path);
-  if (!needsPreparation(start) || use === undefined || top?.kind !== 'folder') return;
-  const refused = prepareInstance({ preparations: [...preparations.filter(({ kind }) => kind === 'base'), top] });
-  if (refused !== null) throw new Error(refused.message);
-  // A folder with files counts as a foreign copy unless the record has its stamp.
-  noteUse(path, Date.now());
+  const top = use?.top ?? preparations.find((each) => each.kind === 'folder' && each.path === path);
+  if (!needsWhole(start) || use === undefined || top?.kind !== 'folder') return;
+  createFolders(start, [top]);
   const first = recordOf(volume);
   const current = (): VolumeRecord => {
     const record = recordOf(volume);
@@ -67,7 +122,12 @@ export async function prepareVolume(start: VolumeStart, work: Work): Promise<voi
   await withFolder(path, async (folder) => {
     if (current().fresh) {
       const ownerOf = ownersOfCopy(use, [top.uid, top.gid]);
-      const seed: Seed = { source: use.source, ownerOf, top: decidesOwner(start) || !current().owner ? top : null };
+      const seed: Seed = {
+        ...use,
+        isShared: volume.sharing !== undefined,
+        ownerOf,
+        top: decidesOwner(start) || !current().owner ? top : null,
+      };
       const seeded = await seedVolume(folder, seed, start.others().length === 0, work);
       if (seeded === 'copied') say(`${path} has got the files of the image`);
       const { fresh: _, ...rest } = current();

@@ -1,6 +1,6 @@
 // Copies the files that an image has at a mount point into a new volume. The copy is made in a folder that no container
 // can enter, and its entries move up only when all are on the disk. The next start continues after any interruption.
-import { constants, type Stats } from 'node:fs';
+import { constants, existsSync, type Stats } from 'node:fs';
 import {
   copyFile,
   type FileHandle,
@@ -17,6 +17,8 @@ import {
   symlink,
   unlink,
 } from 'node:fs/promises';
+import { join } from 'node:path';
+import { firstNames, hasContentBesides, hasOnlyMountPoints, pointsBelow } from './contents.ts';
 import { ignoring, mostLevels, type Owner, pathIn, type Work, withFolder, withOpen } from './work.ts';
 
 const incomplete = '.lithos-copying';
@@ -25,6 +27,11 @@ const complete = '.lithos-copied';
 export interface Seed {
   /** A folder of the image, without symbolic links in its path. Null: the image has none at the mount point. */
   readonly source: string | null;
+  /** See `VolumeUse`. */
+  readonly points?: readonly string[] | undefined;
+  readonly omitted?: readonly string[] | undefined;
+  /** Other containers may have left their mount points in the volume. */
+  readonly isShared?: boolean;
   /** The host ids for a file of the image. */
   ownerOf(stats: Stats): Owner;
   /** Of the volume's own folder, with host ids. Null: it stays as it is. */
@@ -41,9 +48,10 @@ export async function seedVolume(volume: FileHandle, seed: Seed, isAlone: boolea
     await rmdir(pathIn(volume, incomplete));
   });
   if (await moveUp(volume, seed)) return 'copied';
-  if ((await readdir(pathIn(volume))).some((name) => name !== 'lost+found')) return 'used';
-  const { source } = seed;
-  if (source === null || (await namesIn(source)).length === 0) {
+  const hasEntries = (await readdir(pathIn(volume))).some((name) => name !== 'lost+found');
+  if (hasEntries && !(seed.isShared && hasOnlyMountPoints(pathIn(volume).toString()))) return 'used';
+  const { source, points = [] } = seed;
+  if (source === null || !hasContentBesides(source, points)) {
     if (isAlone) await setTop(volume, seed);
     return 'empty';
   }
@@ -57,6 +65,11 @@ export async function seedVolume(volume: FileHandle, seed: Seed, isAlone: boolea
   });
   if (!isCopied || !(await moveUp(volume, seed))) throw new Error('another container has removed the copy');
   return 'copied';
+}
+
+/** Whether `seedVolume` has work in a folder: it is missing or empty, or a copy into it was interrupted. */
+export function awaitsSeed(folder: string): boolean {
+  return firstNames(folder, 1).length === 0 || [incomplete, complete].some((name) => existsSync(join(folder, name)));
 }
 
 function namesIn(folder: Buffer | string): Promise<Buffer[]> {
@@ -81,17 +94,7 @@ async function withOwnFolder(
 /** Returns false if there is no complete copy. */
 async function moveUp(volume: FileHandle, seed: Seed): Promise<boolean> {
   const isMoved = await withOwnFolder(volume, complete, async (folder) => {
-    for (const name of await namesIn(pathIn(folder))) {
-      const [from, to] = [pathIn(folder, name), pathIn(volume, name)];
-      // Neither call replaces a file, or a folder with files.
-      if ((await lstat(from)).isDirectory()) {
-        const isTaken = (await rename(from, to).catch(ignoring('ENOTEMPTY', 'EEXIST', 'ENOTDIR'))) === null;
-        if (isTaken) await rm(from, { recursive: true });
-      } else {
-        await link(from, to).catch(ignoring('EEXIST'));
-        await unlink(from);
-      }
-    }
+    await moveEntries(folder, volume);
     await setTop(volume, seed);
     await rmdir(pathIn(volume, complete));
   });
@@ -100,6 +103,31 @@ async function moveUp(volume: FileHandle, seed: Seed): Promise<boolean> {
   if (times !== null) await volume.utimes(times.atime, times.mtime);
   await volume.sync();
   return true;
+}
+
+/** Replaces no file and no folder with files. */
+async function moveEntries(source: FileHandle, target: FileHandle): Promise<void> {
+  for (const name of await namesIn(pathIn(source))) {
+    const [from, to] = [pathIn(source, name), pathIn(target, name)];
+    const stats = await lstat(from);
+    if (!stats.isDirectory()) {
+      await link(from, to).catch(ignoring('EEXIST'));
+      await unlink(from);
+    } else if ((await lstat(to).catch(ignoring('ENOENT')))?.isDirectory()) {
+      // Replacing a mount point would remove the mount from the container that has it.
+      await withFolder(to, async (kept) => {
+        if (hasOnlyMountPoints(pathIn(kept).toString())) {
+          await kept.chown(stats.uid, stats.gid);
+          await kept.chmod(stats.mode & 0o3777);
+        }
+        await withFolder(from, (inner) => moveEntries(inner, kept));
+        await kept.sync();
+      });
+      await rmdir(from);
+    } else if ((await rename(from, to).catch(ignoring('ENOTEMPTY', 'EEXIST', 'ENOTDIR'))) === null) {
+      await rm(from, { recursive: true });
+    }
+  }
 }
 
 async function setTop(volume: FileHandle, { top }: Seed): Promise<void> {
@@ -115,9 +143,11 @@ async function setTop(volume: FileHandle, { top }: Seed): Promise<void> {
  */
 async function copyEntries(from: FileHandle, to: FileHandle, seed: Seed, work: Work, level: number): Promise<void> {
   if (level > mostLevels) throw new Error(`the image has more than ${mostLevels} levels of folders there`);
+  const { omitted = [] } = seed;
   for (const name of await namesIn(pathIn(from))) {
     work.check();
     if (level === 1 && [incomplete, complete].includes(name.toString())) continue;
+    if (omitted.includes(name.toString())) continue;
     const [source, target] = [pathIn(from, name), pathIn(to, name)];
     const stats = await lstat(source);
     const settle = async (file: FileHandle): Promise<void> => {
@@ -137,7 +167,8 @@ async function copyEntries(from: FileHandle, to: FileHandle, seed: Seed, work: W
     } else if (stats.isDirectory()) {
       await mkdir(target, { mode: 0o700 });
       await withFolder(target, async (folder) => {
-        await withFolder(source, (inner) => copyEntries(inner, folder, seed, work, level + 1));
+        const rest = { ...seed, omitted: pointsBelow(omitted, name.toString()) };
+        await withFolder(source, (inner) => copyEntries(inner, folder, rest, work, level + 1));
         await settle(folder);
       });
     }

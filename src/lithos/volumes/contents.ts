@@ -1,0 +1,55 @@
+// Whether a folder has content of its own. Mount points and their parents are no content.
+import { lstatSync, opendirSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** Mount points are few. A larger tree counts as content, so that the search ends soon. */
+const mostEntries = 1000;
+
+/** The first names in a folder, which may have millions. Empty if it cannot be read. */
+export function firstNames(folder: string, most: number): readonly string[] {
+  const names: string[] = [];
+  try {
+    const open = opendirSync(folder);
+    try {
+      for (let entry = open.readSync(); entry !== null && names.length < most; entry = open.readSync()) {
+        names.push(entry.name);
+      }
+    } finally {
+      open.closeSync();
+    }
+  } catch {
+    // A container may remove or replace the folder at any time.
+  }
+  return names;
+}
+
+/** Whether a folder of a volume has only folders and empty files, as mount points leave them. */
+export function hasOnlyMountPoints(folder: string): boolean {
+  const todo = [folder];
+  let seen = 0;
+  for (const each of todo) {
+    for (const name of firstNames(each, mostEntries + 1)) {
+      const stats = lstatSync(join(each, name), { throwIfNoEntry: false });
+      if (++seen > mostEntries || stats === undefined) return false;
+      if (stats.isDirectory()) todo.push(join(each, name));
+      else if (!stats.isFile() || stats.size > 0) return false;
+    }
+  }
+  return true;
+}
+
+/** Whether a folder of the image has anything but these mount points, relative to it, and root's folders above them. */
+export function hasContentBesides(folder: string, points: readonly string[]): boolean {
+  return readdirSync(folder).some((name) => {
+    if (points.includes(name)) return false;
+    const below = pointsBelow(points, name);
+    if (below.length === 0) return true;
+    const stats = lstatSync(join(folder, name));
+    return !stats.isDirectory() || stats.uid !== 0 || hasContentBesides(join(folder, name), below);
+  });
+}
+
+/** Those of the relative paths that lie in the folder `name`, relative to that. */
+export function pointsBelow(points: readonly string[], name: string): readonly string[] {
+  return points.flatMap((point) => (point.startsWith(`${name}/`) ? point.slice(name.length + 1) : []));
+}
