@@ -35,9 +35,9 @@ afterEach(() => host.remove());
 describe('a sandbox pattern', () => {
   it('defines a sandbox for each process config, unless that has its own file', () => {
     for (const name of ['a', 'b']) app(name);
-    host.write('sandboxes/app@b.yaml', pattern.replace('512', '99'));
+    host.write('sandboxes/app@b.yaml', pattern.replace('4096', '99'));
     const [a, b] = host.load().instances;
-    expect([a, b]).toMatchObject([{ name: 'app@a/web.0', limits: { pids: 512 } }, { limits: { pids: 99 } }]);
+    expect([a, b]).toMatchObject([{ name: 'app@a/web.0', limits: { pids: 4096 } }, { limits: { pids: 99 } }]);
     expect(a?.planWords).toContain(join(host.dir, 'apps/a/app'));
     expect(a?.preparations.map(({ kind }) => kind)).not.toContain('mount-point');
   });
@@ -61,7 +61,7 @@ describe('a sandbox pattern', () => {
     ['door: {port: 22}', undefined, '20000'],
     ['ip-addresses: [10.82.1.1]', undefined, 'the tree gives out the addresses'],
     ['', '', 'memory-limit: missing'],
-    ['', 'memory-limit: 1Gi\npids-limit: 513', 'allows at most 512'],
+    ['', 'memory-limit: 1Gi\npids-limit: 4097', 'allows at most 4096'],
   ])('refuses %j with %j', (more, limits, message) => {
     app('a', more, limits);
     expect(host.problems()).toEqual([expect.stringContaining(message)]);

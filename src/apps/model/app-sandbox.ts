@@ -37,7 +37,7 @@ allow-users: [0-${appIdCount - 1}]
 allow-groups: [0-${appIdCount - 1}]
 default-user: 1000
 default-group: 1000
-pids-limit: 512
+pids-limit: 4096
 require-memory-limit: true
 
 secrets-private-key: ${JSON.stringify(secretsKeyFile)}

@@ -16,16 +16,15 @@ export interface PatternTexts {
 }
 
 const keys = { imageMode: ['allow-image-mode'], publishPorts: ['door-network', 'publish-ports'] } as const;
-const names = ['imageMode', 'publishPorts'] as const;
+/** An existing file keeps these keys, so that a new default never allows more on an upgraded host. */
+const keptKeys = [keys.imageMode, keys.publishPorts, ['pids-limit']];
 
 /** A new file gets `initial`. An existing one keeps its grants, except for `given`. Returns whether it changed. */
 export function writePattern(file: string, texts: PatternTexts, initial: Grants, given: Partial<Grants>): boolean {
   if (!existsSync(file)) return ensureText(file, withValues(texts.wanted, file, valuesOf({ ...initial, ...given })));
   const present = readTextFile(file);
   const document = parseDocument(present);
-  const kept = names.flatMap(
-    (name): Values => (document.hasIn(keys[name]) ? [[keys[name], document.getIn(keys[name], true)]] : []),
-  );
+  const kept = keptKeys.flatMap((path): Values => (document.hasIn(path) ? [[path, document.getIn(path, true)]] : []));
   const isEdited = texts.before === null || withoutGrants(present) !== withoutGrants(texts.before);
   const text = isEdited || texts.before === texts.wanted ? present : withValues(texts.wanted, file, kept);
   return ensureText(file, withValues(text, file, valuesOf(given)));
@@ -53,7 +52,8 @@ export function withValues(text: string, file: string, values: Values): string {
 function withoutGrants(text: string): string {
   const document = parseDocument(text);
   if (document.errors.length > 0) return text;
-  for (const name of names) if (document.hasIn(keys[name])) document.deleteIn(keys[name]);
+  for (const path of Object.values(keys)) if (document.hasIn(path)) document.deleteIn(path);
+  if (document.has('pids-limit')) document.set('pids-limit', 0);
   return textOf(document);
 }
 

@@ -105,6 +105,14 @@ describe('the files of a host', () => {
     expect(host.text('sandboxes/app@.yaml')).toContain(edit);
   });
 
+  it('keep their limit of processes, and still follow the ports of the router', () => {
+    const host = writtenHost();
+    const file = 'sandboxes/app@.yaml';
+    ensureText(host.path(file), host.text(file).replace('pids-limit: 4096', 'pids-limit: 512'));
+    writeHostFiles({ ...host, router: { ...router, http: 8080 } });
+    expect(host.text(file)).toMatch(/pids-limit: 512\n.*host-ports: \[8080,/s);
+  });
+
   it('allow a joining host only what its cluster allows', () => {
     expect(mergeChoices({}, null, { http: 80 })).toMatchObject({ imageMode: false, publishPorts: [] });
     expect(mergeChoices({}, null, mergeChoices({}, null))).toMatchObject({ imageMode: true });
