@@ -37,6 +37,7 @@ export function startLeading(state: State, epoch: number, found: readonly Schedu
       dueMs: env.nowMs,
       reason: 'peers',
       lastStartMs: Number.NEGATIVE_INFINITY,
+      lastRoundMs: Number.POSITIVE_INFINITY,
       failures: 0,
       wellMs: env.nowMs,
       trial: null,
@@ -67,7 +68,7 @@ export function hurry(state: State, reason: RoundReason, env: Env): State {
   if (phase.kind !== 'leading') return state;
   const soon =
     reason === 'ready' && phase.failures === 0
-      ? Math.max(env.nowMs, phase.lastStartMs + betweenReadyRoundsMs)
+      ? Math.max(env.nowMs, phase.lastStartMs + betweenReadyRoundsMs(phase.lastRoundMs))
       : Math.max(env.nowMs + debounceMs, phase.lastStartMs + betweenRoundsMs);
   if (soon >= phase.dueMs) return state;
   return { ...state, phase: { ...phase, dueMs: soon, reason } };
@@ -183,6 +184,7 @@ export function roundDone(state: State, phase: Leading, event: Extract<Event, { 
         held: discarded ? null : held,
         discarded: held === null ? null : phase.discarded,
         made: true,
+        lastRoundMs: env.nowMs - phase.lastStartMs,
         wellMs: env.nowMs,
         running: null,
         dueMs: Math.min(phase.dueMs, env.nowMs + pause),

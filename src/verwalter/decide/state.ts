@@ -30,8 +30,12 @@ export const sitOutMs = 60_000;
 /** Changes come in bursts, so wait for the rest of a burst. */
 export const debounceMs = 200;
 export const betweenRoundsMs = 1000;
-/** An update of an app takes several rounds, and a user waits for it. */
-export const betweenReadyRoundsMs = 200;
+
+/** An update of an app takes several rounds, and a user waits for it. Short rounds may follow each other sooner. */
+export function betweenReadyRoundsMs(lastRoundMs: number): number {
+  return Math.min(200, Math.max(40, 4 * lastRoundMs));
+}
+
 export const afterFailureMs = 1000;
 /** The longest time that a new leader waits for all peers to announce their schedules. */
 export const gracefulMs = 15_000;
@@ -100,6 +104,8 @@ export type Phase =
       readonly dueMs: number;
       readonly reason: RoundReason;
       readonly lastStartMs: number;
+      /** The duration of the last successful round. */
+      readonly lastRoundMs: number;
       readonly failures: number;
       /** Time of the last successful round. Initially, the time when this leadership started scheduling. */
       readonly wellMs: number;
