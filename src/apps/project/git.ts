@@ -29,6 +29,18 @@ export function gitFiles(folder: string, which: 'tracked' | 'untracked'): readon
   return output.toString('latin1').split('\0').slice(0, -1);
 }
 
+/** What git ignores below a folder, each path with a leading slash. An empty path is the folder itself. */
+export function ignoredPaths(folder: string): readonly string[] {
+  if (!isInRepository(folder)) return [];
+  const output = git(folder, 'ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory');
+  if (output instanceof Error) return git(folder, 'check-ignore', '-q', '.') instanceof Error ? [] : [''];
+  return output
+    .toString()
+    .split('\0')
+    .slice(0, -1)
+    .map((path) => `/${path}`.replace(/(?:\/\.)?\/$/, ''));
+}
+
 export function lastCommit(folder: string): Pick<Release, 'commit' | 'note'> {
   const output = isInRepository(folder) && git(folder, 'log', '-1', '--no-show-signature', '--format=%H%n%s');
   if (!Buffer.isBuffer(output)) return {};

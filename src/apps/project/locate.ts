@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { readRegularFile } from '../../config/load.ts';
+import { type LoadedConfig, readRegularFile } from '../../config/load.ts';
 import { ManifestError } from './failure.ts';
 import { hasVagga, kindOf, type ProjectKind } from './kind.ts';
+import type { ManifestKeys } from './manifest/keys.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
-import { readManifest } from './manifest/read.ts';
+import { readKeys, readManifest } from './manifest/read.ts';
 import type { Starter } from './starter/starter.ts';
 
 /** What a build needs of a Compose project, beside its manifest. */
@@ -29,31 +30,50 @@ export interface Project {
   readonly compose?: ComposeSource;
 }
 
-/** Finds the project that contains a folder. Throws a ManifestError. */
-export function projectIn(from: string): Project | null {
+/** The nearest folder, from this one upwards, that has stellwerk.yaml or vagga.yaml. Throws a ManifestError. */
+export function projectFolder(from: string): string | null {
   for (let folder = resolve(from); ; folder = dirname(folder)) {
-    if (existsSync(join(folder, manifestFile))) return projectAt(folder);
+    if (existsSync(join(folder, manifestFile))) return folder;
     const typo = join(folder, 'stellwerk.yml');
     if (existsSync(typo)) throw new ManifestError(`${typo} is not read; rename it to ${manifestFile}`);
-    if (hasVagga(folder)) return projectAt(folder);
-    if (folder === dirname(folder)) return kindOf(from, null) === null ? null : projectAt(resolve(from));
+    if (hasVagga(folder)) return folder;
+    if (folder === dirname(folder)) return null;
   }
 }
 
+/** Finds the project that contains a folder, without regard to Compose files. Throws a ManifestError. */
+export function projectIn(from: string): Project | null {
+  const folder = projectFolder(from);
+  return folder === null && kindOf(from, null) === null ? null : projectAt(folder ?? resolve(from));
+}
+
 export function projectAt(folder: string): Project {
-  const file = join(folder, manifestFile);
-  const bytes = existsSync(file) ? readRegularFile(file) : new Uint8Array();
-  if (typeof bytes === 'string') throw new ManifestError(`${file}: ${bytes}`);
-  const manifest = readManifest(bytes);
-  const words =
-    basename(folder)
-      .toLowerCase()
-      .match(/[a-z\d]+/g) ?? [];
+  const manifest = readManifest(manifestBytes(folder));
   return {
     folder,
-    name: manifest.keys.name ?? words.join('-'),
+    name: manifest.keys.name ?? nameOfFolder(folder),
     cluster: manifest.keys.cluster ?? [],
     manifest,
     kind: kindOf(folder, manifest),
   };
+}
+
+/** The keys of stellwerk.yaml, which may refer to the services of a Compose file. Throws a ManifestError. */
+export function ownKeys(folder: string): LoadedConfig<ManifestKeys> {
+  return readKeys(manifestBytes(folder));
+}
+
+function manifestBytes(folder: string): Uint8Array {
+  const file = join(folder, manifestFile);
+  const bytes = existsSync(file) ? readRegularFile(file) : new Uint8Array();
+  if (typeof bytes === 'string') throw new ManifestError(`${file}: ${bytes}`);
+  return bytes;
+}
+
+export function nameOfFolder(folder: string): string {
+  return (
+    basename(folder)
+      .toLowerCase()
+      .match(/[a-z\d]+/g) ?? []
+  ).join('-');
 }

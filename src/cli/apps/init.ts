@@ -1,6 +1,7 @@
 import { statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Command } from 'commander';
+import { composeCandidate } from '../../apps/project/candidates.ts';
 import { ManifestError } from '../../apps/project/failure.ts';
 import { kindOf } from '../../apps/project/kind.ts';
 import { manifestFile } from '../../apps/project/manifest/manifest.ts';
@@ -16,11 +17,11 @@ export function initCommand(): Command {
   const command = new Command('stellwerk init')
     .description(`Write a Dockerfile, .dockerignore and ${manifestFile} for the source code in a folder`)
     .argument('[folder]', 'the project (default: the current folder)')
-    .option('--print', 'print the three files instead of writing them')
+    .option('--print', 'print the files instead of writing them; for a Compose project, the equivalent manifest')
     .action((folder: string | undefined, { print }: { print?: boolean }) =>
       attempt('init', async () => {
         try {
-          process.stdout.write(`${init(folder ?? '.', print === true).join('\n')}\n`);
+          process.stdout.write(`${(await init(folder ?? '.', print === true)).join('\n')}\n`);
           return exits.fine;
         } catch (error) {
           throw error instanceof ManifestError ? new UsageError(error.message) : error;
@@ -46,11 +47,17 @@ export function initCommand(): Command {
 }
 
 /** Returns the lines to print. */
-function init(folder: string, prints: boolean): readonly string[] {
+async function init(folder: string, prints: boolean): Promise<readonly string[]> {
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new UsageError(`${folder} is not a folder`);
   const files = filesIn(folder);
   if (files.has('stellwerk.yml')) throw new UsageError(`stellwerk.yml is not read; rename it to ${manifestFile}`);
+  const candidate = await composeCandidate(folder);
+  if (candidate?.isPreferred && candidate.stack.folder === resolve(folder)) {
+    if (prints) return (await import('./compose-manifest.ts')).manifestLines(candidate.stack);
+    const kept = `"stellwerk deploy" reads ${candidate.stack.loaded.files.join(' and ')}. To see the equivalent manifest, add --print.`;
+    return [kept, write(folder, [manifestFile, withHeader('')]), '', nextStep];
+  }
   const kind = kindOf(folder, null);
   if (!prints && (kind === 'vagga' || kind === 'lithos'))
     throw new Error(`this is a ${kind} project, which "stellwerk deploy" builds without a Dockerfile`);

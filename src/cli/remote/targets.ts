@@ -52,9 +52,9 @@ export async function defaultTargets(preference: Preference): Promise<readonly s
 
 /** Read only if needed, so that a broken manifest does not block a command that names cluster and app. */
 export async function currentProject(): Promise<{ readonly name: string; readonly cluster: readonly string[] } | null> {
-  const { projectIn } = await import('../../apps/project/locate.ts');
+  const { appIn } = await import('../../apps/project/candidates.ts');
   try {
-    return projectIn(process.cwd());
+    return await appIn(process.cwd());
   } catch (error) {
     throw new UsageError((error as Error).message);
   }

@@ -9,7 +9,7 @@ import { type Mistake, mistakesOf } from './rules.ts';
 export type ProblemAt = (path: string, message: string) => ConfigProblem;
 
 /** At the top level, these keys belong to `web`. */
-const webKeys = namesOf(processKeys).filter((name) => !(name in appKeys));
+export const webKeys = namesOf(processKeys).filter((name) => !(name in appKeys));
 
 /** Throws a ManifestError with all mistakes. */
 export function assembleManifest(keys: ManifestKeys, problemAt: ProblemAt): Manifest {

@@ -59,7 +59,7 @@ function merged<T extends object>(usual: T, own: T): T {
   return { ...usual, ...Object.fromEntries(entries) };
 }
 
-function valueAt(keys: object, path: string): unknown {
+export function valueAt(keys: object, path: string): unknown {
   return path
     .split('.')
     .reduce<unknown>(

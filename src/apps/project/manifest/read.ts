@@ -19,7 +19,14 @@ export type ManifestValues = Omit<Written<typeof topLevelKeys>, 'processes' | 'j
 
 /** Throws a ManifestError with all mistakes. */
 export function readManifest(bytes: Uint8Array): Manifest {
-  return manifestOf(readConfig(manifestFile, bytes, manifestSchema));
+  return manifestOf(readKeys(bytes));
+}
+
+/** Checks each key by itself. Throws a ManifestError with all mistakes. */
+export function readKeys(bytes: Uint8Array): LoadedConfig<ManifestKeys> {
+  const loaded = readConfig(manifestFile, bytes, manifestSchema);
+  if (loaded.kind === 'refused') throw errorOf(loaded.problems);
+  return loaded;
 }
 
 /** Applies the same checks as readManifest(). Errors and `deploy --plan` name the places that `map` gives. */

@@ -17,6 +17,7 @@ export function nothingToDeploy(folder: string): ManifestError {
   vagga.yaml                  with a command "run"
   config/NAME.yaml            the folder is a lithos image
   index.html                  a static site
+  compose.yaml                or another usual name of a Compose file
   Dockerfile                  or Containerfile
   source code                 for Node.js, Python, Go, Ruby or PHP; see "stellwerk init --help"`);
 }

@@ -8,7 +8,7 @@ const sharedNotes: CommandNotes = {
   exitStatus: [
     ['0', 'the release serves; with --no-wait, the cluster has accepted it'],
     ['1', 'refused, rolled back, or replaced by a later release'],
-    ['2', 'wrong options, or a mistake in stellwerk.yaml'],
+    ['2', 'wrong options, or a mistake in stellwerk.yaml or a Compose file'],
     ['3', 'no agent answered, or there is no leader'],
     ['4', 'done in part: some instances have no host, or the update makes no progress'],
   ],
@@ -29,6 +29,10 @@ export function deployCommand(): Command {
       '--image <image>',
       'use this image for the process web: an archive, a layout, or a name in the local Docker or a registry',
     )
+    .option('-f, --file <file>', 'use this Compose file; repeat it to merge several', collect)
+    .option('--env-file <file>', 'take the variables of the Compose files from this file instead of .env', collect)
+    .option('--profile <name>', 'also deploy the services of this Compose profile', collect)
+    .option('--without <service>', 'leave this service of the Compose files out', collect)
     .addOption(
       new Option('--builder <name>', 'what builds Dockerfiles; docker and podman also serve other architectures')
         .choices(['vagga', 'docker', 'podman'])
@@ -37,22 +41,24 @@ export function deployCommand(): Command {
     )
     .option('--no-cache', 'run all steps of a Dockerfile, also those that have not changed')
     .option('--verbose', 'print the output of all steps of a Dockerfile', false)
-    .option('-y, --yes', 'do not ask before a volume is left unused', false)
+    .option('-y, --yes', 'do not ask before a volume is left unused or a sealed variable is dropped', false)
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
     );
   return withNotes(withRelease(command), {
     ...sharedNotes,
     text: [
-      'The program comes from the first of: "image" or "build" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, index.html of a static site, a Dockerfile, source code for which "stellwerk init" can write one.',
+      'The program comes from the first of: "image" or "build" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, index.html of a static site, a Compose file, a Dockerfile, source code for which "stellwerk init" can write one.',
       'A release that does not start or causes errors is rolled back. Once the cluster has accepted a release, interrupting this command does not stop the update.',
     ],
     examples: [
       ['stellwerk deploy --plan', 'Show what would be deployed, and where.'],
+      ['stellwerk deploy -f compose.prod.yaml --without traefik', 'Deploy a Compose file without its own proxy.'],
       ['stellwerk deploy shop --image shop.tar --to ssh://deploy@web1', 'Deploy the output of "docker save".'],
     ],
     files: [
       ['stellwerk.yaml', 'settings of the app; optional'],
+      ['compose.yaml, .env', 'a Compose project; optional'],
       ['~/.cache/stellwerk/', 'unpacked images, layers of builds, and digests of files'],
     ],
   });
@@ -95,4 +101,8 @@ function withRelease(command: Command): Command {
 function releaseNumber(text: string): number {
   if (!/^r?[1-9]\d{0,8}$/.test(text)) throw new InvalidArgumentError('Expected a release such as r7.');
   return Number(text.replace('r', ''));
+}
+
+function collect(value: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, value];
 }

@@ -2,30 +2,28 @@ import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { buildProject, packRelease } from '../../../apps/project/build.ts';
 import { BuildCache } from '../../../apps/project/cache.ts';
-import { withProjectDefaults } from '../../../apps/project/defaults.ts';
+import { appIn } from '../../../apps/project/candidates.ts';
+import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
 import { lastCommit } from '../../../apps/project/git.ts';
-import { type Project, projectAt, projectIn } from '../../../apps/project/locate.ts';
-import { Settings } from '../../../apps/project/settings.ts';
-import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
-import { judgeUnbuiltSite, servesFolder } from '../../../apps/project/unbuilt-site.ts';
+import { type Setting, Settings } from '../../../apps/project/settings.ts';
+import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
 import { hostsForBuild } from './hosts.ts';
-import { withImage } from './image-option.ts';
+import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, settingsLines } from './plan-text.ts';
 import { chooseSecrets, seal } from './release-secrets.ts';
 import { send, signerOf } from './send.ts';
 import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
 import { deployUnchanged } from './unchanged.ts';
 
-export interface DeployOptions extends ReleaseOptions {
+export interface DeployOptions extends ReleaseOptions, ComposeOptions {
   readonly plan: boolean;
   readonly yes: boolean;
   readonly release?: number;
-  readonly image?: string;
   readonly builder: 'vagga' | 'docker' | 'podman';
   readonly cache: boolean;
   readonly verbose: boolean;
@@ -33,21 +31,13 @@ export interface DeployOptions extends ReleaseOptions {
 
 export function deploy(named: string | undefined, options: DeployOptions): Promise<void> {
   return onRelease('deploy', options, async (connect) => {
-    const found = projectIn(process.cwd());
     if (options.release !== undefined) {
-      const app = named ?? found?.name;
+      const app = named ?? (await appIn(process.cwd()))?.name;
       if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
       return deployStored(await connect(app), options.release, options);
     }
-    const given =
-      options.image === undefined ? found : await withImage(found ?? projectAt(process.cwd()), options.image);
-    if (given === null) throw nothingToDeploy(process.cwd());
-    const session = await connect(named ?? given.name);
-    const project = await withProjectDefaults(given, async () => {
-      const serving = (await appView(session.cluster, session.app))?.release;
-      return serving != null && servesFolder(await storedRelease(session, serving));
-    });
-    if (project.starter !== undefined) session.report.starter(project.starter);
+    const opened = await openProject(connect, named, options);
+    const { session, project } = opened;
     const { keys, originOf } = project.manifest;
     const settings = new Settings();
     settings.pick(
@@ -55,7 +45,7 @@ export function deploy(named: string | undefined, options: DeployOptions): Promi
       [
         [named, 'command line'],
         [keys.name, originOf('name')],
-        [project.name, 'name of the folder'],
+        [project.name, opened.compose?.nameOrigin ?? 'name of the folder'],
       ],
       '',
     );
@@ -67,7 +57,7 @@ export function deploy(named: string | undefined, options: DeployOptions): Promi
       ],
       session.cluster.targets(),
     );
-    return deployProject(session, project, settings, options);
+    return deployProject(opened, settings, options);
   });
 }
 
@@ -75,15 +65,14 @@ async function deployStored(session: Session, number: number, options: DeployOpt
   const { app, report } = session;
   const release = await storedRelease(session, number);
   const plan = await planOf(session, { release, bytes: 0 });
-  if (options.plan) return printPlan(session, new Settings(), { ...plan, release: number });
-  await confirmUnused(plan, options);
+  if (options.plan) return printPlan(session, [], { ...plan, release: number });
+  await confirmWarnings(plan, options);
   report.print({ kind: 'release', app, release: number }, [`${app} r${number}   made by ${release.by}`]);
   return start(session, release, number);
 }
 
 async function deployProject(
-  session: Session,
-  project: Project,
+  { session, project, compose }: OpenedProject,
   settings: Settings,
   options: DeployOptions,
 ): Promise<number> {
@@ -133,14 +122,20 @@ async function deployProject(
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
   const site = judgeUnbuiltSite(project, release, old);
   if (site.warning !== undefined) warn(site.warning);
+  const doubts = compose?.doubts(release, old) ?? [];
+  for (const doubt of doubts) warn(doubt);
   const planned = await planOf(session, { release, bytes });
   const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
-  if (sign === null) return printPlan(session, settings, { ...plan, refusal: secrets.refusal ?? plan.refusal });
+  if (sign === null)
+    return printPlan(session, compose?.planned(settings.all) ?? settings.all, {
+      ...plan,
+      refusal: secrets.refusal ?? plan.refusal,
+    });
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running')
     return deployUnchanged(session, sign, { release, packed, images: built.images }, view);
 
-  await confirmUnused(plan, options);
+  await confirmWarnings(plan, options, doubts.length > 0);
   const header = `${app} r${plan.release}   ${historyText(project.folder, release.commit, serving)}`;
   report.print({ kind: 'release', app, release: plan.release }, [header]);
   report.step('build', buildText(cache, built, old?.image), buildMs);
@@ -159,11 +154,15 @@ async function planOf({ app, cluster, report }: Session, request: PlanRequest): 
 }
 
 /** The plan has printed the warnings. Scripts cannot answer, so they continue. */
-async function confirmUnused({ unused = [], refusal }: PlanAnswer, { yes }: DeployOptions): Promise<void> {
-  if (unused.length > 0 && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
+async function confirmWarnings(
+  { unused = [], refusal }: PlanAnswer,
+  { yes }: DeployOptions,
+  hasDoubts = false,
+): Promise<void> {
+  if ((unused.length > 0 || hasDoubts) && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
 }
 
-function printPlan({ app, report }: Session, { all }: Settings, plan: PlanAnswer): number {
+function printPlan({ app, report }: Session, all: readonly Setting[], plan: PlanAnswer): number {
   const lines = [
     ...settingsLines(all),
     ...(all.length > 0 ? [''] : []),

@@ -10,7 +10,10 @@ export async function withImage(project: Project, given: string): Promise<Projec
   const image = await imageOf(given);
   const { manifest } = project;
   const [first, ...others] = manifest.processes;
-  if (first === undefined || (first.name !== 'web' && others.length > 0))
+  if (
+    first === undefined ||
+    (first.name !== 'web' && others.length > 0 && !(project.compose && first.keys.http?.length))
+  )
     throw new UsageError('--image needs a process web, or a single process; set image in stellwerk.yaml instead');
   const processes = [{ ...first, keys: { ...first.keys, image, command: null, build: null } }, ...others];
   const originOf = (path: string): string => (path === first.pathOf('image') ? '--image' : manifest.originOf(path));

@@ -61,7 +61,11 @@ export class Report {
   starter({ title, notes }: { readonly title: string; readonly notes: readonly string[] }): void {
     const text = `No Dockerfile: building this folder as ${title}. To see and change how, run "stellwerk init".`;
     this.#aside({ kind: 'note', text }, text);
-    for (const note of notes) this.#aside({ kind: 'note', text: note }, `note: ${note}`);
+    for (const note of notes) this.note(note);
+  }
+
+  note(text: string): void {
+    this.#aside({ kind: 'note', text }, `note: ${text}`);
   }
 
   /** Goes to standard error, unless the output is JSON. */

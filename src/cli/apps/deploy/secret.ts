@@ -2,7 +2,7 @@ import type { SecretsView } from '../../../apps/model/api.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { packRelease } from '../../../apps/project/build.ts';
-import { projectIn } from '../../../apps/project/locate.ts';
+import { appIn } from '../../../apps/project/candidates.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { accepted } from '../../../client/agent.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
@@ -27,7 +27,7 @@ const mostNamed = 3;
 
 export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
   return onRelease('secret', options, async (connect) => {
-    const project = projectIn(process.cwd());
+    const project = await appIn(process.cwd());
     const namesApp =
       second !== undefined || (appNamePattern.test(first ?? '') && !(options.remove && project !== null));
     const [app, name] = namesApp ? [first, second] : [project?.name, first];
@@ -60,7 +60,7 @@ export function secret(first: string | undefined, second: string | undefined, op
       changes = new Map([[name, null]]);
     } else changes = new Map([[name, seal(session, known, await readValue(name))]]);
 
-    const listed = project?.name === app ? project.manifest.keys.secrets : null;
+    const listed = project?.name === app ? project.secrets : null;
     const amiss = [...changes.keys()].filter((each) => listed?.includes(each) === options.remove).join(', ');
     if (amiss !== '')
       session.report.warn(

@@ -1,16 +1,16 @@
 // What `deploy` and `secret` have in common.
 
-import type { SecretsView } from '../../../apps/model/api.ts';
+import type { AppView, SecretsView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { ManifestError } from '../../../apps/project/failure.ts';
 import { appNameProblem } from '../../../apps/project/manifest/values.ts';
 import { accepted } from '../../../client/agent.ts';
-import type { Cluster } from '../../../client/cluster.ts';
+import { type Cluster, connectCluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, attempt, UsageError } from '../../../client/exits.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import { connect } from '../../remote/session.ts';
-import { patiently } from '../requests.ts';
+import { appView, patiently } from '../requests.ts';
 import { rollOut } from './follow.ts';
 import { Report } from './report.ts';
 
@@ -25,7 +25,8 @@ export interface Session {
   readonly options: ReleaseOptions;
 }
 
-type Connect = (app: string) => Promise<Session>;
+/** `listed` is the cluster of the project, if options have selected other files than the usual ones. */
+export type Connect = (app: string, listed?: readonly string[]) => Promise<Session>;
 
 /** Like `onCluster`, but the command connects after it has checked its input, and errors are events of the report. */
 export function onRelease(
@@ -35,10 +36,12 @@ export function onRelease(
 ): Promise<void> {
   const report = new Report(options.json);
   let cluster: Cluster | undefined;
-  const open: Connect = async (app) => {
+  const open: Connect = async (app, listed = []) => {
     const problem = appNameProblem(app);
     if (problem !== null) throw new UsageError(`name of the app: ${problem}`);
-    cluster = await connect(options);
+    cluster ??= await (options.to === undefined && listed.length > 0
+      ? connectCluster(options, listed)
+      : connect(options));
     return { app, cluster, report, options };
   };
   return attempt(name, async () => {
@@ -64,6 +67,12 @@ export async function secretsOf({ cluster, app }: Session): Promise<SecretsView>
 
 export async function storedRelease({ cluster, app }: Session, number: number): Promise<Release> {
   return accepted(await patiently(() => cluster.get(`/v1/apps/${app}/releases/${number}`))) as Release;
+}
+
+/** Null: the app has none. `view` saves a request. */
+export async function servingRelease(session: Session, view?: AppView | null): Promise<Release | null> {
+  const number = (view === undefined ? await appView(session.cluster, session.app) : view)?.release;
+  return number == null ? null : storedRelease(session, number);
 }
 
 /** Deploys a release that the cluster has, by its id or number. Returns the exit code. */

@@ -68,6 +68,7 @@ export function loadCompose(request: ComposeRequest): LoadedCompose {
     warnings: sortProblems(report.warnings) as readonly ComposeProblem[],
     variables: [...report.variables].sort(),
     placeOf: (path) => placeOf(project, path),
+    isRelativeAt: (path) => 'wasRelative' in (at(project, ...path) ?? {}),
     maskedAt(path) {
       const text = textOf(at(project, ...path));
       return text.marks.length === 0 ? null : masked(text);

@@ -100,7 +100,7 @@ export function absolute(node: Tree, { folder, home }: Scope): Scalar {
   const text = textOf(node);
   if (/^(?:$|\/|[a-z]:[\\/]|\\\\)/i.test(text.value)) return scalar(node, text);
   const path = text.value.startsWith('~') ? resolve(join(home, text.value.slice(1))) : resolve(folder, text.value);
-  return scalar(node, rewriteText(text, path));
+  return { ...scalar(node, rewriteText(text, path)), ...(!text.value.startsWith('~') && { wasRelative: true }) };
 }
 
 function buildContext(node: Tree, scope: Scope): Tree {

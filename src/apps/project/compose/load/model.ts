@@ -246,6 +246,8 @@ export interface LoadedCompose {
   readonly variables: readonly string[];
   /** Returns where the value at a path of the model was written, or else its nearest ancestor. */
   placeOf(path: ComposePath): ComposePlace;
+  /** Whether the source of a bind mount was written as a relative path. */
+  isRelativeAt(path: ComposePath): boolean;
   /**
    * Returns the string at a path of the model with `${NAME}` in place of each part that comes from an env file or the
    * environment. Returns null if it has no such part.

@@ -24,6 +24,8 @@ export interface Scalar extends Written {
   readonly resolved?: Text;
   /** Interpolation failed. That is reported, so further problems with the value are not. */
   readonly failed?: true;
+  /** The value was a relative path, and is now absolute. */
+  readonly wasRelative?: true;
 }
 
 export interface List extends Written {

@@ -1,0 +1,70 @@
+// Decides between the Compose files of a folder and its other sources. The code for Compose is loaded on demand.
+
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { composeFilesIn } from './compose/load/find.ts';
+import type { ComposeOptions } from './compose/options.ts';
+import type { Stack } from './compose/stack.ts';
+import { kindOf } from './kind.ts';
+import { nameOfFolder, ownKeys, projectFolder, projectIn } from './locate.ts';
+import type { ManifestKeys } from './manifest/keys.ts';
+import { errorOf } from './manifest/manifest.ts';
+
+export interface ComposeCandidate {
+  readonly stack: Stack;
+  /** The name of the app if the other source of the folder is used. Null: the user has chosen, or there is none. */
+  readonly otherName: string | null;
+  /** A new app uses the Compose files. */
+  readonly isPreferred: boolean;
+}
+
+/** Null: the project that contains the folder is not made from Compose files. */
+export async function composeCandidate(from: string, options: ComposeOptions = {}): Promise<ComposeCandidate | null> {
+  const folder = projectFolder(from) ?? resolve(from);
+  const own = ownKeys(folder);
+  const files = composeFilesIn(folder);
+  const isChosen =
+    own.value.compose !== null ||
+    [options.file, options.envFile, options.profile, options.without].some((values) => values?.length) ||
+    files.some((file) => /^\s*x-stellwerk:/m.test(readFileSync(join(folder, file), 'utf8')));
+  const kind = isChosen || files.length === 0 ? null : kindOf(folder, null);
+  if (!isChosen && (files.length === 0 || kind === 'vagga' || kind === 'lithos' || namesSource(own.value))) return null;
+  const { readStack, hasOwnCode } = await import('./compose/stack.ts');
+  const stack = readStack(folder, own, options);
+  const isOnly = isChosen || (kind === null && options.image === undefined);
+  const isPreferred =
+    isOnly || (options.image === undefined && kind !== 'static' && !namesProgram(own.value) && hasOwnCode(stack));
+  return { stack, otherName: isOnly ? null : (own.value.name ?? nameOfFolder(folder)), isPreferred };
+}
+
+/** Such a manifest needs no other file. */
+function namesSource({ image, build, static: served, processes, jobs }: ManifestKeys): boolean {
+  const web = processes?.get('web');
+  const main = web ? [web] : processes === null ? [] : [...processes.values(), ...(jobs?.values() ?? [])];
+  return Boolean(image || build || served) || main.some((each) => each.image || each.build);
+}
+
+/** Such a manifest was written for the Dockerfile or the source code beside it. */
+function namesProgram({ run, args, prepare, volumes, processes }: ManifestKeys): boolean {
+  return (
+    Boolean(run || args || prepare || volumes) ||
+    [...(processes?.values() ?? [])].some((each) => each.image || each.run)
+  );
+}
+
+export interface AppIdentity {
+  readonly name: string;
+  readonly cluster: readonly string[];
+  /** The key `secrets` of the app. */
+  readonly secrets: readonly string[] | null;
+}
+
+/** What the commands other than `deploy` need of the project that contains a folder. Throws a ManifestError. */
+export async function appIn(from: string): Promise<AppIdentity | null> {
+  const candidate = await composeCandidate(from);
+  // A name that is only guessed could select another app.
+  if (candidate?.otherName === null && candidate.stack.mistakes.length > 0) throw errorOf(candidate.stack.mistakes);
+  if (candidate?.isPreferred) return { ...candidate.stack, secrets: null };
+  const project = projectIn(from);
+  return project && { ...project, secrets: project.manifest.keys.secrets };
+}

@@ -1,0 +1,160 @@
+// Converts bind mounts: data becomes a volume, and files of the project are sent with the release.
+import { readdirSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { basename, join, relative } from 'node:path';
+import { groupBy } from '../../../../base/group-by.ts';
+import { isBelow, normalPath } from '../../../../config/paths.ts';
+import { ignoredPaths } from '../../git.ts';
+import { inspectPath, isDataFile } from './bound-paths.ts';
+import { type Binding, dataReason, isConfigPlace, looksLikeFile } from './data-folders.ts';
+import { hostPathKind } from './host-paths.ts';
+import type { MountUse } from './mount-uses.ts';
+import { addSecretFile } from './secrets.ts';
+import { addTmpfs } from './tmpfs.ts';
+import { type Volumes, volumeNameOf } from './volumes.ts';
+
+export interface BindInput {
+  /** The project folder. */
+  readonly folder: string;
+  /** The volumes that the app has from earlier deployments. */
+  readonly existing: readonly string[];
+  readonly volumes: Volumes;
+  /** Whether the user's settings put a volume at the mount point. */
+  hasOwnVolume(use: MountUse): boolean;
+}
+
+interface Bound extends Binding {
+  readonly uses: readonly MountUse[];
+  /** The same on every machine: `./data`, `~/data` or `/srv/data`. */
+  readonly title: string;
+  readonly reason: string | null;
+}
+
+/** These files have credentials, so they are sealed instead of copied into an image. */
+const privateFile = /^(?:\.env(?:\.(?!example|sample|dist|template).+)?|.+\.(?:env|key))$/;
+
+/** Returns the paths on this machine that the mount of a folder above them must leave out. */
+export function convertBinds(uses: readonly MountUse[], input: BindInput): readonly string[] {
+  const bySource = groupBy(
+    uses.filter((use) => !isOfHost(use)),
+    ({ mount }) => normalPath(mount.source ?? ''),
+  );
+  const all = [...bySource].map(([source, its]) => boundOf(source, its, input));
+  const data = all.filter(({ reason }) => reason !== null).sort((a, b) => a.source.length - b.source.length);
+  const withheld: string[] = [];
+  for (const bound of all) {
+    const { source, found, reason, hasVolume } = bound;
+    // A folder inside a data folder shows the same files to both services.
+    const isApart = hasVolume || found.kind === 'file' || (reason === null && found.kind === 'folder');
+    const root = isApart ? (reason === null ? undefined : bound) : data.find((other) => isBelow(source, other.source));
+    const isMissingFile =
+      found.kind === 'missing' &&
+      !hasVolume &&
+      bound.uses.some(({ target }) => looksLikeFile(source) || looksLikeFile(target));
+    if (root === undefined || isMissingFile)
+      for (const use of bound.uses) withheld.push(...addContent(use, bound, input));
+    else withheld.push(...addData(bound, root, input));
+  }
+  return withheld;
+}
+
+/** Handles a mount of the host's system, and returns whether it is one. */
+function isOfHost({ service, mount, target, from }: MountUse): boolean {
+  const source = normalPath(mount.source ?? '');
+  const isOwn = isBelow(source, service.conversion.loaded.folder);
+  const kind = isOwn ? null : hostPathKind(source);
+  if (source === '/dev/shm') addTmpfs(service, target, '', from);
+  else if (kind === 'needless') service.noEffect(`the mount of ${source}`, from);
+  else if (kind === 'engine')
+    service.refuseHelper(
+      from,
+      `${source} gives control of the host`,
+      'Stellwerk itself routes requests, gets certificates, shows logs and updates containers',
+    );
+  else if (kind === 'system')
+    service.refuseHelper(
+      from,
+      `${source} belongs to the host's system`,
+      'Stellwerk monitors the hosts itself, and a service keeps its own data in a named volume',
+    );
+  return kind !== null;
+}
+
+function boundOf(source: string, uses: readonly MountUse[], { existing }: BindInput): Bound {
+  const { loaded } = (uses[0] as MountUse).service.conversion;
+  const isOfProject =
+    isBelow(source, loaded.folder) || uses.some(({ path }) => loaded.isRelativeAt([...path, 'source']));
+  const inProject = relative(loaded.folder, source).replace(/^(?!\.\.(?:\/|$))/, './');
+  const title = isOfProject ? inProject : isBelow(source, homedir()) ? join('~', relative(homedir(), source)) : source;
+  const binding: Binding = {
+    ...{ source, found: inspectPath(source), isOfProject, hasProject: isOfProject && isBelow(loaded.folder, source) },
+    writable: uses.flatMap(({ readOnly, target }) => (readOnly || isConfigPlace(target) ? [] : target)),
+    hasVolume: existing.includes(volumeNameOf(title)),
+  };
+  return { ...binding, uses, title, reason: dataReason(binding) };
+}
+
+function addData(bound: Bound, root: Bound, input: BindInput): readonly string[] {
+  const { source, found, title, uses, isOfProject, hasVolume } = bound;
+  const isSeed = isOfProject && found.kind === 'folder' && !found.isIgnored && !found.hasData;
+  for (const use of uses) {
+    if (!input.hasOwnVolume(use))
+      input.volumes.add(use, root.title, relative(root.source, source), `${root.title} ${root.reason}`);
+    if (isSeed)
+      use.service.set(
+        ['mounts', use.target],
+        relative(input.folder, source),
+        use.from,
+        'the first content of the volume',
+      );
+  }
+  const [{ service, target }] = uses as [MountUse];
+  const volume = `${title} becomes the volume ${volumeNameOf(root.title)}`;
+  if (isSeed)
+    service.conversion.notes.push(
+      `${volume}, which gets these files only once. To send them with each release, read-only, add to ${service.name}:  x-stellwerk: {mounts: {${target}: ${relative(input.folder, source)}}}`,
+    );
+  else if (!hasVolume && (found.kind === 'folder' || !isOfProject))
+    service.conversion.notes.push(`${volume}, which starts empty. The files of this machine are not copied.`);
+  return isSeed
+    ? ignoredPaths(source)
+        .map((path) => source + path)
+        .concat(source)
+    : [source];
+}
+
+function addContent(use: MountUse, { source, found, title, isOfProject }: Bound, input: BindInput): readonly string[] {
+  const { service, target, from, readOnly } = use;
+  const name = basename(source);
+  if (found.kind !== 'folder' && !readOnly && [name, basename(target)].some(isDataFile)) {
+    service.refuse(
+      from,
+      `${title} is a single file with data, but only folders can be kept; mount a folder that contains it`,
+    );
+    return [];
+  }
+  if (found.kind === 'missing') {
+    if (isConfigPlace(target) && !looksLikeFile(source) && !looksLikeFile(target) && !readOnly)
+      service.noEffect(`the mount of the missing folder ${title}`, from);
+    else service.refuse(from, `${title} does not exist; create it, or remove the mount`, 'missing-file');
+    return [];
+  }
+  if (found.kind === 'file' && (!isOfProject || privateFile.test(name))) {
+    addSecretFile(service, { source: name, target }, source, from);
+    return [];
+  }
+  const isSeed = input.hasOwnVolume(use);
+  const reason = isSeed ? 'the first content of the volume' : 'sent with the release, read-only';
+  service.set(['mounts', target], relative(input.folder, source) || '.', from, reason);
+  if (found.kind === 'file') return [];
+  if (!readOnly && !isSeed && !isConfigPlace(target))
+    service.conversion.notes.push(
+      `${title} is sent with each release and is read-only. If ${service.name} must write there, add to it:  x-stellwerk: {volumes: {${target}${isBelow(input.folder, source) ? '/FOLDER' : ''}: NAME}}`,
+    );
+  const secrets = readdirSync(source, { withFileTypes: true }).filter(
+    (each) => each.isFile() && privateFile.test(each.name),
+  );
+  for (const { name } of secrets)
+    addSecretFile(service, { source: name, target: join(target, name) }, join(source, name), from);
+  return secrets.map(({ name }) => join(source, name));
+}

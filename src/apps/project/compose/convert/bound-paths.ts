@@ -1,0 +1,46 @@
+// Looks at what a bind mount refers to on this machine.
+import { lstatSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { ignoredPaths } from '../../git.ts';
+
+export interface BoundPath {
+  readonly kind: 'missing' | 'file' | 'empty' | 'folder';
+  /** A database has written into the folder, or a container has taken it over. */
+  readonly hasData: boolean;
+  /** Git ignores all of its content. */
+  readonly isIgnored: boolean;
+}
+
+/** These only keep an empty folder in git. */
+const placeholder = /^(?:\.(?:git)?keep(?:me)?|\.gitignore|\.empty|\.placeholder|\.DS_Store|README(?:\.\w+)?)$/i;
+
+const databaseFile =
+  /^(?:PG_VERSION|ibdata1|aria_log_control|WiredTiger|dump\.rdb|appendonly(?:dir|\.aof)|mnesia|\.minio\.sys|wp-includes|.*\.(?:db|sqlite3?|mdb)(?:-wal)?)$/;
+
+/** Whether a program keeps its data in a file of this name. */
+export function isDataFile(name: string): boolean {
+  return databaseFile.test(name) || /\.log$|^acme\.json$/.test(name);
+}
+
+export function inspectPath(path: string): BoundPath {
+  const plain = { hasData: false, isIgnored: false };
+  try {
+    if (!statSync(path).isDirectory()) return { ...plain, kind: 'file' };
+    const names = readdirSync(path).filter((name) => !placeholder.test(name));
+    if (names.length === 0) return { ...plain, kind: 'empty' };
+    const ignored = ignoredPaths(path);
+    const isIgnored = ignored.includes('') || names.every((name) => ignored.includes(`/${name}`));
+    return { kind: 'folder', hasData: hasDatabase(path, names, 2), isIgnored };
+  } catch (error) {
+    const isDenied = (error as NodeJS.ErrnoException).code === 'EACCES';
+    return isDenied ? { ...plain, kind: 'folder', hasData: true } : { ...plain, kind: 'missing' };
+  }
+}
+
+/** PostgreSQL 18 keeps its files two levels below the mount point. */
+function hasDatabase(folder: string, names: readonly string[], depth: number): boolean {
+  if (names.some((name) => databaseFile.test(name))) return true;
+  const [only, ...others] = names.map((name) => join(folder, name));
+  if (only === undefined || others.length > 0 || depth === 0 || !lstatSync(only).isDirectory()) return false;
+  return hasDatabase(only, readdirSync(only), depth - 1);
+}

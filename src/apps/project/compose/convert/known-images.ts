@@ -1,0 +1,43 @@
+// What common images are for. Without this, a database with an HTTP API could get a public address.
+import type { ComposeService } from '../load/model.ts';
+
+/** Programs that others connect to, with the port on which they always listen. */
+const servers: readonly (readonly [RegExp, port: number])[] = [
+  [/^(?:postgres(?:ql)?|postgis|pgvector|pgvecto-rs|timescaledb(?:-ha)?|pgautoupgrade|paradedb)$/, 5432],
+  [/^(?:mysql(?:-server)?|mariadb|percona(?:-server)?)$/, 3306],
+  [/^(?:redis(?:-stack(?:-server)?)?|valkey|keydb|dragonfly)$/, 6379],
+  [/^(?:mongo(?:db)?|mongodb-community-server)$/, 27_017],
+  [/^memcached$/, 11_211],
+  [/^rabbitmq$/, 5672],
+  [/^(?:elasticsearch|opensearch)$/, 9200],
+  [/^clickhouse(?:-server)?$/, 8123],
+];
+
+const otherServers =
+  /^(?:minio|couchdb|couchbase|influxdb|meilisearch|typesense|qdrant|weaviate|chroma|milvus|solr|neo4j|arangodb|cassandra|scylla|cockroach|surrealdb|rethinkdb|questdb|etcd|consul|vault|nats|(?:cp-)?kafka|redpanda|(?:cp-)?zookeeper|pgbouncer|(?:eclipse-)?mosquitto|emqx|tika|gotenberg|ollama|localstack|azurite|dynamodb-local|azure-sql-edge|prometheus|loki|tempo|victoria-metrics|registry|(?:headless-)?chrom(?:e|ium)|alpine-chrome|standalone-\w+|.*[-_]exporter|opentelemetry-collector.*)$/;
+
+/** They show the data of other services, often without a login. */
+const tools =
+  /^(?:adminer(?:evo)?|phpmyadmin|pgadmin4?|pgweb|mongo-express|redis-commander|redisinsight|cloudbeaver|kibana|opensearch-dashboards|kafka-ui|kafdrop|flower|mailhog|mailpit|maildev|mailcatcher|smtp4dev|inbucket|all-in-one|jaeger|zipkin|swagger-ui)$/;
+
+const proxies = /^(?:nginx(?:-unprivileged|-proxy)?|openresty|caddy|traefik|haproxy|httpd|envoy|varnish)$/;
+
+/** `postgres` for `docker.io/library/postgres:17`. Empty for a service that is built. */
+function baseName({ image = '', build }: ComposeService): string {
+  return build ? '' : (image.replace(/@.*/, '').split('/').at(-1) ?? '').replace(/[:.].*/, '');
+}
+
+/** The port of a database, cache or broker. */
+export function serverPort(service: ComposeService): number | undefined {
+  return servers.find(([pattern]) => pattern.test(baseName(service)))?.[1];
+}
+
+/** Whether the service exists for other services or for developers, and not for visitors. */
+export function isInternal(service: ComposeService): boolean {
+  const name = baseName(service);
+  return serverPort(service) !== undefined || otherServers.test(name) || tools.test(name);
+}
+
+export function isProxy(service: ComposeService): boolean {
+  return proxies.test(baseName(service));
+}

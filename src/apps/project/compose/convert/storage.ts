@@ -1,0 +1,43 @@
+// Converts everything that services mount.
+import { volumeNames } from '../../manifest/volume-use.ts';
+import type { Overlay } from '../overlay.ts';
+import { convertBinds } from './binds.ts';
+import type { Conversion } from './conversion.ts';
+import { type MountUse, mountUses } from './mount-uses.ts';
+import { addTmpfs, convertTmpfs, tmpfsOptions } from './tmpfs.ts';
+import { convertVolume, Volumes } from './volumes.ts';
+
+/** Returns the paths on this machine that the mount of a folder above them must leave out. */
+export function convertStorage(
+  { services }: Conversion,
+  overlay: Overlay,
+  folder: string,
+  existing: readonly string[],
+): readonly string[] {
+  const volumes = new Volumes();
+  const isGiven = (key: 'volumes' | 'mounts' | 'tmpfs', { service, target }: MountUse): boolean =>
+    overlay.valueOf(service.process, key)?.has(target) === true;
+  const hasOwnVolume = (use: MountUse): boolean => isGiven('volumes', use);
+  const uses = services
+    .flatMap((each) => mountUses(each))
+    .filter((use) => !isGiven('mounts', use) && !isGiven('tmpfs', use));
+  for (const use of uses) {
+    const { service, mount, target, from } = use;
+    if (mount.type === 'bind' || hasOwnVolume(use)) continue;
+    if (mount.type === 'volume') convertVolume(use, volumes);
+    else if (mount.type === 'tmpfs') addTmpfs(service, target, tmpfsOptions(mount), from);
+    else
+      service.refuse(
+        from,
+        `mounts of the type ${mount.type} are not supported; use a volume, or copy the files in a Dockerfile`,
+      );
+  }
+  for (const service of services) {
+    convertTmpfs(service);
+    service.set('image-volumes', true, [], 'Docker keeps each VOLUME of the image');
+  }
+  const binds = uses.filter(({ mount }) => mount.type === 'bind');
+  const given = services.flatMap(({ process }) => volumeNames(overlay.valueOf(process, 'volumes')));
+  const unclaimed = existing.filter((name) => !volumes.has(name) && !given.includes(name));
+  return convertBinds(binds, { folder, existing: unclaimed, volumes, hasOwnVolume });
+}

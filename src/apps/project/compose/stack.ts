@@ -1,0 +1,56 @@
+// A Compose project that is read, but not yet converted.
+import { resolve } from 'node:path';
+import { nameOfFolder } from '../locate.ts';
+import { Conversion } from './convert/conversion.ts';
+import { isInternal } from './convert/known-images.ts';
+import { loadCompose } from './load/load.ts';
+import type { ComposeProblem, LoadedCompose } from './load/model.ts';
+import type { ComposeOptions } from './options.ts';
+import { extensionLayers, type Layer, Overlay } from './overlay.ts';
+
+export interface Stack {
+  /** The project folder, which may have a stellwerk.yaml. */
+  readonly folder: string;
+  readonly name: string;
+  readonly cluster: readonly string[];
+  readonly loaded: LoadedCompose;
+  /** The keys of stellwerk.yaml. */
+  readonly own: Layer;
+  readonly without: readonly string[];
+  /** The problems that may hide the name or the cluster. */
+  readonly mistakes: readonly ComposeProblem[];
+}
+
+/** Never throws: the problems are reported when the stack is converted. */
+export function readStack(folder: string, own: Layer, options: ComposeOptions): Stack {
+  const kept = own.value.compose;
+  const pick = (
+    given: readonly string[] | undefined,
+    usual: readonly string[] | null | undefined,
+  ): readonly string[] => (given?.length ? given : (usual ?? []));
+  const request = {
+    ...{ folder, env: process.env },
+    files: pick(
+      options.file?.map((path) => resolve(path)),
+      kept?.files,
+    ),
+    envFiles: pick(
+      options.envFile?.map((path) => resolve(path)),
+      kept?.envFiles,
+    ),
+    profiles: pick(options.profile, kept?.profiles),
+    without: [...(kept?.without ?? []), ...(options.without ?? [])],
+  };
+  const loaded = loadCompose(request);
+  const conversion = new Conversion(loaded);
+  const overlay = new Overlay([...extensionLayers(conversion), own]);
+  const mistakes = [...loaded.problems.filter(({ key }) => !key.startsWith('services.')), ...conversion.problems];
+  const name = overlay.appValue('name') ?? nameOfFolder(loaded.hasName ? loaded.model.name : folder);
+  return { folder, name, cluster: overlay.appValue('cluster') ?? [], loaded, own, without: request.without, mistakes };
+}
+
+/** False if the files only start the databases and tools that a developer needs beside the project. */
+export function hasOwnCode({ loaded }: Stack): boolean {
+  const services = Object.values(loaded.model.services);
+  return services.length === 0 || !services.every(isInternal);
+}

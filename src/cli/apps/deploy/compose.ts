@@ -1,0 +1,113 @@
+// The part of `deploy` that is particular to Compose projects.
+import type { Release } from '../../../apps/model/release.ts';
+import type { ComposeCandidate } from '../../../apps/project/candidates.ts';
+import { type Converted, convertStack, type Deployed, notDeployed } from '../../../apps/project/compose/project.ts';
+import { notesOf, planSettings } from '../../../apps/project/compose/remarks.ts';
+import { webLine } from '../../../apps/project/compose/routing.ts';
+import type { Stack } from '../../../apps/project/compose/stack.ts';
+import type { Project } from '../../../apps/project/locate.ts';
+import { errorOf, manifestFile } from '../../../apps/project/manifest/manifest.ts';
+import type { Setting } from '../../../apps/project/settings.ts';
+import { formatProblem } from '../../../config/problem.ts';
+import { askLine, canAsk } from '../../../terminal/ask.ts';
+import { appView } from '../requests.ts';
+import { type Session, servingRelease } from './session.ts';
+
+export interface ComposeDeployment {
+  readonly project: Project;
+  /** Set if the files name the project. */
+  readonly nameOrigin: string | null;
+  /** Completes the settings for the plan. */
+  planned(settings: readonly Setting[]): readonly Setting[];
+  /** Warnings about variables. `old` is the release that serves. */
+  doubts(release: Release, old: Release | undefined): readonly string[];
+}
+
+/** An app keeps the source with which it was deployed. `sessionOf` connects to an app by its name. */
+export async function usesCompose(
+  { stack, otherName, isPreferred }: ComposeCandidate,
+  sessionOf: (name: string) => Session,
+): Promise<boolean> {
+  if (otherName === null) return true;
+  if ((await servingRelease(sessionOf(stack.name)))?.source === 'compose') return true;
+  const other = sessionOf(otherName);
+  const isDeployed = (await servingRelease(other)) !== null;
+  if (isPreferred && !isDeployed) return true;
+  const reason = isPreferred ? `${other.app} was deployed without it` : 'the folder has another source';
+  const [file] = stack.loaded.files;
+  other.report.note(
+    `${file} is not used, because ${reason}. To use it, add to ${manifestFile}:  compose: {files: ${file}}`,
+  );
+  return false;
+}
+
+/** Throws the problems of the files, if any. They are more useful than the failure to reach a cluster. */
+export function throwProblems(stack: Stack): void {
+  const { problems, choices } = convertStack(stack, notDeployed);
+  if (problems.length > (choices.length > 0 ? 1 : 0)) throw errorOf(problems);
+}
+
+export async function composeDeployment(session: Session, stack: Stack): Promise<ComposeDeployment> {
+  const { report } = session;
+  for (const warning of stack.loaded.warnings) report.warn(formatProblem(warning));
+  const deployed = await deployedOf(session).catch((error: Error) => {
+    throwProblems(stack);
+    throw error;
+  });
+  let converted = convertStack(stack, deployed);
+  if (converted.choices.length > 0 && converted.problems.length === 1 && canAsk() && !session.options.json)
+    converted = convertStack(stack, { ...deployed, routed: [await askForWeb(session, converted)] });
+  const { project, conversion, problems } = converted;
+  if (project === null) throw errorOf(problems);
+  for (const note of notesOf(conversion, project.manifest)) report.note(note);
+  return {
+    project,
+    nameOrigin: stack.loaded.hasName ? conversion.originOf(['name']) : null,
+    planned: (settings) => planSettings(settings, conversion, project.manifest),
+    doubts: (release, old) => [...lostVariables(release, old), ...partlyOverridden(project, release)],
+  };
+}
+
+async function deployedOf(session: Session): Promise<Deployed> {
+  const view = await appView(session.cluster, session.app);
+  const release = await servingRelease(session, view);
+  const volumes = [...(view?.processes.flatMap((each) => each.volumes) ?? []), ...(view?.idleVolumes ?? [])];
+  return {
+    routed: release?.routes.flatMap(({ process }) => process ?? []) ?? [],
+    volumes: volumes.map(({ name }) => name),
+  };
+}
+
+/** Returns the name of its process. */
+async function askForWeb({ report }: Session, { choices }: Converted): Promise<string> {
+  const names = choices.map(({ name }) => name);
+  for (;;) {
+    const answer = await askLine(`Which service gets the address of the app: ${names.join(' or ')}? `, true);
+    const chosen = choices.find(({ name }) => name === answer);
+    if (chosen === undefined) continue;
+    report.note(`Later deployments keep this choice. To state it in the project, add to ${chosen.name}:  ${webLine}`);
+    return chosen.process;
+  }
+}
+
+/** A checkout without its .env would replace passwords with defaults or with nothing. */
+function lostVariables({ processes, secrets }: Release, old: Release | undefined): readonly string[] {
+  return Object.entries(processes).flatMap(([name, { sealed = {} }]) => {
+    const lost = Object.keys(old?.processes[name]?.sealed ?? {}).filter((each) => !(each in sealed || each in secrets));
+    return lost.length === 0
+      ? []
+      : `${name} no longer gets ${lost.join(', ')} from an env file or the environment. Is .env missing on this machine?`;
+  });
+}
+
+/** This machine cannot read a secret, so it cannot put it into another value. */
+function partlyOverridden({ manifest }: Project, { secrets }: Release): readonly string[] {
+  return manifest.processes.flatMap(({ name, sealed }) =>
+    [...(sealed?.environ ?? [])].flatMap(([variable, { masked }]) => {
+      const used = Object.keys(secrets).find((secret) => masked.includes(`\${${secret}}`));
+      return used === undefined || variable in secrets
+        ? []
+        : `${variable} of ${name} has the value of ${used} on this machine, not the secret of that name. Set ${variable} as a secret too.`;
+    }),
+  );
+}

@@ -1,0 +1,55 @@
+// Finds the project that `deploy` is to build, and connects to its cluster.
+
+import { type ComposeCandidate, composeCandidate } from '../../../apps/project/candidates.ts';
+import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
+import { withProjectDefaults } from '../../../apps/project/defaults.ts';
+import { type Project, projectAt, projectIn } from '../../../apps/project/locate.ts';
+import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
+import { servesFolder } from '../../../apps/project/unbuilt-site.ts';
+import type { ComposeDeployment } from './compose.ts';
+import { withImage } from './image-option.ts';
+import { type Connect, type Session, servingRelease } from './session.ts';
+
+export interface OpenedProject {
+  readonly session: Session;
+  readonly project: Project;
+  readonly compose?: ComposeDeployment;
+}
+
+export async function openProject(
+  connect: Connect,
+  named: string | undefined,
+  options: ComposeOptions,
+): Promise<OpenedProject> {
+  const candidate = await composeCandidate(process.cwd(), options);
+  const opened = candidate && (await openCompose(connect, named, candidate, options));
+  if (opened) return opened;
+  const found = projectIn(process.cwd());
+  const given = options.image === undefined ? found : await withImage(found ?? projectAt(process.cwd()), options.image);
+  if (given === null) throw nothingToDeploy(process.cwd());
+  const session = await connect(named ?? given.name);
+  const project = await withProjectDefaults(given, async () => {
+    const serving = await servingRelease(session);
+    return serving !== null && servesFolder(serving);
+  });
+  if (project.starter !== undefined) session.report.starter(project.starter);
+  return { session, project };
+}
+
+/** Null: the app has another source. */
+async function openCompose(
+  connect: Connect,
+  named: string | undefined,
+  candidate: ComposeCandidate,
+  { image }: ComposeOptions,
+): Promise<OpenedProject | null> {
+  const { composeDeployment, throwProblems, usesCompose } = await import('./compose.ts');
+  const { stack, isPreferred } = candidate;
+  const session = await connect(named ?? stack.name, stack.cluster).catch((error: Error) => {
+    if (isPreferred) throwProblems(stack);
+    throw error;
+  });
+  if (!(await usesCompose(candidate, (name) => ({ ...session, app: named ?? name })))) return null;
+  const compose = await composeDeployment(session, stack);
+  return { session, compose, project: image === undefined ? compose.project : await withImage(compose.project, image) };
+}
