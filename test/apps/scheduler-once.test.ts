@@ -257,6 +257,7 @@ describe('an instance with restart: on-failure that has exited with 0', () => {
       });
     for (const id of ['a', 'b']) expect(await shop.deploy(of(id))).toMatchObject({ outcome: 'done' });
     expect(shop.running()).toEqual(['web-r2']);
+    expect(shop.view.updates[0]?.steps[0]?.text).toMatch(/^task: finished, on h/);
     expect(shop.texts.task).toBe('finished');
     expect(hasProblem(shop.view)).toBe(false);
     const host = shop.view.processes.find(({ name }) => name === 'task')?.instances[0]?.host;

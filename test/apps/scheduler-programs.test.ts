@@ -1,7 +1,10 @@
-// What the scheduler passes to each program: secrets, names, and the knowledge whether it listens.
+// What the scheduler passes to each program: secrets, names, limits, and the knowledge whether it listens.
 import { describe, expect, it } from 'vitest';
 import { localInstances } from '../../src/apps/host/containers.ts';
+import { endText } from '../../src/apps/host/instance-facts.ts';
+import { hintsFor } from '../../src/apps/model/hints.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
+import { failedEnd } from '../../src/lithos/tree/status.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop, shopWith } from './scheduled.ts';
 
@@ -116,5 +119,20 @@ describe('the time for which a new instance may not listen', () => {
   it('is short for a known worker, unless no watch follows', async () => {
     expect(await waitOf({ volumes: ['data'] }, { ready: true })).toEqual([10_000, 500]);
     expect(await waitOf({ update: { ...processOf('a').update, watchMs: 0 } }, { ready: true })).toEqual([2_000, 2_000]);
+  });
+});
+
+describe('a memory limit other than the reservation', () => {
+  it.each([
+    [2 ** 30, 'Raise memory-limit, which is 1'],
+    ['none' as const, 'has no memory limit'],
+  ])('is in the view and in the hints: %s', async (memoryLimit, text) => {
+    const program = service('a', { memoryLimit });
+    const shop = await shopWith(releaseOf('a', { processes: { web: program } }), 1);
+    expect(shop.view.processes).toMatchObject([{ memory: 2 ** 29, memoryLimit }]);
+    const end = endText({ ...failedEnd('', '', 0), failure: null, oomKilled: true }, memoryLimit);
+    expect(hintsFor({ app: 'shop', name: 'web', end, output: [], program, processes: [] })).toEqual([
+      expect.stringContaining(text),
+    ]);
   });
 });

@@ -173,6 +173,13 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     expect(logs).toContain('[check] two lines');
   });
 
+  it('waits for the port of a new instance whose predecessor has listened', async () => {
+    const late = stack('true').replace('exec /glibc serve', 'sleep 3; $&');
+    expect((await succeed(deploy('stack', late))).output).toContain(
+      'api: 1 of 1 ready, on web1; it listens on port 80',
+    );
+  });
+
   it('gets the name of a new process without a restart, and keeps it without agents and trees', async () => {
     const pidOfWeb = async () =>
       (await cluster.host(1).tree.status()).containers.find(({ process }) => process.startsWith('web'))?.pid;

@@ -46,7 +46,7 @@ function failing(
       kind: 'instance-failing',
       severity: 'error',
       subject: name,
-      message: `${who} ${found.length === 1 ? 'keeps' : 'keep'} failing: ${endText(container.lastEnd)}`,
+      message: `${who} ${found.length === 1 ? 'keeps' : 'keep'} failing: ${endText(container.lastEnd, hasNoMemoryLimit(container, apps))}`,
       sandbox: container.sandbox,
       instance: container.name,
       sinceMs: Math.min(...found.map(({ since }) => since)),
@@ -78,10 +78,16 @@ function isFailure({ exitCode, signal, failure, oomKilled }: ContainerEnd): bool
   return signal === null ? exitCode !== 0 : signal !== sigterm;
 }
 
-function endText(end: ContainerEnd | null): string {
+function hasNoMemoryLimit({ sandbox, process }: ContainerFacts, apps: AppsState | null): boolean {
+  const found = appContainerOf(apps, sandbox, process);
+  return found !== null && programIn(found.release, found.name)?.memoryLimit === 'none';
+}
+
+function endText(end: ContainerEnd | null, isUnlimited: boolean): string {
   if (end === null) return 'unknown reason';
   if (end.failure !== null) return `it cannot be started: ${end.failure.message}`;
-  if (end.oomKilled) return 'it needs more memory than its memory-limit';
+  if (end.oomKilled)
+    return isUnlimited ? 'its host has run out of memory' : 'it needs more memory than its memory-limit';
   if (end.signal !== null) return `ended by signal ${end.signal}`;
   return end.exitCode === null ? 'it was killed' : `exit code ${end.exitCode}`;
 }

@@ -31,5 +31,7 @@ export function portWaitMs(release: Release, name: string, process: ReleaseProce
   if (process.port !== 'none' && (process.port !== 'find' || process.check !== 'auto')) return usualMs;
   if (history.isReady) return workerMs;
   if (history.listens) return Math.max(usualMs, Math.min(longestMs, longestShare * process.update.readyWithinMs));
-  return history.listens === false && history.isWatched && process.update.watchMs > 0 ? workerMs : usualMs;
+  const isWorker = history.listens === false || (process.port === 'none' && process.checkCommand !== undefined);
+  const noticesCrash = process.checkCommand !== undefined || (history.isWatched && process.update.watchMs > 0);
+  return isWorker && noticesCrash ? workerMs : usualMs;
 }

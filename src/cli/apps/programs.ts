@@ -10,9 +10,10 @@ import { appView, patiently, sendAction } from './requests.ts';
 
 /** `part` is PROCESS or PROCESS.N; without it, `web` or the first process. Ready instances come first. */
 export function instanceOf(app: AppView, part: string | undefined, host: string | undefined): InstanceView {
-  const wanted = part ?? (app.processes.find(({ name }) => name === 'web') ?? app.processes[0])?.name ?? 'web';
+  const lasting = app.processes.filter(({ once }) => once === undefined);
+  const wanted = part ?? (lasting.find(({ name }) => name === 'web') ?? lasting[0])?.name ?? 'web';
   const all = [...app.processes.flatMap(({ instances }) => instances), ...app.runs].filter(
-    ({ state }) => state !== 'lost',
+    ({ state }) => state !== 'lost' && state !== 'finished',
   );
   const matching = all.filter((each) => `${each.name}.`.startsWith(`${wanted}.`) && each.host === (host ?? each.host));
   const found = matching.find(({ state }) => state === 'ready') ?? matching[0];

@@ -74,6 +74,7 @@ local function of_goal(round, app, update, goal, is_judged)
     return { failure = goal.name .. ': ' .. (report.unplaced and place.text(goal.program, report.unplaced) or 'its old instances do not stop') }
   end
   local text = ('%s: %d of %d ready'):format(goal.name, ready, wanted.count(round, app, goal.spec, goal.name))
+  if ready > 0 and #func.filter(goal.instances, function(instance) return instance.finished end) == #goal.instances then text = goal.name .. ': finished' end
   if next(hosts) then text = text .. ', on ' .. table.concat(func.keys(hosts), ', ') end
   if port and goal.program.port == 'find' then text = text .. '; it listens on port ' .. port end
   if awaited then text = text .. '; it waits for ' .. awaited end

@@ -27,7 +27,7 @@ export interface Expected {
   readonly id: string | null;
 }
 
-const pollMs = 100;
+const pollMs = 50;
 /** Without news for this long, the command checks that there is a leader. */
 const doubtMs = 5_000;
 /** More than the scheduler allows for `prepare`. */
