@@ -138,7 +138,9 @@ function readBase(reference: Mapping, from: Bases, chain: readonly string[]): Tr
     );
   }
   if (chain.includes(`${name} in ${bases.file}`)) {
-    return report.problem(service, `services extend each other in a cycle: ${chain.join(', ')}; remove one extends`);
+    const cycle = chain.slice(chain.indexOf(`${name} in ${bases.file}`));
+    const message = `services extend each other in a cycle: ${cycle.join(', ')}; remove one extends`;
+    return report.problem(service, message, 'invalid', cycle.toSorted().join());
   }
   const base = readService(name, bases, chain);
   return base && merge(bases.included.get(name), base, 'services.*');

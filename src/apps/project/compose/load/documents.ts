@@ -7,7 +7,7 @@ import { parseSyntax, type Syntax } from './syntax.ts';
 import { itemsOf, list, type Mapping, mapping, type Origin, type Scalar, scalar, type Tree } from './tree.ts';
 
 /** Aliases can multiply a small file. The largest real projects have a few thousand values. */
-const mostValues = 200_000;
+const mostValues = 100_000;
 
 /** Reads the YAML documents of a Compose file, with aliases and merge keys resolved. Returns null if it is unreadable. */
 export function readDocuments(file: string, bytes: Uint8Array, report: Report): readonly Mapping[] | null {
@@ -94,6 +94,7 @@ function treeOf(document: Document, file: string, syntax: Syntax, report: Report
     const lines = new Map<string, number>();
     for (const pair of node.items as { key: Node | null; value: Node | null }[]) {
       const given = convert(pair.key, path);
+      if (isBroken) break;
       if (given.kind !== 'scalar' || typeof given.value !== 'string') {
         report.problem(given, 'a key that is not a string; put it in quotes');
         continue;

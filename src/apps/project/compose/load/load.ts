@@ -99,7 +99,12 @@ function projectName(
     .findLast((node) => stringOf(node) !== '');
   const given = normal(variable) || normal(stringOf(key && interpolate(key, lookup, new Report())));
   const name = given || normal(basename(folder));
-  if (name === '' && paths[0] !== undefined) {
+  if (given === '' && key !== undefined) {
+    report.problem(
+      key,
+      'the name has no letter or digit, possibly because a variable is not set; set it or remove the key',
+    );
+  } else if (name === '' && paths[0] !== undefined) {
     report.problem(wholeFile(files.nameOf(paths[0])), 'the name of the folder is not a project name; add the key name');
   }
   return { name, hasName: given !== '' };

@@ -4,6 +4,7 @@ import type { Lookup } from './interpolate.ts';
 import { longMount } from './mounts.ts';
 import {
   commands,
+  hookVariables,
   isExtension,
   pairMaps,
   patternBelow,
@@ -50,7 +51,7 @@ type Rule = (node: Tree, scope: Scope) => Tree | readonly Tree[] | undefined;
 
 const rules = table<Rule>(
   [variableMaps, variables],
-  [pairMaps, pairs],
+  [[...pairMaps, ...hookVariables], pairs],
   [commands, command],
   [serviceKeys('dns_search tmpfs env_file label_file build.no_cache_filter provider.options.*'), asList],
   [serviceKeys('develop.watch.*.ignore develop.watch.*.include'), asList],

@@ -46,7 +46,9 @@ function sections(text: Text): readonly Text[] {
 
 function shortMount(node: Scalar, report: Report): Mapping | undefined {
   if (node.failed) return undefined;
-  const parts = sections(textOf(node));
+  const text = textOf(node);
+  if (/^[^:]{1,2}$/.test(text.value)) return fields(node, { type: 'volume', target: text });
+  const parts = sections(text);
   if (parts.length > 3 || parts.some(({ value }) => value === '')) {
     const cause = parts.length > 3 ? 'too many colons' : 'an empty part, possibly from a variable that is not set';
     return report.problem(node, `${shown(node)} has ${cause}; expected [SOURCE:]TARGET[:OPTIONS]`);

@@ -23,7 +23,8 @@ export const commands = [...serviceKeys('command entrypoint'), ...hooks.map((hoo
 export const deviceRequests = serviceKeys('gpus.* deploy.resources.reservations.devices.*');
 
 /** Mappings in which a name without a value takes it from the environment. */
-export const variableMaps = [...serviceKeys('environment build.args'), ...hooks.map((hook) => `${hook}.environment`)];
+export const variableMaps = serviceKeys('environment build.args');
+export const hookVariables = hooks.map((hook) => `${hook}.environment`);
 
 /** Mappings of strings that may be written as a list of `NAME=VALUE`. */
 export const pairMaps = [
@@ -42,6 +43,7 @@ export const optionMaps = [
 const dictionaries = new Set([
   ...sections,
   ...variableMaps,
+  ...hookVariables,
   ...pairMaps,
   ...optionMaps,
   ...serviceKeys('depends_on networks models ulimits build.ulimits provider.options'),

@@ -60,7 +60,7 @@ function indentContinuation(text: string, documents: readonly Document.Parsed[],
         const offset = node.range?.[0] ?? text.length;
         const isDelimited = 'items' in node ? node.flow === true : /["']/.test(text[offset] ?? '');
         if (!isDelimited) return undefined;
-        if (offset <= error.pos[0] && offset > start) start = offset;
+        if (offset < error.pos[0] && offset > start) start = offset;
         return visit.SKIP;
       },
     });

@@ -32,7 +32,7 @@ export function splitWords({ value, marks }: Text): Words {
   for (let at = 0; at < value.length; at++) {
     const letter = value[at]!;
     const isBare = quote === null && group === null;
-    if (letter === '\\' && quote !== "'") {
+    if (letter === '\\' && quote !== "'" && group !== '`') {
       if (++at === value.length) return { problem: 'it ends with a backslash' };
       add(escapes[value[at]!] ?? value[at]!, at);
     } else if (isBare && ' \t\r\n'.includes(letter)) finish();

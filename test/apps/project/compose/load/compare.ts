@@ -32,20 +32,13 @@ for (const line of readFileSync(list, 'utf8').split('\n').filter(Boolean)) {
     without: [],
     env: { HOME: '/home/user' },
   };
-  const { problems, variables, inactive } = loadCompose(request);
+  const { problems, warnings, inactive } = loadCompose(request);
   const found = [...compare(request)];
   // A second run reaches the parts that a missing variable or a profile hides.
-  if (problems.length > 0 || inactive.length > 0) {
-    const missing = variables.filter(
-      (name) =>
-        problems.length > 0 &&
-        [...problems, ...loadCompose(request).warnings].some(({ message }) => message.includes(`variable ${name} `)),
-    );
-    const env = {
-      ...Object.fromEntries(missing.map((name) => [name, /DIR|PATH|LOCATION|ROOT/.test(name) ? './data' : '1000'])),
-      ...request.env,
-    };
-    if (missing.length > 0 || inactive.length > 0) found.push(...compare({ ...request, env, profiles: ['*'] }));
+  const missing = [...problems, ...warnings].flatMap(({ message }) => /variable (\w+) is/.exec(message)?.[1] ?? []);
+  if ((problems.length > 0 && missing.length > 0) || inactive.length > 0) {
+    const values = missing.map((name) => [name, /DIR|PATH|LOCATION|ROOT/.test(name) ? './data' : '1000']);
+    found.push(...compare({ ...request, env: { ...Object.fromEntries(values), ...request.env }, profiles: ['*'] }));
   }
   if (found.length > 0) console.log([line, ...found.slice(0, 30)].join('\n  '));
 }

@@ -26,12 +26,15 @@ export function askCompose(program: string, { folder, files, envFiles, profiles,
 /** Removes what Compose does not print as JSON, or prints in a form that no file may have. */
 export function comparable(model: ComposeModel | Json): Json {
   const clean = (value: Json, path: readonly string[]): Json => {
+    if (value === 0 && path.at(-2) === 'ulimits') return {};
     if (Array.isArray(value)) return value.map((item) => clean(item, [...path, '*']));
     if (!isObject(value) || path[0]?.startsWith('x-')) return value;
     const isHidden = (key: string): boolean =>
       (path.length > 1 && key.startsWith('x-')) ||
       key === '#extensions' ||
       key === '' ||
+      (path.length === 0 && key === 'models') ||
+      (key === 'exec' && JSON.stringify(value.exec) === '{"command":null}') ||
       (path.length === 2 && key === 'content' && (value.environment !== undefined || value.content === '')) ||
       (path.at(-1) === 'build' && key === 'ssh');
     const entries = Object.entries(value).filter(([key]) => !isHidden(key));
