@@ -39,9 +39,11 @@ const editorSchemas = {
 const described = {
   ...(await describing('src/vagga/schema/json-schemas.ts')),
   ...(await describing('src/apps/project/manifest/reference.ts')),
+  ...(await describing('src/apps/project/compose/convert/support.ts')),
 };
 for (const [name, made] of Object.entries(editorSchemas)) keep(`schema/${name}`, jsonText(described[made]()));
 keepTables('docs/deploy-manifest.md', described.manifestTables());
+keepTables('docs/compose.md', described.composeTables());
 keep('biome.imports.json', jsonText(importRules()));
 
 function jsonText(value) {

@@ -1,4 +1,5 @@
 // The reference of stellwerk.yaml for editors and for the manual. `npm run generate` writes both.
+import { markdownTable } from '../../../base/markdown-table.ts';
 import { type JsonSchema, jsonSchemaOf } from '../../../config/json-schema.ts';
 import { byPath, defaultTextOf, type Group, type InheritedBy, type Key } from './declaration.ts';
 import { appKeys, jobOnlyKeys, manifestSchema, processOnlyKeys, programKeys } from './keys.ts';
@@ -33,9 +34,5 @@ function tableOf(keys: Declarations): string {
       `\`${key.example}\``,
     ]),
   );
-  return [head, head.map(() => '---'), ...rows].map(rowOf).join('\n');
-}
-
-function rowOf(cells: readonly string[]): string {
-  return `|${cells.map((cell) => (cell === '' ? ' ' : ` ${cell.replaceAll('|', '\\|')} `)).join('|')}|`;
+  return markdownTable(head, rows);
 }

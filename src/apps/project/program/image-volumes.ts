@@ -7,6 +7,10 @@ import type { Source } from '../sources/source.ts';
 /** Images declare these to spare Docker's overlay, not to keep data. A volume would tie the process to a host. */
 const scratch = ['/tmp', '/var/tmp', '/run', '/var/run', '/var/cache', '/var/log', '/dev', '/sys', '/proc'];
 
+export function isScratch(path: string): boolean {
+  return scratch.some((top) => isBelow(path, top));
+}
+
 /** Adds a volume for each `VOLUME` of the image at or above which nothing is mounted. */
 export function withImageVolumes(declared: Declared, { data = [] }: Source): Declared {
   const { name, keys, pathOf } = declared;
@@ -15,7 +19,7 @@ export function withImageVolumes(declared: Declared, { data = [] }: Source): Dec
   const added = new Map(
     data
       .map(normalPath)
-      .filter((path) => path !== '/' && ![...scratch, ...taken].some((other) => isBelow(path, other)))
+      .filter((path) => path !== '/' && !isScratch(path) && !taken.some((other) => isBelow(path, other)))
       .map((path) => [path, nameFrom(`${name}${path}`)]),
   );
   if (added.size === 0) return declared;

@@ -4,6 +4,7 @@ import { isBelow } from '../../../config/paths.ts';
 import type { Volume } from '../../../lithos/config/container.ts';
 import { volumeUseOf } from '../manifest/volume-use.ts';
 import type { Ids } from '../sources/source.ts';
+import { isScratch } from './image-volumes.ts';
 import type { ProgramDraft } from './input.ts';
 
 export function volumesOf(
@@ -87,7 +88,7 @@ export function checkData({ declared, source, tree, own, project, warn }: Progra
   ];
   for (const path of source.data ?? []) {
     const real = tree.resolve(path);
-    if (settled.some((other) => isBelow(real, other))) continue;
+    if (settled.some((other) => isBelow(real, other)) || (declared.keys.imageVolumes && isScratch(path))) continue;
     const parts = mounted.filter((other) => isBelow(other, real)).join(' and ');
     const advice = parts ? `mount a volume at ${path} instead` : `add volumes: {${path}: NAME}`;
     const rest = parts && `, except ${parts}`;

@@ -1,5 +1,7 @@
 // States what becomes of each key of a service. The checks and the table in docs/compose.md follow from this list.
+
 import { isObject } from '../../../../base/json.ts';
+import { markdownTable } from '../../../../base/markdown-table.ts';
 import type { ComposePath } from '../load/model.ts';
 import type { Conversion, Service } from './conversion.ts';
 
@@ -183,7 +185,8 @@ export function checkNetworks(conversion: Conversion): void {
   if (name !== undefined) conversion.noEffect('networks', ['networks', name]);
 }
 
-/** The rows of the table in the manual. */
-export function supportRows(): readonly (readonly string[])[] {
-  return supports.map(({ keys, level, text }) => [keys.map((key) => `\`${key}\``).join(', '), level, text]);
+/** Markdown tables, by the name that marks their place in docs/compose.md. */
+export function composeTables(): Readonly<Record<string, string>> {
+  const rows = supports.map(({ keys, level, text }) => [keys.map((key) => `\`${key}\``).join(', '), level, text]);
+  return { 'service keys': markdownTable(['keys of a service', 'support', 'result or alternative'], rows) };
 }

@@ -1,0 +1,135 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { folder, useProjectFolder, write } from '../project-folder.ts';
+import { convert, services, useGit } from './converted.ts';
+
+useProjectFolder();
+
+async function storage(volumes: string, rest = '', existing: readonly string[] = []) {
+  const { keys, notes } = await convert(services({ a: `volumes: [${volumes}]` }, rest), {}, { volumes: existing });
+  return {
+    volumes: Object.fromEntries(keys('a').volumes ?? []),
+    mounts: Object.fromEntries(keys('a').mounts ?? []),
+    notes,
+  };
+}
+
+describe('a volume', () => {
+  it('keeps its name, its subpath and its access', async () => {
+    const mounts = '"DB_data:/a:ro", {type: volume, source: DB_data, target: /b, volume: {subpath: x/y}}, /var/lib/c';
+    expect((await storage(mounts, 'volumes: {DB_data: }')).volumes).toEqual({
+      '/a': 'db-data:ro',
+      '/b': 'db-data/x/y',
+      '/var/lib/c': 'a-var-lib-c',
+    });
+  });
+
+  it('is shared through volumes_from', async () => {
+    const { keys } = await convert(services({ a: 'volumes: [/files]', b: 'volumes_from: ["a:ro"]' }));
+    expect(keys('b').volumes).toEqual(new Map([['/files', 'a-files:ro']]));
+  });
+
+  it('never gets the name of another one', () =>
+    expect(storage('"data:/a", "./data:/b"', 'volumes: {data: }')).rejects.toThrow(
+      /data and .\/data would both become the volume data/,
+    ));
+
+  it('is refused if it needs a network file system', () =>
+    expect(storage('"nas:/a"', 'volumes: {nas: {driver_opts: {type: nfs, device: ":/x"}}}')).rejects.toThrow(
+      /needs nfs/,
+    ));
+});
+
+describe('a bound path', () => {
+  it.each([
+    ['./pg:/pg', {}, 'pg'],
+    ['./pg:/pg', { 'pg/.gitkeep': '' }, 'pg'],
+    ['./pg:/pg', { 'pg/18/docker/PG_VERSION': '18' }, 'pg'],
+    ['./app/x:/pg', { 'app/x/app.sqlite3': '' }, 'app-x'],
+    ['../outside:/pg', {}, 'outside'],
+    ['/srv/shop/pg:/pg', {}, 'srv-shop-pg'],
+    ['~/no-such-folder:/pg', {}, 'no-such-folder'],
+  ])('%s with %j becomes an empty volume', async (mount, files, name) => {
+    write(files);
+    const { volumes, mounts } = await storage(`"${mount}"`);
+    expect([volumes, mounts]).toEqual([{ '/pg': name }, {}]);
+  });
+
+  it('becomes a volume if git ignores its content, and says that it starts empty', async () => {
+    write({ 'x/a': '', 'dist/a': '' });
+    useGit('x/\ndist\n');
+    const { volumes, mounts, notes } = await storage('"./x:/x", "./dist:/site"');
+    expect([volumes, mounts]).toEqual([{ '/x': 'x' }, { '/site': 'dist' }]);
+    expect(notes).toContain('./x becomes the volume x, which starts empty');
+  });
+
+  it('gives a data folder its files as the first content, except those that git ignores', async () => {
+    write({ 'uploads/logo.png': '', 'uploads/mine.jpg': '' });
+    useGit('*.jpg\n');
+    const { keys, project } = await convert(services({ a: 'volumes: ["./uploads:/u"]' }));
+    expect(keys('a')).toMatchObject({ volumes: new Map([['/u', 'uploads']]), mounts: new Map([['/u', 'uploads']]) });
+    expect(
+      ['', '/logo.png', '/mine.jpg'].map((path) => project.compose?.withholds(join(folder, 'uploads'), path)),
+    ).toEqual([false, false, true]);
+  });
+
+  it('is sent with the release if it has files of the project', async () => {
+    write({ 'nginx.conf': '', 'src/a.js': '', 'data/a.csv': '' });
+    const { volumes, mounts, notes } = await storage(
+      '"./nginx.conf:/n.conf", "./src:/src", "./data:/data:ro", /src/node_modules',
+    );
+    expect(volumes).toEqual({});
+    expect(mounts).toEqual({
+      '/n.conf': 'nginx.conf',
+      '/src': 'src',
+      '/data': 'data',
+      '/src/node_modules': 'image:/src/node_modules',
+    });
+    expect(notes).toContain('./src is sent with each release and is read-only');
+  });
+
+  it('stays a volume when it gets content later', async () => {
+    write({ 'config/app.ini': '' });
+    expect((await storage('"./config:/c"')).volumes).toEqual({});
+    expect((await storage('"./config:/c"', '', ['config'])).volumes).toEqual({ '/c': 'config' });
+    expect((await storage('"./config:/c", "config:/d"', 'volumes: {config: }', ['config'])).volumes).toEqual({
+      '/d': 'config',
+    });
+  });
+
+  it('shows a part of a data folder to another service', async () => {
+    const { keys } = await convert(
+      services({ a: 'volumes: ["./data:/data"]', b: 'volumes: ["./data/public:/www:ro"]' }),
+    );
+    expect(keys('b').volumes).toEqual(new Map([['/www', 'data/public:ro']]));
+  });
+
+  it('follows the settings of the user', async () => {
+    write({ 'config/a': '', 'data/b': '' });
+    const { keys } = await convert(
+      services({ a: 'volumes: ["./config:/c", "./data:/d"], x-stellwerk: {volumes: {/c: mine}, mounts: {/d: data}}' }),
+    );
+    expect(keys('a').volumes).toEqual(new Map([['/c', 'mine']]));
+    expect(Object.fromEntries(keys('a').mounts!)).toEqual({ '/c': 'config', '/d': 'data' });
+  });
+
+  it('leaves data and credentials out of a folder above them', async () => {
+    write({ '.env': 'A=b', 'app.js': '' });
+    mkdirSync(join(folder, 'pg'));
+    const { project, process } = await convert(services({ a: 'volumes: [".:/app"]', db: 'volumes: ["./pg:/pg"]' }));
+    expect(['/.env', '/pg', '/app.js'].map((path) => project.compose?.withholds(folder, path))).toEqual([
+      true,
+      true,
+      false,
+    ]);
+    expect([...process('a').sealed!.files.keys()]).toEqual(['/app/.env']);
+  });
+
+  it.each([
+    ['./app.db:/app.db', /single file with data/],
+    ['./nginx.conf:/etc/nginx/nginx.conf', /nginx.conf does not exist/],
+    ['./dist:/www:ro', /dist does not exist/],
+    ['/:/host:ro', /belongs to the host's system/],
+  ])('%s is refused', (mount, message) => expect(storage(`"${mount}"`)).rejects.toThrow(message));
+});
