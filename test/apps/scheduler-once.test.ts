@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import type { InstanceFacts } from '../../src/apps/host/facts.ts';
@@ -5,6 +6,7 @@ import { readyText } from '../../src/apps/model/process-text.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import { hasProblem } from '../../src/cli/apps/status-text.ts';
 import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
+import { isThorough } from '../support/thorough.ts';
 import { ready, Shop } from './scheduled.ts';
 
 type More = Partial<ReleaseProcess>;
@@ -244,6 +246,48 @@ describe('a one-off', () => {
     expect(await shop.round(shop.upload(release))).toMatchObject([
       { error: expect.stringContaining('label disk is unset') },
     ]);
+  });
+});
+
+describe('any graph of one-offs and lasting processes', () => {
+  const node = fc.record({
+    once: fc.boolean(),
+    after: fc.uniqueArray(fc.nat(4), { maxLength: 2 }),
+    volumes: fc.subarray(['x', 'y']),
+    image: fc.constantFrom('one', 'two'),
+  });
+  const graph = fc.record({ nodes: fc.array(node, { minLength: 2, maxLength: 5 }), hasPrepare: fc.boolean() });
+
+  it('replaces any other, and runs each one-off once and after the new processes before it', {
+    timeout: 600_000,
+  }, async () => {
+    const property = fc.asyncProperty(graph, graph, async (...graphs) => {
+      const shop = new Stack(1);
+      shop.behave = (_, name) => (shop.state.apps.shop?.instances[name.replace('shop/', '')]?.kind ? ok : ready);
+      for (const [index, { nodes, hasPrepare }] of graphs.entries()) {
+        const all = nodes.map(({ once, after, volumes, image }, at) =>
+          (once ? oneOff : service)(image, {
+            volumes,
+            after: after.filter((each) => each < at).map((each) => `p${each}`),
+          }),
+        );
+        const processes = Object.fromEntries(all.map((process, at) => [`p${at}`, process]));
+        const id = `id${index}`;
+        const number = `r${index + 1}`;
+        shop.started = [];
+        const release = releaseOf(id, { processes, routes: [], ...(hasPrepare && { prepare: programOf(id) }) });
+        expect(await shop.deploy(release)).toMatchObject({ outcome: 'done', failure: null });
+        expect(shop.started).toEqual([...new Set(shop.started)]);
+        const position = (name: string): number => shop.started.indexOf(`${name}-${number}`);
+        for (const [name, { once, after = [] }] of Object.entries(processes)) {
+          if (once) expect(position(name)).toBeGreaterThanOrEqual(0);
+          const ordered = position(name) < 0 ? [] : after.filter((other) => once || processes[other]?.once);
+          for (const other of ordered) expect(position(other)).toBeLessThan(position(name));
+        }
+        expect(shop.running()).toHaveLength(all.filter(({ once }) => !once).length);
+      }
+    });
+    await fc.assert(property, { numRuns: isThorough ? 200 : 10 });
   });
 });
 

@@ -180,6 +180,20 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     );
   });
 
+  it('keeps a sealed value that a check prints out of the schedule', async () => {
+    const cwd = join(cluster.home, 'sealed');
+    mkdirSync(cwd);
+    writeFileSync(join(cwd, '.env'), 'PASSWORD=correct-horse\n');
+    const service = `image: ../image.tar, mem_limit: 32m, env_file: .env, x-stellwerk: {update: {ready-within: 2s}},
+    healthcheck: {test: [CMD, /bin/busybox, sh, -c, 'echo refused $$PASSWORD; exit 1']}`;
+    writeFileSync(join(cwd, 'compose.yaml'), `services:\n  api: {${service}}\n`);
+    const { output } = await run('sealed', 'deploy');
+    expect(output).toMatch(/code 1 \(see stellwerk logs\).*wrote last:\s+\[check\] .*refused correct-horse/s);
+    const schedule = JSON.stringify(await cluster.entry.get('/v1/schedule'));
+    expect(schedule).toContain('(see stellwerk logs)');
+    expect(schedule).not.toContain('correct-horse');
+  });
+
   it('gets the name of a new process without a restart, and keeps it without agents and trees', async () => {
     const pidOfWeb = async () =>
       (await cluster.host(1).tree.status()).containers.find(({ process }) => process.startsWith('web'))?.pid;
