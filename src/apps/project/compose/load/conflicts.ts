@@ -71,7 +71,6 @@ function checkAmounts(service: Tree, report: Report): void {
   if (replicas !== undefined && valueAt(replicas) !== valueAt(scale)) {
     report.problem(scale, 'differs from deploy.replicas; remove one');
   }
-  if (Number(valueAt(scale)) < 0) report.problem(scale, 'expected at least 0');
   if (Number(valueAt(scale)) > 1 && at(service, 'container_name') !== undefined) {
     report.problem(scale, 'several containers cannot have one name; remove container_name');
   }

@@ -70,10 +70,10 @@ const rules = table<Rule>(
   [serviceKeys('gpus'), (node) => (node.kind === 'list' ? node : list(node, [fields(node, { count: -1 })]))],
   [serviceKeys('devices.*'), device],
   [serviceKeys('ports.*'), (node, { report }) => longPorts(node, report)],
-  [serviceKeys('volumes.*'), (node, scope) => longMount(node, (path) => absolute(path, scope), scope.report)],
+  [serviceKeys('volumes.*'), (node, scope) => longMount(node, (path) => absoluteOrFolder(path, scope), scope.report)],
   [serviceKeys('build.context build.additional_contexts.*'), buildContext],
   [serviceKeys('env_file.*.path label_file.* extends.file develop.watch.*.path build.ssh.*'), absolute],
-  [patterns('', 'secrets.*.file configs.*.file'), absolute],
+  [patterns('', 'secrets.*.file configs.*.file'), absoluteOrFolder],
   [patterns('', 'secrets.* configs.* networks.*'), external],
   [['volumes.*'], (node, scope) => external(boundDevice(node, scope), scope)],
 );
@@ -104,8 +104,12 @@ export function absolute(node: Tree, { folder, home }: Scope): Scalar {
   return { ...scalar(node, rewriteText(text, path)), ...(!text.value.startsWith('~') && { wasRelative: true }) };
 }
 
+function absoluteOrFolder(node: Tree, scope: Scope): Scalar {
+  return stringOf(node) === '' ? scalar(node, scope.folder) : absolute(node, scope);
+}
+
 function buildContext(node: Tree, scope: Scope): Tree {
-  return /:\/\/|^(?:service:|github\.com\/|git@)/.test(stringOf(node)) ? node : absolute(node, scope);
+  return /:\/\/|^(?:service:|github\.com\/|git@)/.test(stringOf(node)) ? node : absoluteOrFolder(node, scope);
 }
 
 function asList(node: Tree): List {
@@ -210,7 +214,7 @@ function external(node: Tree, { report }: Scope): Tree {
 
 function boundDevice(node: Tree, scope: Scope): Tree {
   const [options, path] = [at(node, 'driver_opts'), at(node, 'driver_opts', 'device')];
-  if (node.kind !== 'mapping' || options?.kind !== 'mapping' || path === undefined) return node;
+  if (node.kind !== 'mapping' || options?.kind !== 'mapping' || typeof valueAt(path) !== 'string') return node;
   if (valueAt(node, 'driver') !== 'local' || valueAt(options, 'o') !== 'bind') return node;
-  return change(node, { driver_opts: change(options, { device: absolute(path, scope) }) });
+  return change(node, { driver_opts: change(options, { device: absolute(path!, scope) }) });
 }

@@ -34,6 +34,10 @@ const integer: Type = {
   convert: (value, text) =>
     typeof value === 'number' ? Math.trunc(value) : /^[-+]?\d+$/.test(text) ? Number(text) : null,
 };
+const unsigned: Type = {
+  expected: 'an integer of at least 0',
+  convert: (value, text) => (text.startsWith('-') ? null : integer.convert(value, text)),
+};
 const float: Type = {
   expected: 'a number',
   convert: (_, text) => (/^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i.test(text) ? Number(text) : null),
@@ -94,15 +98,13 @@ const types = table<Type>(
     [...below(hooks, 'privileged per_replica'), ...below(resourceSections, '*.external *.internal *.attachable')],
     boolean,
   ],
-  [
-    [...optionalCounts, ...limits, ...below(limits, 'soft hard'), ...below(amounts, 'pids'), 'models.*.context_size'],
-    integer,
-  ],
+  [[...limits, ...below(limits, 'soft hard'), ...below(amounts, 'pids'), 'models.*.context_size'], integer],
   [
     serviceKeys('cpu_count cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares oom_score_adj pids_limit'),
     integer,
   ],
-  [serviceKeys('ports.*.target volumes.*.tmpfs.mode networks.*.priority networks.*.gw_priority'), integer],
+  [[...optionalCounts, ...serviceKeys('ports.*.target volumes.*.tmpfs.mode')], unsigned],
+  [serviceKeys('networks.*.priority networks.*.gw_priority'), integer],
   [
     serviceKeys('blkio_config.weight blkio_config.weight_device.*.weight deploy.placement.max_replicas_per_node'),
     integer,
