@@ -44,7 +44,7 @@ describe.skipIf(
       clearTimeout(timer);
       if (skipped(said.includes('GUEST STARTED'), 'cgroup v2', 'User Mode Linux does not start here')) context.skip();
       expect(said).toContain('GUEST ENDED WITH 0');
-      expect(said).toMatch(/Tests\s+5 passed/);
+      expect(said).toMatch(/Tests\s+6 passed/);
     },
     mostMs + 20_000,
   );

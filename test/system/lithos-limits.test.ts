@@ -94,6 +94,15 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
       await host.until('its view', () => host.output().includes(isUnified ? '0::/\n' : ':memory:/\n'));
     });
 
+    it('of 1 PiB of memory remove the limit of an earlier run', async () => {
+      const pid = await runs(allLimits);
+      host.container('free', `${sleeper}memory-limit: ${2 ** 50}\n`);
+      writeFileSync(host.processes, 'app: { image: app, config: /config/free.yaml }\n');
+      host.kill('SIGHUP');
+      await host.until('the next run', ({ containers: [each] }) => each?.phase === 'running' && each.pid !== pid);
+      expect(limit(isUnified ? 'memory.max' : 'memory.limit_in_bytes')).toMatch(/^(max|92233720368547\d+)$/);
+    });
+
     it('on processes contain a fork bomb', async () => {
       const bomb = `import os, time
 for n in range(100):

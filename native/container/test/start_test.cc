@@ -74,6 +74,21 @@ TEST_P(BothMountApis, BindSysReadonlyToTheLastSubmount) {
   EXPECT_EQ(exitCodeOf(spec, GetParam()), 0);
 }
 
+TEST_P(BothMountApis, SealMountsAfterCreatingTheMountPointsInThem) {
+  const BoxRoot root;
+  const BoxRoot volume;
+  std::filesystem::create_directories(root.path + "/data/kept/inner");
+  Spec spec = boxSpec(root, "read key < /data/a/key && [ $key = secret ] && [ -d /data/kept/inner ] && echo > /data/b/x && "
+                            "for file in /data/x /data/a/key /data/kept/x; do (echo > $file) 2>/dev/null && exit 1; done; "
+                            "[ ! -e /sys/secret ]");
+  spec.mounts.push_back({.source = volume.path, .target = "/data", .readonly = false, .sealed = true});
+  spec.mounts.push_back({.kind = Mount::Kind::tmpfs, .target = "/data/b", .makesPoint = true});
+  spec.mounts.push_back({.kind = Mount::Kind::image, .target = "/data/kept", .makesPoint = true});
+  spec.mounts.push_back({.kind = Mount::Kind::secret, .target = "/data/a/key", .mode = 0600, .makesPoint = true, .text = "secret\n"});
+  EXPECT_EQ(exitCodeOf(spec, GetParam()), 0);
+  EXPECT_EQ(std::filesystem::file_size(volume.path + "/a/key"), 0u);
+}
+
 INSTANTIATE_TEST_SUITE_P(Start, BothMountApis, testing::Values(MountApi::detached, MountApi::classic));
 
 TEST(Start, TellsOfEachStopOfAProgramThatLeadsItsGroup) {
