@@ -127,6 +127,12 @@ describe('the hosts file', () => {
 });
 
 describe('mounts', () => {
+  it('are refused below a link that leads out of the image', () => {
+    symlinkSync('../..', join(host.dir, 'images/app/up'));
+    configure(imageMode, '/up/new: !Tmpfs {}');
+    expect(host.problems()).toEqual([expect.stringContaining('leads out of the image')]);
+  });
+
   it('follow a parent that a link of the image names', () => {
     symlinkSync('run', join(host.dir, 'images/app/a-long-name'));
     configure('', '/run/x: !Tmpfs {}, /a-long-name: !Tmpfs {}');

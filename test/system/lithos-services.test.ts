@@ -16,6 +16,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runCommand } from '../../src/apps/host/run-command.ts';
 import { sealSecret } from '../../src/lithos/secrets/secret.ts';
+import { createScanner } from '../../src/native/scanner.ts';
 import { generateKey, privateKeyText } from '../../src/ssh/private-key.ts';
 import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
 import { skipped } from '../support/skipped.ts';
@@ -124,6 +125,9 @@ describe.skipIf(skipped(process.getuid?.() === 0, 'the keys for services', 'need
       'hunter2 @{lithos:name}',
       expect.stringContaining('2147483629'),
     ]);
+    const scanner = createScanner();
+    scanner.scanOnce();
+    expect(scanner.processes().find((row) => row.pid === pid)?.cmdline).toBe('sh');
     const stored = readdirSync(host.dir).filter((name) => ['run', 'log', 'volumes'].includes(name));
     const texts = execFileSync('find', [...stored, '-type', 'f', '-exec', 'cat', '{}', '+'], { cwd: host.dir });
     expect(`${texts}${JSON.stringify(await host.status())}`).not.toMatch(/hunter2|68756e74657232/);

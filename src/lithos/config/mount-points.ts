@@ -1,5 +1,5 @@
 // Where a mount will be, and whether the start can create its mount point.
-import type { Stats } from 'node:fs';
+import { lstatSync, type Stats } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isBelow } from '../../config/paths.ts';
 import { resolveInView, type View } from '../../config/view.ts';
@@ -17,7 +17,7 @@ export function imageView(root: string): View {
   return { root, mounts: new Map() };
 }
 
-/** Returns null if the path leads through a file. */
+/** Returns null if the path leads through a file, or through a link that cannot be followed. */
 export function findMountPoint(view: View, target: string): MountPoint | null {
   const place = resolveInView(view, target);
   if (place.kind !== 'refused') {
@@ -25,7 +25,17 @@ export function findMountPoint(view: View, target: string): MountPoint | null {
   }
   const parent = target === '/' ? null : findMountPoint(view, dirname(target));
   if (parent === null || parent.stats?.isDirectory() === false) return null;
+  const above = resolveInView(view, dirname(target));
+  if (above.kind === 'found' && !isMissing(join(above.host, basename(target)))) return null;
   return { path: join(parent.path, basename(target)), mount: parent.mount, stats: null };
+}
+
+function isMissing(path: string): boolean {
+  try {
+    return lstatSync(path, { throwIfNoEntry: false }) === undefined;
+  } catch {
+    return false;
+  }
 }
 
 /** The path with the image's symbolic links resolved. */
