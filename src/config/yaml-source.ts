@@ -98,7 +98,7 @@ function lineAt(text: string, offset: number): string {
  * Detects characters from editors and web pages that look like spaces but are not. The parser reports only the errors
  * that follow from them.
  */
-function wrongSpace(line: string): string | null {
+export function wrongSpace(line: string): string | null {
   if (/^ *\t/.test(line)) return 'a tab in the indentation; use spaces';
   const [, letter] = /:([\u00a0\u2000-\u200b\u202f\u3000])/.exec(line) ?? [];
   if (letter === undefined) return null;

@@ -1,5 +1,6 @@
 import { type Document, LineCounter, parseAllDocuments, visit, type YAMLError } from 'yaml';
 import type { Position } from '../../../../config/problem.ts';
+import { wrongSpace } from '../../../../config/yaml-source.ts';
 
 export interface Syntax {
   readonly documents: readonly Document.Parsed[];
@@ -31,7 +32,10 @@ export function parseSyntax(original: string): Syntax {
     const lines = text.split('\n');
     return {
       documents,
-      error: error === undefined ? null : { offset: error.pos[0], message: explain(error) },
+      error:
+        error === undefined
+          ? null
+          : { offset: error.pos[0], message: explain(error, lines[counter.linePos(error.pos[0]).line - 1] ?? '') },
       positionAt(offset) {
         const { line, col } = counter.linePos(offset);
         const added = (lines[line - 1]?.length ?? 0) - (originalLines[line - 1]?.length ?? 0);
@@ -45,10 +49,9 @@ function matters({ message }: YAMLError): boolean {
   return !message.startsWith('Comments must be separated');
 }
 
-function explain({ code, message }: YAMLError): string {
-  if (code === 'TAB_AS_INDENT') return 'a tab in the indentation; use spaces';
+function explain({ code, message }: YAMLError, line: string): string {
   const hint = code === 'BLOCK_AS_IMPLICIT_KEY' ? '; check the indentation, and quote a value that contains ": "' : '';
-  return `${message.split('\n', 1)[0]}${hint}`;
+  return wrongSpace(line) ?? `${message.split('\n', 1)[0]}${hint}`;
 }
 
 /** Indents the further lines of the value at which the error occurred. Returns null if that cannot help. */

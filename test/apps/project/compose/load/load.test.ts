@@ -48,6 +48,11 @@ describe('files', () => {
     expect(model.services.web).toMatchObject({ image: 'web', environment: { IMAGE: 'web', QUOTED: 'a' } });
   });
 
+  it('names a character that only looks like a space', () => {
+    const { problems } = load('services:\n  web:\n    image:\u00a0web\n    user: app\n');
+    expect(problems).toMatchObject([{ line: 3, message: expect.stringContaining('U+00A0') }]);
+  });
+
   it('ignores a folder named .env, which is usually a Python environment', () => {
     expect(load({ 'compose.yaml': 'services: {}', '.env/pyvenv.cfg': '' }).problems).toEqual([]);
   });
