@@ -67,7 +67,7 @@ processes:
   it('has a JSON Schema that accepts the examples and refuses unknown keys', () => {
     const isValid = new Ajv({ allowUnionTypes: true, strictTypes: false }).compile(manifestJsonSchema());
     const top = join(packageRoot(), 'examples/deploy');
-    const names = readdirSync(top).filter((name) => !['README.md', 'dockerfile', 'static'].includes(name));
+    const names = readdirSync(top).filter((name) => !['README.md', 'compose', 'dockerfile', 'static'].includes(name));
     for (const name of names)
       expect(isValid(parse(readFileSync(join(top, name, 'stellwerk.yaml'), 'utf8')))).toBe(true);
     expect(isValid({ processes: { web: { instanses: 3 } } })).toBe(false);
