@@ -26,14 +26,16 @@ export interface VolumeClaim extends VolumeIdentity {
    * - `create`: like `keep` for a folder without a record, otherwise like `empty`.
    */
   readonly content: 'keep' | 'empty' | 'create';
+  /** A new folder is to be on the host's own file system, without snapshots. */
+  readonly plain?: true;
 }
 
 export function parseClaim(value: unknown): VolumeClaim {
-  const { id, generation, content } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const { id, generation, content, plain } = (value ?? {}) as Readonly<Record<string, unknown>>;
   const isContent = content === 'keep' || content === 'empty' || content === 'create';
   const isGeneration = typeof generation === 'number' && Number.isSafeInteger(generation) && generation > 0;
   if (typeof id === 'string' && volumeIdPattern.test(id) && isGeneration && isContent)
-    return { id, generation, content };
+    return { id, generation, content, ...(plain === true && { plain }) };
   throw new BadRequest('the body is {"id": NAME, "generation": N, "content": "keep", "empty" or "create"}');
 }
 

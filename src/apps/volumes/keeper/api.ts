@@ -1,0 +1,235 @@
+// What the keeper offers. It runs as root without a network, and does all work on the disks of volumes.
+// A volume is named `APP/VOLUME`.
+import { dirname, join } from 'node:path';
+import type { Readable } from 'node:stream';
+import type { VolumeIdentity, VolumeRecord } from '../../../lithos/volumes/record.ts';
+
+/** It lies beside `tree.sock`, and the same users may use it. */
+export function keeperSocketOf(treeSocket: string): string {
+  return join(dirname(treeSocket), 'keeper.sock');
+}
+
+export const snapshotReasons = [
+  'timer',
+  'copy',
+  'release',
+  'restore',
+  'diverged',
+  'move',
+  'backup',
+  'import',
+  'removal',
+  'manual',
+] as const;
+
+export type SnapshotReason = (typeof snapshotReasons)[number];
+
+/** The fields of a volume's record that describe its files. */
+export type VolumeContent = Pick<VolumeRecord, 'owner' | 'hadRoot' | 'former' | 'fresh'>;
+
+/** What travels with the files of a snapshot. It is the same on all hosts. */
+export interface SnapshotMeta {
+  /** Unique in the cluster; matches `snapshotIdPattern`. */
+  readonly id: string;
+  /** The files have all writes up to this time, by the clock of the origin. */
+  readonly atMs: number;
+  readonly reason: SnapshotReason;
+  readonly release?: string;
+  /** Null: the folder had no record, or the files come from a tar stream of a user. */
+  readonly volume: VolumeIdentity | null;
+  /** The machine id of the host that took it. */
+  readonly origin: string;
+  /** `usedAtMs` of the record. */
+  readonly usedAtMs?: number;
+  readonly content: VolumeContent;
+  /** The id that root of the app has on the host that lists the snapshot. The receiver translates the owners with it. */
+  readonly firstId: number;
+}
+
+export const snapshotIdPattern = /^\w[\w-]{0,63}$/;
+
+/** A request that a snapshot has answered. If nothing changes, one snapshot answers several. */
+export interface SnapshotMark {
+  readonly reason: SnapshotReason;
+  readonly atMs: number;
+  readonly label?: string;
+  readonly release?: string;
+}
+
+export interface Snapshot extends SnapshotMeta {
+  /** A `folder` cannot be sent, only exported, and `promote` uses it up. */
+  readonly kind: 'subvolume' | 'folder';
+  /** The requests on this host, oldest first. Those of `timer` and `copy` without a label are left out. */
+  readonly marks: readonly SnapshotMark[];
+  readonly holds: readonly string[];
+  /** Set if it came by `receive` or `import`. */
+  readonly receivedAtMs?: number;
+  /** Set if its volume was removed. It is deleted a week later. */
+  readonly removedAtMs?: number;
+}
+
+export interface LiveFolder {
+  /** Null: it has no record. */
+  readonly identity: VolumeIdentity | null;
+  /** Why it cannot have snapshots, as a clause with the fix. Null: it can. */
+  readonly obstacle: string | null;
+  /** Up to a minute old. Null: not measured yet. */
+  readonly bytes: number | null;
+  /** The id of the snapshot that was last taken of it, or from which it was promoted. */
+  readonly last: string | null;
+  /** Whether it differed from `last` at `checkedAtMs`. Always true with an obstacle. */
+  readonly changed: boolean;
+  readonly checkedAtMs: number;
+}
+
+export interface KeptVolume {
+  /** Null: this host has only snapshots of it. */
+  readonly live: LiveFolder | null;
+  readonly limitBytes: number | null;
+  /** Oldest first. */
+  readonly snapshots: readonly Snapshot[];
+  /** The last failure of the keeper's own work on it. */
+  readonly problem?: string;
+}
+
+export interface PoolState {
+  /** `btrfs`: the folder of the volumes was on btrfs already. `none`: volumes are plain folders. */
+  readonly kind: 'file' | 'device' | 'btrfs' | 'none';
+  /** Why this host can neither take nor receive snapshots, as a clause with the fix. Null: it can. */
+  readonly obstacle: string | null;
+  /** Of the file system with the volumes. */
+  readonly bytes: number;
+  readonly freeBytes: number;
+  /** By how much a pool file can still grow. */
+  readonly growthBytes: number;
+  /** For example, that the pool is not mounted, or is nearly full and cannot grow. */
+  readonly problem?: string;
+}
+
+export interface KeeperList {
+  readonly pool: PoolState;
+  readonly volumes: Readonly<Record<string, KeptVolume>>;
+}
+
+export interface SnapshotRequest {
+  readonly reason: SnapshotReason;
+  /** If a snapshot of the volume has a mark with this label, it is returned. */
+  readonly label?: string;
+  readonly release?: string;
+  /** Also holds the snapshots for this owner, in addition to what it holds. */
+  readonly hold?: string;
+}
+
+export interface SendRequest {
+  readonly snapshot: string;
+  /** A snapshot that both hosts have. */
+  readonly parent?: string;
+  /** Leaves out this many bytes: the answer of `received` on the other host. */
+  readonly offset?: number;
+}
+
+export interface ReceiveRequest {
+  /** As the sender lists it. Other fields of a `Snapshot` are ignored. */
+  readonly meta: SnapshotMeta;
+  readonly parent?: string;
+  readonly offset?: number;
+}
+
+export interface ExportRequest {
+  /** Default: the live folder. No container may have it, and none starts with it until the stream ends. */
+  readonly snapshot?: string;
+  /** A file or folder in the volume. The names in the stream begin with it. */
+  readonly path?: string;
+}
+
+export interface Exported {
+  /** For `import` on another host. */
+  readonly meta: SnapshotMeta;
+  readonly stream: Readable;
+}
+
+export interface ImportRequest {
+  /** Of `export`. If the volume has a snapshot with its id, that is returned. Default: a new id, the reason `import`. */
+  readonly meta?: SnapshotMeta;
+  /** As for `snapshot`. */
+  readonly label?: string;
+}
+
+export interface PromoteRequest extends VolumeIdentity {
+  readonly snapshot: string;
+  /** The reason under which the present files are kept. Default: `restore`. */
+  readonly keepAs?: 'restore' | 'diverged';
+  /** The volume is to be a plain folder on the host's own file system. */
+  readonly plain?: true;
+}
+
+export interface Promoted {
+  /** The id of the snapshot with the former files. Null: there were none. */
+  readonly kept: string | null;
+}
+
+export type KeeperErrorCode =
+  /** No keeper runs on this host. */
+  | 'absent'
+  | 'invalid'
+  /** No such volume, snapshot, parent or path. */
+  | 'missing'
+  /** A container or another operation has the volume. */
+  | 'busy'
+  /** The name is taken, or the offset is not that of `received`. */
+  | 'conflict'
+  /** The host or the volume cannot have snapshots. */
+  | 'unsupported'
+  /** The disk or the limit of the volume has no room. */
+  | 'full'
+  | 'failed';
+
+export class KeeperError extends Error {
+  readonly code: KeeperErrorCode;
+
+  constructor(code: KeeperErrorCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** All calls reject with a `KeeperError`, and can be repeated. A returned stream fails unless it is complete. */
+export interface Keeper {
+  /** Cheap enough to ask every few seconds. */
+  list(): Promise<KeeperList>;
+  /** Returns one snapshot for each volume, in their order: its `last` if it has not changed. */
+  snapshot(volumes: readonly string[], request: SnapshotRequest): Promise<readonly Snapshot[]>;
+  /** A compressed stream for `receive`. */
+  send(volume: string, request: SendRequest): Promise<Readable>;
+  /** How many bytes of this stream an interrupted `receive` has stored. */
+  received(volume: string, request: Omit<SendRequest, 'offset'>): Promise<number>;
+  /** If `stream` fails, its bytes are kept for the next attempt. If it ends, it must be complete. */
+  receive(volume: string, request: ReceiveRequest, stream: Readable): Promise<Snapshot>;
+  /** An uncompressed tar stream with the ids of the container. It also works without btrfs. */
+  export(volume: string, request?: ExportRequest): Promise<Exported>;
+  /** Makes a snapshot of an uncompressed tar stream. It also works without btrfs. */
+  import(volume: string, request: ImportRequest, stream: Readable): Promise<Snapshot>;
+  /** Makes a snapshot the live folder. Does nothing if the record has this id, and this generation or a later one. */
+  promote(volume: string, request: PromoteRequest): Promise<Promoted>;
+  /** Makes `snapshots` the only ones of the volume that `owner` holds. A held snapshot is not deleted. */
+  hold(volume: string, owner: string, snapshots: readonly string[]): Promise<void>;
+  release(volume: string, owner: string): Promise<void>;
+  /** Null: no limit. It also applies to a later live folder, and to streams. */
+  limit(volume: string, bytes: number | null): Promise<void>;
+  /** Renames the live folder, its record and its snapshots. `to` is `APP/VOLUME` of the same app. */
+  rename(volume: string, to: string): Promise<void>;
+  /**
+   * Turns the live folder into a snapshot, and deletes its record. The volume has moved to another host, and this one
+   * becomes a copy. Does nothing if the record is of a later generation than `generation`.
+   */
+  retire(
+    volume: string,
+    request: { readonly generation: number; readonly keepAs: 'move' | 'diverged' },
+  ): Promise<Promoted>;
+  /** Turns the live folder into a snapshot, and marks all snapshots as removed. */
+  remove(volume: string): Promise<void>;
+  /** Undoes the last `remove`. The live folder gets its former record. */
+  unremove(volume: string): Promise<void>;
+  /** Deletes a snapshot at once, on the operator's word. Refuses a held one. */
+  discard(volume: string, snapshot: string): Promise<void>;
+}

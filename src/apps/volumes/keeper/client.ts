@@ -1,0 +1,76 @@
+// Each call is `POST /v1/METHOD?arguments=JSON` on the keeper's socket. The body of the request or reply is its stream.
+import { type IncomingMessage, request } from 'node:http';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { type Keeper, KeeperError, type KeeperErrorCode } from './api.ts';
+
+/** Has the JSON of `Exported.meta`, encoded as in a URL. */
+export const metaHeader = 'stellwerk-meta';
+
+function post(
+  socketPath: string,
+  method: string,
+  values: readonly unknown[],
+  body?: Readable,
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const path = `/v1/${method}?${new URLSearchParams({ arguments: JSON.stringify(values) })}`;
+    const asked = request({ socketPath, method: 'POST', path, agent: false }, (reply) => {
+      if (reply.statusCode === 200) return resolve(reply);
+      text(reply)
+        .then((answer) => JSON.parse(answer) as { readonly code: KeeperErrorCode; readonly error: string })
+        .then(({ code, error }) => new KeeperError(code, error), explained)
+        .then(reject)
+        .finally(() => asked.destroy());
+    });
+    const explained = ({ code, message }: NodeJS.ErrnoException): KeeperError =>
+      code === 'ENOENT' || code === 'ECONNREFUSED'
+        ? new KeeperError('absent', `no keeper is running at ${socketPath}; see "systemctl status stellwerk-keeper"`)
+        : new KeeperError('failed', `keeper at ${socketPath}: ${message}`);
+    asked.on('error', (error) => reject(explained(error)));
+    if (body === undefined) return void asked.end();
+    // The keeper may answer without reading the stream, so the stream is sent only when it asks for it.
+    asked.setHeader('expect', '100-continue');
+    asked.flushHeaders();
+    asked.on('continue', () => body.pipe(asked));
+    asked.on('close', () => body.readableEnded || body.destroy());
+    const abort = (error?: Error): void => void asked.destroy(error ?? new Error('the stream was interrupted'));
+    body.on('error', abort).on('close', () => body.readableEnded || asked.destroyed || abort());
+    if (body.destroyed) abort();
+  });
+}
+
+/** A client for `keeper.sock`. Calls have no time limit, because their time depends on the amount of data. */
+export function keeperClient(socketPath: string): Keeper {
+  const call =
+    (method: keyof Keeper) =>
+    async <T>(...values: readonly unknown[]): Promise<T> => {
+      const body = values.find((each) => each instanceof Readable);
+      const plain = values.filter((each) => each !== body);
+      const answer = await text(await post(socketPath, method, plain, body)).catch((error: Error) => {
+        throw error instanceof KeeperError ? error : new KeeperError('failed', `keeper: ${error.message}`);
+      });
+      return (JSON.parse(answer) as { readonly value: T }).value;
+    };
+  return {
+    list: call('list'),
+    snapshot: call('snapshot'),
+    send: (...values) => post(socketPath, 'send', values),
+    received: call('received'),
+    receive: call('receive'),
+    async export(volume, asked = {}) {
+      const stream = await post(socketPath, 'export', [volume, asked]);
+      return { meta: JSON.parse(decodeURIComponent(String(stream.headers[metaHeader]))), stream };
+    },
+    import: call('import'),
+    promote: call('promote'),
+    hold: call('hold'),
+    release: call('release'),
+    limit: call('limit'),
+    rename: call('rename'),
+    retire: call('retire'),
+    remove: call('remove'),
+    unremove: call('unremove'),
+    discard: call('discard'),
+  };
+}
