@@ -17,6 +17,7 @@ const longest = [
   'system/deploy-examples.test',
   'system/mixed-versions.test',
   'system/datacenters.test',
+  'system/deploy-compose.test',
   'system/deploy-faults.test',
   'system/deploy-updates.test',
   'system/lithos-cgroup2.test',

@@ -33,6 +33,7 @@ const packages = {
   pgrep: 'procps',
   pivot_root: 'util-linux',
   ps: 'procps',
+  'redis-server': 'redis-server',
   setpriv: 'util-linux',
   skopeo: 'skopeo',
   slirp4netns: 'slirp4netns',

@@ -1,0 +1,115 @@
+// Images of this machine's programs that start as the official ones of the same names do.
+import { execFileSync, spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { findProgram } from '../../src/apps/setup/find-program.ts';
+import type { ImageConfig } from '../../src/oci/layout.ts';
+import { type TarEntry, tarOf } from '../apps/project/oci-archive.ts';
+import type { OneLayerImage } from './cluster/registry.ts';
+
+const accounts: readonly TarEntry[] = [
+  {
+    name: 'etc/passwd',
+    content: ['root:x:0:0', 'postgres:x:70:70', 'redis:x:999:999', 'node:x:1000:1000']
+      .map((start) => `${start}::/:/bin/sh\n`)
+      .join(''),
+  },
+  { name: 'etc/group', content: 'root:x:0:\npostgres:x:70:\nredis:x:999:\nnode:x:1000:\n' },
+];
+
+/** Starts as root, takes over the volume, and continues as `user`. */
+function entryPoint(user: string, folder: string, preparation = ''): TarEntry {
+  const content = `#!/bin/sh
+set -eu
+if [ "$(id -u)" = 0 ]; then
+  chown -R ${user}:${user} ${folder}
+  chmod 700 ${folder}
+  exec /usr/local/bin/setpriv --reuid=${user} --regid=${user} --clear-groups "$0" "$@"
+fi
+${preparation}
+exec "$@"
+`;
+  return { name: 'entrypoint.sh', mode: 0o755, content };
+}
+
+const createDatabase = `if [ ! -e "$PGDATA/PG_VERSION" ]; then
+  echo "$POSTGRES_PASSWORD" > /tmp/password
+  initdb --pwfile=/tmp/password --locale=C --no-sync
+  echo 'host all all all scram-sha-256' > "$PGDATA/pg_hba.conf"
+  printf '%s\\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" 'jit = off' >> "$PGDATA/postgresql.conf"
+fi`;
+
+function copyOf(path: string, name = path): TarEntry {
+  return { name: name.slice(1), mode: 0o755, content: readFileSync(path) };
+}
+
+function withLibraries(files: readonly string[], nameOf = (path: string) => path): readonly TarEntry[] {
+  const libraries = spawnSync('ldd', files, { encoding: 'utf8' }).stdout.match(/\/\S+(?= \()/g) ?? [];
+  return [...files.map((path) => copyOf(path, nameOf(path))), ...libraries.map((path) => copyOf(path))];
+}
+
+/** `programs`: names or paths. They go into /usr/local/bin, beside the programs of BusyBox in /bin. */
+async function image(
+  name: string,
+  config: ImageConfig,
+  programs: readonly string[],
+  more: readonly TarEntry[] = [],
+): Promise<OneLayerImage> {
+  const paths = programs.map((program) => (program.includes('/') ? program : (findProgram(program) ?? program)));
+  const applets = execFileSync('/bin/busybox', ['--list'], { encoding: 'utf8' }).trim().split('\n');
+  const entries: readonly TarEntry[] = [
+    ...accounts,
+    { name: 'tmp', type: 'directory', mode: 0o1777 },
+    ...applets.map((applet) => ({ name: `bin/${applet}`, type: 'symlink', linkname: 'busybox' }) as const),
+    ...withLibraries(['/bin/busybox']),
+    ...(paths.length === 0 ? [] : withLibraries(paths, (path) => `/usr/local/bin/${basename(path)}`)),
+    ...more,
+  ];
+  const layer = await tarOf([...new Map(entries.map((entry) => [entry.name, entry])).values()]);
+  return { name, config: { Env: ['PATH=/usr/local/bin:/bin'], ...config }, layer };
+}
+
+export function busyboxImage(): Promise<OneLayerImage> {
+  return image('busybox:stable', { Cmd: ['sh'] }, []);
+}
+
+/** It also has the clients of PostgreSQL and Redis. `version`: that of the installed PostgreSQL. */
+export function nodeImage(version: string): Promise<OneLayerImage> {
+  const programs = [process.execPath, `/usr/lib/postgresql/${version}/bin/psql`, 'redis-cli'];
+  return image('node:22-alpine', { Cmd: ['node'] }, programs);
+}
+
+export function redisImage(): Promise<OneLayerImage> {
+  const config = {
+    ...{ Entrypoint: ['/entrypoint.sh'], Cmd: ['redis-server'], WorkingDir: '/data' },
+    ...{ Volumes: { '/data': {} }, ExposedPorts: { '6379/tcp': {} } },
+  };
+  // The official build accepts clients from other machines.
+  const start = '[ "$1" != redis-server ] || set -- "$@" --protected-mode no';
+  const more = [entryPoint('redis', '/data', start), { name: 'data', type: 'directory', mode: 0o755 } as const];
+  return image('redis:7', config, ['redis-server', 'redis-cli', 'setpriv'], more);
+}
+
+/** `version`: that of the installed PostgreSQL. */
+export function postgresImage(version: string): Promise<OneLayerImage> {
+  const [home, share] = [`/usr/lib/postgresql/${version}`, `/usr/share/postgresql/${version}`];
+  const data = '/var/lib/postgresql/data';
+  const config = {
+    ...{ Entrypoint: ['/entrypoint.sh'], Cmd: ['postgres'], StopSignal: 'SIGINT' },
+    ...{ Volumes: { [data]: {} }, ExposedPorts: { '5432/tcp': {} } },
+    Env: [`PATH=${home}/bin:/usr/local/bin:/bin`, `PGDATA=${data}`],
+  };
+  const binaries = ['bin/postgres', 'bin/initdb', 'bin/pg_isready', 'lib/plpgsql.so', 'lib/dict_snowball.so'];
+  const shared = readdirSync(share, { recursive: true, encoding: 'utf8' })
+    .map((name) => join(share, name))
+    .filter(
+      (path) => !/\/(man|extension\/(?!plpgsql))/.test(path) && statSync(path, { throwIfNoEntry: false })?.isFile(),
+    );
+  const more = [
+    entryPoint('postgres', data, createDatabase),
+    ...withLibraries(binaries.map((name) => join(home, name))),
+    ...shared.map((path) => copyOf(path)),
+    ...[data.slice(1), 'usr/share/zoneinfo'].map((name) => ({ name, type: 'directory', mode: 0o755 }) as const),
+  ];
+  return image('postgres:17', config, ['setpriv'], more);
+}
