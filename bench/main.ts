@@ -21,6 +21,10 @@ const benches: Readonly<Record<string, Entry>> = {
   },
   build: { about: 'builds of a Dockerfile beside docker build', load: () => import('./build/build.ts') },
   cli: { about: 'start of the command line beside node -e 0', load: () => import('./cli.ts') },
+  compose: {
+    about: 'a Compose project of five services on one host, beside docker compose up; needs root',
+    load: () => import('./compose.ts'),
+  },
   container: {
     about: 'container start beside the bare C program, bubblewrap, runc and crun',
     load: () => import('./container/container.ts'),
