@@ -27,6 +27,7 @@ const actions = members<AppAction['action']>({
   'end-run': 1,
   move: 1,
   survey: 1,
+  promote: 1,
 });
 
 const phases = members<NonNullable<UpdateState['phase']>>({

@@ -64,6 +64,7 @@ const release: Complete<Release> = {
   static: { '/assets': '/work/public' },
   limits: { bodyBytes: 2 ** 20, timeMs: 60_000 },
   tls: 'auto',
+  storage: { data: { copies: 2, failover: 'auto', limitBytes: 2 ** 30, plain: true, backup: false } },
 };
 
 /**
@@ -121,6 +122,7 @@ const releaseEffects: Readonly<Record<Exclude<keyof Release, 'processes'>, Effec
   static: 'keeps',
   limits: 'keeps',
   tls: 'keeps',
+  storage: 'keeps',
 };
 
 /** The policy takes the name of the app from the action and never reads this field. */

@@ -1,7 +1,7 @@
 // The state that the Lua policy writes. A field that Lua gains fails the model tests until it is declared here, and
 // the type checker then requires it in src/apps/model/state.ts.
 import type { UpdateStep } from '../../src/apps/model/api.ts';
-import type { Program, Release, ReleaseProcess, ReleaseRoute } from '../../src/apps/model/release.ts';
+import type { Program, Release, ReleaseProcess, ReleaseRoute, VolumeStorage } from '../../src/apps/model/release.ts';
 import type {
   AppState,
   AppsState,
@@ -108,6 +108,17 @@ const release = record<Release>({
   static: table(text),
   limits: record({ bodyBytes: number, timeMs: number }),
   tls: oneOf('auto', 'own', 'off'),
+  storage: optional(
+    table(
+      record<VolumeStorage>({
+        copies: optional(number),
+        failover: optional(oneOf('auto')),
+        limitBytes: optional(number),
+        plain: flag,
+        backup: optional(oneOf(false)),
+      }),
+    ),
+  ),
 });
 
 const markFields: Fields<Mark> = { serial: number, since: number };
@@ -215,7 +226,8 @@ const volume = record<VolumeState>({
   host: text,
   host_id: optional(text),
   used: optional(number),
-  claim: optional(oneOf('create', 'adopt', 'keep', 'empty')),
+  claim: optional(oneOf('create', 'adopt', 'keep', 'empty', 'promote')),
+  snapshot: optional(text),
   lost: optional(oneOf('missing', 'copy', 'outdated', 'other', 'newer')),
   rival: optional(text),
   away: flag,

@@ -5,10 +5,12 @@ import { FactExchange } from '../../apps/host/exchange.ts';
 import type { HostFacts } from '../../apps/host/facts.ts';
 import { keepFileWriter } from '../../apps/host/keep-files.ts';
 import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
+import { HostStorage } from '../../apps/host/storage.ts';
 import { type HostSettings, hostSettingsOf } from '../../apps/model/host-settings.ts';
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
 import { startRouter } from '../../apps/router/start.ts';
+import type { Keeper, KeeperList } from '../../apps/volumes/keeper/api.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
@@ -24,6 +26,7 @@ import type { TreeAccess } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
+import { keeperOf } from './keeper.ts';
 import { betterLeaders, hurryRounds } from './rounds.ts';
 import { appRoutes } from './routes.ts';
 import { secretRoutes } from './secrets.ts';
@@ -38,12 +41,17 @@ export interface AppsOptions {
   readonly tree: TreeAccess;
   readonly keys: readonly Uint8Array[];
   readonly storageDir: string;
+  readonly lithosMaster: string;
   readonly neverLeader: boolean;
   readonly dryRun: boolean;
 }
 
 export interface Apps {
   settings(): HostSettings | null;
+  /** Its calls reject with the code `absent` on a host without one. */
+  readonly keeper: Keeper;
+  /** The keeper's last answer to `list`, about 2 s old at most. Null: it does not answer. */
+  kept(): KeeperList | null;
   /** `input.hosts` of the scheduler. */
   hosts(): JsonObject;
   /** Additional fields of `machine` for the templates of a role. */
@@ -83,6 +91,18 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     writeKeepLists: keepFileWriter(() => hasDamagedSchedule(options.storageDir)),
     onChange: () => loop.wake(),
   });
+  const keeper = keeperOf(options.lithosMaster);
+  const storage = new HostStorage({
+    keeper,
+    hostId: peers.self.id,
+    // A stored schedule may be out of date.
+    state: () => (verwalter.status().scheduleStatus === 'ok' ? state() : null),
+    onChange: () => loop.wake(),
+  });
+  const storageLoop = repeater(async () => {
+    await sleep(burstMs);
+    return settings() === null ? idleMs : storage.pass();
+  }, warn);
   const notes = clusterNotes({
     peers,
     http,
@@ -109,16 +129,19 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       id: peers.self.id,
       ...capacityOf(verwalter.metadata().machine),
       own_scheduler: scheduler === 'own' && !options.neverLeader,
-      apps: pass?.facts,
+      apps: pass ? { ...pass.facts, keeper: storage.facts } : undefined,
     });
     if (scheduler === 'included') giveWay();
     return pass?.pauseMs ?? idleMs;
   }, warn);
   loop.wake();
+  storageLoop.wake();
   stops.push(
     () => router.stop(),
     () => host.stop(),
     loop.stop,
+    storageLoop.stop,
+    verwalter.onChange(storageLoop.wake),
     verwalter.onChange(loop.wake),
     peers.onChange(loop.wake),
     hurryRounds(verwalter, sync),
@@ -128,6 +151,8 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
 
   return {
     settings,
+    keeper,
+    kept: () => storage.list,
     hosts: () => exchange.all(),
     machine: (role) => (role === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [
@@ -148,7 +173,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     ],
     metrics: () => [...router.metrics(), ...host.metrics()],
     facts: () => ({
-      host: host.problems,
+      host: [...host.problems, ...storage.problems],
       router: router.problems(),
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),

@@ -39,6 +39,8 @@ export interface AppFacts {
   readonly instances: Table<InstanceFacts> | undefined;
   /** By `APP/VOLUME`. Absent while the tree does not answer, or does not know the identities of volumes. */
   readonly volumes: Table<VolumeCopy> | undefined;
+  /** Absent while no keeper answers. */
+  readonly keeper?: KeeperFacts | undefined;
   /** By `APP/PROCESS`, while an update watches the app. */
   readonly requests: Table<RequestCounts>;
   /** Bytes that new images may use. */
@@ -49,6 +51,20 @@ export interface AppFacts {
   readonly wiped: Table<number>;
   /** Sandboxes that are not apps. */
   readonly sandboxes: Table<true>;
+}
+
+export interface KeeperFacts {
+  /** Why the host can neither take nor receive snapshots. */
+  readonly obstacle?: string | undefined;
+  /** By `APP/VOLUME`. */
+  readonly volumes: Table<StoredFacts>;
+}
+
+export interface StoredFacts {
+  /** Why its live folder cannot have snapshots. */
+  readonly obstacle?: string | undefined;
+  /** Their ids, separated by spaces. A text is much cheaper for the scheduler than a list. */
+  readonly snapshots: string;
 }
 
 export interface InstanceFacts {

@@ -3,7 +3,8 @@ import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus, VolumeCopies } from '../../lithos/tree/status.ts';
 import type { VolumeClaim } from '../../lithos/volumes/identity.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
-import { type AppsState, identityOf, type VolumeState, volumesOf } from '../model/state.ts';
+import { type AppState, type AppsState, identityOf, storageOf, type VolumeState, volumesOf } from '../model/state.ts';
+import type { PromoteRequest } from '../volumes/keeper/api.ts';
 import type { AppFacts } from './facts.ts';
 
 export interface DueClaim extends VolumeClaim {
@@ -11,7 +12,7 @@ export interface DueClaim extends VolumeClaim {
   readonly volume: string;
 }
 
-function ownIdentities(state: AppsState | null, hostId: string) {
+export function ownIdentities(state: AppsState | null, hostId: string) {
   return Object.values(state?.apps ?? {}).flatMap((app) =>
     Object.keys(app.volumes).flatMap((volume) => {
       const identity: VolumeState | undefined = identityOf(app, volume);
@@ -20,13 +21,30 @@ function ownIdentities(state: AppsState | null, hostId: string) {
   );
 }
 
+/** Whether the state has an instance on the host that may have the volume. */
+export function isHeld(app: AppState, volume: string, host: string): boolean {
+  return Object.values(app.instances).some(
+    (each) => each.host === host && !each.held && !each.finished && volumesOf(app, each).includes(volume),
+  );
+}
+
+/** The claims for the keeper whose former holders have ended. `volume` is `APP/VOLUME`. */
+export function duePromotions(
+  state: AppsState | null,
+  hostId: string,
+): readonly (PromoteRequest & { readonly volume: string })[] {
+  return ownIdentities(state, hostId).flatMap(({ app, volume, identity: { id, generation, snapshot, host } }) => {
+    if (snapshot === undefined || app.wipe || isHeld(app, volume, host)) return [];
+    const plain = storageOf(app, volume)?.plain;
+    return [{ volume: `${app.name}/${volume}`, id, generation, snapshot, ...(plain && { plain }) }];
+  });
+}
+
 /** The claims of this host whose former holders have ended. */
 export function dueClaims(state: AppsState | null, hostId: string): readonly DueClaim[] {
   return ownIdentities(state, hostId).flatMap(({ app, volume, identity: { id, generation, claim, host } }) => {
-    const isHeld = Object.values(app.instances).some(
-      (each) => each.host === host && !each.held && volumesOf(app, each).includes(volume),
-    );
-    if (claim === undefined || app.wipe || (isHeld && claim !== 'adopt')) return [];
+    if (claim === undefined || claim === 'promote' || app.wipe) return [];
+    if (claim !== 'adopt' && isHeld(app, volume, host)) return [];
     return [{ app: app.name, volume, id, generation, content: claim === 'adopt' ? 'keep' : claim }];
   });
 }
@@ -69,7 +87,8 @@ export class HostVolumes {
         .catch((error: Error) => problems.push(`the volume "${volume}" of ${app}: ${error.message}`));
     }
     const key = [hash, ...status.containers.map(({ pid, lastEnd }) => `${pid} ${lastEnd?.atMs}`)].join();
-    const isWaiting = claims.length > 0 || ownIdentities(state, hostId).some(({ identity }) => identity.lost);
+    const isWaiting =
+      claims.length > 0 || ownIdentities(state, hostId).some(({ identity }) => identity.lost || identity.snapshot);
     if (isWaiting || key !== this.#read?.key || Math.abs(nowMs - this.#read.atMs) >= rereadMs) {
       try {
         this.#read = { key, atMs: nowMs, copies: volumeFacts(await tree.copies()) };

@@ -18,6 +18,7 @@ export type AppAction = { readonly by?: string } & (
   | { readonly action: 'run'; readonly release?: number }
   | { readonly action: 'keep-run' | 'end-run'; readonly container: string }
   | MoveAction
+  | PromoteAction
   /** Makes the hosts read their volumes again. The next `move` waits for that. */
   | { readonly action: 'survey' }
 );
@@ -32,6 +33,24 @@ export interface MoveAction {
   readonly data?: 'copy' | 'empty' | 'any';
   /** Refuses to start with an empty volume while a living host has the data. */
   readonly careful?: boolean;
+}
+
+/**
+ * Makes snapshots on a host the next generation of their volumes: all users stop, the host's keeper promotes them, and
+ * the users start there. The keeper keeps the present files as a snapshot. The volume may be lost or unknown, and so may
+ * the app. Volumes that belong together can change their host only together.
+ *
+ * It is done when `identityOf` the volume has at least the generation of the answer, and no `claim`. Until then, the
+ * host reports a failure of its keeper as a problem, and tries again. The answer has `retry` until the host has
+ * reported the snapshots, which takes up to 2 s for new ones.
+ */
+export interface PromoteAction {
+  readonly action: 'promote';
+  readonly host: string;
+  /** The id of a snapshot, by the name of the volume. */
+  readonly snapshots: Readonly<Record<string, string>>;
+  /** The ids for volumes that the state does not have. Default: new ones. */
+  readonly ids?: Readonly<Record<string, string>>;
 }
 
 /** Buttons of the role `hosts`. */
@@ -52,6 +71,8 @@ export type ActionAnswer =
       /** Of `run`. */
       readonly container?: string;
       readonly host?: string;
+      /** Of `promote`, by the name of the volume. */
+      readonly generations?: Readonly<Record<string, number>>;
       /** For the user. */
       readonly note?: string;
       /** A sentence for each volume that the release leaves unused. */

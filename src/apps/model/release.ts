@@ -35,6 +35,19 @@ export interface Release {
   readonly static: Readonly<Record<string, string>>;
   readonly limits: { readonly bodyBytes: number; readonly timeMs: number };
   readonly tls: 'auto' | 'own' | 'off';
+  /** By the name of a volume. It has only the values that differ from the defaults. */
+  readonly storage?: Readonly<Record<string, VolumeStorage>>;
+}
+
+export interface VolumeStorage {
+  /** The number of other hosts with a copy. Absent: 1. */
+  readonly copies?: number;
+  /** A copy takes over without the operator when the host is lost. */
+  readonly failover?: 'auto';
+  readonly limitBytes?: number;
+  /** A plain folder, without snapshots and copies. */
+  readonly plain?: true;
+  readonly backup?: false;
 }
 
 export interface ReleaseRoute {

@@ -4,7 +4,7 @@ import { isObject, type JsonObject } from '../../base/json.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { AppView, JobView, UpdateView } from './api.ts';
 import { sandboxOf } from './names.ts';
-import type { Release } from './release.ts';
+import type { Release, VolumeStorage } from './release.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 
@@ -89,7 +89,8 @@ export interface VolumeState extends VolumeIdentity {
   readonly host: string;
   readonly host_id?: string;
   readonly used?: number;
-  readonly claim?: 'create' | 'adopt' | 'keep' | 'empty';
+  readonly claim?: 'create' | 'adopt' | 'keep' | 'empty' | 'promote';
+  readonly snapshot?: string;
   readonly lost?: 'missing' | 'copy' | 'outdated' | 'other' | 'newer';
   readonly rival?: string;
   readonly away?: true;
@@ -217,6 +218,13 @@ export function specOf(app: AppState, release: number | undefined): Release | un
 export function identityOf(app: AppState, volume: string): VolumeState | undefined {
   const identity = app.identities?.[volume];
   return identity?.host === app.volumes[volume] ? identity : undefined;
+}
+
+/** From the release that is being deployed, or else the one that serves. Undefined: the app has neither. */
+export function storageOf(app: AppState, volume: string): VolumeStorage | undefined {
+  const [update] = app.updates;
+  const spec = specOf(app, update?.outcome === 'running' && !update.failure ? update.release : app.release);
+  return spec && (spec.storage?.[volume] ?? {});
 }
 
 export function volumesOf(

@@ -10,6 +10,7 @@ import once from '../../apps/policy/apps/once.lua';
 import place from '../../apps/policy/apps/place.lua';
 import plan from '../../apps/policy/apps/plan.lua';
 import ports from '../../apps/policy/apps/ports.lua';
+import promote from '../../apps/policy/apps/promote.lua';
 import publish from '../../apps/policy/apps/publish.lua';
 import releases from '../../apps/policy/apps/releases.lua';
 import renames from '../../apps/policy/apps/renames.lua';
@@ -20,6 +21,7 @@ import router from '../../apps/policy/apps/router.lua';
 import secrets from '../../apps/policy/apps/secrets.lua';
 import shape from '../../apps/policy/apps/shape.lua';
 import sharing from '../../apps/policy/apps/sharing.lua';
+import stored from '../../apps/policy/apps/stored.lua';
 import update from '../../apps/policy/apps/update.lua';
 import verdict from '../../apps/policy/apps/verdict.lua';
 import volumes from '../../apps/policy/apps/volumes.lua';
@@ -60,6 +62,7 @@ const appSteps = {
   place,
   plan,
   ports,
+  promote,
   publish,
   releases,
   renames,
@@ -70,6 +73,7 @@ const appSteps = {
   secrets,
   shape,
   sharing,
+  stored,
   update,
   verdict,
   volumes,

@@ -9,7 +9,9 @@ import { mayShare } from '../../../src/lithos/supervise/holders.ts';
 import { runScheduler } from '../../../src/verwalter/scheduler/engine.ts';
 import { includedScheduler } from '../../../src/verwalter/scheduler/library.ts';
 import { validateAppsState } from '../state-schema.ts';
-import { type Folder, Machine, type Mounted, type Surroundings } from './machine.ts';
+import type { Folder } from './disk.ts';
+import { Machine, type Mounted, type Surroundings } from './machine.ts';
+import { Pool } from './pool.ts';
 
 export type Invariant =
   | 'one writer'
@@ -71,11 +73,12 @@ export class DataCluster implements Surroundings {
   readonly #releases: Record<string, { release: Release }> = {};
   #count = 0;
 
-  constructor(seed: number, defects: Defects = {}) {
+  constructor(seed: number, defects: Defects = {}, { hasPools = false } = {}) {
     this.random = seeded(seed);
     this.defects = new Set(defects.host);
     this.#sources = { 'main.lua': includedScheduler, ...defects.sources };
     this.machines = ['h1', 'h2', 'h3'].map((name) => new Machine(this.unique('id'), name, this));
+    for (const machine of hasPools ? this.machines : []) machine.pool = new Pool(machine, this);
   }
 
   get state(): AppsState {

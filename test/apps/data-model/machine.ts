@@ -1,26 +1,14 @@
 // A host with a disk in memory. It uses the product's decisions about records, claims and names.
 import type { AppFacts } from '../../../src/apps/host/facts.ts';
-import { dueClaims } from '../../../src/apps/host/volumes.ts';
+import { dueClaims, duePromotions } from '../../../src/apps/host/volumes.ts';
 import { appsStateOf, specOf, volumesOf } from '../../../src/apps/model/state.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import type { VolumeSharing } from '../../../src/lithos/instance/desired.ts';
 import { decideClaim, identityProblem } from '../../../src/lithos/volumes/identity.ts';
-import { copyOf, type VolumeCopy, type VolumeIdentity, type VolumeRecord } from '../../../src/lithos/volumes/record.ts';
+import { copyOf, type VolumeCopy, type VolumeIdentity } from '../../../src/lithos/volumes/record.ts';
 import { nameInSchedule, rolesOfNode } from '../../../src/verwalter/render/variables.ts';
-
-export interface Folder {
-  readonly stamp: string;
-  readonly bornAtMs: number;
-  /** The numbers of the writes that it contains. */
-  readonly writes: number[];
-}
-
-export interface Entry {
-  record: VolumeRecord | null;
-  folder: Folder | null;
-}
-
-export type Disk = Map<string, Entry>;
+import type { Disk, Entry, Folder } from './disk.ts';
+import type { Pool } from './pool.ts';
 
 export interface Mounted {
   readonly volume: string;
@@ -55,6 +43,8 @@ export class Machine {
   disk: Disk = new Map();
   /** The disk while it is not mounted. */
   hidden: Disk | null = null;
+  /** Null: it has no keeper. */
+  pool: Pool | null = null;
   schedule: JsonObject = {};
   wiped: Record<string, number> = {};
   readonly containers = new Map<string, Container>();
@@ -113,6 +103,7 @@ export class Machine {
       applied: { doors: serial, roles: serial, routes: serial },
       instances: Object.fromEntries(instances),
       volumes: this.isOld ? undefined : Object.fromEntries(copies),
+      keeper: this.pool?.facts(),
       requests: {},
       refused_images: {},
       wiped: this.wiped,
@@ -136,6 +127,8 @@ export class Machine {
       this.disk.clear();
       this.wiped = { shop: app.revision };
     }
+    for (const { volume, ...request } of duePromotions(state, this.id))
+      this.pool?.promote(volume.replace('shop/', ''), request);
     for (const { volume, ...claim } of this.isOld ? [] : dueClaims(state, this.id)) {
       const decision = decideClaim(claim, this.copyOf(volume), this.holds(volume) ? 'a container' : null);
       if (decision !== 'keep' && decision !== 'empty') continue;

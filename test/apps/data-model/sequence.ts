@@ -4,7 +4,8 @@ import type { Release } from '../../../src/apps/model/release.ts';
 import { specOf } from '../../../src/apps/model/state.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { type Answer, DataCluster, type Defects, Violation } from './cluster.ts';
-import { type Disk, Machine } from './machine.ts';
+import type { Disk } from './disk.ts';
+import { Machine } from './machine.ts';
 
 /** The volumes of each process. */
 export type Manifest = Readonly<Record<string, readonly string[]>>;

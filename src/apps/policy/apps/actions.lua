@@ -7,6 +7,7 @@ local leftovers = require 'stellwerk/apps/leftovers'
 local move = require 'stellwerk/apps/move'
 local place = require 'stellwerk/apps/place'
 local plan = require 'stellwerk/apps/plan'
+local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
 local shape = require 'stellwerk/apps/shape'
 local toolbox = require 'stellwerk/toolbox'
@@ -152,7 +153,7 @@ function of_app.remove(round, app, button)
   return {}
 end
 
-of_app.move, of_app.survey = move.apply, move.survey
+of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
 
 function of_app.run(round, app, button)
   local number = button.release or app.release
@@ -213,7 +214,7 @@ local function on_app(round, name, button)
     if parent and (parent.roles or {})[name] then
       return action == 'plan' and button.release and refusal('%s is a role of the scheduler. Set another name in stellwerk.yaml.', name) or nil
     end
-    if action == 'plan' or action == 'deploy' then
+    if action == 'plan' or action == 'deploy' or action == 'promote' then
       local problem = name_problem(round, name)
       if problem then return { error = problem } end
     elseif not of_removed_app[action or ''] or not round.apps[name] then

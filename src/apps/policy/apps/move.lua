@@ -117,7 +117,7 @@ function move.apply(round, app, button)
   if app.survey and not instances.is_applied(round, app.survey) then return { error = 'The hosts are reading their volumes.', retry = true } end
 
   local names = func.filter(program.volumes, function(name) return app.volumes[name] ~= nil end)
-  local affected = func.filter(names, function(name) return app.volumes[name] ~= host.name or app.identities[name].lost end)
+  local affected = func.filter(names, function(name) return app.volumes[name] ~= host.name or app.identities[name].lost or app.identities[name].snapshot end)
   if #affected == 0 and button.data ~= 'empty' then return {} end
   if host.name ~= home and is_regrouped(app, program) then
     return { error = 'A deployment is changing which volumes belong together. Try again when it has ended.' }

@@ -91,6 +91,8 @@ local release = record {
   static = map(path, path),
   limits = record { bodyBytes = number(0, 1 << 50), timeMs = duration },
   tls = name,
+  storage = optional(map(id, record { copies = optional(whole(0, 100)), failover = optional(text '^auto$'), limitBytes = optional(number(1, 1 << 60)),
+    plain = flag, backup = function(value) return value and '' or nil end })),
 }
 
 --- The key of the first invalid value, or nil.

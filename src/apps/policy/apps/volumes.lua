@@ -2,7 +2,7 @@
 -- of each volume's host, and `app.identities` everything else.
 local volumes = {}
 
----@alias Claim 'create'|'adopt'|'keep'|'empty'
+---@alias Claim 'create'|'adopt'|'keep'|'empty'|'promote'
 ---@alias Loss 'missing'|'copy'|'outdated'|'other'|'newer'
 
 ---@class Identity
@@ -13,6 +13,7 @@ local volumes = {}
 ---@field host_id? string
 ---@field used? integer The last use that the host has reported for this generation.
 ---@field claim? Claim How the host is to write the record. Only `adopt` lets a running process continue.
+---@field snapshot? string For the claim `promote`.
 ---@field lost? Loss Why the folder on the host must not be used.
 ---@field rival? string The host with a newer generation than the state knows.
 ---@field away? true The host is lost.
@@ -100,7 +101,7 @@ local function follow_claim(identity, host, copy)
   local is_adoption = identity.claim == 'adopt'
   identity.host_id = host.id
   if copy and copy.id == identity.id and copy.generation >= identity.generation then
-    identity.claim = nil
+    identity.claim, identity.snapshot = nil, nil
   elseif is_adoption and copy and copy.id and identity.generation == 1 then
     -- The state is from a backup that is older than the record.
     identity.id, identity.claim = copy.id, nil

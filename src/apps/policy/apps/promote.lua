@@ -1,0 +1,124 @@
+--- Makes snapshots the next generation of volumes. Restores, moves and failovers all end here.
+local func = require 'stellwerk/func'
+local place = require 'stellwerk/apps/place'
+local releases = require 'stellwerk/apps/releases'
+local sharing = require 'stellwerk/apps/sharing'
+local stored = require 'stellwerk/apps/stored'
+local volumes = require 'stellwerk/apps/volumes'
+local promote = {}
+
+--- `PromoteAction` of src/apps/model/api.ts.
+---@class PromoteButton
+---@field host? any
+---@field snapshots? any
+---@field ids? any
+
+--- The volumes as a program, with all programs and volumes that the release connects to them.
+---@param spec table?
+---@param names string[]
+---@return table
+function promote.group(spec, names)
+  local program = { volumes = names, image = '', labels = {}, memory = 0, cpu = 0 }
+  local user = spec and volumes.users(spec)[names[1]]
+  if not (spec and user) then return program end
+  local first = spec.processes[user] or spec.jobs[user]
+  program.image, program.architecture = first.image, first.architecture
+  return sharing.group(spec, program)
+end
+
+--- Why the host cannot take these programs together with their volumes, or nil.
+---@param app table
+---@param program table
+---@param host table
+---@return string?
+function promote.obstacle(app, program, host)
+  return place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host)
+    or not (host.facts and host.facts.volumes) and 'it does not report its volumes'
+    or not stored.keeper(host) and 'its keeper does not run: see stellwerk doctor there' or nil
+end
+
+--- The users of the volume stop, the host promotes the snapshot, and they start there.
+---@param round table
+---@param app table
+---@param name string
+---@param host table
+---@param snapshot string
+---@param id? string The id of a volume that the state does not know yet.
+---@return Identity
+function promote.claim(round, app, name, host, snapshot, id)
+  local identity = volumes.assign(round, app, name, host, 'promote', id)
+  identity.snapshot = snapshot
+  return identity
+end
+
+---@param value any
+---@param pattern string
+---@return boolean
+local function is_word(value, pattern) return type(value) == 'string' and #value <= 64 and value:find(pattern) ~= nil end
+
+---@param button PromoteButton
+---@return boolean
+local function is_valid(button)
+  if type(button.snapshots) ~= 'table' or not next(button.snapshots) or type(button.ids or {}) ~= 'table' then return false end
+  for name, snapshot in pairs(button.snapshots) do
+    local id = (button.ids or {})[name]
+    if not is_word(name, '^%w[%w_.-]*$') or not is_word(snapshot, '^[%w_-]+$') or id and not is_word(id, '^[%w_-]+$') then return false end
+  end
+  return true
+end
+
+--- Why the volume cannot continue on a host that is not its present one, or nil.
+---@param app table
+---@param name string
+---@param host table
+---@param snapshots table<string, string>
+---@return string?
+local function relocation_problem(app, name, host, snapshots)
+  local update = releases.update(app)
+  for _, number in pairs { serving = app.release, coming = update and update.release } do
+    local group = promote.group(releases.spec(app, number), { name })
+    for _, other in ipairs(group.volumes) do
+      if (app.volumes[other] or host.name) ~= host.name and not snapshots[other] then
+        return ('The volume "%s" belongs with "%s", which is on %s. Restore them together.'):format(name, other, app.volumes[other])
+      end
+    end
+    local obstacle = promote.obstacle(app, group, host)
+    if obstacle then return ('%s cannot take it: %s.'):format(host.name, obstacle) end
+  end
+  return nil
+end
+
+---@param round table
+---@param app table
+---@param button PromoteButton
+---@return table answer
+function promote.apply(round, app, button)
+  if not is_valid(button) then return { error = 'snapshots must map the names of volumes to the ids of snapshots.' } end
+  if app.removing then return { error = app.name .. ' is being removed. Try again when that is complete.' } end
+  local host = round.hosts[button.host or '']
+  if not host then return { error = ('There is no host %s.'):format(tostring(button.host)) } end
+  if not host.alive then return { error = ('%s is lost.'):format(host.name) } end
+  if not (stored.keeper(host) and host.facts.volumes) then
+    return { error = ('%s does not report its snapshots. See stellwerk doctor there.'):format(host.name), retry = true }
+  end
+  local generations, due = {}, {}
+  for name, snapshot in pairs(button.snapshots) do
+    local identity = app.identities[name]
+    if identity and identity.snapshot == snapshot and identity.host == host.name then
+      generations[name] = identity.generation
+    elseif not stored.has_snapshot(host, app, name, snapshot) then
+      return { error = ('%s has no snapshot %s of the volume "%s".'):format(host.name, snapshot, name), retry = true }
+    else
+      local problem = app.volumes[name] ~= host.name and relocation_problem(app, name, host, button.snapshots)
+      if problem then return { error = problem } end
+      due[name] = snapshot
+    end
+  end
+  for _, name in ipairs(func.keys(due)) do
+    generations[name] = promote.claim(round, app, name, host, due[name], (button.ids or {})[name]).generation
+    round:note(app, ('the volume "%s" continues from the snapshot %s on %s'):format(name, due[name], host.name))
+  end
+  return { generations = generations }
+end
+
+return promote
