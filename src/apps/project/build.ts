@@ -1,3 +1,4 @@
+import { workOn } from '../../base/at-once.ts';
 import { dockerfileIn } from '../../vagga/dockerfile/read.ts';
 import { type Program, type Release, releaseFile } from '../model/release.ts';
 import { chooser } from './choose.ts';
@@ -9,6 +10,7 @@ import { namesOf } from './manifest/declaration.ts';
 import { type Heir, inherit } from './manifest/inherit.ts';
 import { appKeys, processKeys } from './manifest/keys.ts';
 import { type Declared, has, hasOwnImage, manifestFile } from './manifest/manifest.ts';
+import { localImagePrefix } from './manifest/values.ts';
 import { withImageVolumes } from './program/image-volumes.ts';
 import type { ProgramInput } from './program/input.ts';
 import { refuseNewKeys } from './program/newer-keys.ts';
@@ -30,6 +32,8 @@ export interface Built {
   readonly files: Items;
 }
 
+const registryRequests = 6;
+
 type Input = ProgramInput & { readonly draft: Draft };
 
 /** Builds the images of a project, and records all values in `settings`. Throws a ManifestError for mistakes. */
@@ -47,6 +51,7 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   const daemons = manifest.processes.filter((each) => each !== site);
   const main = mainProgram(context.project, [...daemons, ...manifest.jobs]);
   const [drafts, sourceOf] = [new Drafts(context), openSources(context)];
+  await openReadyImages([...daemons, ...manifest.jobs], sourceOf);
   const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
     const inherits = main !== null && own !== main && !hasOwnImage(own) && !own.keys.command;
     const written = inherits ? inherit(own, main, heir) : own;
@@ -130,6 +135,13 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
     sources: [...new Set(drafts.all.map(({ source }) => source.title))],
     files: mainDraft.files,
   };
+}
+
+/** A registry needs several round trips for each tag, so ask for the tags together. `sourceOf` keeps the results. */
+async function openReadyImages(programs: readonly Declared[], sourceOf: ReturnType<typeof openSources>): Promise<void> {
+  const ready = programs.filter(({ keys }) => keys.image && !keys.image.startsWith(localImagePrefix));
+  // A failure is thrown when the program needs its source, so that errors keep their order.
+  await workOn(ready, registryRequests, async (program) => void (await sourceOf(program).catch(() => {})));
 }
 
 export function packRelease(release: Release): PackedImage {

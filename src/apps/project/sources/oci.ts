@@ -24,6 +24,15 @@ interface LastUse {
   readonly atMs: number;
 }
 
+let previous: Promise<unknown> = Promise.resolve();
+
+/** Images often share layers. Unpacked at the same time, each would download them. */
+function inTurn<T>(work: () => Promise<T>): Promise<T> {
+  const result = previous.then(work);
+  previous = result.catch(() => {});
+  return result;
+}
+
 /** `mountPoints`: those of the process's volumes in the strict mode. Null: the image mode, which needs no guesses. */
 export async function ociSource(
   context: BuildContext,
@@ -93,7 +102,7 @@ function unpacked(context: BuildContext, image: string): Promise<Unpacked> {
   // Opening an archive reads all of it, so the file is the key.
   if (stats?.isFile()) {
     const key = `archive ${unpackedFormat} ${image} ${architectures} ${path} ${stats.ino} ${stats.size} ${stats.ctimeMs}`;
-    return cache.once(key, tell, (root) => open((opened, found) => unpack(opened, found, root, tell)));
+    return inTurn(() => cache.once(key, tell, (root) => open((opened, found) => unpack(opened, found, root, tell))));
   }
   return openOrLastUsed(context, image, `last used ${image} ${architectures}`, open);
 }
@@ -109,8 +118,8 @@ async function openOrLastUsed(
   try {
     return await open(async (opened, found) => {
       isResolved = true;
-      const result = await cache.once(`oci ${unpackedFormat} ${found.id}`, tell, (root) =>
-        unpack(opened, found, root, tell),
+      const result = await inTurn(() =>
+        cache.once(`oci ${unpackedFormat} ${found.id}`, tell, (root) => unpack(opened, found, root, tell)),
       );
       if (isRemote(opened.reference)) cache.write(key, { id: found.id, atMs: Date.now() } satisfies LastUse);
       return result;

@@ -26,7 +26,7 @@ export function nothingToDeploy(folder: string): ManifestError {
 export function openSources(context: BuildContext): (program: Declared) => Promise<Source> {
   const { folder, manifest, kind } = context.project;
   const builds = new Map<unknown, BuiltDockerfile>();
-  const images = new Map<string, Source>();
+  const images = new Map<string, Promise<Source>>();
   let vagga: ((program: Declared) => Promise<Source>) | undefined;
   let root: Items | undefined;
   const modeOf = modeChooser(context);
@@ -45,7 +45,7 @@ export function openSources(context: BuildContext): (program: Declared) => Promi
       const mountPoints = mode === 'image' ? null : [...(volumes?.keys() ?? [])];
       const origin = image ?? JSON.stringify(build ? buildKey.show(build) : null);
       const key = `${origin} ${mode} ${mountPoints}`;
-      const source = images.get(key) ?? (await openOci(program, origin, mountPoints));
+      const source = images.get(key) ?? openOci(program, origin, mountPoints);
       images.set(key, source);
       return source;
     }
