@@ -104,7 +104,11 @@ describe.skipIf(noCluster)('on three hosts', slow, () => {
 
     it('starts, and passes an upload through all its services', async () => {
       writeFileSync(path('words', '.env'), `POSTGRES_PASSWORD=${password}\nUPLOAD_TOKEN=first\n`);
-      expect(await output('words', 'deploy')).toContain(url);
+      const text = await output('words', 'deploy');
+      expect(text).toContain(url);
+      // Four services have the same root, which is sent once.
+      const [, total, sent] = /send +(\d+) MiB, of which (\d+) MiB were new/.exec(text) ?? [];
+      expect(Number(sent)).toBeLessThan(Number(total) / 2);
       await expectGreeting('Hello');
       expect(await upload('one two three', 'first')).toBe(201);
       await expectCounts(3);
@@ -194,15 +198,14 @@ describe.skipIf(noCluster)('on three hosts', slow, () => {
       const host = cluster.host(db?.instances[0]?.host ?? '');
       await host.switchOff();
       await host.switchOn();
-      await cluster.until('the app', async () => {
-        const { settled, processes } = await cluster.app('words');
-        const pages = await Promise.all(['documents', 'total'].map((page) => host.http(`${url}/${page}`)));
-        const answers = pages.every(({ status }) => status === 200);
-        return answers && settled && processes.every(({ ready, wanted }) => ready === wanted);
-      });
       await expectCounts(3, 2, 1, 4);
-      const files = await output('words', 'exec', 'words/worker', '--', 'sh', '-c', 'cat /uploads/* | wc -c');
-      expect(files.trim()).toBe(`${'one two threefour fivesix7 8 9 10'.length}`);
+      // The service may still be starting. When the document is counted, the worker runs too.
+      await cluster.until('an upload', async () => (await upload('last', 'third')) === 201);
+      await expectCounts(3, 2, 1, 4, 1);
+      const files = await output('words', 'exec', 'words/worker', '--', 'sh', '-c', 'grep -h . /uploads/*');
+      expect(new Set(files.trim().split('\n'))).toEqual(
+        new Set(['one two three', 'four five', 'six', '7 8 9 10', 'last']),
+      );
     });
   });
 

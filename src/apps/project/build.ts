@@ -75,8 +75,11 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   };
   const packed = new Map<Draft, PackedImage>();
   const imageOf = (draft: Draft): PackedImage => {
-    const image =
-      packed.get(draft) ?? pack(draft.tree, `the image of ${context.project.folder}`, keptBy(draft.source, context));
+    const { tree, source } = draft;
+    const image = packed.get(draft) ?? {
+      ...pack(tree, `the image of ${context.project.folder}`, keptBy(source, context)),
+      source: source.id ?? source.title,
+    };
     packed.set(draft, image);
     return image;
   };

@@ -11,6 +11,8 @@ export interface PackedImage {
   /** The last name of its path in the cluster. */
   readonly id: string;
   readonly scan: Scan;
+  /** Equal for images that are made from the same root, and so have most of their files in common. */
+  readonly source?: string;
 }
 
 const idLength = 20;

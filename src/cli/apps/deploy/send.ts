@@ -1,6 +1,7 @@
 import { imagePath, releasePath } from '../../../apps/model/missing-images.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { hostIdentity } from '../../../apps/setup/keys.ts';
+import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { localAgent } from '../../../client/target.ts';
 import { stateText } from '../../../sync/api.ts';
@@ -8,6 +9,8 @@ import { openGate, resolveTargets, streamGate } from '../../../sync/push/gate.ts
 import { findSigner, type Signer } from '../../../sync/push/signer.ts';
 import { type UploadEvent, type UploadOptions, upload } from '../../../sync/push/upload.ts';
 import type { Session } from './session.ts';
+
+type Upload = readonly [path: string, image: PackedImage];
 
 /** The limit is on the time without progress, because a large image on a slow link may take any time. */
 const stalledMs = 180_000;
@@ -26,15 +29,15 @@ export async function send(
 ): Promise<void> {
   const { app, cluster, report } = session;
   const startMs = performance.now();
-  const scans = new Map(images.map(({ id, scan }) => [imagePath(app, id), scan]));
-  scans.set(releasePath(app, release.id), release.scan);
-  const total = [...scans.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+  const byPath = new Map(images.map((image) => [imagePath(app, image.id), image]));
+  byPath.set(releasePath(app, release.id), release);
+  const total = [...byPath.values()].reduce((sum, { scan }) => sum + scan.bytes, 0);
   const targets = await resolveTargets(cluster.targets());
   const link = await cluster.link();
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), stalledMs);
   let sent = 0;
-  const uploadOne = async ([path, scan]: readonly [string, PackedImage['scan']]): Promise<void> => {
+  const uploadOne = async ([path, { scan }]: Upload): Promise<void> => {
     const enough = new AbortController();
     let { tunnel } = link;
     let last = { sentBytes: 0, states: '' };
@@ -67,8 +70,12 @@ export async function send(
         : error;
     }
   };
+  // A host copies files from the images that it has, but not from those that are still arriving.
+  const uploadRelated = async (related: readonly Upload[]): Promise<void> => {
+    for (const part of [related.slice(0, 1), related.slice(1)]) await Promise.all(part.map(uploadOne));
+  };
   try {
-    await Promise.all([...scans].map(uploadOne));
+    await Promise.all([...groupBy([...byPath], ([path, { source }]) => source ?? path).values()].map(uploadRelated));
   } finally {
     clearTimeout(timer);
     stop.abort();
