@@ -25,6 +25,11 @@ export interface PeerClient {
   stop(): void;
 }
 
+export interface PeerBytes {
+  /** Like `postJson`, for an answer of any type. */
+  postForBytes(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<Buffer>;
+}
+
 /** Why there is no usable answer. `status` is set if the peer refused the request. */
 export class PeerError extends Error {
   readonly addr: string;
@@ -57,12 +62,13 @@ interface Call {
   readonly body: Buffer;
   readonly timeoutMs: number;
   readonly maxBytes: number;
+  readonly isRaw?: true;
 }
 
 /**
  * An HTTP client for other agents with persistent connections. Requests and replies are signed with the cluster key.
  */
-export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient {
+export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient & PeerBytes {
   const persistent: AgentOptions = {
     keepAlive: true,
     maxSockets: connectionsPerPeer,
@@ -78,6 +84,10 @@ export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient {
       call({ method: 'GET', addr, path, body: Buffer.alloc(0), timeoutMs, maxBytes }),
     async postJson(addr, path, body, timeoutMs, maxBytes) {
       return call({ method: 'POST', addr, path, body: Buffer.from(JSON.stringify(body)), timeoutMs, maxBytes });
+    },
+    async postForBytes(addr, path, body, timeoutMs, maxBytes) {
+      const sent = Buffer.from(JSON.stringify(body));
+      return (await call({ method: 'POST', addr, path, body: sent, timeoutMs, maxBytes, isRaw: true })) as Buffer;
     },
     async postOnce(addr, path, body, timeoutMs, maxBytes) {
       const what: Call = { method: 'POST', addr, path, body: Buffer.from(JSON.stringify(body)), timeoutMs, maxBytes };
@@ -201,7 +211,7 @@ function collect(reply: IncomingMessage, maxBytes: number): Promise<Buffer> {
 function accepted(
   reply: IncomingMessage,
   bytes: Buffer,
-  { addr, path }: Call,
+  { addr, path, isRaw }: Call,
   keys: readonly Uint8Array[],
   nonce: string | null,
 ): unknown {
@@ -211,6 +221,7 @@ function accepted(
   if (nonce !== null && (typeof mac !== 'string' || !checkReply(keys, nonce, status, bytes, mac))) {
     throw new PeerError(addr, path, 'the answer is not signed with a key of this cluster');
   }
+  if (isRaw) return bytes;
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch {
