@@ -31,7 +31,9 @@ export function portWaitMs(release: Release, name: string, process: ReleaseProce
   if (process.port !== 'none' && (process.port !== 'find' || process.check !== 'auto')) return usualMs;
   if (history.isReady) return workerMs;
   if (history.listens) return Math.max(usualMs, Math.min(longestMs, longestShare * process.update.readyWithinMs));
-  const isWorker = history.listens === false || (process.port === 'none' && process.checkCommand !== undefined);
+  // If no process waits for a port, the command is enough to decide.
+  const isWorker =
+    history.listens === false || ((process.port === 'none' || isClient) && process.checkCommand !== undefined);
   const noticesCrash = process.checkCommand !== undefined || (history.isWatched && process.update.watchMs > 0);
   return isWorker && noticesCrash ? workerMs : usualMs;
 }
