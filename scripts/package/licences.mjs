@@ -92,6 +92,7 @@ export function copyrightFile(node) {
 
 ${node === undefined ? '' : `- Node.js ${bundledNodeVersion()} in bin/node\n`}- npm packages in dist/: ${packages.length}, by name
 - uWebSockets.js in prebuilds/linux-*/uws_*.node, Apache License 2.0 (text below)
+- the JSON Schema of the Compose Specification in dist/, Apache License 2.0 (text below)
 - parts of the GNU C Library, libstdc++ and libgcc in the programs in prebuilds/linux-*
 `,
     ...(node === undefined

@@ -1,19 +1,22 @@
 // `stellwerk init --print` in a Compose project.
+
 import { equivalentSettings, remainingSteps } from '../../apps/project/compose/equivalent.ts';
 import { convertStack, notDeployed } from '../../apps/project/compose/project.ts';
 import { notesOf, planSettings } from '../../apps/project/compose/remarks.ts';
 import type { Stack } from '../../apps/project/compose/stack.ts';
 import { errorOf, manifestFile } from '../../apps/project/manifest/manifest.ts';
+import { formatProblem } from '../../config/problem.ts';
 import { settingsLines } from './deploy/plan-text.ts';
 
 /** A stellwerk.yaml with the meaning of the Compose files. Throws a ManifestError. */
 export function manifestLines(stack: Stack): readonly string[] {
-  const { project, conversion, problems } = convertStack(stack, notDeployed);
+  const { project, conversion, problems } = convertStack(stack, notDeployed, true);
   if (project === null) throw errorOf(problems);
   const { manifest } = project;
   const steps = remainingSteps(manifest);
   const comments = [
     `The ${manifestFile} that is equivalent to ${stack.loaded.files.join(' and ')}.`,
+    ...problems.map(formatProblem),
     ...notesOf(conversion, manifest),
     ...(steps.length > 0
       ? ['It has no sealed values. Set them with "stellwerk secret":', ...steps.map((step) => `  ${step}`)]

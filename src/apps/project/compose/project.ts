@@ -19,7 +19,7 @@ export interface Deployed {
 }
 
 export interface Converted {
-  /** Null if there are problems. */
+  /** Null if a problem prevents it. */
   readonly project: Project | null;
   readonly conversion: Conversion;
   readonly problems: readonly ComposeProblem[];
@@ -29,8 +29,11 @@ export interface Converted {
 
 export const notDeployed: Deployed = { routed: [], volumes: [] };
 
-/** Throws a ManifestError only for conflicts between the keys of the finished manifest. */
-export function convertStack(stack: Stack, deployed: Deployed): Converted {
+/**
+ * Throws a ManifestError only for conflicts between the keys of the finished manifest. With `isPreview`, missing files
+ * are reported, but do not prevent the project.
+ */
+export function convertStack(stack: Stack, deployed: Deployed, isPreview = false): Converted {
   const { folder, name, cluster, loaded, own } = stack;
   const conversion = new Conversion(loaded);
   const layers = [...extensionLayers(conversion), own].map((layer) => forServices(layer, stack, conversion));
@@ -46,7 +49,8 @@ export function convertStack(stack: Stack, deployed: Deployed): Converted {
   ];
   if (services.length === 0 && problems.length === 0) problems.push(noServices(stack));
   if (choices[0]) problems.push(ambiguity(choices[0], choices));
-  if (base.kind === 'refused' || problems.length > 0) return { project: null, conversion, problems, choices };
+  const isFatal = ({ kind }: ComposeProblem): boolean => !isPreview || kind !== 'missing-file' || services.length === 0;
+  if (base.kind === 'refused' || problems.some(isFatal)) return { project: null, conversion, problems, choices };
 
   const variables = Object.values(loaded.model.secrets ?? {}).flatMap(({ environment, content }) =>
     environment === undefined || content === undefined ? [] : [[environment, content] as const],

@@ -29,7 +29,7 @@ export function readStack(folder: string, own: Layer, options: ComposeOptions): 
     usual: readonly string[] | null | undefined,
   ): readonly string[] => (given?.length ? given : (usual ?? []));
   const request = {
-    ...{ folder, env: process.env },
+    ...{ folder, env: process.env, isLenient: true },
     files: pick(
       options.file?.map((path) => resolve(path)),
       kept?.files,

@@ -71,7 +71,11 @@ export class Drafts {
     if (program !== null) addMounts(this.#context, program, tree);
     if (kind !== 'static') {
       for (const path of ['/dev', '/proc', '/sys']) tree.makeFolder(path);
-      for (const path of ['/etc/hosts', '/etc/resolv.conf', ...(source.mode === 'image' ? ['/etc/hostname'] : [])])
+      for (const path of [
+        '/etc/hosts',
+        '/etc/resolv.conf',
+        ...(source.mode === 'image' || program?.keys.hostname ? ['/etc/hostname'] : []),
+      ])
         if (tree.items.get(path)?.kind !== 'file') tree.write(path, '');
     }
     return { source, tree, files: kind === 'lithos' ? root : files };

@@ -11,6 +11,9 @@ export function secretsOf(input: ProgramDraft): Secrets {
     input.settings.below('_sealed').note(name, masked, input.given(`environ.${name}`, null)[1]);
   const names = selection(input);
   const files = [...((input.declared.keys.secretFiles && input.choose('secret-files')) ?? [])];
+  // Lithos cannot create a mount point in a read-only root.
+  for (const [path] of input.source.mode === 'image' ? [] : files)
+    if (!input.tree.find(path)) input.tree.write(path, '');
   return {
     ...(names !== null && { secrets: names }),
     ...(variables.length > 0 && {

@@ -25,6 +25,11 @@ describe('a volume', () => {
     });
   });
 
+  it('need not be declared, unless its name resembles a declared one', async () => {
+    expect((await storage('"files:/a"')).volumes).toEqual({ '/a': 'files' });
+    await expect(storage('"fils:/a"', 'volumes: {files: }')).rejects.toThrow(/did you mean files/);
+  });
+
   it('is shared through volumes_from', async () => {
     const { keys } = await convert(services({ a: 'volumes: [/files]', b: 'volumes_from: ["a:ro"]' }));
     expect(keys('b').volumes).toEqual(new Map([['/files', 'a-files:ro']]));
@@ -103,6 +108,13 @@ describe('a bound path', () => {
       services({ a: 'volumes: ["./data:/data"]', b: 'volumes: ["./data/public:/www:ro"]' }),
     );
     expect(keys('b').volumes).toEqual(new Map([['/www', 'data/public:ro']]));
+  });
+
+  it('may have its content in the file, as in a template of Coolify', async () => {
+    const { process } = await convert(
+      services({ a: 'volumes: [{type: bind, source: ./a.sh, target: /a.sh, content: hi}]' }),
+    );
+    expect(`${process('a').sealed?.files.get('/a.sh')}`).toBe('hi');
   });
 
   it('follows the settings of the user', async () => {

@@ -136,7 +136,10 @@ function addContent(use: MountUse, { source, found, title, isOfProject }: Bound,
   if (found.kind === 'missing') {
     if (isConfigPlace(target) && !looksLikeFile(source) && !looksLikeFile(target) && !readOnly)
       service.noEffect(`the mount of the missing folder ${title}`, from);
-    else service.refuse(from, `${title} does not exist; create it, or remove the mount`, 'missing-file');
+    else {
+      service.refuse(from, `${title} does not exist; create it, or remove the mount`, 'missing-file');
+      service.set(['mounts', target], relative(input.folder, source), from);
+    }
     return [];
   }
   if (found.kind === 'file' && (!isOfProject || privateFile.test(name))) {

@@ -7,6 +7,8 @@ import type { Service } from './conversion.ts';
 /** Compose reserves nothing. With this little, a stack still spreads over the hosts, and fits on a small one. */
 const usualReservation = 128 * 1024 ** 2;
 const leastMemory = 4 * 1024 ** 2;
+/** The limit of a sandbox that version 0.2.0 has set up. It refuses a container that asks for more. */
+const mostPids = 512;
 /** The kernel's default for `cpu_period`, in microseconds. */
 const usualPeriod = 100_000;
 
@@ -53,9 +55,12 @@ export function convertLimits(service: Service, isMemoryGiven: boolean): void {
       firstOf([Number(limits?.cpus), limitAt('cpus')], [Number(model.cpus), ['cpus']], [quota, ['cpu_quota']]),
     ],
     ['cpu', firstOf([Number(reservations?.cpus), reservedAt('cpus')])],
-    ['pids-limit', firstOf([limits?.pids, limitAt('pids')], [model.pids_limit, ['pids_limit']])],
   ] as const;
   for (const [key, found] of amounts) if (found) service.set(key, Math.max(0.01, found[0]), found[1]);
+
+  const pids = firstOf([limits?.pids, limitAt('pids')], [model.pids_limit, ['pids_limit']]);
+  if (pids && pids[0] > mostPids) service.noEffect(`a limit of more than ${mostPids} processes`, pids[1]);
+  else if (pids) service.set('pids-limit', pids[0], pids[1]);
 
   const shm = firstOf([bytes(model.shm_size), ['shm_size']]);
   if (shm) service.set('shm', sizeText(Math.max(1024 ** 2, shm[0])), shm[1]);

@@ -26,16 +26,14 @@ export function addSecretFile(
   if (typeof bytes === 'string') service.refuse(from, `${name}: ${bytes}`, 'missing-file');
   else if (bytes !== null && bytes.length > mostBytes)
     service.refuse(from, `${name} is too large to be sealed: it has more than ${mostBytes / 1024} KiB`);
-  else {
-    if (bytes !== null) service.sealed.files.set(target, bytes);
-    const access = {
-      ...(mode && { mode: mode.padStart(4, '0') }),
-      ...(uid && { user: uid }),
-      ...(gid && { group: gid }),
-    };
-    const reason = bytes === null ? 'a secret of the app' : 'sealed from the project';
-    service.set(['secret-files', target], { secret: secretNameOf(source), ...access }, from, reason);
-  }
+  else if (bytes !== null) service.sealed.files.set(target, bytes);
+  const access = {
+    ...(mode && { mode: mode.padStart(4, '0') }),
+    ...(uid && { user: uid }),
+    ...(gid && { group: gid }),
+  };
+  const reason = bytes === null ? 'a secret of the app' : 'sealed from the project';
+  service.set(['secret-files', target], { secret: secretNameOf(source), ...access }, from, reason);
 }
 
 export function convertSecrets(service: Service, folder: string): void {

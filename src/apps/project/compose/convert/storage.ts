@@ -1,9 +1,11 @@
 // Converts everything that services mount.
+import { basename } from 'node:path';
 import { volumeNames } from '../../manifest/volume-use.ts';
 import type { Overlay } from '../overlay.ts';
 import { convertBinds } from './binds.ts';
 import type { Conversion } from './conversion.ts';
 import { type MountUse, mountUses } from './mount-uses.ts';
+import { addSecretFile } from './secrets.ts';
 import { addTmpfs, convertTmpfs, tmpfsOptions } from './tmpfs.ts';
 import { convertVolume, Volumes } from './volumes.ts';
 
@@ -23,8 +25,10 @@ export function convertStorage(
     .filter((use) => !isGiven('mounts', use) && !isGiven('tmpfs', use));
   for (const use of uses) {
     const { service, mount, target, from } = use;
-    if (mount.type === 'bind' || hasOwnVolume(use)) continue;
-    if (mount.type === 'volume') convertVolume(use, volumes);
+    if (isBind(use) || hasOwnVolume(use)) continue;
+    if (mount.type === 'bind')
+      addSecretFile(service, { source: basename(target), target, mode: '0555' }, Buffer.from(`${mount.content}`), from);
+    else if (mount.type === 'volume') convertVolume(use, volumes);
     else if (mount.type === 'tmpfs') addTmpfs(service, target, tmpfsOptions(mount), from);
     else
       service.refuse(
@@ -36,8 +40,13 @@ export function convertStorage(
     convertTmpfs(service);
     service.set('image-volumes', true, [], 'Docker keeps each VOLUME of the image');
   }
-  const binds = uses.filter(({ mount }) => mount.type === 'bind');
+  const binds = uses.filter(isBind);
   const given = services.flatMap(({ process }) => volumeNames(overlay.valueOf(process, 'volumes')));
   const unclaimed = existing.filter((name) => !volumes.has(name) && !given.includes(name));
   return convertBinds(binds, { folder, existing: unclaimed, volumes, hasOwnVolume });
+}
+
+/** A mount with its own content refers to no file of this machine. */
+function isBind({ mount }: MountUse): boolean {
+  return mount.type === 'bind' && mount.content === undefined;
 }

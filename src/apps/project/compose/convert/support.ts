@@ -98,7 +98,10 @@ const supports: readonly Support[] = [
     'cpus cpu_quota cpu_period deploy.resources.limits.cpus deploy.resources.reservations.cpus',
     '`cpu-limit`, `cpu`',
   ),
-  converted('pids_limit deploy.resources.limits.pids', '`pids-limit`'),
+  converted(
+    'pids_limit deploy.resources.limits.pids',
+    "`pids-limit`, up to 512. Otherwise the sandbox's limit applies",
+  ),
   converted('container_name hostname domainname links networks.*.aliases', '`aliases` and `hostname`'),
   converted('extra_hosts', '`extra-hosts`. `host-gateway` has no effect'),
   converted('extends profiles x-stellwerk', 'applied when the files are read'),

@@ -41,7 +41,7 @@ import { validateProject } from './validate.ts';
 
 /** Loads a Compose project as `docker compose config` does. Bad input results in `problems`, never in an exception. */
 export function loadCompose(request: ComposeRequest): LoadedCompose {
-  const report = new Report();
+  const report = new Report(request.isLenient);
   const files = new Files(resolve(request.folder), report);
   const selection = select(request, files, report);
   const { name, hasName } = projectName(selection, files, report);

@@ -139,6 +139,8 @@ export interface ComposeMount extends Open {
   readonly read_only?: true;
   readonly bind?: Open & { readonly create_host_path?: boolean; readonly propagation?: string };
   readonly volume?: Open & { readonly nocopy?: true; readonly subpath?: string };
+  /** The text of the bound file, in a template of Coolify. */
+  readonly content?: string;
   readonly tmpfs?: Open & { readonly size?: ComposeBytes; readonly mode?: number };
 }
 
@@ -226,6 +228,8 @@ export interface ComposeRequest {
   readonly profiles: readonly string[];
   /** Services to remove, together with the dependencies on them. */
   readonly without: readonly string[];
+  /** Also accepts the templates of Coolify, which declare no volumes and have a few keys of their own. */
+  readonly isLenient?: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 

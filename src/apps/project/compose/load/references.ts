@@ -36,6 +36,8 @@ export function resolveReferences(project: Mapping, absent: Absent, report: Repo
     if (entriesOf(defined).has(key)) return true;
     if (isLost(project, section) || isLost(defined, key)) return false;
     const hint = textOf(name).marks.length > 0 ? '' : suggestion(key, [...entriesOf(defined).keys()]);
+    // A name that resembles a declared one is probably mistyped, and would hide that volume's data.
+    if (section === 'volumes' && hint === '' && report.isLenient) return true;
     const path = section === 'volumes' ? ', or start a path with ./' : '';
     const fix = hint || `; add it to the top-level key ${section}${path}`;
     report.problem(name, `the ${section.slice(0, -1)} ${shown(name)} is not defined${fix}`);

@@ -13,7 +13,12 @@ export class Report {
   readonly warnings: ComposeProblem[] = [];
   /** The names that interpolation used. */
   readonly variables = new Set<string>();
+  readonly isLenient: boolean;
   readonly #seen = new Set<string>();
+
+  constructor(isLenient = false) {
+    this.isLenient = isLenient;
+  }
 
   /** Returns undefined, which the steps of the loader use to remove a value. */
   problem(subject: Subject, message: string, kind: ComposeProblemKind = 'invalid', onceFor?: string): undefined {

@@ -94,6 +94,8 @@ function checkList(node: List, schema: Schema, stage: Stage, report: Report): Tr
   });
 }
 
+const coolifyKey = /\.(?:exclude_from_hc|volumes\[\d+\]\.(?:is_directory|isDirectory|content))$/;
+
 function checkMapping(
   node: Mapping,
   schema: Schema,
@@ -108,7 +110,7 @@ function checkMapping(
       ? properties[key]
       : Object.entries(patternProperties).find(([pattern]) => new RegExp(pattern).test(key))?.[1];
     if (inner !== undefined) return check(value, inner, stage, report, false);
-    if (schema.additionalProperties !== false) return value;
+    if (schema.additionalProperties !== false || (report.isLenient && coolifyKey.test(value.origin.key))) return value;
     const known = Object.keys(properties);
     if (known.length === 0) {
       return report.problem(value.name ?? value, `expected a name that matches ${Object.keys(patternProperties)[0]}`);
