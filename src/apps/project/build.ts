@@ -21,6 +21,7 @@ import { Settings } from './settings.ts';
 import { keptBy } from './sources/mode.ts';
 import type { BuildContext, Source } from './sources/source.ts';
 import { openSources, staticSource } from './sources/sources.ts';
+import { storageOf } from './storage.ts';
 
 export interface Built {
   /** The part of a release that follows from the project. */
@@ -133,6 +134,7 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
       ...(prepare ? { prepare: finished([prepareInput, prepare]) } : {}),
       ...(shell ? { shell: finished([shellInput, shell]) } : {}),
       ...routing,
+      ...storageOf(context, [...new Set(mounts.map(({ volume }) => volume))], settings),
     },
     images: drafts.all.map(imageOf),
     sources: [...new Set(drafts.all.map(({ source }) => source.title))],

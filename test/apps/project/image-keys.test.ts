@@ -103,6 +103,8 @@ it.each([
   ['mounts: {/data: init}\ntmpfs: {/data: {}}', /the writable folder \/data would hide it/],
   ['volumes: {/etc/db.conf: d}', /is a file in the image/],
   ['volumes: {/a: d/../e}', /without \. and \.\./],
+  ['volumes: {/a: data}\nstorage: {date: {}}', /storage.date: no program has this volume; did you mean data/],
+  ['volumes: {/a: d}\nstorage: {d: {copies: 0, failover: auto}}', /failover: it needs a copy/],
   ['groups: none', /group none is not in its \/etc\/group/],
   ['memory: 1Gi\nmemory-limit: 64Mi', /less than memory reserves/],
 ])('refuses %j', (keys, message) => expect(buildDb(keys)).rejects.toThrow(message));

@@ -29,6 +29,7 @@ const sections = [
 /** Other keys without which a key has no effect. */
 const needs: Readonly<Record<string, object>> = {
   init: { 'read-only': false },
+  storage: { volumes: { '/data': 'data' } },
   'read-only-root': { 'read-only': false },
 };
 const cases = sections.flatMap(({ prefix, keys, manifestWith }) =>

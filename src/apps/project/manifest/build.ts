@@ -1,9 +1,11 @@
 // The key `build`.
+
 import { mapping, optional, record } from '../../../config/record.ts';
 import { checked, nullable, path, text, type ValueOf } from '../../../config/schema.ts';
 import { shorthand } from '../../../config/tagged.ts';
 import { type SecretSource, secretSchema } from '../../../vagga/dockerfile/secrets.ts';
 import { key } from './declaration.ts';
+import { withoutNulls } from './values.ts';
 
 const fields = record('a build', {
   context: optional(nullable(path), null),
@@ -24,10 +26,6 @@ export const usualBuild: Build = {
   args: new Map(),
   secrets: new Map(),
 };
-
-function withoutNulls(value: object): object {
-  return Object.fromEntries(Object.entries(value).filter(([, each]) => each !== null));
-}
 
 export const buildKey = key({
   type: shorthand(

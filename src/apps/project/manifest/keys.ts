@@ -15,6 +15,7 @@ import { checkCron } from './cron.ts';
 import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
 import { publishKey } from './publish.ts';
 import { secretKeys } from './secret-keys.ts';
+import { storageKey } from './storage-key.ts';
 import * as values from './values.ts';
 import { volumeUse } from './volume-use.ts';
 
@@ -374,6 +375,7 @@ export const appKeys = {
     description: 'The [secrets](#secrets) that all programs get. Each of them must be set.',
     example: '[API_KEY]',
   }),
+  storage: storageKey,
   prepare: key({
     type: run,
     default: null,

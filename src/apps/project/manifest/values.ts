@@ -80,6 +80,10 @@ export function fileModeText(mode: number): string {
   return mode.toString(8).padStart(4, '0');
 }
 
+export function withoutNulls(value: object): object {
+  return Object.fromEntries(Object.entries(value).filter(([, each]) => each !== null));
+}
+
 /** A mapping in the form in which users write it. */
 export function mapped<T>(all: ReadonlyMap<string, T>, show: (value: T) => unknown): object {
   return Object.fromEntries([...all].map(([name, value]) => [name, show(value)]));

@@ -1,0 +1,38 @@
+// Converts the key `storage` for the release.
+import { suggestion } from '../../config/suggest.ts';
+import type { Release } from '../model/release.ts';
+import { chooser } from './choose.ts';
+import { appKeys } from './manifest/keys.ts';
+import type { Settings } from './settings.ts';
+import type { BuildContext } from './sources/source.ts';
+
+/** `volumes` are those of the release. */
+export function storageOf(
+  { project: { manifest }, outdatedHosts }: BuildContext,
+  volumes: readonly string[],
+  settings: Settings,
+): Pick<Release, 'storage'> {
+  if (manifest.keys.storage === null) return {};
+  const refuse = (path: string, message: string): never => {
+    throw manifest.errorAt(`storage${path}`, message);
+  };
+  if (outdatedHosts.length > 0)
+    refuse('', `this key needs a newer version of Stellwerk on ${outdatedHosts.join(', ')}; upgrade all hosts first`);
+  const given = chooser(appKeys, manifest.keys, manifest.originOf, settings)('storage') ?? [];
+  const entries = [...given].map(([name, { copies, failover, limit, snapshots, backup }]) => {
+    if (!volumes.includes(name)) refuse(`.${name}`, `no program has this volume${suggestion(name, volumes)}`);
+    if (failover === 'auto' && copies === 0) refuse(`.${name}.failover`, 'it needs a copy; remove copies: 0');
+    const needing = failover === 'auto' ? 'failover' : copies ? 'copies' : limit !== null ? 'limit' : null;
+    if (snapshots === false && needing !== null)
+      refuse(`.${name}.${needing}`, 'it needs snapshots; remove snapshots: false');
+    const storage = {
+      ...(copies !== null && copies !== 1 && { copies }),
+      ...(failover === 'auto' && { failover }),
+      ...(limit !== null && { limitBytes: limit }),
+      ...(snapshots === false && { plain: true as const }),
+      ...(backup === false && { backup }),
+    };
+    return [name, storage] as const;
+  });
+  return { storage: Object.fromEntries(entries) };
+}
