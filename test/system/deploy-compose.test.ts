@@ -228,9 +228,8 @@ describe.skipIf(noCluster)('on three hosts', slow, () => {
       const inTerminal = ['/usr/bin/python3', '-c', 'import pty, sys; pty.spawn(sys.argv[1:])'];
       const words = [...inTerminal, ...stellwerk, 'deploy', '--to', cluster.entry.addr];
       const asking = cluster.exec(words, { cwd: path('two'), env, input: null });
-      await expect
-        .poll(asking.output, patiently)
-        .toContain('Which service gets the address of the app: shop or admin?');
+      const question = 'Which service gets the address of the app: shop or admin?';
+      await cluster.until('the question', () => asking.output().includes(question), { tell: asking.output });
       asking.child.stdin?.write('admin\n');
       expect((await asking).output).toContain('Later deployments keep this choice');
       expect(await page('two')).toBe('admin\n');
@@ -246,7 +245,7 @@ describe.skipIf(noCluster)('on three hosts', slow, () => {
       const services = { app: { build: '.', command: server('compose'), ports: ['8080:8080'] } };
       ensureText(path('old', 'compose.yaml'), JSON.stringify({ services }));
       expect(await output('old', 'deploy')).toContain('compose.yaml is not used, because old was deployed without it');
-      await expect.poll(() => page('old'), patiently).toBe('second\n');
+      await cluster.until('the new page', async () => (await page('old')) === 'second\n');
       expect((await cluster.entry.get<Release>('/v1/apps/old/releases/2')).source).toBeUndefined();
     });
   });
