@@ -15,13 +15,15 @@ import { need } from './programs.ts';
 import { type BenchRow, median } from './row.ts';
 
 const rounds = Number(process.env.COMPOSE_ROUNDS ?? 5);
+/** Of the health checks. Docker waits this long before the first one. */
+const interval = process.env.COMPOSE_INTERVAL ?? '1s';
 /** Longer than an idle placer lives and than the router waits between reloads, as between real deployments. */
 const restMs = 11_000;
 const figures = ['first start of five services', 'one changed service'] as const;
 
 /** web waits for api, which waits for db and redis, as does worker. Only web has the `version`. */
 function composeFile(tag: string, version: number): string {
-  const check = (test: string): string => `healthcheck: { test: ${test}, interval: 1s, retries: 60 }`;
+  const check = (test: string): string => `healthcheck: { test: ${test}, interval: ${interval}, retries: 600 }`;
   const server = `image: busybox:${tag}
     command: [sh, -c, "trap exit TERM; echo $$VERSION > /tmp/index.html; httpd -f -p 8080 -h /tmp & wait"]
     ${check('wget -q --spider http://127.0.0.1:8080/')}`;
