@@ -1,0 +1,115 @@
+// The HTTP API of backups in a restic repository. A volume is named `APP/VOLUME`. Times are milliseconds since the epoch.
+
+export const backupsPath = '/v1/backups';
+
+/** GET /v1/backups. Every node answers from its shared records, without asking the repository. 404 in version 0.2.0. */
+export interface BackupsView {
+  /** Without credentials. Null: backups are off, and `tasks` is empty. */
+  readonly repository: string | null;
+  /** Tells the backups of this cluster from others in the repository. */
+  readonly cluster: string | null;
+  readonly policy: Policy;
+  /** The public key for the credentials. Null: this host is not set up for apps. */
+  readonly publicKey: string | null;
+  /** By `APP/VOLUME`, `state`, `verify` and `prune`. */
+  readonly tasks: Readonly<Record<string, TaskView>>;
+  /** The volumes with `backup: false`. */
+  readonly excluded: readonly string[];
+}
+
+export interface TaskView {
+  /** The holder of the volume. Null: the leader does it. */
+  readonly host: string | null;
+  /** The last success. */
+  readonly last: Success | null;
+  /** Null if the last attempt has succeeded. */
+  readonly failure: Failure | null;
+  readonly nextMs: number;
+  readonly isOverdue: boolean;
+  /** An operator has asked for it, and it has not ended since. */
+  readonly isRequested: boolean;
+  /** Why it cannot start, as a clause. */
+  readonly obstacle: string | null;
+}
+
+export type Success = {
+  /** A backup has all writes up to this time. */
+  readonly atMs: number;
+  /** Of the backup. Absent for `verify` and `prune`. */
+  readonly id?: string;
+  /** Before compression and deduplication. */
+  readonly bytes: number;
+  /** The volume has no snapshots, so its programs were stopped for the backup. */
+  readonly hasStopped?: true;
+};
+
+export type Failure = {
+  readonly atMs: number;
+  readonly text: string;
+  /** It waits for a lock of the repository, or for a job. That is a problem only when the task becomes overdue. */
+  readonly isWaiting?: true;
+  /** The attempt has stopped programs, so the next one comes only with the next period. */
+  readonly hasStopped?: true;
+};
+
+/** POST /v1/backups/policy takes some of these. `keep…` count the periods that have a backup. */
+export type Policy = {
+  readonly everyMs: number;
+  readonly keepLast: number;
+  readonly keepDaily: number;
+  readonly keepWeekly: number;
+  readonly keepMonthly: number;
+};
+
+/** Snapshots and copies cover shorter times, and each backup of a changed volume reads all of it. */
+export const usualPolicy: Policy = {
+  everyMs: 6 * 3_600_000,
+  keepLast: 8,
+  keepDaily: 7,
+  keepWeekly: 4,
+  keepMonthly: 6,
+};
+
+/** POST /v1/backups/run takes `{ kind }`. */
+export const requestKinds = ['backup', 'verify', 'prune'] as const;
+export type RequestKind = (typeof requestKinds)[number];
+
+/** An element of GET /v1/backups/list, which reads the repository. Newest first. */
+export interface BackupView extends Success {
+  readonly id: string;
+  readonly cluster: string;
+  /** `APP/VOLUME` or `state`. */
+  readonly subject: string;
+  readonly host: string;
+}
+
+/** POST /v1/backups/repository */
+export interface SetupRequest {
+  /** An `Access`, sealed for `publicKey`. */
+  readonly sealed: string;
+  /** The password is new. The stored one takes precedence if the repository is the same. */
+  readonly isGenerated?: boolean;
+  /** Begins new series of backups, which leaves the earlier ones as they are. */
+  readonly isNewCluster?: boolean;
+  readonly policy?: Partial<Policy>;
+}
+
+export interface SetupAnswer {
+  readonly isCreated: boolean;
+  /** Why a host cannot use the repository, by its name. */
+  readonly unable: Readonly<Record<string, string>>;
+  /** The key of an SFTP server that was accepted at the first contact. */
+  readonly hostKey?: string;
+}
+
+/** POST /v1/backups/fetch makes a snapshot of a backup on `host`. The caller repeats it until `snapshot` is set. */
+export interface FetchRequest {
+  readonly backup: string;
+  readonly volume: string;
+  readonly host: string;
+}
+
+export interface FetchAnswer {
+  readonly bytes: number;
+  readonly snapshot?: string;
+}
