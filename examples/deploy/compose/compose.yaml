@@ -59,7 +59,8 @@ services:
 
   redis:
     image: redis:7
-    command: redis-server --appendonly yes
+    # With the default of appendfsync, a crash can lose the last writes.
+    command: redis-server --appendonly yes --appendfsync always
     volumes: ["redis:/data"]
     healthcheck:
       test: [CMD, redis-cli, ping]
