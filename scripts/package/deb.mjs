@@ -118,8 +118,8 @@ Architecture: ${architecture}
 Maintainer: ${maintainer}
 Installed-Size: ${kibibytes}
 Depends: ${depends.join(', ')}
-Recommends: gpgv, uidmap, xz-utils
-Suggests: bzip2, git, nginx, openssh-client, openssh-server, slirp4netns, sudo, zstd
+Recommends: btrfs-progs, gpgv, restic, uidmap, xz-utils, zstd
+Suggests: bzip2, git, nginx, openssh-client, openssh-server, slirp4netns, sudo
 Section: admin
 Priority: optional
 Description: orchestration for small and medium Linux clusters

@@ -1,9 +1,9 @@
 // The folders in `volumes-dir` of sandboxes.
 
 import { randomUUID } from 'node:crypto';
-import { type Dirent, existsSync, readdirSync, readFileSync, realpathSync, renameSync } from 'node:fs';
+import { type Dirent, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { entriesOf } from '../../base/folder-entries.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
@@ -17,6 +17,7 @@ import { loadSandbox, type SandboxConfig } from '../config/sandbox.ts';
 import { BadRequest } from '../tree/bad-request.ts';
 import type { VolumeCopies } from '../tree/status.ts';
 import { claimVolume, type VolumeClaim } from './identity.ts';
+import { plainFolderOf, removedName, snapshotsName, unbindPlain, unmountedProblem } from './pool.ts';
 import { inspectVolume, volumeOfRecord } from './record.ts';
 
 /** The container that has a folder, or null. */
@@ -25,7 +26,7 @@ type HolderOf = (path: string) => string | null;
 const removedPrefix = '.removed-volumes.';
 
 export function isVolumeFolder(entry: Dirent): boolean {
-  return entry.isDirectory() && entry.name !== 'lost+found';
+  return entry.isDirectory() && entry.name !== 'lost+found' && !/^\..+\.new$/.test(entry.name);
 }
 
 export function folderNames(dir: string): readonly string[] {
@@ -62,6 +63,11 @@ export function volumeCopies(dirs: ReadonlyMap<string, string>, holderOf: Holder
   );
 }
 
+/** Includes a mount on the folder itself. */
+export function mountsBelowFolder(folder: string): readonly string[] {
+  return mountsBelow(readFileSync('/proc/self/mountinfo', 'utf8'), realpathSync(folder));
+}
+
 function sandboxNamed({ sandboxesDir }: MasterConfig, sandbox: string): LoadedConfig<SandboxConfig> {
   if (!sandboxNamePattern.test(sandbox)) throw new BadRequest(`${sandbox} is not the name of a sandbox`);
   const loaded = loadSandbox(join(sandboxesDir, `${sandbox}.yaml`));
@@ -95,13 +101,41 @@ export function removeVolumes(master: MasterConfig, sandbox: string): Promise<un
     throw new BadRequest(`${loaded.file} does not allow it (volumes-dir, allow-remove-volumes: true)`);
   }
   const parent = dirname(volumesDir);
+  const unmounted = unmountedProblem(parent);
+  if (unmounted !== null) throw new BadRequest(unmounted, 409);
+  const plain = folderNames(join(plainFolderOf(parent), basename(volumesDir)));
   if (existsSync(volumesDir)) {
-    const [mount] = mountsBelow(readFileSync('/proc/self/mountinfo', 'utf8'), realpathSync(volumesDir));
+    const mount = mountsBelowFolder(volumesDir).find(
+      (each) => !plain.some((name) => each === join(realpathSync(volumesDir), name)),
+    );
     if (mount !== undefined) throw new BadRequest(`${mount} is a mount point; unmount it first`);
-    renameSync(volumesDir, join(parent, `${removedPrefix}${randomUUID()}`));
+    if (readdirSync(volumesDir).some((name) => /^\..+\.locked$/.test(name)))
+      throw new BadRequest(`the keeper is working on a volume in ${volumesDir}`, 409);
   }
+  if (handToKeeper(volumesDir, plain)) return Promise.resolve();
+  if (existsSync(volumesDir)) renameSync(volumesDir, join(parent, `${removedPrefix}${randomUUID()}`));
   if ([...writablePaths.values()].every((path) => path === volumesDir)) releaseIdRange(loaded.value, sandbox);
   // Includes what an interrupted removal has left.
   const removed = existsSync(parent) ? readdirSync(parent).filter((name) => name.startsWith(removedPrefix)) : [];
   return Promise.all(removed.map((name) => rm(join(parent, name), { recursive: true, force: true })));
+}
+
+/**
+ * On a host with a keeper, that keeps the volumes and their snapshots for a week. The ids of the sandbox stay reserved
+ * for these files. Returns false if there is no keeper, or nothing to keep.
+ */
+function handToKeeper(volumesDir: string, plain: readonly string[]): boolean {
+  const [root, app] = [dirname(volumesDir), basename(volumesDir)];
+  const snapshots = join(root, snapshotsName);
+  if (!existsSync(snapshots) || !(existsSync(volumesDir) || existsSync(join(snapshots, app)))) return false;
+  const name = `${app}.${Date.now()}`;
+  const move = (from: string, store: string): void => {
+    mkdirSync(join(store, removedName), { recursive: true, mode: 0o700 });
+    renameSync(from, join(store, removedName, name));
+  };
+  for (const each of plain) unbindPlain(join(volumesDir, each));
+  if (plain.length > 0) move(join(plainFolderOf(root), app), plainFolderOf(root));
+  mkdirSync(volumesDir, { recursive: true });
+  move(volumesDir, snapshots);
+  return true;
 }

@@ -1,11 +1,12 @@
 // Gives volumes their identity, and checks it before a container gets one.
-import { mkdirSync, renameSync, rmdirSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { syncFolder } from '../../base/replace-file.ts';
 import type { OwnVolume } from '../instance/desired.ts';
 import { BadRequest } from '../tree/bad-request.ts';
-import type { Ownership } from './owners.ts';
+import { backingOf, bindPlain, lockPathOf, renameFolder, rootOf, unbindPlain, unmountedProblem } from './pool.ts';
 import {
+  contentOf,
   copyOf,
   type ExpectedVolume,
   inspectFolder,
@@ -13,7 +14,6 @@ import {
   recordPathOf,
   type VolumeCopy,
   type VolumeIdentity,
-  type VolumeRecord,
   volumeIdPattern,
   writeVolumeRecord,
 } from './record.ts';
@@ -65,6 +65,9 @@ export function decideClaim(
 /** Writes the record for a claim, and deletes no file. Returns a line for the log, or null if nothing has changed. */
 export function claimVolume(path: string, claim: VolumeClaim, context: ClaimContext): string | null {
   const { id, generation } = claim;
+  const obstacle = unmountedProblem(rootOf(path)) ?? lockProblem(path);
+  if (obstacle !== null) throw new BadRequest(obstacle, 409);
+  if (existsSync(backingOf(path))) bindPlain(path);
   const [record, folder] = [readVolumeRecord(path), inspectFolder(path)];
   const decision = decideClaim(claim, copyOf(record, folder), context.holder);
   if (decision === 'done') return null;
@@ -79,23 +82,17 @@ export function claimVolume(path: string, claim: VolumeClaim, context: ClaimCont
   const stamp = inspectFolder(path)?.stamp ?? null;
   const isNew = decision === 'empty' || (claim.content === 'create' && folder?.isEmpty === true);
   const content = isNew ? ({ fresh: true } as const) : contentOf(record);
-  writeVolumeRecord(path, { id, generation, usedAtMs: context.nowMs, folder: stamp, ...content });
+  const plain = claim.plain && { plain: claim.plain };
+  writeVolumeRecord(path, { id, generation, usedAtMs: context.nowMs, folder: stamp, ...content, ...plain });
   const text = `${path} is generation ${generation} of the volume ${id}`;
   return aside === null ? text : `${text}; its former files are in ${aside}`;
-}
-
-/** The fields that describe the files. They remain true for a copy of the folder. */
-function contentOf(record: VolumeRecord | 'unreadable' | null): Pick<VolumeRecord, keyof Ownership | 'fresh'> {
-  if (record === null || record === 'unreadable') return {};
-  const { id: _id, generation: _generation, usedAtMs: _used, folder: _folder, restored: _restored, ...rest } = record;
-  return rest;
 }
 
 function setAside(path: string, aside: string, { maySetAside }: ClaimContext): void {
   const fix = 'Move its files elsewhere to start with an empty volume';
   if (!maySetAside) throw new BadRequest(`${path} has files, and the sandbox lacks allow-remove-volumes. ${fix}`, 409);
   try {
-    renameSync(path, aside);
+    renameFolder(path, aside);
   } catch (error) {
     throw new BadRequest(`${path} cannot be renamed (${(error as NodeJS.ErrnoException).code}). ${fix}`, 409);
   }
@@ -103,6 +100,10 @@ function setAside(path: string, aside: string, { maySetAside }: ClaimContext): v
 
 /** The first start then creates the folder for the user of the container. */
 function removeEmptyFolder(path: string): void {
+  if (existsSync(backingOf(path))) {
+    unbindPlain(path);
+    rmdirSync(backingOf(path));
+  }
   try {
     rmdirSync(path);
   } catch {
@@ -110,8 +111,14 @@ function removeEmptyFolder(path: string): void {
   }
 }
 
+function lockProblem(path: string): string | null {
+  return existsSync(lockPathOf(path)) ? `the keeper is working on ${path}` : null;
+}
+
 /** Why a container that expects this identity must not get the folder, or null. */
 export function identityProblem(path: string, copy: VolumeCopy | null, expected: ExpectedVolume): string | null {
+  const locked = lockProblem(path);
+  if (locked !== null) return locked;
   if (copy === null || copy.state === 'missing' || copy.state === 'empty') return `the volume ${path} is missing`;
   if (copy.id !== expected.id) return `${path} is not the volume ${expected.id}`;
   if (copy.generation !== expected.generation)

@@ -10,8 +10,10 @@ import { outside } from '../config/identity.ts';
 import type { OwnVolume, Preparation, VolumeUse } from '../instance/desired.ts';
 import { prepareInstance } from '../instance/prepare.ts';
 import { hasContentBesides } from './contents.ts';
+import { createVolumeFolder, kindToCreate } from './create.ts';
 import { identityProblem, noteUse } from './identity.ts';
 import { changeOwners, mayWrite, nextOwnership, type Ownership } from './owners.ts';
+import { rootOf, unmountedProblem } from './pool.ts';
 import { copyOf, inspectFolder, readVolumeRecord, type VolumeRecord, writeVolumeRecord } from './record.ts';
 import { awaitsSeed, type Seed, seedVolume } from './seed.ts';
 import { type Owner, pathIn, type Work, withFolder } from './work.ts';
@@ -43,7 +45,9 @@ function decidesOwner({ volume: { sharing, use }, others }: VolumeStart): boolea
 
 /** False for a usual start, which then needs no asynchronous step. */
 export function needsPreparation(start: VolumeStart): boolean {
-  return needsWhole(start) || partsToSeed(start.volume).length > 0;
+  const { volume } = start;
+  if (unmountedProblem(rootOf(volume.path)) !== null) return true;
+  return needsWhole(start) || partsToSeed(volume).length > 0 || kindToCreate(volume.path, recordOf(volume)) !== null;
 }
 
 /** The record knows nothing of subpaths, so each one is filled whenever it is empty. */
@@ -67,8 +71,15 @@ function needsWhole(start: VolumeStart): boolean {
 
 /** No other preparation of this volume may run meanwhile. */
 export async function prepareVolume(start: VolumeStart, work: Work): Promise<void> {
-  await prepareWhole(start, work);
   const { volume, preparations, say } = start;
+  const unmounted = unmountedProblem(rootOf(volume.path));
+  if (unmounted !== null) throw new Error(unmounted);
+  const [kind, own] = [kindToCreate(volume.path, recordOf(volume)), topOf(start)];
+  if (kind !== null && own !== null) {
+    await createVolumeFolder(volume.path, kind, own);
+    noteUse(volume.path, Date.now());
+  }
+  await prepareWhole(start, work);
   for (const { subpath, use } of partsToSeed(volume)) {
     const path = join(volume.path, subpath);
     const folders = preparations.filter((each) => each.kind === 'folder').filter((each) => isBelow(path, each.path));
@@ -107,11 +118,17 @@ function createFolders({ volume, preparations }: VolumeStart, folders: readonly 
   run(below);
 }
 
-async function prepareWhole(start: VolumeStart, work: Work): Promise<void> {
-  const { volume, preparations, say } = start;
-  const { path, use } = volume;
+/** The preparation that creates the volume's own folder. */
+function topOf({ volume: { path, use }, preparations }: VolumeStart): Extract<Preparation, { kind: 'folder' }> | null {
   const top = use?.top ?? preparations.find((each) => each.kind === 'folder' && each.path === path);
-  if (!needsWhole(start) || use === undefined || top?.kind !== 'folder') return;
+  return top?.kind === 'folder' ? top : null;
+}
+
+async function prepareWhole(start: VolumeStart, work: Work): Promise<void> {
+  const { volume, say } = start;
+  const { path, use } = volume;
+  const top = topOf(start);
+  if (!needsWhole(start) || use === undefined || top === null) return;
   createFolders(start, [top]);
   const first = recordOf(volume);
   const current = (): VolumeRecord => {

@@ -27,6 +27,8 @@ export interface VolumeRecord extends VolumeIdentity, Ownership {
   readonly restored?: true;
   /** The volume is new, and is still to get the files of an image. */
   readonly fresh?: true;
+  /** The folder is to be on the host's own file system, without snapshots. */
+  readonly plain?: true;
 }
 
 export interface VolumeFolder {
@@ -82,6 +84,13 @@ export function readVolumeRecord(folder: string): VolumeRecord | 'unreadable' | 
   } catch (error) {
     return isAbsent(error) ? null : 'unreadable';
   }
+}
+
+/** The fields that describe the files. They remain true for a copy of the folder. */
+export function contentOf(record: VolumeRecord | 'unreadable' | null): Pick<VolumeRecord, keyof Ownership | 'fresh'> {
+  if (record === null || record === 'unreadable') return {};
+  const { owner, hadRoot, former, fresh } = record;
+  return { ...(owner && { owner }), ...(hadRoot && { hadRoot }), ...(former && { former }), ...(fresh && { fresh }) };
 }
 
 export function writeVolumeRecord(folder: string, record: VolumeRecord): void {

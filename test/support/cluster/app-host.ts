@@ -1,3 +1,4 @@
+import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { appendFileSync, chownSync, readFileSync, rmSync } from 'node:fs';
@@ -5,8 +6,12 @@ import { createServer, type Server } from 'node:net';
 import { parse, stringify } from 'yaml';
 import { ensureText, type Owner } from '../../../src/apps/setup/files.ts';
 import type { HostSetup } from '../../../src/apps/setup/host-files.ts';
+import { type Keeper, keeperSocketOf } from '../../../src/apps/volumes/keeper/api.ts';
+import { keeperClient } from '../../../src/apps/volumes/keeper/client.ts';
 import { writtenOptions } from '../../../src/cli/host/setup/written-options.ts';
 import { Host } from './host.ts';
+import { endProgram, isRunning } from './machine.ts';
+import { createTestPool, detachPool, type TestPool } from './pool.ts';
 
 /** The agent has the capabilities and the umask of stellwerk-agent.service. */
 const agentUser: Owner = { uid: 64_990, gid: 64_990 };
@@ -30,6 +35,34 @@ export interface Installation extends Pick<HostSetup, 'keys' | 'router' | 'acme'
 export class AppHost extends Host {
   #installation: Installation | null = null;
   #placerSocket: Server | null = null;
+  #pool: TestPool | 'none' | null = null;
+  #keeper: ChildProcess | null = null;
+  /** Answers after `addKeeper`. */
+  readonly keeper: Keeper = keeperClient(keeperSocketOf(this.path('run/tree.sock')));
+
+  /** From the next boot on, the host has a keeper. Its pool is also mounted in the namespace of the test. */
+  async addKeeper(pool: TestPool | 'none'): Promise<void> {
+    this.#pool = pool;
+    if (pool !== 'none') await createTestPool(this.path('data/volumes'), pool);
+  }
+
+  /** Resolves when it answers. */
+  async startKeeper(): Promise<void> {
+    const options = ['--lithos-master', this.path('lithos/master.yaml'), '--machine-id', this.id];
+    const child = this.spawn('keeper', [...this.program, 'pool', 'keep', ...options]);
+    this.#keeper = child;
+    await this.cluster.until(`the keeper of ${this.name}`, () => !isRunning(child) || this.keeper.list());
+    if (!isRunning(child)) throw new Error(`the keeper of ${this.name} has ended: ${this.log('keeper')}`);
+  }
+
+  async killKeeper(): Promise<void> {
+    if (this.#keeper !== null) await endProgram(this.#keeper, 'SIGKILL');
+  }
+
+  /** Call it when the host is switched off. */
+  detachPool(): void {
+    if (this.#pool !== null) detachPool(this.path('data/volumes'));
+  }
 
   install(installation: Installation): void {
     this.#installation = installation;
@@ -57,10 +90,12 @@ export class AppHost extends Host {
     const [installation, formerId] = [this.#installation, this.id];
     if (installation === null) throw new Error(`${this.name} was never installed`);
     await this.switchOff();
+    this.detachPool();
     rmSync(this.path(), { recursive: true, force: true });
     this.id = randomBytes(16).toString('hex');
     const others = this.cluster.hosts.filter((host) => host !== this).map(({ addr }) => addr);
     this.install({ ...installation, options: { ...installation.options, ...(others.length > 0 && { join: others }) } });
+    if (this.#pool !== null) await this.addKeeper(this.#pool);
     return formerId;
   }
 
@@ -79,6 +114,7 @@ export class AppHost extends Host {
   override async boot(): Promise<void> {
     await super.boot();
     await this.#listenForPlacer();
+    if (this.#pool !== null) await this.startKeeper();
   }
 
   override switchOff(): Promise<void> {

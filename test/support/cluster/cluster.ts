@@ -118,7 +118,7 @@ export class Cluster<Member extends Host = Host> {
 
   /** The end of each daemon's log, to explain a failure. */
   logs(): string {
-    const names = ['agent', 'tree', 'placer', 'master'];
+    const names = ['agent', 'tree', 'placer', 'keeper', 'master'];
     return this.hosts
       .flatMap((host) => names.map((name) => ({ title: `${host.name} ${name}`, text: host.log(name).slice(-2000) })))
       .flatMap(({ title, text }) => (text === '' ? [] : `--- ${title}\n${text}`))

@@ -12,6 +12,7 @@ import { AppHost, type Installation } from './app-host.ts';
 import { Cluster, type ExecOptions, hostsObstacle } from './cluster.ts';
 import { type Host, stellwerk } from './host.ts';
 import { type Load, startLoad } from './load.ts';
+import type { TestPool } from './pool.ts';
 
 export interface StartOptions {
   /** Default: apps.test. Null: the cluster has none. */
@@ -22,6 +23,11 @@ export interface StartOptions {
   readonly acme?: { readonly url: string; readonly roots?: string };
   /** More keys for verwalter.yaml. */
   readonly agent?: Readonly<Record<string, unknown>>;
+  /**
+   * Gives the hosts a keeper, and a btrfs pool unless the value is `none`. Null, the default: no keeper. Check
+   * `poolsObstacle` first.
+   */
+  readonly pool?: TestPool | 'none' | ((host: AppHost) => TestPool | 'none' | null);
   /** Can change the files of a host before it is switched on. */
   readonly prepare?: (host: AppHost) => void;
   /** Default: the function of this checkout. */
@@ -66,6 +72,8 @@ export class DeployCluster extends Cluster<AppHost> {
     };
     for (const host of this.hosts) {
       host.install(installation);
+      const pool = typeof options.pool === 'function' ? options.pool(host) : (options.pool ?? null);
+      if (pool !== null) await host.addKeeper(pool);
       prepare?.(host);
     }
     await this.switchOn();
@@ -115,6 +123,8 @@ export class DeployCluster extends Cluster<AppHost> {
 
   override async stop(): Promise<void> {
     await Promise.all(this.#loads.map((load) => load.stop()));
+    await Promise.all(this.hosts.map((host) => host.switchOff()));
+    for (const host of this.hosts) host.detachPool();
     await super.stop();
   }
 }

@@ -45,7 +45,8 @@ export class Machine {
     const foreign = readFileSync(`/proc/${this.#init}/mountinfo`, 'utf8')
       .split('\n')
       .map((line) => line.split(' ')[4] ?? '')
-      .filter((point) => point.startsWith(`${tmpdir()}/`) && !folders.some((own) => `${own}/`.startsWith(`${point}/`)));
+      .filter((point) => point.startsWith(`${tmpdir()}/`))
+      .filter((point) => !folders.some((own) => `${own}/`.startsWith(`${point}/`) || point.startsWith(`${own}/`)));
     // Some may be gone already, so the exit code does not matter.
     if (foreign.length > 0) spawnSync('nsenter', [`--target=${this.#init}`, '--mount', 'umount', '-ln', ...foreign]);
   }

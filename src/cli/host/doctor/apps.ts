@@ -15,6 +15,7 @@ import { sshFinding } from '../setup/ssh.ts';
 import type { Finding } from './finding.ts';
 import { forwarding } from './forwarding.ts';
 import { tcpIsFree } from './host.ts';
+import { poolFinding } from './pool.ts';
 
 /** Empty unless root asks on a host that is set up for apps. */
 export async function apps(): Promise<readonly Finding[]> {
@@ -37,6 +38,7 @@ export async function appFindings({ configDir, lithosMaster, host }: AgentOption
   return [
     doorsFinding(tree),
     ...(router ? [obstacle ?? routerFinding(installed)] : []),
+    await poolFinding(lithosMaster),
     sshFinding(sshUser),
     addressFinding(isWildcard(host) ? (candidates(systemAddresses())[0]?.ip ?? host) : host),
     ...forwarding(),

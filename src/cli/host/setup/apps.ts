@@ -13,8 +13,10 @@ import type { AgentClient } from '../../../client/agent.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { sendAction } from '../../apps/requests.ts';
 import { routerObstacle, treeAt } from '../doctor/apps.ts';
+import { listKept } from '../doctor/pool.ts';
 import { chooseKeys, type PeerOffer, refuseOtherKeys } from './app-keys.ts';
-import { agentOwner, reloadAgent, startTree } from './service.ts';
+import { type PoolChoices, setUpPool } from './pool.ts';
+import { agentOwner, reloadAgent, startKeeper, startTree } from './service.ts';
 import { installSshLogin } from './ssh.ts';
 import { writtenOptions } from './written-options.ts';
 
@@ -34,6 +36,7 @@ const noGrants: Grants = { imageMode: false, publishPorts: [] };
 
 export interface AppsSetup {
   readonly given: Partial<Choices>;
+  readonly pool: PoolChoices;
   /** Of the host named by --join. Its keys replace those of this host. */
   readonly joined: PeerOffer | undefined;
   /** Of the other living hosts that are set up for apps. */
@@ -61,7 +64,7 @@ export function mergeChoices(
 }
 
 /** Prepares a host of a running cluster for apps. Returns whether anything changed. */
-export async function setUpApps(options: AgentOptions, { given, joined, askPeers }: AppsSetup): Promise<boolean> {
+export async function setUpApps(options: AgentOptions, { given, pool, joined, askPeers }: AppsSetup): Promise<boolean> {
   const { configDir, syncDir, lithosMaster, tokenFile = writtenOptions['token-file'] } = options;
   const peer = joined ?? (await askPeers())[0];
   const choices = mergeChoices(given, readChoices(configDir), peer?.choices);
@@ -79,6 +82,8 @@ export async function setUpApps(options: AgentOptions, { given, joined, askPeers
   const roots = join(configDir, 'acme-roots.pem');
   const agent = agentOwner();
   const changes = [
+    // Before the host offers itself to the scheduler, which may place a volume at once.
+    await setUpPool(lithosMaster, pool),
     acmeRoots !== '' && ensureText(roots, acmeRoots),
     writeHostFiles({
       ...{ configDir, syncDir, lithosMaster, dataDir: installedDataDir, keys, agent, grants: choices, given },
@@ -89,6 +94,7 @@ export async function setUpApps(options: AgentOptions, { given, joined, askPeers
     installSshLogin(choices.sshUser, tokenFile, agent),
     removeFirstScheduler(configDir),
   ];
+  await startKeeper(() => listKept(lithosMaster));
   reloadAgent();
   // The findings that setup prints afterwards explain a failure.
   await tree.reload().catch(() => {});

@@ -9,6 +9,9 @@ export function setupCommand(): Command {
     .description('Make this host the first one of a new cluster, or let it join a cluster, and prepare it for apps')
     .option('--join <host>', 'join the cluster of this host: HOST or HOST:PORT; asks for an invitation')
     .option('--address <ip>', 'address at which the other hosts reach this one, if it has several')
+    .option('--pool-device <device>', 'format this empty device for the volumes, instead of creating a pool file')
+    .option('--pool', 'undo --no-pool')
+    .option('--no-pool', 'keep volumes in plain folders, without snapshots and copies')
     .action((options: SetupOptions) =>
       attempt('setup', async () => {
         const { runSetup } = await import('./run.ts');
@@ -39,6 +42,7 @@ export function setupCommand(): Command {
       ['/etc/verwalter/secrets.key', 'opens the secrets of apps'],
       ['/etc/verwalter/deploy.key', 'signs the deployments of root and the rights of people to deploy'],
       ['/etc/lithos/sandboxes/app@.yaml', 'what apps may do'],
+      ['/var/lib/stellwerk/volumes.pool', 'the pool of the volumes'],
     ],
   });
 }

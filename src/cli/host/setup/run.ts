@@ -23,13 +23,14 @@ import { mergeChoices, setDomain, setUpApps } from './apps.ts';
 import { askAddress, askInvitation } from './ask.ts';
 import { type ClusterState, nextSteps, portsText } from './next-steps.ts';
 import { withOptions } from './options-text.ts';
+import { checkPoolChoices, type PoolChoices } from './pool.ts';
 import { type Reached, reach, requestWelcome } from './reach.ts';
 import { ensureAdminToken, existingKeys, letAgentRead, newKey, writeKeys } from './secrets.ts';
 import { agentOwner, ensureService, isCurrent, restart } from './service.ts';
 import { configuredAddress, missingOptions } from './wanted-options.ts';
 import { writtenOptions } from './written-options.ts';
 
-export interface SetupOptions extends Partial<Choices> {
+export interface SetupOptions extends Partial<Choices>, PoolChoices {
   readonly domain?: string;
   readonly address?: string;
   readonly join?: string;
@@ -46,6 +47,7 @@ export async function runSetup({ address, join: host, domain, ...rest }: SetupOp
   // The agent must be able to read the new folders, whatever umask root has.
   process.umask(0o022);
   checkAddress(address);
+  checkPoolChoices(rest);
   const installed = ensureService();
   if (installed !== null) say(installed);
   const config = readAgentConfig();
@@ -65,6 +67,7 @@ export async function runSetup({ address, join: host, domain, ...rest }: SetupOp
     isNew,
     await setUpApps(options, {
       given,
+      pool: rest,
       joined: joined === null ? undefined : offersOf(joined.welcome)[0],
       askPeers: () => askPeers(agent, options, keyFile),
     }),

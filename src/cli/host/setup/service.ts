@@ -1,5 +1,6 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Owner } from '../../../apps/setup/files.ts';
 import { packageRoot } from '../../../native/load.ts';
 import { programNames } from '../../program/names.ts';
@@ -56,6 +57,14 @@ export function agentOwner(): Owner {
 /** A failure is no error, because a host without a tree can still be in the cluster. */
 export function startTree(): void {
   run('systemctl', 'enable', '--quiet', '--now', 'lithos-tree.service');
+}
+
+/** Returns when `ask` succeeds. The findings that setup prints afterwards explain a failure. */
+export async function startKeeper(ask: () => Promise<unknown>): Promise<void> {
+  run('systemctl', 'start', 'stellwerk-pool.service');
+  if (!run('systemctl', 'start', 'stellwerk-keeper.service').ok) return;
+  const deadline = Date.now() + 30_000;
+  while (Date.now() < deadline && !(await ask().then(Boolean, () => false))) await sleep(100);
 }
 
 export function reloadAgent(): void {

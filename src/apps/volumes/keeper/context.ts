@@ -1,0 +1,102 @@
+// What the operations of a keeper share.
+import { join } from 'node:path';
+import { formatBytes } from '../../../base/quantities.ts';
+import { KeeperError } from './api.ts';
+import { growIfNeeded, spaceOf } from './pool.ts';
+import { floorBytes } from './space.ts';
+import { Store } from './store.ts';
+
+export interface KeeperHost {
+  /** Has APP/VOLUME. */
+  readonly root: string;
+  /** For small temporary files, outside the pool. */
+  readonly runtimeDir: string;
+  readonly machineId: string;
+  /** The id that root of the app has on this host. The range is reserved from then on. */
+  firstIdOf(app: string): number;
+  /** Whether a container has the volume. Rejects if that is not known. */
+  isBusy(volume: string): Promise<boolean>;
+  nowMs(): number;
+  log(text: string): void;
+}
+
+export function appOf(volume: string): string {
+  return volume.slice(0, volume.indexOf('/'));
+}
+
+export class Context {
+  readonly host: KeeperHost;
+  readonly store: Store;
+  readonly #queues = new Map<string, Promise<unknown>>();
+  /** `VOLUME/ID` of the snapshots that streams are using, once for each stream. */
+  readonly #pins: string[] = [];
+
+  constructor(host: KeeperHost) {
+    this.host = host;
+    this.store = new Store(host.root);
+  }
+
+  live(volume: string): string {
+    return join(this.host.root, volume);
+  }
+
+  /** Runs the work for one key one after the other. The key of a volume guards its folder and its snapshots. */
+  inTurn<T>(key: string, work: () => Promise<T> | T): Promise<T> {
+    const result = (this.#queues.get(key) ?? Promise.resolve()).then(work);
+    const end = result
+      .catch(() => {})
+      .then(() => {
+        if (this.#queues.get(key) === end) this.#queues.delete(key);
+      });
+    this.#queues.set(key, end);
+    return result;
+  }
+
+  isAtWork(key: string): boolean {
+    return this.#queues.has(key);
+  }
+
+  /** The snapshots stay until the returned function is called. */
+  pin(volume: string, ...ids: readonly (string | undefined)[]): () => void {
+    const keys = ids.flatMap((id) => (id === undefined ? [] : `${volume}/${id}`));
+    this.#pins.push(...keys);
+    return () => {
+      for (const key of keys.splice(0)) this.#pins.splice(this.#pins.indexOf(key), 1);
+    };
+  }
+
+  /** Without `id`: whether any snapshot of the volume is. */
+  isPinned(volume: string, id?: string): boolean {
+    return this.#pins.some((key) => (id === undefined ? key.startsWith(`${volume}/`) : key === `${volume}/${id}`));
+  }
+
+  grow(): Promise<void> {
+    return this.inTurn('growth', async () => {
+      const bytes = await growIfNeeded(this.host.root);
+      if (bytes > 0) this.host.log(`the pool has grown by ${formatBytes(bytes)}`);
+    });
+  }
+
+  /** Passes a stream on while the disk has room for it, and while it is within twice the limit of the volume. */
+  async *bounded(volume: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    const { limitBytes = Number.POSITIVE_INFINITY } = this.store.notes(volume);
+    const hasRoom = (): boolean => {
+      const space = spaceOf(this.host.root);
+      return space.freeBytes >= floorBytes(space);
+    };
+    const checkEveryBytes = 256 * 1024;
+    let [bytes, checkAt] = [0, 0];
+    for await (const chunk of chunks) {
+      bytes += chunk.length;
+      // The headers of small files can be as large as their content.
+      if (bytes > 2 * limitBytes + 2 ** 20)
+        throw new KeeperError('full', `the stream is too large for the limit of ${volume}, ${formatBytes(limitBytes)}`);
+      if (bytes >= checkAt) {
+        checkAt = bytes + checkEveryBytes;
+        if (!hasRoom()) await this.grow();
+        if (!hasRoom()) throw new KeeperError('full', `${this.host.root} has no room for ${volume}; free space on it`);
+      }
+      yield chunk;
+    }
+  }
+}

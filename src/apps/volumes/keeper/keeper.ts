@@ -1,0 +1,117 @@
+// Puts the operations of the keeper together.
+import type { Readable } from 'node:stream';
+import { repeater } from '../../../base/repeater.ts';
+import { unmountedProblem } from '../../../lithos/volumes/pool.ts';
+import { type ImportRequest, type Keeper, KeeperError, type ReceiveRequest, type Snapshot } from './api.ts';
+import { appOf, Context, type KeeperHost } from './context.ts';
+import { applyLimit } from './limits.ts';
+import { completePlan } from './live.ts';
+import { promote, remove, rename, retire, unremove } from './promote.ts';
+import { adoptRemovedApps } from './removed-apps.ts';
+import { metaFields } from './requests.ts';
+import { surveyor } from './survey.ts';
+import { takeSnapshot } from './take.ts';
+import { exportTar, importTar } from './tar.ts';
+import { Receiver, send } from './transfer.ts';
+import { Upkeep } from './upkeep.ts';
+
+/** A stream is asked for only when it is needed. */
+export interface Operations extends Omit<Keeper, 'receive' | 'import'> {
+  receive(volume: string, request: ReceiveRequest, input: () => Readable): Promise<Snapshot>;
+  import(volume: string, request: ImportRequest, input: () => Readable): Promise<Snapshot>;
+}
+
+export interface LocalKeeper {
+  readonly operations: Operations;
+  readonly upkeep: Upkeep;
+  /** Starts the work that needs no call, and returns the function that stops it. */
+  start(): () => void;
+}
+
+/** A fast writer must not reach the end of the pool between two checks. */
+const roomEveryMs = 500;
+const roundEveryMs = 10_000;
+
+export function localKeeper(host: KeeperHost): LocalKeeper {
+  const context = new Context(host);
+  const { store } = context;
+  const [upkeep, receiver] = [new Upkeep(context), new Receiver(context)];
+  const survey = surveyor(context, upkeep);
+
+  async function ready(): Promise<void> {
+    const problem = unmountedProblem(host.root);
+    if (problem !== null) throw new KeeperError('unsupported', problem);
+    await upkeep.recover();
+    // The upkeep repeats this and logs a failure. On a full disk, other operations must still work.
+    await adoptRemovedApps(context).catch(() => {});
+  }
+  const after = <T>(work: () => Promise<T>): Promise<T> => ready().then(work);
+  const inTurn = <T>(volume: string, work: () => Promise<T> | T): Promise<T> =>
+    after(() => context.inTurn(volume, work));
+
+  const hold = (volume: string, owner: string, ids: readonly string[]): Promise<void> =>
+    inTurn(volume, () => {
+      for (const snapshot of ids.map((id) => store.get(volume, id)))
+        if (!snapshot.holds.includes(owner)) store.write(volume, { ...snapshot, holds: [...snapshot.holds, owner] });
+      for (const snapshot of store.snapshots(volume)) {
+        if (snapshot.holds.includes(owner) && !ids.includes(snapshot.id))
+          store.write(volume, { ...snapshot, holds: snapshot.holds.filter((each) => each !== owner) });
+      }
+    });
+
+  const operations: Operations = {
+    list: () => (unmountedProblem(host.root) === null ? after(survey) : survey()),
+    snapshot: (volumes, request) =>
+      Promise.all(volumes.map((volume) => inTurn(volume, () => takeSnapshot(context, volume, request)))),
+    send: (volume, request) => inTurn(volume, () => send(context, volume, request)),
+    received: (volume, request) => after(() => receiver.received(volume, request)),
+    receive: (volume, request, input) =>
+      after(() => receiver.receive(volume, { ...request, meta: metaFields(request.meta) }, input)),
+    export: (volume, request = {}) => inTurn(volume, () => exportTar(context, volume, request)),
+    import: (volume, request, input) =>
+      after(() =>
+        importTar(context, volume, { ...request, ...(request.meta && { meta: metaFields(request.meta) }) }, input),
+      ),
+    promote: (volume, request) => inTurn(volume, () => promote(context, volume, request)),
+    hold,
+    release: (volume, owner) => hold(volume, owner, []),
+    limit: (volume, bytes) =>
+      inTurn(volume, () => {
+        if ((store.notes(volume).limitBytes ?? null) !== bytes) store.note(volume, { limitBytes: bytes ?? undefined });
+        return applyLimit(context, volume);
+      }),
+    async rename(volume, to) {
+      if (appOf(volume) !== appOf(to) || volume === to)
+        throw new KeeperError('invalid', `${to} is not another name in the app ${appOf(volume)}`);
+      // In a fixed order, so that two renames cannot wait for each other.
+      const [first = '', second = ''] = [volume, to].sort();
+      return inTurn(first, () => context.inTurn(second, () => rename(context, volume, to)));
+    },
+    retire: (volume, { generation, keepAs }) => inTurn(volume, () => retire(context, volume, generation, keepAs)),
+    remove: (volume) => inTurn(volume, () => remove(context, volume)),
+    unremove: (volume) => inTurn(volume, () => unremove(context, volume)),
+    discard: (volume, id) =>
+      inTurn(volume, async () => {
+        const [holder = context.isPinned(volume, id) ? 'a transfer' : null] = store.find(volume, id)?.holds ?? [];
+        if (holder !== null) throw new KeeperError('busy', `the snapshot ${id} of ${volume} is held by ${holder}`);
+        await completePlan(context, volume);
+        await store.delete(volume, id);
+        host.log(`${volume}: the snapshot ${id} is discarded`);
+      }),
+  };
+
+  function start(): () => void {
+    const every = (pauseMs: number, work: () => Promise<void>) => repeater(() => work().then(() => pauseMs), host.log);
+    const repeaters = [
+      every(roomEveryMs, () => context.grow()),
+      every(4 * roomEveryMs, () => upkeep.giveWay()),
+      every(roundEveryMs, () => upkeep.round()),
+    ];
+    for (const each of repeaters) each.wake();
+    return () => {
+      for (const each of repeaters) each.stop();
+    };
+  }
+
+  return { operations, upkeep, start };
+}

@@ -1,0 +1,123 @@
+// Replaces and renames live folders. While a volume has its lock file, lithos starts no container with it. Before the
+// first change, the lock file gets a plan, which the next keeper completes if this one is interrupted.
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
+import { mountsBelowFolder } from '../../../lithos/volumes/folders.ts';
+import { backingOf, bindPlain, lockPathOf, renameFolder, unbindPlain } from '../../../lithos/volumes/pool.ts';
+import { recordPathOf, type VolumeRecord, writeVolumeRecord } from '../../../lithos/volumes/record.ts';
+import { KeeperError } from './api.ts';
+import type { Context } from './context.ts';
+import { syncDisk } from './programs.ts';
+
+export type Plan =
+  | {
+      readonly kind: 'replace';
+      /** Where the present folder goes. Null: there is none. */
+      readonly away: string | null;
+      /** Null: the volume has no live folder afterwards. */
+      readonly next: { readonly path: string; readonly isBound: boolean; readonly record: VolumeRecord | null } | null;
+    }
+  | { readonly kind: 'rename'; readonly to: string };
+
+/** Refuses while a container has the volume. Call it in the turn of the volume. */
+export async function lock(context: Context, volume: string): Promise<void> {
+  const path = context.live(volume);
+  // An earlier plan may have failed, for example on a full disk.
+  await completePlan(context, volume);
+  if (existsSync(lockPathOf(path))) throw new KeeperError('busy', `${volume} is being exported`);
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  // The files may have set-id bits. lithos opens the folder to the app at each start.
+  chmodSync(dirname(path), statSync(dirname(path)).mode & 0o710);
+  replaceFile(lockPathOf(path), '', { durable: false });
+  // The lock comes first, so that no container can start after this answer.
+  try {
+    if (await context.host.isBusy(volume)) throw new KeeperError('busy', `a container is using ${volume}`);
+  } catch (error) {
+    unlock(path);
+    throw error;
+  }
+}
+
+export function unlock(path: string): void {
+  rmSync(lockPathOf(path), { force: true });
+}
+
+export function planOf(path: string): Plan | null {
+  const text = existsSync(lockPathOf(path)) ? readFileSync(lockPathOf(path), 'utf8') : '';
+  return text === '' ? null : (JSON.parse(text) as Plan);
+}
+
+/** Locks the volume, and carries out the plan that `prepare` returns. */
+export async function change(context: Context, volume: string, prepare: () => Promise<Plan>): Promise<void> {
+  const path = context.live(volume);
+  await lock(context, volume);
+  try {
+    const [mount] = existsSync(path) && !existsSync(backingOf(path)) ? mountsBelowFolder(path) : [];
+    const ownDisk = mountsBelowFolder(dirname(path)).find((each) => each === realpathSync(dirname(path)));
+    if ((mount ?? ownDisk) !== undefined)
+      throw new KeeperError(
+        'unsupported',
+        `${mount ?? ownDisk} is a mount point, so the folder of ${volume} cannot be replaced`,
+      );
+    replaceFile(lockPathOf(path), JSON.stringify(await prepare()), { durable: true });
+  } catch (error) {
+    if (planOf(path) === null) unlock(path);
+    throw error;
+  }
+  await completePlan(context, volume);
+}
+
+function moveDurably(from: string, to: string): void {
+  mkdirSync(dirname(to), { recursive: true, mode: 0o700 });
+  renameSync(from, to);
+  for (const path of [to, from]) syncFolder(dirname(path));
+}
+
+/** Each step finds out from the disk whether it is done. */
+export async function completePlan(context: Context, volume: string): Promise<void> {
+  const path = context.live(volume);
+  const plan = planOf(path);
+  if (plan === null) return;
+  if (plan.kind === 'rename') completeRename(context, volume, plan.to);
+  else {
+    const { away, next } = plan;
+    const isPlaced = next !== null && !existsSync(next.path);
+    if (away !== null && !isPlaced) {
+      const isBound = existsSync(backingOf(path));
+      if (isBound) unbindPlain(path);
+      if (isBound || existsSync(path)) moveDurably(isBound ? backingOf(path) : path, away);
+    }
+    if (next !== null && !isPlaced) moveDurably(next.path, next.isBound ? backingOf(path) : path);
+    if (next?.isBound) bindPlain(path);
+    if (next?.record) writeVolumeRecord(path, next.record);
+    else rmSync(recordPathOf(path), { force: true });
+  }
+  await syncDisk(dirname(path));
+  unlock(path);
+  syncFolder(dirname(path));
+}
+
+function completeRename({ store, host }: Context, volume: string, to: string): void {
+  const [from, target] = [join(host.root, volume), join(host.root, to)];
+  if (existsSync(from) || existsSync(backingOf(from))) renameFolder(from, target);
+  if (existsSync(backingOf(target))) bindPlain(target);
+  if (existsSync(recordPathOf(from))) renameSync(recordPathOf(from), recordPathOf(target));
+  for (const name of existsSync(store.path(volume)) ? readdirSync(store.path(volume)) : []) {
+    if (name.startsWith('.')) continue;
+    mkdirSync(store.path(to), { recursive: true, mode: 0o700 });
+    renameSync(store.path(volume, name), store.path(to, name));
+  }
+  rmSync(store.path(volume), { recursive: true, force: true });
+  store.forget();
+}

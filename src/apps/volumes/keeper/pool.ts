@@ -1,0 +1,188 @@
+// The pool: a btrfs in a file or on a device, mounted on the folder of the volumes. See lithos/volumes/pool.ts.
+import { existsSync, mkdirSync, readFileSync, realpathSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { errorText } from '../../../base/error-text.ts';
+import { replaceFile } from '../../../base/replace-file.ts';
+import { folderNames } from '../../../lithos/volumes/folders.ts';
+import {
+  bindPlain,
+  hasProgram,
+  isOnBtrfs,
+  plainFolderOf,
+  poolFolderOf,
+  unmountedProblem,
+} from '../../../lithos/volumes/pool.ts';
+import type { PoolState } from './api.ts';
+import { mountOf, sysfsOf } from './btrfs.ts';
+import { run } from './programs.ts';
+import { growthOf, type Space, spareBytes } from './space.ts';
+
+/** `ROOT.pool/settings.json`. It lies beside the data, so that it outlasts the removal of the package. */
+export type PoolSettings =
+  | { readonly kind: 'file'; readonly mostBytes?: number }
+  | { readonly kind: 'device'; readonly uuid: string; readonly device: string }
+  /** `isChosen`: the operator wants no pool. */
+  | { readonly kind: 'none'; readonly reason: string; readonly isChosen?: true };
+
+export function poolFileOf(root: string): string {
+  return join(poolFolderOf(root), 'btrfs.img');
+}
+
+export function readPoolSettings(root: string): PoolSettings | null {
+  const file = join(poolFolderOf(root), 'settings.json');
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PoolSettings) : null;
+}
+
+export function writePoolSettings(root: string, settings: PoolSettings): void {
+  mkdirSync(poolFolderOf(root), { recursive: true, mode: 0o700 });
+  replaceFile(join(poolFolderOf(root), 'settings.json'), `${JSON.stringify(settings)}\n`, { durable: true });
+}
+
+export function missingPrograms(): string | null {
+  return hasProgram('btrfs') && hasProgram('zstd')
+    ? null
+    : 'btrfs-progs or zstd is not installed; run "apt-get install btrfs-progs zstd && stellwerk setup"';
+}
+
+/** Why this host can have no snapshots, or null. */
+export function poolObstacle(root: string): string | null {
+  if (isOnBtrfs(root)) return unmountedProblem(root) ?? missingPrograms();
+  const settings = readPoolSettings(root);
+  const reason = settings?.kind === 'none' ? settings.reason : 'this host has no pool; run "stellwerk pool convert"';
+  return unmountedProblem(root) ?? reason;
+}
+
+const sysfsByDevice = new Map<number, string | null>();
+
+/** statfs(2) of btrfs does not count data that is still in the page cache. */
+function unwrittenBytes(path: string): number {
+  const { dev } = statSync(path);
+  const known = sysfsByDevice.get(dev);
+  const folder = known && existsSync(known) ? known : sysfsOf(path);
+  sysfsByDevice.set(dev, folder);
+  return folder === null ? 0 : Number(readFileSync(join(folder, 'allocation/data/bytes_may_use'), 'utf8'));
+}
+
+export function spaceOf(path: string): Space {
+  const { bsize, blocks, bavail } = statfsSync(path);
+  const unwritten = isOnBtrfs(path) ? unwrittenBytes(path) : 0;
+  return { bytes: blocks * bsize, freeBytes: Math.max(0, bavail * bsize - unwritten) };
+}
+
+function growthLeft(root: string): number {
+  const settings = readPoolSettings(root);
+  if (settings?.kind !== 'file' || unmountedProblem(root) !== null || !existsSync(poolFileOf(root))) return 0;
+  const allowed = (settings.mostBytes ?? Number.POSITIVE_INFINITY) - statSync(poolFileOf(root)).size;
+  return Math.max(0, Math.floor(Math.min(spareBytes(spaceOf(poolFolderOf(root))), allowed)));
+}
+
+export function poolState(root: string): PoolState {
+  const named = readPoolSettings(root)?.kind ?? 'none';
+  const problem = unmountedProblem(root);
+  return {
+    kind: named === 'none' && isOnBtrfs(root) ? 'btrfs' : named,
+    obstacle: poolObstacle(root),
+    ...spaceOf(root),
+    growthBytes: growthLeft(root),
+    ...(problem !== null && { problem }),
+  };
+}
+
+/** Makes the pool file larger. Also completes a growth that was interrupted. */
+export async function growPool(root: string, byBytes: number): Promise<void> {
+  const file = poolFileOf(root);
+  const { size } = statSync(file);
+  await run('fallocate', '--length', String(size + byBytes), file);
+  await run('sync', file);
+  await run('losetup', '--set-capacity', mountOf(root).source);
+  await run('btrfs', 'filesystem', 'resize', 'max', root);
+}
+
+/** Returns the bytes that were added. */
+export async function growIfNeeded(root: string): Promise<number> {
+  const bytes = growthOf(spaceOf(root), growthLeft(root));
+  if (bytes > 0) await growPool(root, bytes);
+  return bytes;
+}
+
+/**
+ * Reads must not count as changes (noatime). A discard would punch a hole into the pool file, and a write into a hole
+ * fails if the host's disk is full.
+ */
+const mountOptions = 'noatime,nodiscard,nosuid,nodev';
+
+function discardLimitOf(device: string, file = 'discard_max_bytes'): string {
+  return join('/sys/block', basename(device), 'queue', file);
+}
+
+/** Returns warnings. */
+export async function mountFileSystem(root: string, settings: PoolSettings, point: string): Promise<readonly string[]> {
+  if (settings.kind === 'device') {
+    // The name of a device may change at a boot.
+    const named = (await run('blkid', '-p', '-s', 'UUID', '-o', 'value', settings.device).catch(() => '')).trim();
+    const source = named === settings.uuid ? settings.device : `UUID=${settings.uuid}`;
+    await run('mount', '-t', 'btrfs', '-o', 'noatime,nosuid,nodev', source, point);
+    return [];
+  }
+  const file = poolFileOf(root);
+  const warnings: string[] = [];
+  // A copy of the file may have holes.
+  await run('fallocate', '--length', String(statSync(file).size), file).catch((error) =>
+    warnings.push(`${file} has holes, so a full disk can interrupt the pool: ${errorText(error)}`),
+  );
+  // The kernel frees a loop device of mount(8) when it is unmounted.
+  await run('mount', '-t', 'btrfs', '-o', `loop,${mountOptions}`, file, point);
+  const { source } = mountOf(point);
+  // Without direct I/O, all data is cached twice. Not all disks allow it.
+  await run('losetup', '--direct-io=on', source).catch(() => {});
+  try {
+    // fstrim(8) discards whatever the mount options say.
+    writeFileSync(discardLimitOf(source), '0');
+  } catch (error) {
+    warnings.push(`discards cannot be switched off on ${source}, so do not run fstrim on ${root}: ${errorText(error)}`);
+  }
+  return warnings;
+}
+
+export async function unmountFileSystem(point: string): Promise<void> {
+  const { source } = mountOf(point);
+  const isLoop = /^\/dev\/loop\d+$/.test(source);
+  const most = isLoop ? readFileSync(discardLimitOf(source, 'discard_max_hw_bytes'), 'utf8') : null;
+  await run('umount', '--recursive', point);
+  try {
+    // The limit would stay for the next user of the device. One that is still attached needs it.
+    if (most !== null && !existsSync(join('/sys/block', basename(source), 'loop')))
+      writeFileSync(discardLimitOf(source), most);
+  } catch {
+    // Newer kernels reset it themselves, and refuse this.
+  }
+}
+
+export function isPoolMounted(root: string): boolean {
+  const { point, type } = mountOf(root);
+  return type === 'btrfs' && point === realpathSync(root);
+}
+
+export function bindPlainVolumes(root: string): void {
+  const plain = plainFolderOf(root);
+  for (const app of folderNames(plain).filter((name) => !name.startsWith('.'))) {
+    for (const name of folderNames(join(plain, app))) {
+      mkdirSync(dirname(join(root, app, name)), { recursive: true, mode: 0o700 });
+      bindPlain(join(root, app, name));
+    }
+  }
+}
+
+/** Does nothing on a host without a pool. Returns warnings. */
+export async function mountPool(root: string): Promise<readonly string[]> {
+  const settings = readPoolSettings(root);
+  if (settings === null || settings.kind === 'none') return [];
+  const warnings = isPoolMounted(root) ? [] : await mountFileSystem(root, settings, root);
+  bindPlainVolumes(root);
+  return warnings;
+}
+
+export async function unmountPool(root: string): Promise<void> {
+  const kind = readPoolSettings(root)?.kind ?? 'none';
+  if (kind !== 'none' && isPoolMounted(root)) await unmountFileSystem(root);
+}

@@ -1,0 +1,116 @@
+// Runs the programs that work on disks.
+import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { systemPath } from '../../../lithos/volumes/pool.ts';
+import { KeeperError } from './api.ts';
+
+export interface Started {
+  readonly child: ChildProcess;
+  /** Rejects unless the program succeeds. */
+  readonly done: Promise<void>;
+}
+
+/** `name` stands for the program in errors. */
+export function start(
+  words: readonly string[],
+  input: Readable | 'pipe' | 'ignore' = 'ignore',
+  name = words[0],
+): Started {
+  const [program = '', ...rest] = words;
+  const stdio: StdioOptions = [input, 'pipe', 'pipe'];
+  const child = spawn(program, rest, { stdio, env: { PATH: systemPath, LC_ALL: 'C' } });
+  let said = '';
+  child.stderr?.on('data', (chunk: Buffer) => {
+    said = (said + chunk.toString()).slice(-600);
+  });
+  const done = new Promise<void>((resolve, reject) => {
+    child.on('error', ({ code }: NodeJS.ErrnoException) =>
+      reject(new KeeperError('unsupported', `${program} cannot be started (${code})`)),
+    );
+    child.on('close', (code, signal) => {
+      const reason = said.trim().replaceAll('\n', '; ') || `ended with ${signal ?? code}`;
+      if (code === 0) resolve();
+      else reject(new KeeperError(/No space left|quota exceeded/.test(said) ? 'full' : 'failed', `${name}: ${reason}`));
+    });
+  });
+  done.catch(() => {});
+  return { child, done };
+}
+
+/** Returns the output. */
+export async function run(...words: readonly string[]): Promise<string> {
+  const { child, done } = start(words);
+  const [output] = await Promise.all([text(child.stdout as Readable), done]);
+  return output;
+}
+
+/** The output of the last program, without its first `skip` bytes. It ends only if all programs succeed. */
+export function outputOf(programs: readonly Started[], skip = 0): Readable {
+  // Node.js discards the output of a program that ends before anything listens to it.
+  const output = ((programs.at(-1) as Started).child.stdout as Readable).on('readable', () => {});
+  async function* chunks(): AsyncGenerator<Buffer> {
+    let left = skip;
+    for await (const chunk of output as AsyncIterable<Buffer>) {
+      if (left < chunk.length) yield chunk.subarray(left);
+      left = Math.max(0, left - chunk.length);
+    }
+    for (const { done } of programs) await done;
+  }
+  return Readable.from(chunks(), { objectMode: false }).on('close', () => {
+    output.destroy();
+    for (const { child } of programs) child.kill('SIGKILL');
+  });
+}
+
+/** A hostile stream can make its reader wait forever, for example on a FIFO. */
+const stallMs = 10 * 60_000;
+
+/** Writes to the input of a program, and returns when it has ended. An error of `chunks` takes precedence. */
+export async function feed({ child, done }: Started, chunks: AsyncIterable<Buffer>): Promise<void> {
+  const stall = setTimeout(() => child.kill('SIGKILL'), stallMs);
+  let failure: unknown = null;
+  async function* watched(): AsyncGenerator<Buffer> {
+    const source = chunks[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const next = await source.next().catch((error: unknown) => {
+          failure = error;
+          child.kill('SIGKILL');
+          throw error;
+        });
+        if (next.done) return;
+        stall.refresh();
+        yield next.value;
+      }
+    } finally {
+      await source.return?.();
+    }
+  }
+  child.stdout?.resume();
+  const [, ended] = await Promise.allSettled([pipeline(watched(), child.stdin as NodeJS.WritableStream), done]);
+  clearTimeout(stall);
+  if (failure !== null) throw failure;
+  if (ended.status === 'rejected') throw ended.reason;
+}
+
+/** Kernels before 5.10 ignore the option, so the script checks it. */
+const confine = `mount --bind -o nosymfollow,nodev,nosuid "$1" "$2" || exit
+findmnt -no VFS-OPTIONS "$2" | grep -q nosymfollow || { echo 'this needs Linux 5.10 or newer' >&2; exit 1; }
+shift 2; exec "$@"`;
+
+/** The words that run a program with `folder` mounted on `view`, where no symbolic link is followed and no device opens. */
+export function confined(folder: string, view: string, words: readonly string[]): readonly string[] {
+  return ['unshare', '--mount', 'sh', '-c', confine, 'sh', folder, view, ...words];
+}
+
+/** Returns when all changes of the file system are on its disk. */
+export async function syncDisk(path: string): Promise<void> {
+  await run('sync', '-f', path);
+}
+
+/** `to` must exist. */
+export async function copyFiles(from: string, to: string): Promise<void> {
+  await run('cp', '-a', '--reflink=auto', '-T', `${from}/.`, to);
+}

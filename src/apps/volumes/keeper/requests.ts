@@ -1,0 +1,106 @@
+// Checks the arguments of calls. They come from the agent, which passes on what other hosts have sent.
+import { volumeIdPattern } from '../../../lithos/volumes/record.ts';
+import { appIdCount } from '../../model/app-sandbox.ts';
+import { type Keeper, KeeperError, type SnapshotMeta, snapshotIdPattern, snapshotReasons } from './api.ts';
+import { isVolumeName } from './store.ts';
+
+type Check = (value: unknown) => boolean;
+
+const text =
+  (pattern: RegExp): Check =>
+  (value) =>
+    typeof value === 'string' && pattern.test(value);
+const whole =
+  (least: number, most = Number.MAX_SAFE_INTEGER): Check =>
+  (value) =>
+    Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most;
+const oneOf =
+  (...values: readonly unknown[]): Check =>
+  (value) =>
+    values.includes(value);
+const optional =
+  (check: Check): Check =>
+  (value) =>
+    value === undefined || check(value);
+const nullable =
+  (check: Check): Check =>
+  (value) =>
+    value === null || check(value);
+const list =
+  (check: Check): Check =>
+  (value) =>
+    Array.isArray(value) && value.length <= 1000 && value.every(check);
+const fields =
+  (checks: Readonly<Record<string, Check>>): Check =>
+  (value) =>
+    typeof value === 'object' &&
+    value !== null &&
+    Object.entries(checks).every(([key, check]) => check((value as Readonly<Record<string, unknown>>)[key]));
+
+const volume: Check = (value) => typeof value === 'string' && isVolumeName(value);
+const id = text(snapshotIdPattern);
+const line = text(/^\P{Cc}{1,300}$/u);
+const reason = oneOf(...snapshotReasons);
+const flag = optional(oneOf(true));
+const time = whole(0, 8.64e15);
+const identity = { id: text(volumeIdPattern), generation: whole(1) };
+const owner: Check = (value) => list(whole(0, 2 ** 32))(value) && (value as readonly unknown[]).length === 2;
+const meta = fields({
+  id,
+  atMs: time,
+  reason,
+  release: optional(line),
+  volume: nullable(fields(identity)),
+  origin: text(/^\P{Cc}{0,300}$/u),
+  usedAtMs: optional(time),
+  content: fields({ owner: optional(owner), hadRoot: flag, former: optional(list(owner)), fresh: flag }),
+  firstId: whole(0, 2 ** 32 - appIdCount),
+});
+const transfer = { parent: optional(id), offset: optional(whole(0)) };
+
+const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
+  list: [],
+  snapshot: [list(volume), fields({ reason, label: optional(line), release: optional(line), hold: optional(line) })],
+  send: [volume, fields({ snapshot: id, ...transfer })],
+  received: [volume, fields({ snapshot: id, ...transfer })],
+  receive: [volume, fields({ meta, ...transfer })],
+  export: [volume, fields({ snapshot: optional(id), path: optional(text(/^[^\0]{0,4096}$/)) })],
+  import: [volume, fields({ meta: optional(meta), label: optional(line) })],
+  promote: [volume, fields({ snapshot: id, ...identity, keepAs: optional(oneOf('restore', 'diverged')), plain: flag })],
+  hold: [volume, line, list(id)],
+  release: [volume, line],
+  limit: [volume, nullable(whole(1))],
+  rename: [volume, volume],
+  retire: [volume, fields({ generation: whole(0), keepAs: oneOf('move', 'diverged') })],
+  remove: [volume],
+  unremove: [volume],
+  discard: [volume, id],
+};
+
+export function checkCall(method: string, values: unknown): asserts method is keyof Keeper {
+  if (!Object.hasOwn(signatures, method)) throw new KeeperError('invalid', `the keeper has no operation ${method}`);
+  const checks = signatures[method as keyof Keeper];
+  if (!Array.isArray(values) || values.length !== checks.length)
+    throw new KeeperError('invalid', `${method} takes ${checks.length} argument(s)`);
+  const wrong = checks.findIndex((check, index) => !check(values[index]));
+  if (wrong >= 0)
+    throw new KeeperError('invalid', `${method} cannot take ${JSON.stringify(values[wrong]).slice(0, 400)}`);
+}
+
+/** Leaves out all other fields, so that a sender cannot hold a snapshot or add keys to a record. */
+export function metaFields(given: SnapshotMeta): SnapshotMeta {
+  const { id, atMs, reason, release, volume, origin, usedAtMs, firstId } = given;
+  const { owner, hadRoot, former, fresh } = given.content;
+  return {
+    ...{ id, atMs, reason, origin, firstId },
+    ...(release !== undefined && { release }),
+    ...(usedAtMs !== undefined && { usedAtMs }),
+    volume: volume && { id: volume.id, generation: volume.generation },
+    content: {
+      ...(owner && { owner }),
+      ...(hadRoot && { hadRoot }),
+      ...(former && { former }),
+      ...(fresh && { fresh }),
+    },
+  };
+}

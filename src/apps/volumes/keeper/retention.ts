@@ -1,0 +1,81 @@
+// Decides which snapshots of a volume are deleted.
+import type { Snapshot, SnapshotReason } from './api.ts';
+
+const minute = 60_000;
+const hour = 60 * minute;
+export const weekMs = 7 * 24 * hour;
+
+/** Up to each age, the last snapshot of each period stays. That makes 75 for a volume that always changes. */
+const tiers = [
+  { ageMs: 15 * minute, periodMs: minute },
+  { ageMs: 2 * hour, periodMs: 10 * minute },
+  { ageMs: 24 * hour, periodMs: hour },
+  { ageMs: Number.POSITIVE_INFINITY, periodMs: 6 * hour },
+] as const;
+
+/** Whoever has asked for a snapshot has this long to use or hold it. */
+const graceMs = 30_000;
+
+/** These have data that may exist nowhere else. */
+const irreplaceable: readonly SnapshotReason[] = ['restore', 'import', 'removal', 'manual'];
+/** These are not thinned, but give way. */
+const landmarks: readonly SnapshotReason[] = ['release', 'move'];
+
+export interface History {
+  /** Oldest first. */
+  readonly snapshots: readonly Snapshot[];
+  /** The id of the snapshot from which the live folder descends. */
+  readonly last: string | null;
+  readonly nowMs: number;
+}
+
+function isMarked({ marks }: Snapshot, reasons: readonly SnapshotReason[], sinceMs: number): boolean {
+  return marks.some(({ reason, atMs }) => reasons.includes(reason) && atMs > sinceMs);
+}
+
+/** Whether it stays even if the disk is full. */
+function isProtected(snapshot: Snapshot, { snapshots, last, nowMs }: History): boolean {
+  const { holds, removedAtMs, volume, id } = snapshot;
+  if (holds.length > 0) return true;
+  if (removedAtMs !== undefined && nowMs - removedAtMs >= weekMs) return false;
+  if (isMarked(snapshot, ['diverged'], Number.NEGATIVE_INFINITY)) return true;
+  if (isMarked(snapshot, irreplaceable, nowMs - weekMs)) return true;
+  if (volume === null) return false;
+  const related = snapshots.filter((each) => each.volume?.id === volume.id && each.removedAtMs === removedAtMs);
+  // The live folder has all that its own snapshots have.
+  const live = related.find((each) => each.id === last);
+  if (live?.volume?.generation === volume.generation) return false;
+  // Clocks differ, so the order of arrival counts as well.
+  const peers = related.filter((each) => each.volume?.generation === volume.generation);
+  const arrived = peers.reduce((a, b) => ((b.receivedAtMs ?? b.atMs) >= (a.receivedAtMs ?? a.atMs) ? b : a));
+  if (id !== peers.at(-1)?.id && id !== arrived.id) return false;
+  // The end of a generation may have writes that the next one lacks.
+  const later = related.filter((each) => (each.volume?.generation ?? 0) > volume.generation);
+  return later.every((each) => nowMs - (each.receivedAtMs ?? each.atMs) < weekMs);
+}
+
+function periodOf(atMs: number, nowMs: number): string {
+  const { periodMs } = tiers.find(({ ageMs }) => nowMs - atMs < ageMs) ?? tiers[3];
+  return `${periodMs} ${Math.floor(atMs / periodMs)}`;
+}
+
+/** The snapshots that are due for deletion. */
+export function expired(history: History): readonly Snapshot[] {
+  const { snapshots, last, nowMs } = history;
+  return snapshots.filter((snapshot, index) => {
+    const { id, atMs, removedAtMs, receivedAtMs = atMs } = snapshot;
+    if (isProtected(snapshot, history)) return false;
+    if (removedAtMs !== undefined && nowMs - removedAtMs >= weekMs) return true;
+    if (id === last || nowMs - receivedAtMs < graceMs || isMarked(snapshot, landmarks, nowMs - weekMs)) return false;
+    // A snapshot shows the volume up to the next one, however long it was idle.
+    const next = snapshots[index + 1];
+    if (next === undefined) return snapshot.volume === null && isMarked(snapshot, ['import'], Number.NEGATIVE_INFINITY);
+    return nowMs - next.atMs >= weekMs || periodOf(next.atMs, nowMs) === periodOf(atMs, nowMs);
+  });
+}
+
+/** The snapshots that may be deleted to free space, in that order. */
+export function expendable(history: History): readonly Snapshot[] {
+  const rank = (snapshot: Snapshot): number => Number(isMarked(snapshot, landmarks, history.nowMs - weekMs));
+  return history.snapshots.filter((each) => !isProtected(each, history)).sort((a, b) => rank(a) - rank(b));
+}

@@ -1,0 +1,75 @@
+// Offers the operations on a unix socket, in the form that client.ts describes.
+import { once } from 'node:events';
+import { chmodSync, rmSync } from 'node:fs';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { PassThrough, type Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { errorText } from '../../../base/error-text.ts';
+import { parseJson } from '../../../base/json.ts';
+import { containerAddon, isFailure } from '../../../native/container.ts';
+import { type Exported, KeeperError, type KeeperErrorCode } from './api.ts';
+import { metaHeader } from './client.ts';
+import type { Operations } from './keeper.ts';
+import { checkCall } from './requests.ts';
+
+function userOf({ socket }: IncomingMessage): number | null {
+  const { _handle: handle } = socket as unknown as { readonly _handle?: { readonly fd: number } };
+  const peer = handle && containerAddon().peerCredentials(handle.fd);
+  return !peer || isFailure(peer) ? null : peer.uid;
+}
+
+function codeOf(error: unknown): KeeperErrorCode {
+  if (error instanceof KeeperError) return error.code;
+  return ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '') ? 'full' : 'failed';
+}
+
+/** The reader may destroy this stream. Destroying the request itself would close the connection before the answer. */
+function bodyOf(asked: IncomingMessage, reply: ServerResponse): Readable {
+  const body = new PassThrough().on('error', () => {});
+  const check = (): void => {
+    if (!asked.readableEnded) body.destroy(new KeeperError('failed', 'the stream was interrupted'));
+  };
+  if (asked.destroyed) check();
+  asked.on('close', check).pipe(body);
+  body.on('close', () => asked.unpipe(body).resume());
+  reply.writeContinue();
+  return body;
+}
+
+async function answer(operations: Operations, asked: IncomingMessage, reply: ServerResponse): Promise<void> {
+  const url = new URL(asked.url ?? '', 'http://keeper');
+  const [method, values] = [url.pathname.replace('/v1/', ''), parseJson(url.searchParams.get('arguments') ?? '[]')];
+  checkCall(method, values);
+  const operation = operations[method] as (...values: readonly unknown[]) => Promise<unknown>;
+  const value = await operation(...(values as readonly unknown[]), () => bodyOf(asked, reply));
+  if (method !== 'send' && method !== 'export') return void reply.end(JSON.stringify({ value }));
+  if (method === 'export') reply.setHeader(metaHeader, encodeURIComponent(JSON.stringify((value as Exported).meta)));
+  const stream = method === 'export' ? (value as Exported).stream : (value as Readable);
+  if (reply.destroyed) return void stream.destroy();
+  reply.flushHeaders();
+  await pipeline(stream, reply);
+}
+
+/** `users` may use it, besides root. */
+export async function serveKeeper(
+  path: string,
+  users: readonly number[],
+  operations: Operations,
+  log: (text: string) => void,
+): Promise<Server> {
+  const handle = (asked: IncomingMessage, reply: ServerResponse): void => {
+    const fail = (error: unknown): void => {
+      // The client of a stream learns only that it is incomplete.
+      if (reply.headersSent) log(`${asked.url?.split('?')[0]}: ${errorText(error)}`);
+      else reply.writeHead(500).end(JSON.stringify({ code: codeOf(error), error: errorText(error) }));
+    };
+    const user = userOf(asked);
+    if (user === 0 || (user !== null && users.includes(user))) answer(operations, asked, reply).catch(fail);
+    else fail(new KeeperError('invalid', `uid ${user ?? 'unknown'} may not use the keeper`));
+  };
+  const server = createServer({ requestTimeout: 0, maxHeaderSize: 2 ** 18 }, handle).on('checkContinue', handle);
+  rmSync(path, { force: true });
+  await once(server.listen(path), 'listening');
+  chmodSync(path, 0o666);
+  return server;
+}

@@ -1,0 +1,219 @@
+// Checks and rewrites a btrfs send stream of version 1 before `btrfs receive` reads it. That program trusts its input:
+// it accepts any path, and takes any subvolume of the file system as a parent or as a source of clones.
+import { appId, appIdCount } from '../../model/app-sandbox.ts';
+import { KeeperError } from './api.ts';
+
+export const streamHeader = Buffer.from('btrfs-stream\0\x01\0\0\0', 'latin1');
+
+/** As in fs/btrfs/send.h of Linux. */
+export const commands = {
+  subvolume: 1,
+  snapshot: 2,
+  mkfile: 3,
+  mkdir: 4,
+  mknod: 5,
+  mkfifo: 6,
+  symlink: 8,
+  rename: 9,
+  link: 10,
+  setXattr: 13,
+  removeXattr: 14,
+  write: 15,
+  clone: 16,
+  chmod: 18,
+  chown: 19,
+  end: 21,
+} as const;
+
+export const attributes = {
+  uuid: 1,
+  transaction: 2,
+  inode: 3,
+  mode: 5,
+  uid: 6,
+  gid: 7,
+  device: 8,
+  xattrName: 13,
+  xattrData: 14,
+  path: 15,
+  pathTo: 16,
+  pathLink: 17,
+  offset: 18,
+  data: 19,
+  cloneUuid: 20,
+  cloneTransaction: 21,
+  clonePath: 22,
+  cloneOffset: 23,
+  cloneLength: 24,
+} as const;
+
+const headerBytes = 10;
+const mostCommandBytes = 64 * 1024;
+
+export interface StreamRules {
+  /** The name and the received UUID of the new subvolume. */
+  readonly name: string;
+  readonly uuid: Buffer;
+  /** Of the parent on this host. Null: the stream must be a full one. */
+  readonly parentUuid: Buffer | null;
+  /** The first id of the app on the sender and on this host. */
+  readonly fromId: number;
+  readonly toId: number;
+}
+
+const crcTable = Uint32Array.from({ length: 256 }, (_, byte) => {
+  let value = byte;
+  for (let bit = 0; bit < 8; bit++) value = value & 1 ? (value >>> 1) ^ 0x82f63b78 : value >>> 1;
+  return value;
+});
+
+/** CRC-32C as btrfs uses it here: it starts with 0, and the result is not inverted. */
+function checksum(bytes: Buffer): number {
+  let crc = 0;
+  for (const byte of bytes) crc = (crcTable[(crc ^ byte) & 0xff] as number) ^ (crc >>> 8);
+  return crc >>> 0;
+}
+
+export function encodeCommand(type: number, values: Iterable<readonly [number, Buffer]>): Buffer {
+  const parts = [...values].flatMap(([key, value]) => {
+    const head = Buffer.alloc(4);
+    head.writeUInt16LE(key, 0);
+    head.writeUInt16LE(value.length, 2);
+    return [head, value];
+  });
+  const command = Buffer.concat([Buffer.alloc(headerBytes), ...parts]);
+  command.writeUInt32LE(command.length - headerBytes, 0);
+  command.writeUInt16LE(type, 4);
+  command.writeUInt32LE(checksum(command), 6);
+  return command;
+}
+
+export function encodeNumber(value: number): Buffer {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64LE(BigInt(value));
+  return bytes;
+}
+
+function refuse(reason: string): never {
+  throw new KeeperError('invalid', `the stream is refused: ${reason}`);
+}
+
+function decode(command: Buffer): Map<number, Buffer> {
+  const values = new Map<number, Buffer>();
+  for (let at = headerBytes; at < command.length; ) {
+    const end = at + 4 > command.length ? Number.POSITIVE_INFINITY : at + 4 + command.readUInt16LE(at + 2);
+    if (end > command.length || values.has(command.readUInt16LE(at))) refuse('a command is malformed');
+    values.set(command.readUInt16LE(at), command.subarray(at + 4, end));
+    at = end;
+  }
+  return values;
+}
+
+function checkPath(bytes: Buffer | undefined): void {
+  const path = bytes?.toString('latin1') ?? '';
+  if (path.startsWith('/') || path.includes('\0') || path.split('/').includes('..'))
+    refuse(`the path ${JSON.stringify(path.slice(0, 200))} leaves the volume`);
+}
+
+/** Ids outside the app's range become its `nobody`, which is how its containers have seen them. */
+export function translateId(id: number, fromId: number, toId: number): number {
+  return toId + appId(id >= fromId ? id - fromId : appIdCount);
+}
+
+/** An ACL has a version of 4 bytes, then entries of a tag, permissions and an id. */
+function translateAcl(acl: Buffer, { fromId, toId }: StreamRules): Buffer {
+  const [namedUser, namedGroup] = [2, 8];
+  const copy = Buffer.from(acl);
+  for (let at = 4; at + 8 <= copy.length; at += 8) {
+    if ([namedUser, namedGroup].includes(copy.readUInt16LE(at)))
+      copy.writeUInt32LE(translateId(copy.readUInt32LE(at + 4), fromId, toId), at + 4);
+  }
+  return copy;
+}
+
+/** The returned function takes each command in turn, and returns what to pass on. */
+function commandFilter(rules: StreamRules): (command: Buffer) => Buffer | null {
+  /** The UUIDs of the sender in hex, and those that replace them. */
+  const sources = new Map<string, Buffer>();
+  return (command) => {
+    const type = command.readUInt16LE(4);
+    const values = decode(command);
+    const value = (key: number, bytes?: number): Buffer => {
+      const found = values.get(key);
+      return found === undefined || found.length !== (bytes ?? found.length) ? refuse('a command is malformed') : found;
+    };
+    const number = (key: number): number => Number(value(key, 8).readBigUInt64LE());
+    const rewritten = (...changes: readonly (readonly [number, Buffer])[]): Buffer => {
+      if (!encodeCommand(type, values).equals(command)) refuse('a checksum is wrong');
+      return encodeCommand(type, new Map([...values, ...changes]));
+    };
+    if (sources.size === 0) {
+      const { name, uuid, parentUuid } = rules;
+      if (type !== (parentUuid === null ? commands.subvolume : commands.snapshot))
+        refuse(parentUuid === null ? 'it is not a full stream' : 'it is not an incremental stream');
+      if (parentUuid !== null) sources.set(value(attributes.cloneUuid, 16).toString('hex'), parentUuid);
+      sources.set(value(attributes.uuid, 16).toString('hex'), uuid);
+      const parent = parentUuid === null ? [] : [[attributes.cloneUuid, parentUuid] as const];
+      return rewritten([attributes.path, Buffer.from(name)], [attributes.uuid, uuid], ...parent);
+    }
+    if (type <= commands.snapshot || type > commands.end) refuse(`it has the command ${type}`);
+    for (const key of [attributes.path, attributes.pathTo, attributes.clonePath]) checkPath(values.get(key));
+    if (type !== commands.symlink) checkPath(values.get(attributes.pathLink));
+    switch (type) {
+      case commands.mknod:
+        // Device 0 is the whiteout of overlayfs, which any user may create.
+        return number(attributes.device) === 0 ? command : refuse('it creates a device');
+      case commands.chown:
+        return rewritten(
+          ...[attributes.uid, attributes.gid].map(
+            (key) => [key, encodeNumber(translateId(number(key), rules.fromId, rules.toId))] as const,
+          ),
+        );
+      case commands.clone: {
+        const source = sources.get(value(attributes.cloneUuid, 16).toString('hex'));
+        return rewritten([attributes.cloneUuid, source ?? refuse('it clones from another volume')]);
+      }
+      case commands.setXattr:
+      case commands.removeXattr: {
+        const name = value(attributes.xattrName).toString('latin1');
+        if (name.startsWith('user.')) return command;
+        // Capabilities, security labels and trusted.* would have a meaning for the host.
+        if (!/^system\.posix_acl_(access|default)$/.test(name)) return null;
+        if (type === commands.removeXattr) return command;
+        return rewritten([attributes.xattrData, translateAcl(value(attributes.xattrData), rules)]);
+      }
+      default:
+        return command;
+    }
+  };
+}
+
+/** Throws at the first command that breaks the rules, and if the stream is incomplete. */
+export async function* filterStream(chunks: AsyncIterable<Buffer>, rules: StreamRules): AsyncGenerator<Buffer> {
+  const filter = commandFilter(rules);
+  let rest: Buffer = Buffer.alloc(0);
+  let phase: 'header' | 'commands' | 'ended' = 'header';
+  for await (const chunk of chunks) {
+    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+    const passed: Buffer[] = [];
+    if (phase === 'header') {
+      if (rest.length < streamHeader.length) continue;
+      if (!rest.subarray(0, streamHeader.length).equals(streamHeader)) refuse('it is not a btrfs stream of version 1');
+      passed.push(streamHeader);
+      rest = rest.subarray(streamHeader.length);
+      phase = 'commands';
+    }
+    while (phase === 'commands' && rest.length >= headerBytes) {
+      const bytes = headerBytes + rest.readUInt32LE(0);
+      if (bytes > mostCommandBytes) refuse('a command is too long');
+      if (bytes > rest.length) break;
+      const command = filter(rest.subarray(0, bytes));
+      if (command !== null) passed.push(command);
+      if (rest.readUInt16LE(4) === commands.end) phase = 'ended';
+      rest = rest.subarray(bytes);
+    }
+    if (phase === 'ended' && rest.length > 0) refuse('it continues after its end');
+    if (passed.length > 0) yield Buffer.concat(passed);
+  }
+  if (phase !== 'ended') refuse('it is incomplete');
+}

@@ -1,0 +1,158 @@
+// Takes snapshots, and finds out whether a volume has changed since its last one.
+import { existsSync, lstatSync } from 'node:fs';
+import { join } from 'node:path';
+import { backingOf, isSubvolume } from '../../../lithos/volumes/pool.ts';
+import { contentOf, inspectVolume, readVolumeRecord } from '../../../lithos/volumes/record.ts';
+import { KeeperError, type Snapshot, type SnapshotMark, type SnapshotMeta, type SnapshotRequest } from './api.ts';
+import { describeSubvolume, lastChanges, snapshotSubvolume } from './btrfs.ts';
+import { appOf, type Context } from './context.ts';
+import { poolObstacle } from './pool.ts';
+import { syncDisk } from './programs.ts';
+import { newSnapshotId } from './store.ts';
+
+/** Why the live folder can have no snapshots, or null. */
+export function obstacleOf(context: Context, volume: string): string | null {
+  const path = context.live(volume);
+  const ofPool = poolObstacle(context.host.root);
+  if (ofPool !== null || isSubvolume(path)) return ofPool;
+  const record = readVolumeRecord(path);
+  return existsSync(backingOf(path)) || (record !== 'unreadable' && record?.plain)
+    ? 'it is a plain folder (snapshots: false)'
+    : 'it is an ordinary folder; run "stellwerk pool convert" on its host';
+}
+
+/** Describes the present files of a folder with a record beside it. */
+export function metaOf(
+  context: Context,
+  volume: string,
+  request: SnapshotRequest,
+  path = context.live(volume),
+): SnapshotMeta {
+  const { host } = context;
+  const record = readVolumeRecord(path);
+  // The record says nothing about a folder that has taken the place of its own.
+  const isOwn = record !== null && record !== 'unreadable' && inspectVolume(path)?.state !== 'copy';
+  const atMs = host.nowMs();
+  return {
+    id: newSnapshotId(atMs),
+    atMs,
+    reason: request.reason,
+    ...(request.release !== undefined && { release: request.release }),
+    volume: isOwn ? { id: record.id, generation: record.generation } : null,
+    origin: host.machineId,
+    ...(isOwn && { usedAtMs: record.usedAtMs }),
+    content: contentOf(record),
+    firstId: host.firstIdOf(appOf(volume)),
+  };
+}
+
+/** Labels of a volume that stays idle would pile up on one snapshot. */
+const mostMarks = 200;
+
+/** Returns the same object if the request leaves no trace. */
+export function marked(snapshot: Snapshot, { reason, label, release, hold }: SnapshotRequest, atMs: number): Snapshot {
+  const isRoutine = label === undefined && (reason === 'timer' || reason === 'copy');
+  const isKnown = label !== undefined && snapshot.marks.some((mark) => mark.label === label);
+  const isHeld = hold === undefined || snapshot.holds.includes(hold);
+  if ((isRoutine || isKnown) && isHeld) return snapshot;
+  const mark: SnapshotMark = {
+    reason,
+    atMs,
+    ...(label !== undefined && { label }),
+    ...(release !== undefined && { release }),
+  };
+  const all = isRoutine || isKnown ? snapshot.marks : [...snapshot.marks, mark];
+  const marks = all.filter((each, index) => each.reason === 'diverged' || index >= all.length - mostMarks);
+  return { ...snapshot, marks, holds: isHeld ? snapshot.holds : [...snapshot.holds, hold] };
+}
+
+export function labelled(context: Context, volume: string, label: string | undefined): Snapshot | undefined {
+  if (label === undefined) return undefined;
+  return context.store
+    .snapshots(volume)
+    .findLast(({ marks, removedAtMs }) => removedAtMs === undefined && marks.some((mark) => mark.label === label));
+}
+
+/** The UUIDs of live subvolumes by path. A subvolume has a device number of its own. */
+const uuids = new Map<string, { readonly key: string; readonly uuid: string }>();
+
+async function uuidOf(path: string, known: ReadonlyMap<string, number>): Promise<string> {
+  const { dev, birthtimeNs } = lstatSync(path, { bigint: true });
+  const [key, cached] = [`${dev} ${birthtimeNs}`, uuids.get(path)];
+  if (cached?.key === key && known.has(cached.uuid)) return cached.uuid;
+  const { uuid } = await describeSubvolume(path);
+  uuids.set(path, { key, uuid });
+  return uuid;
+}
+
+/** The snapshot from which the live folder descends, if it still exists. */
+export function lastOf({ store }: Context, volume: string): Snapshot | null {
+  const { last } = store.notes(volume);
+  return last === undefined ? null : store.find(volume, last.id);
+}
+
+/** Those of these subvolumes that have the files of their last snapshot. */
+export async function unchangedOf(context: Context, volumes: readonly string[]): Promise<readonly string[]> {
+  const { root } = context.host;
+  const sift = async (candidates: readonly string[]): Promise<readonly string[]> => {
+    const changes = candidates.length === 0 ? new Map<string, number>() : await lastChanges(root);
+    const same: string[] = [];
+    for (const volume of candidates) {
+      const { last } = context.store.notes(volume);
+      if (last === undefined || (changes.get(last.uuid) ?? Number.POSITIVE_INFINITY) > last.transaction) continue;
+      if ((await uuidOf(context.live(volume), changes).catch(() => null)) === last.uuid) same.push(volume);
+    }
+    return same;
+  };
+  const candidates = await sift(volumes.filter((volume) => isOfRecord(context, volume)));
+  if (candidates.length === 0) return [];
+  // Writes count only when they are committed. This costs nothing on an idle pool.
+  await syncDisk(root);
+  return sift(candidates);
+}
+
+/** A snapshot of an earlier generation does not stand for the live folder, even with the same files. */
+function isOfRecord(context: Context, volume: string): boolean {
+  const [last, copy] = [lastOf(context, volume), inspectVolume(context.live(volume))];
+  if (last === null || last.removedAtMs !== undefined) return false;
+  const own = copy?.state === 'copy' ? undefined : copy;
+  return last.volume?.id === own?.id && last.volume?.generation === own?.generation;
+}
+
+/** Makes a new snapshot of a subvolume with a record beside it. Call it in the turn of the volume. */
+export function snapshotOf(
+  context: Context,
+  volume: string,
+  path: string,
+  request: SnapshotRequest,
+  more: Partial<Snapshot> = {},
+): Promise<Snapshot> {
+  const meta = metaOf(context, volume, request, path);
+  return context.store.withWork(async (work) => {
+    await snapshotSubvolume(path, join(work, 'data'), 'read-only');
+    const snapshot: Snapshot = { ...meta, kind: 'subvolume', marks: [], holds: [], ...more };
+    return context.store.add(volume, work, marked(snapshot, request, meta.atMs));
+  });
+}
+
+/** Call it in the turn of the volume. */
+export async function takeSnapshot(context: Context, volume: string, request: SnapshotRequest): Promise<Snapshot> {
+  const { store, host } = context;
+  const path = context.live(volume);
+  const answer = (snapshot: Snapshot): Snapshot => {
+    const next = marked(snapshot, request, host.nowMs());
+    return next === snapshot ? snapshot : store.write(volume, next);
+  };
+  const known = labelled(context, volume, request.label);
+  if (known !== undefined) return answer(known);
+  if (!existsSync(path)) throw new KeeperError('missing', `${volume} has no folder on this host`);
+  const obstacle = obstacleOf(context, volume);
+  if (obstacle !== null) throw new KeeperError('unsupported', `${volume} can have no snapshots: ${obstacle}`);
+  const last = lastOf(context, volume);
+  if (last !== null && (await unchangedOf(context, [volume])).length > 0) return answer(last);
+  const { uuid } = await describeSubvolume(path);
+  const snapshot = await snapshotOf(context, volume, path, request);
+  const { createdIn } = await describeSubvolume(store.dataOf(volume, snapshot.id));
+  store.note(volume, { last: { id: snapshot.id, uuid, transaction: createdIn } });
+  return snapshot;
+}

@@ -1,0 +1,190 @@
+// What the keeper does by itself: it completes interrupted work, takes and thins timed snapshots, and keeps room free.
+import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { errorText } from '../../../base/error-text.ts';
+import { entriesOf } from '../../../base/folder-entries.ts';
+import { folderNames } from '../../../lithos/volumes/folders.ts';
+import { isOnBtrfs, plainFolderOf, unmountedProblem } from '../../../lithos/volumes/pool.ts';
+import { awaitsSeed } from '../../../lithos/volumes/seed.ts';
+import { deleteTree } from './btrfs.ts';
+import type { Context } from './context.ts';
+import { applyLimit, repairQuotas } from './limits.ts';
+import { completePlan, planOf, unlock } from './live.ts';
+import { bindPlainVolumes, growPool, poolFileOf, readPoolSettings, spaceOf } from './pool.ts';
+import { run, syncDisk } from './programs.ts';
+import { adoptRemovedApps } from './removed-apps.ts';
+import { expendable, expired, type History } from './retention.ts';
+import { lowBytes } from './space.ts';
+import { volumesBelow } from './store.ts';
+import { lastOf, obstacleOf, takeSnapshot, unchangedOf } from './take.ts';
+import { incomingName } from './transfer.ts';
+
+const snapshotEveryMs = 60_000;
+/** After this time, nobody continues a transfer. */
+const incomingMs = 24 * 3600_000;
+
+export class Upkeep {
+  /** The last failure for each volume. */
+  readonly problems = new Map<string, string>();
+  readonly #context: Context;
+  /** The limit that each live folder has got, with the device number of its subvolume. */
+  readonly #limited = new Map<string, string>();
+  /** The device of the file system that was recovered. It changes when the pool is mounted. */
+  #recovered: number | null = null;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Returns when interrupted work is completed. Does nothing while the pool is not mounted. */
+  recover(): Promise<void> {
+    const context = this.#context;
+    const { store, host } = context;
+    if (this.#recovered === statSync(host.root).dev || unmountedProblem(host.root) !== null) return Promise.resolve();
+    return context.inTurn('recovery', async () => {
+      const { dev } = statSync(host.root);
+      if (this.#recovered === dev) return;
+      store.forget();
+      mkdirSync(store.folder, { recursive: true, mode: 0o700 });
+      let isComplete = true;
+      for (const volume of this.#locked()) {
+        await this.#attempt(volume, () => completePlan(context, volume));
+        if (planOf(context.live(volume)) === null) unlock(context.live(volume));
+        else isComplete = false;
+      }
+      if (isComplete) {
+        bindPlainVolumes(host.root);
+        for (const work of [store.folder, plainFolderOf(host.root)].map((folder) => join(folder, '.work')))
+          for (const name of folderNames(work)) await deleteTree(join(work, name));
+        for (const volume of volumesBelow(store.folder)) await store.sweep(volume);
+      }
+      const isFile = readPoolSettings(host.root)?.kind === 'file';
+      if (isFile && statSync(poolFileOf(host.root)).size - spaceOf(host.root).bytes > 2 ** 20)
+        await growPool(host.root, 0).catch((error) => host.log(errorText(error)));
+      this.#recovered = dev;
+    });
+  }
+
+  #locked(): readonly string[] {
+    const { root } = this.#context.host;
+    return folderNames(root)
+      .filter((app) => !app.startsWith('.'))
+      .flatMap((app) =>
+        readdirSync(join(root, app))
+          .flatMap((file) => /^\.(.+)\.locked$/.exec(file)?.slice(1) ?? [])
+          .map((name) => `${app}/${name}`),
+      );
+  }
+
+  async #attempt(volume: string, work: () => Promise<unknown>): Promise<void> {
+    try {
+      await work();
+      this.problems.delete(volume);
+    } catch (error) {
+      if (this.problems.get(volume) !== errorText(error)) this.#context.host.log(`${volume}: ${errorText(error)}`);
+      this.problems.set(volume, errorText(error));
+    }
+  }
+
+  isLow(): boolean {
+    const space = spaceOf(this.#context.host.root);
+    return space.freeBytes < lowBytes(space);
+  }
+
+  #historyOf(volume: string): History {
+    const context = this.#context;
+    const last = existsSync(context.live(volume)) ? (lastOf(context, volume)?.id ?? null) : null;
+    const snapshots = context.store
+      .snapshots(volume)
+      .map((each) => (context.isPinned(volume, each.id) ? { ...each, holds: ['a stream'] } : each));
+    return { snapshots, last, nowMs: context.host.nowMs() };
+  }
+
+  /** Deletes snapshots, the oldest first, until the disk has room again. */
+  async giveWay(): Promise<void> {
+    const context = this.#context;
+    const { store, host } = context;
+    if (unmountedProblem(host.root) !== null) return;
+    if (this.isLow()) await context.grow().catch(() => {});
+    while (this.isLow()) {
+      // btrfs frees the space of deleted snapshots in the background.
+      if (isOnBtrfs(host.root)) {
+        await run('btrfs', 'filesystem', 'sync', host.root);
+        await run('timeout', '60', 'btrfs', 'subvolume', 'sync', host.root).catch(() => {});
+        await syncDisk(host.root);
+        if (!this.isLow()) return;
+      }
+      const [oldest] = volumesBelow(store.folder)
+        .flatMap((volume) =>
+          expendable(this.#historyOf(volume))
+            .slice(0, 1)
+            .map(({ atMs }) => ({ volume, atMs })),
+        )
+        .sort((a, b) => a.atMs - b.atMs);
+      if (oldest === undefined) return;
+      const { volume } = oldest;
+      await context.inTurn(volume, async () => {
+        const candidates = expendable(this.#historyOf(volume));
+        // One at a time would be too slow for a disk that is filling.
+        for (const { id } of candidates.slice(0, Math.ceil(candidates.length / 4))) {
+          await store.delete(volume, id);
+          host.log(`${volume}: the snapshot ${id} is deleted, because ${host.root} is nearly full`);
+        }
+      });
+    }
+  }
+
+  /** Call it several times a minute. */
+  async round(): Promise<void> {
+    const context = this.#context;
+    const { store, host } = context;
+    if (unmountedProblem(host.root) !== null) return;
+    await this.recover();
+    await adoptRemovedApps(context);
+    const live = volumesBelow(host.root).filter((volume) => obstacleOf(context, volume) === null);
+    const old = live.filter((volume) => {
+      const last = lastOf(context, volume);
+      return last === null ? !awaitsSeed(context.live(volume)) : Math.abs(host.nowMs() - last.atMs) >= snapshotEveryMs;
+    });
+    const unchanged = this.isLow() ? old : await unchangedOf(context, old);
+    for (const volume of new Set([...live, ...volumesBelow(store.folder), ...this.#locked()])) {
+      // A long operation on one volume must not delay the others.
+      if (context.isAtWork(volume)) continue;
+      await this.#attempt(volume, () =>
+        context.inTurn(volume, async () => {
+          await completePlan(context, volume);
+          for (const { id } of expired(this.#historyOf(volume))) await store.delete(volume, id);
+          this.#dropLeftovers(volume);
+          if (!live.includes(volume) || !existsSync(context.live(volume))) return;
+          await this.#keepLimit(volume);
+          if (old.includes(volume) && !unchanged.includes(volume))
+            await takeSnapshot(context, volume, { reason: 'timer' });
+        }),
+      );
+    }
+    await repairQuotas(context);
+  }
+
+  async #keepLimit(volume: string): Promise<void> {
+    const context = this.#context;
+    const { dev, birthtimeMs } = lstatSync(context.live(volume));
+    const { limitBytes, last } = context.store.notes(volume);
+    const key = `${dev} ${birthtimeMs} ${last?.uuid} ${limitBytes}`;
+    if (this.#limited.get(volume) === key) return;
+    await applyLimit(context, volume);
+    this.#limited.set(volume, key);
+  }
+
+  #dropLeftovers(volume: string): void {
+    const context = this.#context;
+    const { store, host } = context;
+    if (context.isAtWork(`receive ${volume}`)) return;
+    const incoming = store.path(volume, incomingName);
+    for (const { name } of entriesOf(incoming))
+      if (host.nowMs() - statSync(join(incoming, name)).mtimeMs > incomingMs) rmSync(join(incoming, name));
+    const isUsed =
+      entriesOf(incoming).length > 0 || folderNames(store.path(volume)).some((name) => name !== incomingName);
+    if (!isUsed && store.notes(volume).limitBytes === undefined && !existsSync(context.live(volume)))
+      rmSync(store.path(volume), { recursive: true, force: true });
+  }
+}

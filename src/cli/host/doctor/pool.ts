@@ -1,0 +1,42 @@
+import { join } from 'node:path';
+import { masterOf } from '../../../apps/setup/host-files.ts';
+import { type KeeperList, keeperSocketOf } from '../../../apps/volumes/keeper/api.ts';
+import { keeperClient } from '../../../apps/volumes/keeper/client.ts';
+import { errorText } from '../../../base/error-text.ts';
+import { formatBytes } from '../../../base/quantities.ts';
+import type { Finding } from './finding.ts';
+
+const feature = 'pool';
+
+export function listKept(lithosMaster: string): Promise<KeeperList> {
+  return keeperClient(keeperSocketOf(join(masterOf(lithosMaster).runtimeDir, 'tree.sock'))).list();
+}
+
+export async function poolFinding(lithosMaster: string): Promise<Finding> {
+  try {
+    return findingOf(await listKept(lithosMaster));
+  } catch (error) {
+    const detail = `volumes have no snapshots, copies or backups: ${errorText(error)}`;
+    return { feature, available: false, detail, fix: 'systemctl restart stellwerk-keeper' };
+  }
+}
+
+export function findingOf({ pool, volumes }: KeeperList): Finding {
+  const missing = (what: string, problem: string): Finding => {
+    const [reason, ...fix] = problem.split('; ');
+    return { feature, available: false, detail: `${what}${reason}`, ...(fix.length > 0 && { fix: fix.join('; ') }) };
+  };
+  if (pool.problem !== undefined) return missing('', pool.problem);
+  if (pool.obstacle !== null) return missing('volumes have no snapshots or copies: ', pool.obstacle);
+  const [name, ordinary] = Object.entries(volumes).find(([, { live }]) => live?.obstacle?.includes('convert')) ?? [];
+  if (ordinary?.live?.obstacle) return missing(`${name} has no snapshots or copies: `, ordinary.live.obstacle);
+  const place = { file: 'btrfs in a file', device: 'btrfs on a device', btrfs: "the host's btrfs", none: '' }[
+    pool.kind
+  ];
+  const growth = pool.kind === 'file' ? `, can grow by ${formatBytes(pool.growthBytes)}` : '';
+  return {
+    feature,
+    available: true,
+    detail: `${place}, ${formatBytes(pool.freeBytes)} of ${formatBytes(pool.bytes)} free${growth}`,
+  };
+}

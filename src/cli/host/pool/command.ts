@@ -1,0 +1,60 @@
+import { Command } from 'commander';
+import { withNotes } from '../../../base/command-notes.ts';
+import { attempt } from '../../../client/exits.ts';
+import type { ConvertOptions } from './convert.ts';
+import type { PoolOptions } from './run.ts';
+
+export function poolCommand(): Command {
+  const command = new Command('stellwerk pool').description(
+    'Manage the btrfs file system that gives the volumes of this host snapshots',
+  );
+  const add = (name: string, description: string): Command =>
+    command
+      .command(name)
+      .description(description)
+      .option('-C, --lithos-master <file>', 'master config of lithos (default: as the agent)');
+  const run = () => import('./run.ts');
+  add('convert', 'create the pool and move the volumes into it; stops all containers of this host meanwhile')
+    .option('--device <device>', 'format this empty device, instead of creating a pool file')
+    .option(
+      '--plain <volume>',
+      "keep APP/VOLUME on the host's own file system, or move it there; may be repeated",
+      (name: string, before: readonly string[]) => [...before, name],
+      [],
+    )
+    .option(
+      '--pooled <volume>',
+      'move this plain volume into the pool; may be repeated',
+      (name: string, before: readonly string[]) => [...before, name],
+      [],
+    )
+    .option('-y, --yes', 'do not ask', false)
+    .action((options: ConvertOptions) =>
+      attempt('pool convert', async () => (await import('./convert.ts')).convert(options)),
+    );
+  add(
+    'grow',
+    'enlarge the pool file by 512 MiB, even if the disk is nearly full; or use all of an enlarged device',
+  ).action((options: PoolOptions) => attempt('pool grow', async () => (await run()).grow(options)));
+  add('mount', 'mount the pool; stellwerk-pool.service does this at boot').action((options: PoolOptions) =>
+    attempt('pool mount', async () => (await run()).mount(options)),
+  );
+  add('unmount', 'unmount the pool').action((options: PoolOptions) =>
+    attempt('pool unmount', async () => (await run()).unmount(options)),
+  );
+  add('keep', 'take, send and restore snapshots for the agent; started by stellwerk-keeper.service')
+    .option('--machine-id <hex>', 'identity of this host (default: as the agent)')
+    .action((options: PoolOptions) => attempt('pool keep', async () => (await run()).keep(options)));
+  return withNotes(command, {
+    text: [
+      '"stellwerk setup" creates the pool on a host without volumes, and "stellwerk doctor" reports its state. All of these commands need root, and can be repeated after an interruption.',
+    ],
+    exitStatus: [
+      ['0', 'done'],
+      ['1', 'refused or failed; the message says what to do'],
+      ['2', 'wrong options'],
+    ],
+    examples: [['stellwerk pool convert', 'Give the existing volumes of this host snapshots.']],
+    files: [['/var/lib/stellwerk/volumes.pool', 'the pool file, its settings, and plain volumes']],
+  });
+}

@@ -1,0 +1,87 @@
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { masterOf } from '../../../apps/setup/host-files.ts';
+import { keeperSocketOf } from '../../../apps/volumes/keeper/api.ts';
+import { completeSwitch } from '../../../apps/volumes/keeper/create-pool.ts';
+import { installedHost, volumesRootOf } from '../../../apps/volumes/keeper/installed.ts';
+import { localKeeper } from '../../../apps/volumes/keeper/keeper.ts';
+import {
+  growPool,
+  isPoolMounted,
+  mountPool,
+  readPoolSettings,
+  spaceOf,
+  unmountPool,
+} from '../../../apps/volumes/keeper/pool.ts';
+import { run } from '../../../apps/volumes/keeper/programs.ts';
+import { serveKeeper } from '../../../apps/volumes/keeper/serve.ts';
+import { formatBytes } from '../../../base/quantities.ts';
+import { exits } from '../../../client/exits.ts';
+import type { MasterConfig } from '../../../lithos/config/master.ts';
+import { containerAddon, isFailure } from '../../../native/container.ts';
+
+export interface PoolOptions {
+  readonly lithosMaster?: string;
+  readonly machineId?: string;
+}
+
+export const say = (line: string): void => void process.stderr.write(`${line}\n`);
+
+export async function hostOf(
+  given: PoolOptions,
+): Promise<{ readonly master: MasterConfig; readonly machineId: string }> {
+  if (process.getuid?.() !== 0) throw new Error('this needs root: run it with sudo');
+  process.umask(0o022);
+  const { lithosMaster, machineId } =
+    given.lithosMaster === undefined
+      ? { ...(await import('../setup/agent-config.ts')).readAgentConfig().options, ...given }
+      : { ...given, lithosMaster: given.lithosMaster };
+  return {
+    master: masterOf(lithosMaster),
+    machineId: machineId ?? (await import('../../../agent/access/identity.ts')).readMachineId().id,
+  };
+}
+
+/** Returns the descriptor that has the lock. */
+export function becomeKeeper({ runtimeDir }: MasterConfig): number {
+  mkdirSync(runtimeDir, { recursive: true, mode: 0o755 });
+  const lock = containerAddon().tryLock(join(runtimeDir, 'keeper.lock'));
+  if (lock === null) throw new Error('another keeper, or "stellwerk pool convert", is running on this host');
+  if (isFailure(lock)) throw new Error(lock.message);
+  return lock;
+}
+
+/** Never returns. Any signal may end it, because the next keeper completes its work. */
+export async function keep(options: PoolOptions): Promise<number> {
+  const { master, machineId } = await hostOf(options);
+  becomeKeeper(master);
+  for (const name of readdirSync(master.runtimeDir).filter((each) => each.startsWith('keeper-')))
+    rmSync(join(master.runtimeDir, name), { recursive: true });
+  const keeper = localKeeper(installedHost(master, machineId, say));
+  await serveKeeper(keeperSocketOf(join(master.runtimeDir, 'tree.sock')), master.controlUsers, keeper.operations, say);
+  keeper.start();
+  return new Promise(() => {});
+}
+
+export async function mount(options: PoolOptions): Promise<number> {
+  const root = volumesRootOf((await hostOf(options)).master);
+  await completeSwitch(root);
+  for (const warning of await mountPool(root)) say(warning);
+  return exits.fine;
+}
+
+export async function unmount(options: PoolOptions): Promise<number> {
+  await unmountPool(volumesRootOf((await hostOf(options)).master));
+  return exits.fine;
+}
+
+export async function grow(options: PoolOptions): Promise<number> {
+  const root = volumesRootOf((await hostOf(options)).master);
+  const kind = readPoolSettings(root)?.kind ?? 'none';
+  if (kind === 'none' || !isPoolMounted(root)) throw new Error(`no pool is mounted on ${root}; see "stellwerk doctor"`);
+  if (kind === 'file') await growPool(root, 512 * 2 ** 20);
+  else await run('btrfs', 'filesystem', 'resize', 'max', root);
+  const { bytes, freeBytes } = spaceOf(root);
+  process.stdout.write(`The pool has ${formatBytes(bytes)}, of which ${formatBytes(freeBytes)} are free.\n`);
+  return exits.fine;
+}

@@ -1,0 +1,33 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync } from 'node:fs';
+import { createPool } from '../../../src/apps/volumes/keeper/create-pool.ts';
+import { missingPrograms } from '../../../src/apps/volumes/keeper/pool.ts';
+import { mountsBelowFolder } from '../../../src/lithos/volumes/folders.ts';
+
+export interface TestPool {
+  /** Default: 512 MiB. */
+  readonly bytes?: number;
+  /** Default: it does not grow. */
+  readonly mostBytes?: number;
+}
+
+/** Why no pool can be made here; null: it can. */
+export function poolsObstacle(): string | null {
+  if (process.getuid?.() !== 0) return 'needs root';
+  if (missingPrograms() !== null) return 'needs the packages btrfs-progs and zstd';
+  return existsSync('/dev/loop-control') ? null : 'needs loop devices';
+}
+
+/** Mounts a new pool on a folder of volumes, as `stellwerk setup` does. */
+export async function createTestPool(
+  root: string,
+  { bytes = 512 * 2 ** 20, mostBytes = bytes }: TestPool = {},
+): Promise<void> {
+  mkdirSync(root, { recursive: true });
+  await createPool(root, { bytes, mostBytes }, () => {});
+}
+
+/** The kernel frees the loop device when the last namespace with a copy of the mount has ended. */
+export function detachPool(root: string): void {
+  if (existsSync(root) && mountsBelowFolder(root).length > 0) execFileSync('umount', ['--lazy', root]);
+}
