@@ -98,6 +98,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../host/backup/restore-command.ts')).restoreCommand();
     case 'doctor':
       return (await import('../host/doctor/command.ts')).doctorCommand();
+    case 'pool':
+      return (await import('../host/pool/command.ts')).poolCommand();
     case 'status':
       return (await import('../cluster/status/command.ts')).statusCommand();
     case 'alerts':

@@ -32,6 +32,7 @@ const cluster = {
 const host = {
   setup: 'make this host the first one of a cluster, or let it join one',
   doctor: 'check this host and the installation',
+  pool: 'convert the volumes of this host to btrfs; mount and grow their pool',
   backup: 'save configuration, keys, schedules and state of this host in one file',
   restore: 'restore a backup, on the same or another host',
   agent: 'daemon of a node: monitoring and scheduling, gossip, HTTP, web UI',
