@@ -140,6 +140,8 @@ export interface ExportRequest {
   readonly snapshot?: string;
   /** A file or folder in the volume. The names in the stream begin with it. */
   readonly path?: string;
+  /** For the live folder: no container starts with it from now on, and those that have it get this long to end. */
+  readonly waitMs?: number;
 }
 
 export interface Exported {

@@ -12,6 +12,7 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
 import { mountsBelowFolder } from '../../../lithos/volumes/folders.ts';
 import { backingOf, bindPlain, lockPathOf, renameFolder, unbindPlain } from '../../../lithos/volumes/pool.ts';
@@ -30,8 +31,8 @@ export type Plan =
     }
   | { readonly kind: 'rename'; readonly to: string };
 
-/** Refuses while a container has the volume. Call it in the turn of the volume. */
-export async function lock(context: Context, volume: string): Promise<void> {
+/** Refuses if a container still has the volume after `waitMs`. Call it in the turn of the volume. */
+export async function lock(context: Context, volume: string, waitMs = 0): Promise<void> {
   const path = context.live(volume);
   // An earlier plan may have failed, for example on a full disk.
   await completePlan(context, volume);
@@ -42,7 +43,8 @@ export async function lock(context: Context, volume: string): Promise<void> {
   replaceFile(lockPathOf(path), '', { durable: false });
   // The lock comes first, so that no container can start after this answer.
   try {
-    if (await context.host.isBusy(volume)) throw new KeeperError('busy', `a container is using ${volume}`);
+    for (const endMs = performance.now() + waitMs; await context.host.isBusy(volume); await sleep(100))
+      if (performance.now() >= endMs) throw new KeeperError('busy', `a container is using ${volume}`);
   } catch (error) {
     unlock(path);
     throw error;

@@ -64,7 +64,10 @@ const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
   send: [volume, fields({ snapshot: id, ...transfer })],
   received: [volume, fields({ snapshot: id, ...transfer })],
   receive: [volume, fields({ meta, ...transfer })],
-  export: [volume, fields({ snapshot: optional(id), path: optional(text(/^[^\0]{0,4096}$/)) })],
+  export: [
+    volume,
+    fields({ snapshot: optional(id), waitMs: optional(whole(0)), path: optional(text(/^[^\0]{0,4096}$/)) }),
+  ],
   import: [volume, fields({ meta: optional(meta), label: optional(line) })],
   promote: [volume, fields({ snapshot: id, ...identity, keepAs: optional(oneOf('restore', 'diverged')), plain: flag })],
   hold: [volume, line, list(id)],

@@ -62,7 +62,7 @@ function pack({ host }: Context, folder: string, path: string, firstId: number):
 export async function exportTar(
   context: Context,
   volume: string,
-  { snapshot, path = '' }: ExportRequest,
+  { snapshot, path = '', waitMs }: ExportRequest,
 ): Promise<Exported> {
   const { store } = context;
   if (snapshot !== undefined) {
@@ -73,7 +73,7 @@ export async function exportTar(
   const live = context.live(volume);
   if (['missing', undefined].includes(inspectVolume(live)?.state) || !existsSync(live))
     throw new KeeperError('missing', `${volume} has no folder on this host`);
-  await lock(context, volume);
+  await lock(context, volume, waitMs);
   try {
     const meta = metaOf(context, volume, { reason: 'move' });
     return { meta, stream: pack(context, live, path, meta.firstId).on('close', () => unlock(live)) };
