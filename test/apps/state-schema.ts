@@ -246,6 +246,8 @@ const app = record<AppState>({
   removing: flag,
   wipe: flag,
   was_wiped: flag,
+  renamed: optional(table(text)),
+  dropped: optional(table(number)),
   removed: flag,
   releases: list(keptRelease),
   specs: table(release),

@@ -19,6 +19,7 @@ export type AppAction = { readonly by?: string } & (
   | { readonly action: 'keep-run' | 'end-run'; readonly container: string }
   | MoveAction
   | PromoteAction
+  | NamingAction
   /** Makes the hosts read their volumes again. The next `move` waits for that. */
   | { readonly action: 'survey' }
 );
@@ -52,6 +53,13 @@ export interface PromoteAction {
   /** The ids for volumes that the state does not have. Default: new ones. */
   readonly ids?: Readonly<Record<string, string>>;
 }
+
+/** They change only the state. `stellwerk volume` asks the keepers to change the folders. */
+export type NamingAction = { readonly volume: string } & (
+  | { readonly action: 'rename-volume'; readonly to: string }
+  | { readonly action: 'remove-volume' }
+  | { readonly action: 'reinstate-volume'; readonly host: string }
+);
 
 /** Buttons of the role `hosts`. */
 export type HostsAction =

@@ -60,6 +60,10 @@ export interface AppState {
   readonly wipe?: true;
   /** Volumes of the app have been deleted, so a new release does not adopt the copies that hosts still have. */
   readonly was_wiped?: true;
+  /** The present name of a volume by a former one. No program gets a new volume under the former name. */
+  readonly renamed?: Table<string>;
+  /** By the name of a removed volume: the last release from before that. These releases do not get a new volume. */
+  readonly dropped?: Table<number>;
   readonly removed?: true;
   readonly releases: readonly KeptRelease[];
   /** The releases in use, by `rNUMBER`. */

@@ -17,7 +17,7 @@ export interface AuditEntry {
 }
 
 /** Other fields are left out, because a scheduler of the user may take confidential values. */
-const buttonFields = ['role', 'action', 'release', 'to', 'process', 'instances', 'host', 'volumes'];
+const buttonFields = ['role', 'action', 'release', 'to', 'process', 'instances', 'host', 'volume', 'volumes'];
 
 /** Describes the body of an action: `role=shop action=rollback to=7`. */
 export function buttonOf(body: unknown): Pick<AuditEntry, 'command'> {

@@ -6,6 +6,7 @@ import instances from '../../apps/policy/apps/instances.lua';
 import jobs from '../../apps/policy/apps/jobs.lua';
 import leftovers from '../../apps/policy/apps/leftovers.lua';
 import move from '../../apps/policy/apps/move.lua';
+import naming from '../../apps/policy/apps/naming.lua';
 import once from '../../apps/policy/apps/once.lua';
 import place from '../../apps/policy/apps/place.lua';
 import plan from '../../apps/policy/apps/plan.lua';
@@ -58,6 +59,7 @@ const appSteps = {
   jobs,
   leftovers,
   move,
+  naming,
   once,
   place,
   plan,

@@ -5,6 +5,7 @@ local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
 local leftovers = require 'stellwerk/apps/leftovers'
 local move = require 'stellwerk/apps/move'
+local naming = require 'stellwerk/apps/naming'
 local place = require 'stellwerk/apps/place'
 local plan = require 'stellwerk/apps/plan'
 local promote = require 'stellwerk/apps/promote'
@@ -29,7 +30,10 @@ end
 local function kept_release(round, app, number)
   local release = releases.find(app, number)
   local spec = release and (releases.spec(app, number) or releases.file(round, app.name, release.id))
-  if spec and not shape.problem(spec) then return spec end
+  if spec and not shape.problem(spec) then
+    local problem = naming.problem(app, spec, number)
+    return not problem and spec or nil, problem and { error = problem }
+  end
   local kept = func.map(func.filter(app.releases, function(each) return each.served end), function(each) return 'r' .. each.number end)
   return nil, refusal('%s has no release r%s. It has: %s.', app.name, tostring(number), kept[1] and table.concat(kept, ', ') or 'none')
 end
@@ -154,6 +158,7 @@ function of_app.remove(round, app, button)
 end
 
 of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
+of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
 
 function of_app.run(round, app, button)
   local number = button.release or app.release
@@ -205,7 +210,7 @@ local function name_problem(round, name)
 end
 
 --- The volumes of a removed app remain.
-local of_removed_app = { remove = true, move = true, survey = true }
+local of_removed_app = { remove = true, move = true, survey = true, ['rename-volume'] = true, ['remove-volume'] = true, ['reinstate-volume'] = true }
 
 local function on_app(round, name, button)
   local app, action = round.apps[name] or new_app(name), button.action

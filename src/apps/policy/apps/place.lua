@@ -37,6 +37,8 @@ function place.obstacle(app, program, host)
   for _, volume in ipairs(program.volumes or {}) do
     local home = app.volumes[volume]
     if home and home ~= host.name then return ('the volume "%s" is on %s'):format(volume, home) end
+    local renamed = not home and (app.renamed or {})[volume]
+    if renamed and app.volumes[renamed] then return ('the volume "%s" is now called "%s": deploy with that name'):format(volume, renamed) end
   end
   local lost = place.lost_volume(app, program)
   if lost then return ('the volume "%s" is lost: restore it, or see stellwerk move --help'):format(lost) end

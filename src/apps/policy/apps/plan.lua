@@ -5,6 +5,7 @@ local instances = require 'stellwerk/apps/instances'
 local json = require 'stellwerk/json'
 local leftovers = require 'stellwerk/apps/leftovers'
 local once = require 'stellwerk/apps/once'
+local naming = require 'stellwerk/apps/naming'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
@@ -119,7 +120,7 @@ function plan.of(round, app, spec, bytes)
     local planned, ambiguity = with_existing(round, app, spec, result.warnings)
     local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)
-    result.refusal = secrets.refusal(app.name, spec) or router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place
+    result.refusal = secrets.refusal(app.name, spec) or naming.problem(app, spec) or router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place
       or one_off_problem(round, app, spec) or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
   end
   return result
