@@ -64,7 +64,8 @@ async function upload(body: string, token: string): Promise<number> {
 function expectCounts(...counts: readonly number[]): Promise<void> {
   const pages = () =>
     Promise.all(['documents', 'total'].map(async (page) => (await cluster.entry.http(`${url}/${page}`)).body));
-  const list = counts.map((count, index) => `${index + 1}: ${count} words\n`).join('');
+  // After a crash, PostgreSQL skips some values of a sequence.
+  const list = expect.stringMatching(`^${counts.map((count) => `\\d+: ${count} words\n`).join('')}$`);
   return expect.poll(pages, patiently).toEqual([list, `${counts.reduce((sum, count) => sum + count)}\n`]);
 }
 
