@@ -76,6 +76,11 @@ describe('mounts', () => {
     expect(configOf(content.processes.web).readOnlyPaths).toEqual(['/init.d', '/data/a']);
   });
 
+  it('belong to the program if they are the first content of its volume', async () => {
+    const { files } = await buildDb('user: db\nmounts: {/seeded: init}\nvolumes: {/seeded: s}');
+    expect(files.find(({ path }) => path === '/seeded/more/2.sql')).toMatchObject({ uid: 70, gid: 71 });
+  });
+
   it('can keep a path of the image', async () => {
     const { files } = await buildDb('mounts: {/etc: init, /etc/db.conf: "image:/etc/db.conf"}');
     expect(files.find(({ path }) => path === '/etc/db.conf')?.size).toBe('of the image'.length);

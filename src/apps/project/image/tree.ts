@@ -104,6 +104,16 @@ export class Tree {
     ];
   }
 
+  /** Gives an owner to the entries below a folder that have none, such as the files of the project. */
+  own(folder: string, uid: number, gid: number): void {
+    const top = toBytes(this.resolve(folder));
+    for (const [path, item] of this.items) {
+      if (!path.startsWith(`${top}/`) || item.attributes !== undefined) continue;
+      const mode = item.kind === 'file' && !item.isExecutable ? 0o644 : 0o755;
+      this.items.set(path, { ...item, attributes: { uid, gid, mode, mtime: 0 } });
+    }
+  }
+
   /** Hides what was at the path, as a mount would. The paths of `items` are relative to it, and the first is empty. */
   replace(path: string, items: Items): void {
     const top = toBytes(this.resolve(path));

@@ -27,6 +27,8 @@ export function volumesOf(
     const { name, ...part } = volumeUseOf(use);
     const value = { path: `/volumes/${name}`, mkdir: true, mode: 0o700, user, group, ...part };
     volumes.set(mountPoint(`volumes.${path}`, path), { tag: 'Persistent', value });
+    // The program must be able to change the first content of its volume.
+    if (declared.keys.mounts?.has(path)) tree.own(path, user, group);
   }
   for (const [path, { size, ...rest }] of (declared.keys.tmpfs && choose('tmpfs')) ?? [])
     volumes.set(mountPoint(`tmpfs.${path}`, path), { tag: 'Tmpfs', value: { size: size ?? memory, ...rest } });
