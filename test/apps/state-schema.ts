@@ -97,6 +97,7 @@ const release = record<Release>({
   commit: optional(text),
   note: optional(text),
   source: optional(oneOf('compose')),
+  sourceFiles: optional(list(text)),
   image: text,
   processes: table(releaseProcess),
   prepare: optional(record<Program>(programFields)),

@@ -18,6 +18,8 @@ export interface Release {
   readonly note?: string;
   /** It was converted from a Compose file. */
   readonly source?: 'compose';
+  /** The Compose files, relative to the project. */
+  readonly sourceFiles?: readonly string[];
   /** The image /apps/APP/ID with the files of the project. */
   readonly image: string;
   /** Empty for a static site. */

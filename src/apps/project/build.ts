@@ -127,7 +127,7 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   return {
     content: {
       format: 1,
-      ...(context.project.compose && { source: 'compose' }),
+      ...(context.project.compose && { source: 'compose', sourceFiles: context.project.compose.files }),
       image: imageOf(served).id,
       processes: byName(processes),
       jobs: byName(jobs),

@@ -31,17 +31,21 @@ export async function composeCandidate(from: string, options: ComposeOptions = {
   if (!isChosen && (files.length === 0 || kind === 'vagga' || kind === 'lithos' || namesSource(own.value))) return null;
   const { readStack, hasOwnCode } = await import('./compose/stack.ts');
   const stack = readStack(folder, own, options);
-  const isOnly = isChosen || (kind === null && options.image === undefined);
-  const isPreferred =
-    isOnly || (options.image === undefined && kind !== 'static' && !namesProgram(own.value) && hasOwnCode(stack));
+  const hasImage = options.image !== undefined || hasMainImage(own.value);
+  const isOnly = isChosen || (kind === null && !hasImage);
+  const isPreferred = isOnly || (!hasImage && kind !== 'static' && !namesProgram(own.value) && hasOwnCode(stack));
   return { stack, otherName: isOnly ? null : (own.value.name ?? nameOfFolder(folder)), isPreferred };
 }
 
-/** Such a manifest needs no other file. */
-function namesSource({ image, build, static: served, processes, jobs }: ManifestKeys): boolean {
+function namesSource({ image, build, static: served }: ManifestKeys): boolean {
+  return Boolean(image || build || served);
+}
+
+/** Such a manifest needs no other file. It may also add a process to a Compose project that is deployed. */
+function hasMainImage({ processes, jobs }: ManifestKeys): boolean {
   const web = processes?.get('web');
   const main = web ? [web] : processes === null ? [] : [...processes.values(), ...(jobs?.values() ?? [])];
-  return Boolean(image || build || served) || main.some((each) => each.image || each.build);
+  return main.some((each) => each.image || each.build);
 }
 
 /** Such a manifest was written for the Dockerfile or the source code beside it. */

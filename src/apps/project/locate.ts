@@ -10,6 +10,8 @@ import type { Starter } from './starter/starter.ts';
 
 /** What a build needs of a Compose project, beside its manifest. */
 export interface ComposeSource {
+  /** Relative to the project. */
+  readonly files: readonly string[];
   /** The values of build secrets that come from variables. */
   readonly variables: Readonly<Record<string, string>>;
   /** Whether a mount of the folder `top` leaves out `path`, which is empty or begins with a slash. */

@@ -56,6 +56,7 @@ export function convertStack(stack: Stack, deployed: Deployed, isPreview = false
     environment === undefined || content === undefined ? [] : [[environment, content] as const],
   );
   const compose = {
+    files: loaded.files,
     variables: Object.fromEntries(variables),
     withholds: (top: string, path: string) => path !== '' && withheld.includes(top + path),
   };

@@ -41,7 +41,7 @@ export function deployCommand(): Command {
     )
     .option('--no-cache', 'run all steps of a Dockerfile, also those that have not changed')
     .option('--verbose', 'print the output of all steps of a Dockerfile', false)
-    .option('-y, --yes', 'do not ask before a volume is left unused or a sealed variable is dropped', false)
+    .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
     );

@@ -1,6 +1,8 @@
 // The part of `deploy` that is particular to Compose projects.
+
 import type { Release } from '../../../apps/model/release.ts';
 import type { ComposeCandidate } from '../../../apps/project/candidates.ts';
+import { doubtsOf } from '../../../apps/project/compose/doubts.ts';
 import { type Converted, convertStack, type Deployed, notDeployed } from '../../../apps/project/compose/project.ts';
 import { notesOf, planSettings } from '../../../apps/project/compose/remarks.ts';
 import { webLine } from '../../../apps/project/compose/routing.ts';
@@ -19,7 +21,7 @@ export interface ComposeDeployment {
   readonly nameOrigin: string | null;
   /** Completes the settings for the plan. */
   planned(settings: readonly Setting[]): readonly Setting[];
-  /** Warnings about variables. `old` is the release that serves. */
+  /** Warnings about forgotten options and variables. `old` is the release that serves. */
   doubts(release: Release, old: Release | undefined): readonly string[];
 }
 
@@ -64,7 +66,7 @@ export async function composeDeployment(session: Session, stack: Stack): Promise
     project,
     nameOrigin: stack.loaded.hasName ? conversion.originOf(['name']) : null,
     planned: (settings) => planSettings(settings, conversion, project.manifest),
-    doubts: (release, old) => [...lostVariables(release, old), ...partlyOverridden(project, release)],
+    doubts: (release, old) => doubtsOf(stack.loaded, project, release, old),
   };
 }
 
@@ -88,26 +90,4 @@ async function askForWeb({ report }: Session, { choices }: Converted): Promise<s
     report.note(`Later deployments keep this choice. To state it in the project, add to ${chosen.name}:  ${webLine}`);
     return chosen.process;
   }
-}
-
-/** A checkout without its .env would replace passwords with defaults or with nothing. */
-function lostVariables({ processes, secrets }: Release, old: Release | undefined): readonly string[] {
-  return Object.entries(processes).flatMap(([name, { sealed = {} }]) => {
-    const lost = Object.keys(old?.processes[name]?.sealed ?? {}).filter((each) => !(each in sealed || each in secrets));
-    return lost.length === 0
-      ? []
-      : `${name} no longer gets ${lost.join(', ')} from an env file or the environment. Is .env missing on this machine?`;
-  });
-}
-
-/** This machine cannot read a secret, so it cannot put it into another value. */
-function partlyOverridden({ manifest }: Project, { secrets }: Release): readonly string[] {
-  return manifest.processes.flatMap(({ name, sealed }) =>
-    [...(sealed?.environ ?? [])].flatMap(([variable, { masked }]) => {
-      const used = Object.keys(secrets).find((secret) => masked.includes(`\${${secret}}`));
-      return used === undefined || variable in secrets
-        ? []
-        : `${variable} of ${name} has the value of ${used} on this machine, not the secret of that name. Set ${variable} as a secret too.`;
-    }),
-  );
 }

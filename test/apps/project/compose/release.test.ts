@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { composeCandidate } from '../../../../src/apps/project/candidates.ts';
+import { doubtsOf } from '../../../../src/apps/project/compose/doubts.ts';
 import { planSettings } from '../../../../src/apps/project/compose/remarks.ts';
 import { manifestLines } from '../../../../src/cli/apps/compose-manifest.ts';
 import { settingsLines } from '../../../../src/cli/apps/deploy/plan-text.ts';
@@ -92,10 +93,23 @@ secrets: {token: {file: token.txt}}
       web: 'image: ./app.tar, ports: ["80:80"], environment: [A=1], tmpfs: [/run]',
       Job_1: 'image: ./app.tar, command: serve',
     });
-    const { source, ...content } = (await release(text)).content;
+    const { source, sourceFiles, ...content } = (await release(text)).content;
     const printed = manifestLines((await convert(text)).stack).join('\n');
     expect((await build(printed)).content).toEqual(content);
-    expect(await composeCandidate(folder)).toBeNull();
+    expect((await composeCandidate(folder))?.isPreferred).toBe(false);
+  });
+
+  it('is doubted if it lacks a file, a profile or a variable of the release that serves', async () => {
+    const old = { ...(await release(stack)).content, sourceFiles: ['prod.yaml'], secrets: {}, app: 'a', by: 'b' };
+    write({ '.env': '' });
+    const text = stack.replace('    command:', '    profiles: [data]\n    command:');
+    const now = { ...(await release(text)).content, secrets: {}, app: 'a', by: 'b' };
+    const { stack: read, project } = await convert(text);
+    expect(doubtsOf(read.loaded, project, now, old)).toEqual([
+      'The app was deployed from prod.yaml, and now from compose.yaml.',
+      'db will be removed. To keep it, add: --profile data',
+      expect.stringMatching(/^web no longer gets URL from an env file/),
+    ]);
   });
 
   it('is refused while a host does not allow the image mode', async () => {
@@ -118,7 +132,7 @@ describe('a folder with a Compose file', () => {
     [{ 'compose.yaml': own, 'index.html': '', 'stellwerk.yaml': 'compose: {files: compose.yaml}' }, true],
     [{ 'compose.yaml': own, 'vagga.yaml': '' }, undefined],
     [{ 'compose.yaml': own, 'stellwerk.yaml': 'image: nginx' }, undefined],
-    [{ 'compose.yaml': own, 'stellwerk.yaml': 'processes: {a: {image: nginx}, b: {run: x}}' }, undefined],
+    [{ 'compose.yaml': own, 'stellwerk.yaml': 'processes: {a: {image: nginx}, b: {run: x}}' }, false],
   ])('and %j prefers it: %s', async (files, expected) => {
     write(files);
     expect((await composeCandidate(folder))?.isPreferred).toBe(expected);
