@@ -28,6 +28,9 @@ const actions = members<AppAction['action']>({
   move: 1,
   survey: 1,
   promote: 1,
+  'rename-volume': 1,
+  'remove-volume': 1,
+  'reinstate-volume': 1,
 });
 
 const phases = members<NonNullable<UpdateState['phase']>>({
