@@ -67,6 +67,7 @@ local release = record {
   commit = optional(any),
   note = optional(any),
   source = optional(name),
+  sourceFiles = optional(list(any)),
   image = id,
   processes = map(name, program {
     instances = optional(whole(0, shape.most_instances)),
