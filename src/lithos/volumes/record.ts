@@ -16,6 +16,8 @@ export interface VolumeIdentity {
 export interface ExpectedVolume extends VolumeIdentity {
   /** A record with an earlier `usedAtMs` is outdated. */
   readonly used?: number;
+  /** The container runs only while the tree has the lease of this name. */
+  readonly lease?: string | undefined;
 }
 
 export interface VolumeRecord extends VolumeIdentity, Ownership {
