@@ -39,5 +39,7 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
     expect([kept?.live, kept?.snapshots.every(({ removedAtMs }) => removedAtMs !== undefined)]).toEqual([null, true]);
     await host.keeper.unremove('shop/data');
     expect(readFileSync(host.path('data/volumes/shop/data/file'), 'utf8')).toBe('kept\n');
+    await output('deploy');
+    expect(await output('exec', '--', 'cat', '/tmp/file')).toContain('kept');
   });
 });

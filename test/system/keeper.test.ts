@@ -198,7 +198,7 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     expect(readdirSync(a.path('shop')).filter((name) => /fast|quick/.test(name))).toEqual([]);
     await a.keeper.unremove('shop/quick');
     expect([a.sh('shop/quick', 'cat file'), isOnBtrfs(a.path('shop/quick'))]).toEqual(['1', false]);
-    expect(inspectVolume(a.path('shop/quick'))).toMatchObject({ state: 'original', id: 'fast', generation: 2 });
+    expect(inspectVolume(a.path('shop/quick'))).toMatchObject({ state: 'restored', id: 'fast', generation: 2 });
   });
 
   it('renames a volume with its snapshots, but not onto another', async () => {
@@ -245,7 +245,7 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     await b.keeper.remove(volume);
     await pass(weekMs - 60_000);
     await b.keeper.unremove(volume);
-    expect([b.sh(volume, 'cat file'), inspectVolume(b.path(volume))?.state]).toEqual(['2', 'original']);
+    expect([b.sh(volume, 'cat file'), inspectVolume(b.path(volume))?.state]).toEqual(['2', 'restored']);
     await b.keeper.remove(volume);
     expect(await pass(weekMs)).toEqual([]);
   });

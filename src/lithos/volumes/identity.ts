@@ -23,7 +23,7 @@ export interface VolumeClaim extends VolumeIdentity {
   /**
    * - `keep`: the existing folder becomes the volume.
    * - `empty`: the volume starts empty. Existing files are set aside as `NAME@TIME`.
-   * - `create`: like `keep` for a folder without a record, otherwise like `empty`.
+   * - `create`: like `keep` for a folder without a record or a restored one, otherwise like `empty`.
    */
   readonly content: 'keep' | 'empty' | 'create';
   /** A new folder is to be on the host's own file system, without snapshots. */
@@ -54,7 +54,7 @@ export function decideClaim(
 ): 'done' | 'keep' | 'empty' | { readonly refusal: string } {
   if (copy?.id === id && (copy.generation ?? 0) >= generation) return 'done';
   const isUnmarked = copy?.state === 'unmarked' || copy?.state === 'empty';
-  const keeps = content === 'keep' || (content === 'create' && isUnmarked);
+  const keeps = content === 'keep' || (content === 'create' && (isUnmarked || copy?.state === 'restored'));
   // A running container keeps the folder that it was started with, whatever has that name now.
   if (holder !== null && !(keeps && (isUnmarked || copy?.state === 'original')))
     return { refusal: `is still used by ${holder}` };

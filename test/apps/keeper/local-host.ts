@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { Keeper, Snapshot } from '../../../src/apps/volumes/keeper/api.ts';
 import { keeperClient } from '../../../src/apps/volumes/keeper/client.ts';
+import type { KeeperHost } from '../../../src/apps/volumes/keeper/context.ts';
 import { type LocalKeeper, localKeeper } from '../../../src/apps/volumes/keeper/keeper.ts';
 import { serveKeeper } from '../../../src/apps/volumes/keeper/serve.ts';
 import { createVolumeFolder, kindToCreate } from '../../../src/lithos/volumes/create.ts';
@@ -33,9 +34,8 @@ export class LocalHost {
     await this.restart();
   }
 
-  async restart(): Promise<void> {
-    this.#server?.close();
-    this.local = localKeeper({
+  keeperHost(): KeeperHost {
+    return {
       root: this.root,
       runtimeDir: this.dir,
       machineId: basename(this.dir),
@@ -43,7 +43,12 @@ export class LocalHost {
       isBusy: async (volume) => this.busy.has(volume),
       nowMs: () => Date.now() + this.aheadMs,
       log: () => {},
-    });
+    };
+  }
+
+  async restart(): Promise<void> {
+    this.#server?.close();
+    this.local = localKeeper(this.keeperHost());
     this.#server = await serveKeeper(join(this.dir, 'keeper.sock'), [], this.local.operations, () => {});
   }
 

@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
+import { mountOf } from '../../../src/apps/volumes/keeper/btrfs.ts';
 import { createPool } from '../../../src/apps/volumes/keeper/create-pool.ts';
-import { missingPrograms } from '../../../src/apps/volumes/keeper/pool.ts';
+import { allowDiscards, missingPrograms } from '../../../src/apps/volumes/keeper/pool.ts';
 import { mountsBelowFolder } from '../../../src/lithos/volumes/folders.ts';
+import { hasProgram } from '../../../src/lithos/volumes/pool.ts';
 
 export interface TestPool {
   /** Default: 512 MiB. */
@@ -14,7 +16,7 @@ export interface TestPool {
 /** Why no pool can be made here; null: it can. */
 export function poolsObstacle(): string | null {
   if (process.getuid?.() !== 0) return 'needs root';
-  if (missingPrograms() !== null) return 'needs the packages btrfs-progs and zstd';
+  if (missingPrograms() !== null || !hasProgram('zstd')) return 'needs the packages btrfs-progs and zstd';
   return existsSync('/dev/loop-control') ? null : 'needs loop devices';
 }
 
@@ -29,5 +31,7 @@ export async function createTestPool(
 
 /** The kernel frees the loop device when the last namespace with a copy of the mount has ended. */
 export function detachPool(root: string): void {
-  if (existsSync(root) && mountsBelowFolder(root).length > 0) execFileSync('umount', ['--lazy', root]);
+  if (!existsSync(root) || mountsBelowFolder(root).length === 0) return;
+  allowDiscards(mountOf(root).source, true);
+  execFileSync('umount', ['--lazy', root]);
 }

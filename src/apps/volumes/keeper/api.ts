@@ -230,7 +230,7 @@ export interface Keeper {
   ): Promise<Promoted>;
   /** Turns the live folder into a snapshot, and marks all snapshots as removed. */
   remove(volume: string): Promise<void>;
-  /** Undoes the last `remove`. The live folder gets its former record. */
+  /** Undoes the last `remove`. The live folder gets its former record, and counts as restored, so the scheduler accepts it. */
   unremove(volume: string): Promise<void>;
   /** Deletes a snapshot at once, on the operator's word. Refuses a held one. */
   discard(volume: string, snapshot: string): Promise<void>;

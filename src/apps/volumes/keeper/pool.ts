@@ -1,5 +1,14 @@
 // The pool: a btrfs in a file or on a device, mounted on the folder of the volumes. See lithos/volumes/pool.ts.
-import { existsSync, mkdirSync, readFileSync, realpathSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  statfsSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
@@ -39,9 +48,9 @@ export function writePoolSettings(root: string, settings: PoolSettings): void {
 }
 
 export function missingPrograms(): string | null {
-  return hasProgram('btrfs') && hasProgram('zstd')
+  return hasProgram('btrfs')
     ? null
-    : 'btrfs-progs or zstd is not installed; run "apt-get install btrfs-progs zstd && stellwerk setup"';
+    : 'btrfs-progs is not installed; run "apt-get install btrfs-progs zstd && stellwerk setup"';
 }
 
 /** Why this host can have no snapshots, or null. */
@@ -92,10 +101,20 @@ export function poolState(root: string): PoolState {
 export async function growPool(root: string, byBytes: number): Promise<void> {
   const file = poolFileOf(root);
   const { size } = statSync(file);
-  await run('fallocate', '--length', String(size + byBytes), file);
+  await run('fallocate', '--length', String(size + byBytes), file).catch((error) => {
+    // A failed attempt keeps what it has got, which is all the free space of the host.
+    truncateSync(file, size);
+    throw error;
+  });
   await run('sync', file);
   await run('losetup', '--set-capacity', mountOf(root).source);
   await run('btrfs', 'filesystem', 'resize', 'max', root);
+}
+
+/** A copy of the pool file may have holes, and fstrim(8) punches some where discards cannot be switched off. */
+export async function fillHoles(root: string): Promise<void> {
+  const { size, blocks } = statSync(poolFileOf(root));
+  if (blocks * 512 < size) await run('fallocate', '--length', String(size), poolFileOf(root));
 }
 
 /** Returns the bytes that were added. */
@@ -126,8 +145,7 @@ export async function mountFileSystem(root: string, settings: PoolSettings, poin
   }
   const file = poolFileOf(root);
   const warnings: string[] = [];
-  // A copy of the file may have holes.
-  await run('fallocate', '--length', String(statSync(file).size), file).catch((error) =>
+  await fillHoles(root).catch((error) =>
     warnings.push(`${file} has holes, so a full disk can interrupt the pool: ${errorText(error)}`),
   );
   // The kernel frees a loop device of mount(8) when it is unmounted.
@@ -135,27 +153,29 @@ export async function mountFileSystem(root: string, settings: PoolSettings, poin
   const { source } = mountOf(point);
   // Without direct I/O, all data is cached twice. Not all disks allow it.
   await run('losetup', '--direct-io=on', source).catch(() => {});
-  try {
-    // fstrim(8) discards whatever the mount options say.
-    writeFileSync(discardLimitOf(source), '0');
-  } catch (error) {
-    warnings.push(`discards cannot be switched off on ${source}, so do not run fstrim on ${root}: ${errorText(error)}`);
-  }
+  // fstrim(8) discards whatever the mount options say.
+  allowDiscards(source, false);
   return warnings;
+}
+
+/** Does nothing for other devices, or where sysfs is read-only. */
+export function allowDiscards(device: string, isAllowed: boolean): void {
+  try {
+    const most = isAllowed ? readFileSync(discardLimitOf(device, 'discard_max_hw_bytes'), 'utf8') : '0';
+    if (/^\/dev\/loop\d+$/.test(device)) writeFileSync(discardLimitOf(device), most);
+  } catch {
+    // The keeper fills holes that a discard has left.
+  }
 }
 
 export async function unmountFileSystem(point: string): Promise<void> {
   const { source } = mountOf(point);
-  const isLoop = /^\/dev\/loop\d+$/.test(source);
-  const most = isLoop ? readFileSync(discardLimitOf(source, 'discard_max_hw_bytes'), 'utf8') : null;
-  await run('umount', '--recursive', point);
-  try {
-    // The limit would stay for the next user of the device. One that is still attached needs it.
-    if (most !== null && !existsSync(join('/sys/block', basename(source), 'loop')))
-      writeFileSync(discardLimitOf(source), most);
-  } catch {
-    // Newer kernels reset it themselves, and refuse this.
-  }
+  // The limit would stay for the next user of the loop device.
+  allowDiscards(source, true);
+  await run('umount', '--recursive', point).catch((error) => {
+    allowDiscards(source, false);
+    throw error;
+  });
 }
 
 export function isPoolMounted(root: string): boolean {

@@ -40,6 +40,7 @@ interface Replacement {
     readonly isPlain: boolean;
     /** The files are copied from here, and `snapshot` only describes them. */
     readonly from?: string;
+    readonly isRestored?: true;
   };
 }
 
@@ -66,7 +67,7 @@ async function replace(context: Context, volume: string, { keep, next }: Replace
     return shelve(context, volume, marked({ ...meta, kind: 'folder', marks: [], holds: [] }, keep, meta.atMs), isBound);
   }
 
-  async function makeNext({ snapshot, identity, isPlain, from }: NonNullable<Replacement['next']>) {
+  async function makeNext({ snapshot, identity, isPlain, from, isRestored }: NonNullable<Replacement['next']>) {
     const isBound = isPlain && existsSync(plainFolderOf(host.root));
     const wantsSubvolume = !isPlain && poolObstacle(host.root) === null;
     const [source, firstId] = [from ?? store.dataOf(volume, snapshot.id), host.firstIdOf(appOf(volume))];
@@ -93,6 +94,7 @@ async function replace(context: Context, volume: string, { keep, next }: Replace
       folder: inspectFolder(made)?.stamp ?? null,
       ...snapshot.content,
       ...(isPlain && { plain: true }),
+      ...(isRestored && { restored: true }),
     };
     return { path: made, isBound, record };
   }
@@ -194,7 +196,7 @@ export async function unremove(context: Context, volume: string): Promise<void> 
       identity: snapshot.volume,
       isPlain: snapshot.kind === 'folder' && poolObstacle(context.host.root) === null,
     };
-    await replace(context, volume, { keep: { reason: 'restore' }, next });
+    await replace(context, volume, { keep: { reason: 'restore' }, next: { ...next, isRestored: true } });
   }
   for (const { removedAtMs: _, ...rest } of removed)
     if (store.find(volume, rest.id) !== null) store.write(volume, rest);

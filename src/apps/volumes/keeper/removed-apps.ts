@@ -26,7 +26,7 @@ export function adoptRemovedApps(context: Context): Promise<void> {
         folderNames(each).map((name) => [each, name] as const),
       )) {
         // An old copy is called `NAME@TIME`.
-        const named = `${app}/${name.replace(/@.*/, '')}`;
+        const named = `${app}/${name.replace(/[@.].*/, '')}`;
         const volume = isVolumeName(named) ? named : `${app}/other`;
         const path = join(parent, name);
         await context.inTurn(volume, async () => {

@@ -24,8 +24,9 @@ export interface Notes {
   readonly last?: { readonly id: string; readonly uuid: string; readonly transaction: number } | undefined;
 }
 
+/** Excludes old copies, and what `stellwerk restore` has kept. */
 export function isVolumeName(volume: string): boolean {
-  const [, app = ''] = /^([^/]+)\/\w[\w.-]{0,199}$/.exec(volume) ?? [];
+  const [, app = ''] = /^([^/]+)\/\w[\w-]{0,199}$/.exec(volume) ?? [];
   return appNamePattern.test(app);
 }
 

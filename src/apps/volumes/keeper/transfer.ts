@@ -1,10 +1,12 @@
 // Sends and receives snapshots as compressed btrfs streams. The same two snapshots always give the same bytes, so a
 // transfer continues by skipping. The receiver collects the bytes in a file, and applies them when all are there.
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, realpathSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { createReadStream, mkdirSync, realpathSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import type { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { hasProgram } from '../../../lithos/volumes/pool.ts';
 import { appId, appIdCount } from '../../model/app-sandbox.ts';
 import { KeeperError, type ReceiveRequest, type SendRequest, type Snapshot, type SnapshotMeta } from './api.ts';
 import { describeSubvolume, mountOf } from './btrfs.ts';
@@ -22,6 +24,18 @@ function subvolumeOf({ store }: Context, volume: string, id: string): string {
   return store.dataOf(volume, id);
 }
 
+/** gzip is on every host, but several times slower. */
+function packerWords(): readonly string[] {
+  return hasProgram('zstd') ? ['zstd', '-1', '--quiet', '--single-thread', '--stdout'] : ['gzip', '-1', '--no-name'];
+}
+
+async function unpackerWords(file: string): Promise<readonly string[]> {
+  const head = await buffer(createReadStream(file, { end: 1 }));
+  if (head.toString('hex') === '1f8b') return ['gzip', '--decompress', '--stdout', file];
+  if (hasProgram('zstd')) return ['zstd', '--decompress', '--quiet', '--stdout', file];
+  throw new KeeperError('unsupported', 'the sender uses zstd, which this host lacks; run "apt-get install zstd"');
+}
+
 /** Call it in the turn of the volume. */
 export function send(context: Context, volume: string, { snapshot, parent, offset = 0 }: SendRequest): Readable {
   const path = subvolumeOf(context, volume, snapshot);
@@ -29,7 +43,7 @@ export function send(context: Context, volume: string, { snapshot, parent, offse
   if (parent !== undefined && context.store.get(volume, parent).firstId !== context.store.get(volume, snapshot).firstId)
     throw new KeeperError('missing', `the snapshot ${parent} of ${volume} has other owners, and cannot be a parent`);
   const sender = start(['btrfs', 'send', '--quiet', ...base, path], 'ignore', 'btrfs send');
-  const packer = start(['zstd', '-1', '--quiet', '--single-thread', '--stdout'], sender.child.stdout as Readable);
+  const packer = start(packerWords(), sender.child.stdout as Readable);
   sender.child.stdout?.destroy();
   return outputOf([sender, packer], offset).on('close', context.pin(volume, snapshot, parent));
 }
@@ -153,7 +167,7 @@ export class Receiver {
         ...[`--inh-caps=${receiverRights}`, `--ambient-caps=${receiverRights}`],
         ...['btrfs', 'receive', '--quiet', '-e', '-m', view, join(view, relative(point, realpathSync(work)))],
       ];
-      const unpacked = outputOf([start(['zstd', '--decompress', '--quiet', '--stdout', file])]);
+      const unpacked = outputOf([start(await unpackerWords(file))]);
       await feed(
         start(confined(point, view, words), 'pipe', 'btrfs receive'),
         context.bounded(volume, filterStream(unpacked, rules)),

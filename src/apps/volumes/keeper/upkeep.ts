@@ -10,7 +10,7 @@ import { deleteTree } from './btrfs.ts';
 import type { Context } from './context.ts';
 import { applyLimit, repairQuotas } from './limits.ts';
 import { completePlan, planOf, unlock } from './live.ts';
-import { bindPlainVolumes, growPool, poolFileOf, readPoolSettings, spaceOf } from './pool.ts';
+import { bindPlainVolumes, fillHoles, growPool, poolFileOf, readPoolSettings, spaceOf } from './pool.ts';
 import { run, syncDisk } from './programs.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
 import { expendable, expired, type History } from './retention.ts';
@@ -60,7 +60,7 @@ export class Upkeep {
       }
       const isFile = readPoolSettings(host.root)?.kind === 'file';
       if (isFile && statSync(poolFileOf(host.root)).size - spaceOf(host.root).bytes > 2 ** 20)
-        await growPool(host.root, 0).catch((error) => host.log(errorText(error)));
+        await context.inTurn('growth', () => growPool(host.root, 0)).catch((error) => host.log(errorText(error)));
       this.#recovered = dev;
     });
   }
@@ -163,6 +163,7 @@ export class Upkeep {
       );
     }
     await repairQuotas(context);
+    if (readPoolSettings(host.root)?.kind === 'file') await context.inTurn('growth', () => fillHoles(host.root));
   }
 
   async #keepLimit(volume: string): Promise<void> {
