@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
-import { type Headers, pack } from 'tar-stream';
+import { type Header, pack } from 'tar-stream';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Snapshot, SnapshotMeta } from '../../src/apps/volumes/keeper/api.ts';
 import { describeSubvolume } from '../../src/apps/volumes/keeper/btrfs.ts';
@@ -23,6 +23,7 @@ const obstacle = poolsObstacle();
 const volume = 'shop/db';
 const [ownUuid, parentUuid] = [randomBytes(16), randomBytes(16)];
 
+type Entry = Partial<Header> & Pick<Header, 'name'>;
 type Values = Partial<Record<keyof typeof attributes, string | number | Buffer>>;
 
 function command(name: keyof typeof commands, values: Values = {}): Buffer {
@@ -69,7 +70,7 @@ describe.skipIf(skipped(obstacle === null, 'the guards of the keeper', obstacle 
       { meta: metaOf(), ...(parent !== undefined && { parent }) },
       Readable.from([gzipSync(Buffer.concat([streamHeader, ...parts, command('end')]))]),
     );
-  async function tarOf(...entries: readonly Headers[]): Promise<Buffer> {
+  async function tarOf(...entries: readonly Entry[]): Promise<Buffer> {
     const archive = pack();
     for (const entry of entries) archive.entry(entry, entry.type === undefined ? 'changed' : '');
     archive.finalize();
@@ -184,7 +185,7 @@ describe.skipIf(skipped(obstacle === null, 'the guards of the keeper', obstacle 
     ['a file below a link in the volume', () => [{ name: 'l', type: 'symlink', linkname: '.' }, { name: 'l/f' }]],
     ['a hard link to another file', () => [{ name: 'l', type: 'link', linkname: outside }]],
     ['a device', () => [{ name: 'd', type: 'character-device', devmajor: 1, devminor: 3 }]],
-  ] as [string, () => Headers[]][])('refuses a tar stream with %s', async (_, entries) => {
+  ] as [string, () => Entry[]][])('refuses a tar stream with %s', async (_, entries) => {
     await expect(importTar(await tarOf(...entries()))).rejects.toThrow(/^tar: /);
   });
 

@@ -186,6 +186,8 @@ export async function createPool(
     await abandon();
     throw error;
   }
+  // From here on, no container starts with a former folder, so the copies stay current.
+  replaceFile(join(root, unmountedName), markerText, { mode: 0o644, durable: true });
   replaceFile(join(poolFolderOf(root), 'switching'), JSON.stringify({ settings, plain }), { durable: true });
   await completeSwitch(root);
   return mountPool(root);
@@ -194,13 +196,17 @@ export async function createPool(
 /** Does nothing unless a new pool is complete and has not taken the place of the folder yet. */
 export async function completeSwitch(root: string): Promise<void> {
   const journal = join(poolFolderOf(root), 'switching');
-  if (!existsSync(journal)) return;
+  if (!existsSync(journal)) {
+    // An attempt that has ended just before it wrote the journal leaves the former folders in use.
+    const isAbandoned =
+      existsSync(join(poolFolderOf(root), 'new')) && (readPoolSettings(root)?.kind ?? 'none') === 'none';
+    if (isAbandoned) rmSync(join(root, unmountedName), { force: true });
+    return;
+  }
   const { settings, plain } = JSON.parse(readFileSync(journal, 'utf8')) as {
     readonly settings: PoolSettings;
     readonly plain: readonly string[];
   };
-  // From here on, no container starts with a former folder.
-  replaceFile(join(root, unmountedName), markerText, { mode: 0o644, durable: true });
   const former = formerFolderOf(root);
   const hasVolumes = volumesBelow(root).length > 0 || existsSync(former);
   mkdirSync(plainFolderOf(root), { recursive: true, mode: 0o700 });
