@@ -1,4 +1,5 @@
 import { appFindings } from './apps.ts';
+import { backupFindings } from './backups.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
 import { datacenterFindings } from './datacenters.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
@@ -28,6 +29,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   syncFindings,
   appFindings,
   missingImageFindings,
+  backupFindings,
   datacenterFindings,
 ];
 

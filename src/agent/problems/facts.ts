@@ -1,5 +1,6 @@
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
+import type { BackupsView } from '../../apps/volumes/backup/api.ts';
 import type { KeptFile } from '../../base/stored-file.ts';
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
@@ -22,6 +23,8 @@ export interface NodeFacts {
   /** Absent: the agent only monitors. */
   readonly sync?: (SyncView & { readonly ready?: PlacedImages }) | undefined;
   readonly apps?: AppsFacts | undefined;
+  /** Only the leader has it. */
+  readonly backups?: Pick<BackupsView, 'tasks'> | null | undefined;
   readonly records?: RecordFacts | undefined;
   readonly keptFiles?: readonly KeptFile[] | undefined;
   /** Only the node that keeps the links lists other sites. */

@@ -30,6 +30,7 @@ export interface WatchOptions {
   readonly treeStatus: (() => Promise<TreeStatus>) | null;
   readonly sync?: () => NodeFacts['sync'];
   readonly apps?: () => AppsFacts;
+  readonly backups?: () => NodeFacts['backups'];
   readonly stored?: () => Pick<NodeFacts, 'records' | 'keptFiles'>;
   readonly datacenters?: () => NodeFacts['datacenters'];
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
@@ -77,6 +78,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       receivers: options.receivers(),
       sync: options.sync?.(),
       apps: options.apps?.(),
+      backups: options.backups?.(),
       ...options.stored?.(),
       datacenters: options.datacenters?.(),
       alerts: { results: rules.results(), mistakes: rules.config().problems, failures: options.alertFailures() },

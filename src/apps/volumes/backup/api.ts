@@ -1,8 +1,8 @@
 // The HTTP API of backups in a restic repository. A volume is named `APP/VOLUME`. Times are milliseconds since the epoch.
 
-export const backupsPath = '/v1/backups';
+export const backupsPath = '/v1/cluster-backups';
 
-/** GET /v1/backups. Every node answers from its shared records, without asking the repository. 404 in version 0.2.0. */
+/** GET /v1/cluster-backups. Every node answers from its shared records, without asking the repository. 404 in version 0.2.0. */
 export interface BackupsView {
   /** Without credentials. Null: backups are off, and `tasks` is empty. */
   readonly repository: string | null;
@@ -52,7 +52,7 @@ export type Failure = {
   readonly hasStopped?: true;
 };
 
-/** POST /v1/backups/policy takes some of these. `keep…` count the periods that have a backup. */
+/** POST /v1/cluster-backups/policy takes some of these. `keep…` count the periods that have a backup. */
 export type Policy = {
   readonly everyMs: number;
   readonly keepLast: number;
@@ -70,11 +70,11 @@ export const usualPolicy: Policy = {
   keepMonthly: 6,
 };
 
-/** POST /v1/backups/run takes `{ kind }`. */
+/** POST /v1/cluster-backups/run takes `{ kind }`. */
 export const requestKinds = ['backup', 'verify', 'prune'] as const;
 export type RequestKind = (typeof requestKinds)[number];
 
-/** An element of GET /v1/backups/list, which reads the repository. Newest first. */
+/** An element of GET /v1/cluster-backups/list, which reads the repository. Newest first. */
 export interface BackupView extends Success {
   readonly id: string;
   readonly cluster: string;
@@ -83,7 +83,7 @@ export interface BackupView extends Success {
   readonly host: string;
 }
 
-/** POST /v1/backups/repository */
+/** POST /v1/cluster-backups/repository */
 export interface SetupRequest {
   /** An `Access`, sealed for `publicKey`. */
   readonly sealed: string;
@@ -102,7 +102,7 @@ export interface SetupAnswer {
   readonly hostKey?: string;
 }
 
-/** POST /v1/backups/fetch makes a snapshot of a backup on `host`. The caller repeats it until `snapshot` is set. */
+/** POST /v1/cluster-backups/fetch makes a snapshot of a backup on `host`. The caller repeats it until `snapshot` is set. */
 export interface FetchRequest {
   readonly backup: string;
   readonly volume: string;

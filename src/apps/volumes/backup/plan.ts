@@ -1,0 +1,125 @@
+// Decides which tasks a cluster has, who does them, and when.
+import { hashJson } from '../../../base/canonical-json.ts';
+import { type AppState, type AppsState, appsOf, identityOf, specOf } from '../../model/state.ts';
+import type { RequestKind, TaskView } from './api.ts';
+import { stateSubject } from './catalog.ts';
+import type { Result, Shared } from './records.ts';
+
+export interface Task extends TaskView {
+  /** `APP/VOLUME`, `state`, `verify` or `prune`. */
+  readonly name: string;
+  readonly kind: RequestKind;
+  readonly isDue: boolean;
+  /** The identity that the holder's folder must have. */
+  readonly volume?: { readonly id: string; readonly generation: number; readonly hostId: string | undefined };
+  /** The fields of the next result. */
+  readonly stamp: Pick<Result, 'series' | 'request' | 'version'>;
+}
+
+const minuteMs = 60_000;
+const dayMs = 86_400_000;
+const verifyEveryMs = 7 * dayMs;
+const pruneEveryMs = dayMs;
+const retryMs = { failed: 5 * minuteMs, waiting: 10_000 };
+/** A series of deployments causes one backup of the state in this time. */
+const changeMs = minuteMs;
+/** A task is overdue after half a further period, but gets at least this long. */
+const leastGraceMs = 15 * minuteMs;
+
+/** The volumes of the serving releases. */
+export function volumesOfCluster(
+  state: AppsState | null,
+): readonly { readonly app: AppState; readonly name: string; readonly isExcluded: boolean }[] {
+  return appsOf(state).flatMap((app) => {
+    const spec = specOf(app, app.release);
+    const programs = [...Object.values(spec?.processes ?? {}), ...Object.values(spec?.jobs ?? {})];
+    return [...new Set(programs.flatMap(({ volumes = [] }) => volumes))]
+      .filter((name) => app.volumes[name] !== undefined)
+      .map((name) => ({ app, name, isExcluded: spec?.storage?.[name]?.backup === false }));
+  });
+}
+
+/** Empty while backups are off. */
+export function planTasks(shared: Shared, state: AppsState | null, nowMs: number): readonly Task[] {
+  const { target, policy, requests, results } = shared;
+  if (target?.sealed == null) return [];
+
+  const task = (
+    name: string,
+    kind: RequestKind,
+    everyMs: number,
+    { sinceMs = 0, version, ...more }: Partial<Task> & { readonly sinceMs?: number; readonly version?: string },
+  ): Task => {
+    const series = `${target.cluster} ${more.volume?.id ?? ''}`.trim();
+    const result = results.get(name)?.series === series ? results.get(name) : undefined;
+    const { last = null, failure = null } = result ?? {};
+    const request = requests[kind];
+    const isRequested = request !== undefined && request !== result?.request;
+    const nextMs = nextRunMs(result, { everyMs, isRequested, isChanged: version !== result?.version, nowMs });
+    const waitedMs = nowMs - (last?.atMs ?? Math.max(target.sinceMs, sinceMs));
+    return {
+      ...{ name, kind, host: null, obstacle: null, last, failure, isRequested, nextMs, ...more },
+      isDue: nextMs <= nowMs && more.obstacle == null,
+      isOverdue: waitedMs > everyMs + Math.max(everyMs / 2, leastGraceMs),
+      stamp: { series, ...(request !== undefined && { request }), ...(version !== undefined && { version }) },
+    };
+  };
+
+  const volumes = volumesOfCluster(state).flatMap(({ app, name, isExcluded }) => {
+    if (isExcluded) return [];
+    const identity = identityOf(app, name);
+    const obstacle =
+      (identity?.away && 'its host is lost') ||
+      (identity?.lost && 'the volume is lost') ||
+      (identity === undefined || identity.claim !== undefined ? 'its host has not confirmed the volume yet' : null);
+    return task(`${app.name}/${name}`, 'backup', policy.everyMs, {
+      host: app.volumes[name] ?? null,
+      obstacle,
+      ...(identity && {
+        sinceMs: identity.since,
+        volume: { id: identity.id, generation: identity.generation, hostId: identity.host_id },
+      }),
+    });
+  });
+  // A volume is of little use without the release that belongs to it.
+  const version = hashJson(
+    appsOf(state)
+      .map(({ name, release }) => `${name} ${release}`)
+      .sort(),
+  );
+  const ofState = task(stateSubject, 'backup', policy.everyMs, { version });
+  const backups = [...volumes, ofState];
+  // Pruning locks the repository, and the first test is to cover all first backups.
+  const isBusy = backups.some(({ isDue, isOverdue, failure }) => isDue && !isOverdue && failure === null);
+  const obstacle = ofState.last === null ? 'there is no backup yet' : null;
+  const upkeep = [
+    task('verify', 'verify', verifyEveryMs, { obstacle }),
+    task('prune', 'prune', pruneEveryMs, { obstacle }),
+  ];
+  return [...backups, ...upkeep.map((each) => ({ ...each, isDue: each.isDue && !isBusy }))];
+}
+
+/** Periods begin at multiples of their length, so that the backups of all hosts are from about the same time. */
+function nextRunMs(
+  result: Result | undefined,
+  of: { readonly everyMs: number; readonly isRequested: boolean; readonly isChanged: boolean; readonly nowMs: number },
+): number {
+  const { everyMs, isRequested, isChanged, nowMs } = of;
+  const { last, failure } = result ?? {};
+  // A result from the future was written with a wrong clock.
+  if (((failure ?? last)?.atMs ?? 0) > nowMs + leastGraceMs) return nowMs;
+  if (failure?.isWaiting) return failure.atMs + retryMs.waiting;
+  if (isRequested) return nowMs;
+  if (failure !== undefined) return failure.atMs + (failure.hasStopped ? everyMs : Math.min(retryMs.failed, everyMs));
+  if (last === undefined) return nowMs;
+  const periodicMs = (Math.floor(last.atMs / everyMs) + 1) * everyMs;
+  return isChanged ? Math.min(periodicMs, last.atMs + changeMs) : periodicMs;
+}
+
+export function isTaskOf(
+  { host, volume }: Task,
+  self: { readonly id: string; readonly hostname: string; readonly isLeader: boolean },
+): boolean {
+  if (host === null) return self.isLeader;
+  return volume?.hostId === undefined ? host === self.hostname : volume.hostId === self.id;
+}

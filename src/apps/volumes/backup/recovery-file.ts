@@ -1,0 +1,23 @@
+// The progress of `stellwerk backups recover`. The file belongs to root, and exists until the command has ended.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface Recovery {
+  /** The id of the state's backup. */
+  readonly backup: string;
+  /** The step that is not complete yet. */
+  readonly step: 'state' | 'data' | 'apps';
+}
+
+export function recoveryFileOf(dataDir: string): string {
+  return join(dataDir, 'recovery.json');
+}
+
+export function readRecovery(dataDir: string): Recovery | null {
+  try {
+    return JSON.parse(readFileSync(recoveryFileOf(dataDir), 'utf8')) as Recovery;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw new Error(`${recoveryFileOf(dataDir)}: ${(error as Error).message}`);
+  }
+}

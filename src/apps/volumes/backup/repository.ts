@@ -1,0 +1,102 @@
+// Reads and writes backups in a repository.
+import { createHash, randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import {
+  type Backup,
+  type Catalog,
+  commonTag,
+  dataTags,
+  type Part,
+  type Receipt,
+  readCatalog,
+  receiptTags,
+} from './catalog.ts';
+import type { Restic } from './restic.ts';
+
+/** Reading needs no lock, because each part has a digest. So the lock of a lost host cannot delay a restore. */
+const reading = '--no-lock';
+/** Keeps a command line short. */
+const mostForgotten = 500;
+
+export async function repositoryId(restic: Restic): Promise<string> {
+  return JSON.parse(await restic.run(['cat', 'config', reading, '--quiet'])).id;
+}
+
+export async function listBackups(restic: Restic): Promise<Catalog> {
+  return readCatalog(await restic.run(['snapshots', reading, '--json', '--quiet', '--tag', commonTag]));
+}
+
+async function save(restic: Restic, file: string, tags: readonly string[], input: AsyncIterable<Buffer>) {
+  const words = ['backup', '--json', '--quiet', '--stdin', '--stdin-filename', file];
+  const output = await restic.run([...words, ...tags.flatMap((tag) => ['--tag', tag])], input);
+  const id = /"snapshot_id":"([\da-f]+)"/.exec(output)?.[1];
+  if (id === undefined) throw new Error(`restic has not named the snapshot of ${file}`);
+  return { id, bytes: Number(/"total_bytes_processed":(\d+)/.exec(output)?.[1]) };
+}
+
+/** `input` must throw unless it is complete. */
+export async function savePart(
+  restic: Restic,
+  cluster: string,
+  file: string,
+  input: AsyncIterable<Buffer>,
+): Promise<Part> {
+  const hash = createHash('sha256');
+  let bytes = 0;
+  let isComplete = false;
+  async function* measured(): AsyncGenerator<Buffer> {
+    for await (const chunk of input) {
+      hash.update(chunk);
+      bytes += chunk.length;
+      yield chunk;
+    }
+    isComplete = true;
+  }
+  const saved = await save(restic, file, dataTags(cluster), measured());
+  if (!isComplete || saved.bytes !== bytes) throw new Error(`restic has stored only ${saved.bytes} bytes of ${file}`);
+  return { file, snapshot: saved.id, bytes, sha256: hash.digest('hex') };
+}
+
+/** Makes the parts a backup. */
+export async function saveReceipt(restic: Restic, receipt: Receipt): Promise<Backup> {
+  const text = Readable.from([Buffer.from(`${JSON.stringify(receipt, null, 1)}\n`)]);
+  return { ...receipt, id: (await save(restic, 'receipt.json', receiptTags(receipt), text)).id };
+}
+
+/** A part of an earlier backup that has the same content, and is still in the repository. */
+export function reusablePart({ data }: Catalog, earlier: Backup | undefined, source: string): Part | undefined {
+  return earlier?.parts.find((part) => part.source === source && data.some(({ id }) => id.startsWith(part.snapshot)));
+}
+
+/** The end comes only after the digest is verified, so that no reader takes damaged data for complete. */
+export async function* readPart(restic: Restic, { file, snapshot, bytes, sha256 }: Part): AsyncGenerator<Buffer> {
+  const hash = createHash('sha256');
+  let read = 0;
+  let last: Buffer | null = null;
+  for await (const chunk of restic.stream(['dump', reading, '--quiet', snapshot, `/${file}`])) {
+    if (last !== null) yield last;
+    hash.update(chunk);
+    read += chunk.length;
+    last = chunk;
+  }
+  if (read !== bytes || hash.digest('hex') !== sha256)
+    throw new Error(`${file} in the snapshot ${snapshot} differs from what was saved`);
+  if (last !== null) yield last;
+}
+
+/** Writes and reads a few bytes. They have no receipt, so they are pruned later. */
+export async function proveAccess(restic: Restic, cluster: string): Promise<void> {
+  await buffer(readPart(restic, await savePart(restic, cluster, 'probe', Readable.from([randomBytes(16)]))));
+}
+
+/** Receipts go first, so that an interruption leaves no backup without its data. */
+export async function forget(
+  restic: Restic,
+  { receipts, data }: { readonly receipts: readonly string[]; readonly data: readonly string[] },
+): Promise<void> {
+  for (const ids of [receipts, data]) {
+    for (let at = 0; at < ids.length; at += mostForgotten)
+      await restic.run(['forget', '--quiet', ...ids.slice(at, at + mostForgotten)]);
+  }
+}

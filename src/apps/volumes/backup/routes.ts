@@ -1,0 +1,121 @@
+import { randomUUID } from 'node:crypto';
+import { errorText } from '../../../base/error-text.ts';
+import { isObject, type JsonObject } from '../../../base/json.ts';
+import { json, problem, RequestFailure, type Route } from '../../../http/route.ts';
+import { type BackupsView, backupsPath, type FetchRequest, requestKinds, type SetupRequest } from './api.ts';
+import { backupNamed, viewOf } from './catalog.ts';
+import { type BackupContext, inRepository, patienceMs } from './context.ts';
+import { fetcher } from './fetches.ts';
+import { planTasks, volumesOfCluster } from './plan.ts';
+import { changedPolicy, policyKey, readShared, requestKey, type Target, targetKey } from './records.ts';
+import { forget, listBackups } from './repository.ts';
+import { snapshotsToForget } from './retention.ts';
+import { probe, probePath, setUp } from './setup.ts';
+
+const fetchPath = '/v1/peer/backups/fetch';
+
+export function backupsView({ records, state, settings }: BackupContext, nowMs: number): BackupsView {
+  const shared = readShared(records);
+  const target = shared.target?.sealed == null ? null : shared.target;
+  const tasks = planTasks(shared, state(), nowMs).map(
+    ({ name, host, last, failure, nextMs, isOverdue, isRequested, obstacle }) =>
+      [name, { host, last, failure, nextMs, isOverdue, isRequested, obstacle }] as const,
+  );
+  return {
+    repository: target?.repository ?? null,
+    cluster: target?.cluster ?? null,
+    policy: shared.policy,
+    publicKey: settings()?.secrets_key ?? null,
+    tasks: Object.fromEntries(tasks),
+    excluded: volumesOfCluster(state()).flatMap(({ app, name, isExcluded }) =>
+      isExcluded ? `${app.name}/${name}` : [],
+    ),
+  };
+}
+
+export function backupRoutes(context: BackupContext): readonly Route[] {
+  const { records, peers, http } = context;
+  const fetchHere = fetcher(context);
+  const view = (): BackupsView => backupsView(context, Date.now());
+  const admin = (path: string, summary: string, handle: (body: JsonObject) => Promise<unknown>): Route =>
+    route('POST', `${backupsPath}/${path}`, 'admin', summary, handle);
+  return [
+    route('GET', backupsPath, 'read', 'the repository for backups, and the last backup of each volume', view),
+    route('GET', `${backupsPath}/list`, 'admin', 'all backups in the repository', () =>
+      inRepository(context, patienceMs.request, async (restic) => (await listBackups(restic)).backups.map(viewOf)),
+    ),
+    admin('repository', '{sealed} → opens or creates a repository, and starts backups', (body) => {
+      if (typeof body.sealed !== 'string') throw new RequestFailure(400, 'sealed: the credentials are missing');
+      return setUp(context, body as unknown as SetupRequest);
+    }),
+    admin('policy', '{everyMs, keepLast, …} → changes the schedule and the retention of backups', async (body) => {
+      await records.set({ [policyKey]: changedPolicy(readShared(records).policy, body) });
+      return view();
+    }),
+    admin('off', 'ends backups, and deletes the credentials of the repository', async () => {
+      const { target } = readShared(records);
+      if (target !== null) await records.set({ [targetKey]: { ...target, sealed: null } });
+      return view();
+    }),
+    admin('run', '{kind: backup, verify or prune} → makes these tasks due', async (body) => {
+      const kind = requestKinds.find((each) => each === body.kind);
+      if (kind === undefined) throw new RequestFailure(400, `kind: expected one of ${requestKinds.join(', ')}`);
+      if (view().repository === null) throw new Error('backups are off; see: stellwerk backups setup --help');
+      await records.set({ [requestKey(kind)]: randomUUID() });
+      return view();
+    }),
+    admin('forget', '{id} → deletes a backup, or all backups of another cluster', ({ id }) =>
+      inRepository(context, patienceMs.request, async (restic, { cluster }) => {
+        if (id === cluster) throw new Error(`${id} is this cluster; name a single backup`);
+        const catalog = await listBackups(restic);
+        const ofCluster = catalog.backups.filter((each) => each.cluster === id);
+        const doomed = ofCluster.length > 0 ? ofCluster : [backupNamed(catalog.backups, String(id))];
+        await forget(restic, snapshotsToForget(catalog, doomed, { cluster, nowMs: Date.now() }));
+        return doomed.map(viewOf);
+      }),
+    ),
+    admin(
+      'fetch',
+      '{backup, volume, host} → makes a snapshot of a backup; repeat it until it has one',
+      async (body) => {
+        const request = fetchRequestOf(body);
+        if (request.host === peers.self.hostname) return fetchHere(request);
+        const peer = peers.members().find(({ hostname, liveness }) => hostname === request.host && liveness !== 'dead');
+        if (peer === undefined) throw new Error(`${request.host} is not a living host; choose another one with --host`);
+        return http.postOnce(peer.addr, fetchPath, request, patienceMs.request, 65_536);
+      },
+    ),
+    route('POST', fetchPath, 'cluster', 'makes a snapshot of a backup, for another agent', (body) =>
+      fetchHere(fetchRequestOf(body)),
+    ),
+    route('POST', probePath, 'cluster', 'whether this host can use a repository, for another agent', async (body) => ({
+      reason: await probe(context, body as Target),
+    })),
+  ];
+}
+
+function fetchRequestOf({ backup, volume, host }: JsonObject): FetchRequest {
+  if (typeof backup === 'string' && typeof volume === 'string' && typeof host === 'string')
+    return { backup, volume, host };
+  throw new RequestFailure(400, 'expected {backup, volume, host}');
+}
+
+/** Failures of the repository and the keeper are answers, not faults of the agent. */
+function route(
+  method: Route['method'],
+  path: string,
+  access: Route['access'],
+  summary: string,
+  answer: (body: JsonObject) => unknown,
+): Route {
+  return {
+    ...{ method, path, access, summary },
+    async handle({ body }) {
+      try {
+        return json(await answer(isObject(body) ? body : {}));
+      } catch (error) {
+        return error instanceof RequestFailure ? error.reply : problem(422, errorText(error));
+      }
+    },
+  };
+}

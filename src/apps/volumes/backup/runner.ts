@@ -1,0 +1,127 @@
+// Performs the tasks of this host, one at a time, and shares their results.
+import { dirname } from 'node:path';
+import { errorText } from '../../../base/error-text.ts';
+import type { Success } from './api.ts';
+import { type Backup, stateSubject, viewOf } from './catalog.ts';
+import { type BackupContext, inRepository, patienceMs, resticOptions } from './context.ts';
+import { isTaskOf, planTasks, type Task } from './plan.ts';
+import { type Result, readShared, resultKey } from './records.ts';
+import { readRecovery } from './recovery-file.ts';
+import { repositoryId } from './repository.ts';
+import { ResticError } from './restic.ts';
+import { saveState, type Writer } from './save-state.ts';
+import { MustWait, Sources } from './sources.ts';
+import { pruneBackups, verifyBackups } from './upkeep.ts';
+import { saveVolume } from './volumes.ts';
+
+/** Leaders, holders and releases change without notice. Looking costs no traffic. */
+const lookMs = 2_000;
+const mostFailureLetters = 1_000;
+
+/** Does the next task that is due. Returns the pause until the next call, or null while backups are off. */
+export async function runNext(context: BackupContext): Promise<number | null> {
+  const { records, peers } = context;
+  const shared = readShared(records);
+  const tasks = planTasks(shared, context.state(), Date.now());
+  if (tasks.length === 0) return null;
+  const settings = context.settings();
+  // A cluster that is being recovered is incomplete, and must not add to the backups from which it comes.
+  if (settings !== null && (readRecovery(dirname(settings.state))?.step ?? 'apps') !== 'apps') return lookMs;
+  const { role } = peers.leadership();
+  // Without a leader, this host may have an outdated schedule.
+  const self = { ...peers.self, isLeader: role === 'leader' };
+  const due = role === 'none' ? [] : tasks.filter((task) => task.isDue && isTaskOf(task, self));
+  // The one that has waited longest goes first, so that a large volume cannot keep the others from their turn.
+  const triedMs = ({ failure, last }: Task): number => (failure ?? last)?.atMs ?? 0;
+  const [task] = due.sort((a, b) => triedMs(a) - triedMs(b));
+  if (task === undefined) return lookMs;
+
+  if (task.name === stateSubject) {
+    const agents = () => Object.fromEntries([peers.self, ...peers.members()].map((each) => [each.hostname, each.addr]));
+    const save = async (writer: Writer) => successOf(await saveState(writer, { ...context, agents }));
+    await share(context, task, await attempt(context, task, save));
+  } else if (task.kind === 'backup') {
+    const app = dirname(task.name);
+    await saveVolumes(
+      context,
+      due.filter(({ name }) => dirname(name) === app),
+    );
+  } else {
+    const subjects = tasks.flatMap(({ name, kind, last }) => (kind === 'backup' && last !== null ? name : []));
+    const result = await attempt(context, task, async ({ restic, cluster }) => {
+      if (task.kind === 'prune') await pruneBackups(restic, cluster, shared.policy);
+      const bytes = task.kind === 'verify' ? await verifyBackups(restic, cluster, subjects) : 0;
+      return { atMs: Date.now(), bytes };
+    });
+    await share(context, task, result);
+  }
+  return 0;
+}
+
+async function saveVolumes(context: BackupContext, tasks: readonly Task[]): Promise<void> {
+  const sources = new Sources(context, tasks);
+  const results = new Map<Task, Result | null>();
+  try {
+    for (const task of tasks) {
+      const save = async (writer: Writer) =>
+        successOf(await saveVolume(writer, context.keeper, task, await sources.of(task.name, writer)));
+      results.set(task, await attempt(context, task, save, sources));
+    }
+  } finally {
+    await sources.end();
+  }
+  for (const [task, result] of results) await share(context, task, result);
+}
+
+function successOf(backup: Backup): Success {
+  const { id, atMs, bytes } = viewOf(backup);
+  return { id, atMs, bytes };
+}
+
+async function share({ records }: BackupContext, task: Task, result: Result | null): Promise<void> {
+  if (result !== null) await records.setWithoutMajority({ [resultKey(task.name)]: result });
+}
+
+/** Null: the agent is stopping. */
+async function attempt(
+  context: BackupContext,
+  task: Task,
+  work: (writer: Writer) => Promise<Success>,
+  sources?: Sources,
+): Promise<Result | null> {
+  const { records, peers, signal, log } = context;
+  const host = peers.self.hostname;
+  const stop = () => sources?.hasStopped === true && ({ hasStopped: true } as const);
+  try {
+    const stalledMs = task.kind === 'prune' ? patienceMs.prune : patienceMs.transfer;
+    await inRepository(context, patienceMs.contact, async (restic, { repository, repositoryId: id }) => {
+      if ((await repositoryId(restic)) !== id) throw new Error(`${repository} is not the configured repository`);
+    });
+    const last = await inRepository(context, stalledMs, async (restic, { cluster }) => {
+      const { workDir } = resticOptions(context, stalledMs);
+      return work({ restic, cluster, host, workDir }).catch(async (error: unknown) => {
+        // This removes only the locks of programs that have ended.
+        if (isLocked(error)) await restic.run(['unlock']);
+        throw error;
+      });
+    });
+    return { ...task.stamp, last: { ...last, ...stop() } };
+  } catch (error) {
+    if (signal.aborted) return null;
+    const text = `on ${host}: ${errorText(error)}`.slice(0, mostFailureLetters);
+    if (text !== task.failure?.text) log(`backups: ${task.name} ${text}`);
+    const before = readShared(records).results.get(task.name);
+    const { series, request } = task.stamp;
+    const isWaiting = (isLocked(error) || error instanceof MustWait) && !stop();
+    return {
+      ...(before?.series === series && before),
+      series,
+      ...(request !== undefined && !isWaiting && { request }),
+      failure: { atMs: Date.now(), text, ...(isWaiting && { isWaiting }), ...stop() },
+    };
+  }
+}
+
+function isLocked(error: unknown): boolean {
+  return error instanceof ResticError && error.kind === 'locked';
+}

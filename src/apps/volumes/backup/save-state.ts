@@ -1,0 +1,93 @@
+// The backup of the cluster's state, and of the images that serve.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createReadStream, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { packageRoot } from '../../../native/load.ts';
+import type { SyncView } from '../../../sync/api.ts';
+import { imagePath } from '../../model/missing-images.ts';
+import { type AppsState, appsOf, specOf } from '../../model/state.ts';
+import { type Backup, newestOf, type Part, stateSubject } from './catalog.ts';
+import { listBackups, reusablePart, savePart, saveReceipt } from './repository.ts';
+import type { Restic } from './restic.ts';
+
+export interface StateSources {
+  readonly state: () => AppsState | null;
+  readonly sync: () => SyncView;
+  /** Folders with configuration and state. `stellwerk backup` finds them by itself only in their usual places. */
+  readonly folders: () => readonly string[];
+  /** The addresses of all agents, by host name. */
+  readonly agents: () => Readonly<Record<string, string>>;
+}
+
+export interface Writer {
+  readonly restic: Restic;
+  readonly cluster: string;
+  readonly host: string;
+  readonly workDir: string;
+}
+
+/** Throws after it has saved the rest if a serving image is missing. */
+export async function saveState({ restic, cluster, host, workDir }: Writer, sources: StateSources): Promise<Backup> {
+  const atMs = Date.now();
+  const catalog = await listBackups(restic);
+  const earlier = newestOf(catalog.backups, cluster, stateSubject);
+  const dir = mkdtempSync(join(workDir, 'tmp', 'state-'));
+  try {
+    const file = join(dir, 'state.backup');
+    const before = imagesOf(sources.state());
+    const included = sources.folders().flatMap((folder) => (existsSync(folder) ? ['--include', folder] : []));
+    await text(outputOf(['backup', file, ...included]));
+    // The file has a schedule from between these two.
+    const images = new Map([...before, ...imagesOf(sources.state())]);
+    const parts: [Part, ...Part[]] = [await savePart(restic, cluster, 'state.backup', createReadStream(file))];
+    const missing: string[] = [];
+    const share = sources.sync().shares.find(({ name }) => name === 'apps');
+    for (const [path, isServing] of images) {
+      const placed = share?.images.find((each) => each.path === path && each.state === 'ready')?.id;
+      const id = placed ?? earlier?.parts.find(({ image }) => image === path)?.source ?? '';
+      const known = reusablePart(catalog, earlier, id);
+      if (known !== undefined) parts.push({ ...known, image: path });
+      else if (placed !== undefined && share?.directory) {
+        const stream = outputOf(['backups', 'export-image', share.directory, path, id]);
+        parts.push({ ...(await savePart(restic, cluster, 'image', stream)), source: id, image: path });
+      } else if (isServing) missing.push(path);
+    }
+    const agents = sources.agents();
+    const backup = await saveReceipt(restic, { cluster, subject: stateSubject, atMs, host, parts, agents });
+    if (missing.length > 0) throw new Error(`the state is saved without ${missing.join(', ')}, which this host lacks`);
+    return backup;
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+/** The images of the releases in use, and whether each one serves. */
+function imagesOf(state: AppsState | null): ReadonlyMap<string, boolean> {
+  const images = new Map<string, boolean>();
+  for (const app of appsOf(state)) {
+    for (const release of app.releases.filter(({ number }) => specOf(app, number))) {
+      for (const path of release.images.split(' ').map((id) => imagePath(app.name, id)))
+        images.set(path, images.get(path) === true || release.number === app.release);
+    }
+  }
+  return images;
+}
+
+/** Runs `stellwerk` with the agent's rights. In the agent itself, this work would delay gossip. */
+async function* outputOf(words: readonly string[]): AsyncGenerator<Buffer> {
+  const child = spawn(process.execPath, [join(packageRoot(), 'bin', 'stellwerk.js'), ...words], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { PATH: process.env.PATH },
+  });
+  const ended = Promise.all([once(child, 'close'), text(child.stderr)]);
+  ended.catch(() => {});
+  try {
+    yield* child.stdout;
+    const [[code, signal], errors] = await ended;
+    if (code !== 0) throw new Error(errors.trim() || `stellwerk ${words[0]} has ended with ${code ?? signal}`);
+  } finally {
+    child.kill();
+  }
+}

@@ -1,0 +1,109 @@
+// Opens or creates a repository, proves that the hosts can use it, and makes it that of the cluster.
+import { randomBytes } from 'node:crypto';
+import { accessSync, constants, existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { errorText } from '../../../base/error-text.ts';
+import { RequestFailure } from '../../../http/route.ts';
+import { type Access, locationOf, openAccess, sealAccess } from './access.ts';
+import type { SetupAnswer, SetupRequest } from './api.ts';
+import { type BackupContext, patienceMs, resticOptions } from './context.ts';
+import { changedPolicy, policyKey, readShared, type Target, targetKey } from './records.ts';
+import { proveAccess, repositoryId } from './repository.ts';
+import { ResticError, withRestic } from './restic.ts';
+
+export const probePath = '/v1/peer/backups/probe';
+
+export async function setUp(context: BackupContext, request: SetupRequest): Promise<SetupAnswer> {
+  const { records, secretsKeyFile } = context;
+  const { target: before, policy } = readShared(records);
+  const changed = changedPolicy(policy, request.policy ?? {});
+  const outdated = Object.entries(context.state()?.hosts ?? {}).flatMap(([name, { level }]) => (level ? [] : name));
+  if (outdated.length > 0) throw new Error(`version 0.2.0 makes no such backups; upgrade ${outdated.join(', ')} first`);
+  const given = openAccess(request.sealed, secretsKeyFile);
+  const stored = before?.sealed && before.repository === given.repository && openAccess(before.sealed, secretsKeyFile);
+  const access: Access = {
+    ...(stored && stored.knownHosts !== undefined && { knownHosts: stored.knownHosts }),
+    ...given,
+    ...(stored && request.isGenerated && { password: stored.password }),
+  };
+  const hasNewPassword = request.isGenerated === true && access.password === given.password;
+  const options = resticOptions(context, patienceMs.request);
+  let isCreated = false;
+  try {
+    checkFolder(access);
+    return await withRestic(access, options, async (restic) => {
+      const id = await repositoryId(restic).catch(async (error: unknown) => {
+        const kind = error instanceof ResticError ? error.kind : null;
+        if (kind === 'password' && hasNewPassword)
+          throw new Error('the repository exists already. Give its password with --password-file or --ask-password');
+        if (kind !== 'absent') throw error;
+        await restic.run(['init']);
+        isCreated = true;
+        return repositoryId(restic);
+      });
+      const isSame = before?.repositoryId === id && !request.isNewCluster;
+      const cluster = isSame ? before.cluster : randomBytes(6).toString('hex');
+      await proveAccess(restic, cluster);
+      const knownHosts = restic.knownHosts();
+      const sealed = sealAccess(
+        { ...access, ...(knownHosts && { knownHosts }) },
+        context.settings()?.secrets_key ?? '',
+      );
+      const sinceMs = isSame && before.sealed !== null ? before.sinceMs : Date.now();
+      const target: Target = { repository: access.repository, repositoryId: id, cluster, sealed, sinceMs };
+      const unable = await askOthers(context, target);
+      await records.set({ [targetKey]: target, [policyKey]: changed });
+      return { isCreated, unable, ...(knownHosts && access.knownHosts === undefined && { hostKey: knownHosts }) };
+    });
+  } catch (error) {
+    // The caller must learn that its password is in use.
+    const more = error instanceof RequestFailure ? (error.reply.json as object) : {};
+    const status = error instanceof RequestFailure && error.reply.status === 500 ? 500 : 422;
+    throw new RequestFailure(status, `on ${context.peers.self.hostname}: ${errorText(error)}`, { ...more, isCreated });
+  }
+}
+
+function checkFolder({ repository }: Access): void {
+  if (locationOf(repository).kind !== 'folder') return;
+  let existing = repository;
+  while (!existsSync(existing)) existing = dirname(existing);
+  try {
+    accessSync(existing, constants.W_OK);
+  } catch (error) {
+    const fix =
+      (error as NodeJS.ErrnoException).code === 'EROFS'
+        ? `Choose a folder below /mnt, or add "ReadWritePaths=${repository}" with "systemctl edit stellwerk-agent" and restart the agent`
+        : `Create it with: install -d -o stellwerk -g stellwerk -m 700 ${repository}`;
+    throw new Error(`the agent may not write to ${repository}. ${fix}`);
+  }
+}
+
+async function askOthers(context: BackupContext, target: Target): Promise<SetupAnswer['unable']> {
+  const others = context.peers.members().filter(({ liveness }) => liveness !== 'dead');
+  const answers = await Promise.all(
+    others.map(({ hostname, addr }) =>
+      context.http.postOnce(addr, probePath, target, 2 * patienceMs.request, 65_536).then(
+        (answer) => [hostname, (answer as { readonly reason: string | null }).reason] as const,
+        (error: unknown) => [hostname, errorText(error)] as const,
+      ),
+    ),
+  );
+  return Object.fromEntries(answers.flatMap(([host, reason]) => (reason === null ? [] : [[host, reason]])));
+}
+
+/** Why this host cannot use the repository; null if it can, or has no apps. */
+export async function probe(context: BackupContext, target: Target): Promise<string | null> {
+  if (context.settings() === null) return null;
+  try {
+    const access = openAccess(target.sealed ?? '', context.secretsKeyFile);
+    const isFolder = locationOf(access.repository).kind === 'folder';
+    const notShared = `${access.repository} is not the same storage there. Mount one network file system at that path on all hosts`;
+    if (isFolder && !existsSync(`${access.repository}/config`)) return notShared;
+    checkFolder(access);
+    const id = await withRestic(access, resticOptions(context, patienceMs.request), repositoryId);
+    if (id === target.repositoryId) return null;
+    return isFolder ? notShared : 'it finds another repository at that address';
+  } catch (error) {
+    return errorText(error);
+  }
+}

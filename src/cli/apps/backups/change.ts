@@ -1,0 +1,133 @@
+// The commands that configure backups, or start their tasks.
+import { randomBytes } from 'node:crypto';
+import { type Access, sealAccess } from '../../../apps/volumes/backup/access.ts';
+import {
+  type BackupsView,
+  type BackupView,
+  backupsPath,
+  type Policy,
+  type RequestKind,
+  type SetupAnswer,
+  type SetupRequest,
+} from '../../../apps/volumes/backup/api.ts';
+import { type AgentClient, accepted, type ClientReply } from '../../../client/agent.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { progressLine } from '../../../terminal/progress-line.ts';
+import type { Session } from '../../remote/session.ts';
+import { poll } from '../../remote/watch.ts';
+import { type AccessOptions, readAccess } from './credentials.ts';
+import { backupLines, backupsView, policyText, repositoryMs, taskLines } from './show.ts';
+
+export interface PolicyOptions extends Partial<Omit<Policy, 'everyMs'>> {
+  readonly every?: number;
+}
+
+export function post(cluster: AgentClient, name: string, body: object): Promise<ClientReply> {
+  return cluster.post(`${backupsPath}/${name}`, body, { timeoutMs: repositoryMs });
+}
+
+function policyOf({ every, keepLast, keepDaily, keepWeekly, keepMonthly }: PolicyOptions): Partial<Policy> {
+  if (every !== undefined && every < 60_000) throw new UsageError('--every: expected at least 1min');
+  const given = Object.entries({ everyMs: every, keepLast, keepDaily, keepWeekly, keepMonthly });
+  return Object.fromEntries(given.filter(([, value]) => value !== undefined));
+}
+
+/** The credentials are sealed before they leave this machine. */
+export async function sealedFor(cluster: AgentClient, access: Access): Promise<string> {
+  const { publicKey } = await backupsView(cluster);
+  if (publicKey === null) throw new Error('this host is not set up for apps; run there: stellwerk setup');
+  return sealAccess(access, publicKey);
+}
+
+export async function setUp(
+  { cluster, print }: Session,
+  repository: string,
+  options: AccessOptions & PolicyOptions,
+): Promise<number> {
+  const policy = policyOf(options);
+  const generated = randomBytes(24).toString('base64url');
+  const access = await readAccess(repository, options, () => generated);
+  const isGenerated = access.password === generated;
+  const showPassword = (subject: string): void => {
+    const advice = 'It is not shown again. Keep it outside the cluster: without it, nobody can read the backups.';
+    if (isGenerated) print({ password: generated }, `${subject} has the password:  ${generated}`, advice);
+  };
+  const request: SetupRequest = { sealed: await sealedFor(cluster, access), isGenerated, policy };
+  const reply = await post(cluster, 'repository', request).catch((error: unknown) => {
+    showPassword('The answer was lost. If the repository was created, it');
+    throw error;
+  });
+  if ((reply.value as Partial<SetupAnswer> | null)?.isCreated) showPassword('The new repository');
+  const answer = accepted(reply) as SetupAnswer;
+  const unable = Object.entries(answer.unable).map(([host, reason]) => `  ${host} cannot use it: ${reason}`);
+  const consequence = 'Until then, such a host makes no backups of its volumes, nor of the state while it leads.';
+  print(
+    { repository, ...answer },
+    `Backups go to ${repository}`,
+    ...(answer.hostKey === undefined ? [] : [`The server must keep this key: ${answer.hostKey}`]),
+    policyText((await backupsView(cluster)).policy),
+    ...(unable.length === 0
+      ? []
+      : [...unable, `Correct this. ${consequence} "stellwerk status" reports these failures.`]),
+    'The programs of a volume without snapshots stop for each of its backups.',
+    'To follow the backups:  stellwerk backups status',
+  );
+  return unable.length === 0 ? exits.fine : exits.partly;
+}
+
+export async function changePolicy({ cluster, print }: Session, options: PolicyOptions): Promise<number> {
+  const changes = policyOf(options);
+  const { policy } =
+    Object.keys(changes).length === 0
+      ? await backupsView(cluster)
+      : (accepted(await post(cluster, 'policy', changes)) as BackupsView);
+  print(policy, policyText(policy));
+  return exits.fine;
+}
+
+export async function switchOff({ cluster, print }: Session): Promise<number> {
+  const { repository } = await backupsView(cluster);
+  accepted(await post(cluster, 'off', {}));
+  const rest =
+    repository === null ? [] : [`The existing ones stay in ${repository}. You need its password to use them.`];
+  print({ repository: null }, 'Backups are off.', ...rest);
+  return exits.fine;
+}
+
+export async function runTasks({ cluster, print }: Session, kind: RequestKind, wait: boolean): Promise<number> {
+  accepted(await post(cluster, 'run', { kind }));
+  if (!wait) {
+    print({ kind }, 'It is starting. To follow it:  stellwerk backups status');
+    return exits.fine;
+  }
+  const progress = progressLine(process.stderr);
+  const look = async () =>
+    Object.entries((await backupsView(cluster)).tasks).filter(
+      ([name]) => (name === 'verify' || name === 'prune' ? name : 'backup') === kind,
+    );
+  const tasks = await poll(Number.POSITIVE_INFINITY, look, (all) => {
+    const awaited = all.filter(([, { isRequested, isOverdue, obstacle, failure }]) => {
+      return isRequested && obstacle === null && !(isOverdue && failure?.isWaiting);
+    });
+    progress.show(
+      `waiting for ${awaited.map(([name, { failure }]) => (failure?.isWaiting ? `${name} (${failure.text})` : name))}`,
+    );
+    return awaited.length === 0;
+  }).finally(progress.clear);
+  if (tasks.length === 0) throw new Error('backups were switched off');
+  print({ tasks: Object.fromEntries(tasks) }, ...taskLines(tasks));
+  return tasks.every(([, { isRequested, failure }]) => !isRequested && failure === null) ? exits.fine : exits.notFine;
+}
+
+export async function forgetBackup(
+  { cluster, print }: Session,
+  id: string,
+  { yes }: { readonly yes: boolean },
+): Promise<number> {
+  if (!yes && !canAsk()) throw new UsageError('this cannot be undone; add --yes');
+  if (!yes) await confirm(`Delete ${id} for good?`);
+  const forgotten = accepted(await post(cluster, 'forget', { id })) as readonly BackupView[];
+  print({ forgotten }, ...backupLines(forgotten, true), 'These are deleted. The next pruning frees their space.');
+  return exits.fine;
+}

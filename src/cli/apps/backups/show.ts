@@ -1,0 +1,99 @@
+import {
+  type BackupsView,
+  type BackupView,
+  backupsPath,
+  type Policy,
+  type TaskView,
+} from '../../../apps/volumes/backup/api.ts';
+import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { type AgentClient, accepted } from '../../../client/agent.ts';
+import { exits } from '../../../client/exits.ts';
+import { aligned } from '../../../terminal/table.ts';
+import type { Session } from '../../remote/session.ts';
+import { patiently } from '../requests.ts';
+
+/** For requests that make the agent call restic several times. */
+export const repositoryMs = 180_000;
+const titles: Readonly<Record<string, string>> = {
+  state: 'state and images',
+  verify: 'test restore',
+  prune: 'pruning',
+};
+
+export async function backupsView(cluster: Pick<AgentClient, 'get'>): Promise<BackupsView> {
+  const reply = await patiently(() => cluster.get(backupsPath));
+  if (reply.status === 404) throw new Error('this agent has a version without such backups; upgrade it first');
+  return accepted(reply) as BackupsView;
+}
+
+export async function backupsIn(cluster: Pick<AgentClient, 'get'>): Promise<readonly BackupView[]> {
+  return accepted(await cluster.get(`${backupsPath}/list`, repositoryMs)) as readonly BackupView[];
+}
+
+export function timeText(atMs: number): string {
+  return `${new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+}
+
+export function policyText({ everyMs, keepLast, keepDaily, keepWeekly, keepMonthly }: Policy): string {
+  return `Every ${formatDuration(everyMs)}. Keeps the last ${keepLast}, and ${keepDaily} daily, ${keepWeekly} weekly and ${keepMonthly} monthly ones.`;
+}
+
+export function taskLines(tasks: readonly (readonly [string, TaskView])[], excluded: readonly string[] = []) {
+  const nowMs = Date.now();
+  const rows = tasks.map(([name, { host, last, failure, nextMs, isOverdue, obstacle }]) => {
+    const next = nextMs <= nowMs ? 'due' : `next in ${formatDuration(nextMs - nowMs)}`;
+    const failed = failure && `${failure.isWaiting ? 'waits' : 'failed'} ${failure.text}`;
+    return [
+      titles[name] ?? name,
+      host ?? 'leader',
+      last === null ? 'never' : `${formatDuration(nowMs - last.atMs)} ago`,
+      last?.bytes ? formatBytes(last.bytes) : '',
+      [
+        isOverdue && 'overdue',
+        obstacle ?? failed ?? next,
+        last?.hasStopped && 'needs a stop, because it has no snapshots',
+      ]
+        .filter(Boolean)
+        .join('; '),
+    ];
+  });
+  return aligned([...rows, ...excluded.map((name) => [name, '', '', '', 'backup: false'])]).map((line) => `  ${line}`);
+}
+
+export async function showStatus({ cluster, print }: Session): Promise<number> {
+  const view = await backupsView(cluster);
+  if (view.repository === null) {
+    print(view, 'Backups are off. To start them:  stellwerk backups setup REPOSITORY');
+    return exits.fine;
+  }
+  const tasks = Object.entries(view.tasks);
+  const head = `Backups of the cluster ${view.cluster} go to ${view.repository}`;
+  print(view, head, policyText(view.policy), ...taskLines(tasks, view.excluded));
+  const isFine = tasks.every(([, { failure, isOverdue }]) => !isOverdue && (failure === null || failure.isWaiting));
+  return isFine ? exits.fine : exits.notFine;
+}
+
+export function backupLines(backups: readonly BackupView[], withCluster: boolean): readonly string[] {
+  return aligned(
+    backups.map(({ id, cluster, subject, atMs, host, bytes }) => [
+      ...[id, ...(withCluster ? [`cluster ${cluster}`] : []), timeText(atMs)],
+      ...[subject, host, formatBytes(bytes)],
+    ]),
+  );
+}
+
+export async function listBackups(
+  { cluster, print }: Session,
+  subject: string | undefined,
+  { all }: { readonly all: boolean },
+): Promise<number> {
+  const own = (await backupsView(cluster)).cluster;
+  const matching = (await backupsIn(cluster)).filter(
+    (each) => subject === undefined || `${each.subject}/`.startsWith(`${subject}/`),
+  );
+  const shown = matching.filter((each) => all || each.cluster === own).toReversed();
+  for (const [index, line] of backupLines(shown, all).entries()) print(shown[index] ?? {}, line);
+  if (matching.length === 0) process.stderr.write('There are no such backups.\n');
+  if (shown.length < matching.length) process.stderr.write('--all also lists the backups of other clusters.\n');
+  return exits.fine;
+}

@@ -1,0 +1,34 @@
+// Makes the restored files of a lost host those of the first host of a cluster.
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isMap, isScalar, parseDocument } from 'yaml';
+import { recordsFileName } from '../../../agent/records/file.ts';
+import { entriesOfText, textOfEntries } from '../../../agent/records/stored.ts';
+import { removedKind } from '../../../agent/removal/follow.ts';
+import { isObject } from '../../../base/json.ts';
+import { readTextFile } from '../../../base/text-file.ts';
+import { agentConfigFile, storageDirOf } from './host.ts';
+
+/** These describe the lost host, or make the agent look and wait for the others. */
+const lostOptions = ['host', 'hostname', 'name', 'machine-id', 'join', 'expected-peers', 'min-cluster'];
+
+/** The agent must be stopped. The files keep their owners. */
+export function detachFromLostHosts(base: string): void {
+  const edit = (file: string, change: (text: string) => string): void => {
+    if (existsSync(file)) writeFileSync(file, change(readTextFile(file)), { flush: true });
+  };
+  edit(join(base, agentConfigFile), (text) => {
+    const document = parseDocument(text, { schema: 'failsafe' });
+    if (!isMap(document.contents)) return text;
+    document.contents.items = document.contents.items.filter(
+      ({ key }) => !(isScalar(key) && lostOptions.includes(String(key.value).replaceAll('_', '-'))),
+    );
+    return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+  });
+  // The record of a removal has the number and the addresses of the hosts that remained.
+  edit(join(storageDirOf(base), recordsFileName), (text) =>
+    textOfEntries(
+      entriesOfText(text).filter((entry) => !(isObject(entry) && String(entry.key).startsWith(`${removedKind}/`))),
+    ),
+  );
+}

@@ -1,0 +1,153 @@
+// The second half of a recovery: the cluster runs with its former state, and gets its images and volumes.
+import { createWriteStream, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { AppView } from '../../../apps/model/api.ts';
+import { missingImages, type PlacedImages } from '../../../apps/model/missing-images.ts';
+import { type AppState, appsOf, identityOf } from '../../../apps/model/state.ts';
+import { type Backup, newestOf } from '../../../apps/volumes/backup/catalog.ts';
+import { scanOfStream } from '../../../apps/volumes/backup/image.ts';
+import { volumesOfCluster } from '../../../apps/volumes/backup/plan.ts';
+import { readPart } from '../../../apps/volumes/backup/repository.ts';
+import type { Restic } from '../../../apps/volumes/backup/restic.ts';
+import { fetchBackup } from '../../../apps/volumes/backup/volumes.ts';
+import type { Keeper } from '../../../apps/volumes/keeper/api.ts';
+import { formatBytes } from '../../../base/quantities.ts';
+import { accepted } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { resolveTargets } from '../../../sync/push/gate.ts';
+import type { Signer } from '../../../sync/push/signer.ts';
+import { upload } from '../../../sync/push/upload.ts';
+import { progressLine } from '../../../terminal/progress-line.ts';
+import { promote, stateOf } from '../../apps/backups/restore.ts';
+import { timeText } from '../../apps/backups/show.ts';
+import { allApps, overviewOf, patiently } from '../../apps/requests.ts';
+import { poll } from '../../remote/watch.ts';
+
+export interface Recovering {
+  readonly restic: Restic;
+  readonly backups: readonly Backup[];
+  readonly state: Backup;
+  readonly cluster: Cluster;
+  /** The host that gets the volumes, and its keeper. */
+  readonly host: string;
+  readonly keeper: Keeper;
+  readonly sign: Signer;
+  readonly workDir: string;
+  readonly say: (line: string) => void;
+}
+
+const promotionMs = 600_000;
+const uploadMs = 3_600_000;
+
+/** Skips what the cluster has already. An app that fails does not keep the others from their data. */
+export async function restoreData(recovering: Recovering): Promise<void> {
+  const failures: string[] = [];
+  const note = (subject: string) => (error: Error) => void failures.push(`${subject}: ${error.message}`);
+  const { cluster, state } = recovering;
+  const placed = accepted(await patiently(() => cluster.get('/v1/sync/ready'))) as PlacedImages;
+  for (const part of state.parts) {
+    if (part.image !== undefined && missingImages([part.image], placed).length > 0)
+      await restoreImage(recovering, part, part.image).catch(note(part.image));
+  }
+  for (const app of appsOf(await stateOf(cluster))) await restoreApp(recovering, app).catch(note(app.name));
+  if (failures.length > 0)
+    throw new Error(
+      [...failures, 'Everything else is restored. Correct this, then run the same command again.'].join('\n'),
+    );
+}
+
+async function restoreImage(recovering: Recovering, part: Backup['parts'][number], path: string): Promise<void> {
+  const { restic, cluster, sign, workDir, say } = recovering;
+  const file = join(workDir, 'image');
+  try {
+    await pipeline(readPart(restic, part), createWriteStream(file, { mode: 0o600 }));
+    const scan = scanOfStream(file, part.source ?? '');
+    const targets = await resolveTargets(cluster.targets());
+    const signal = AbortSignal.timeout(uploadMs);
+    await upload({ path, scan, mode: 'append', targets, sign, wait: 'all', signal, onEvent: () => {} });
+    say(`  image   ${path}, ${formatBytes(scan.bytes)}`);
+  } finally {
+    rmSync(file, { force: true });
+  }
+}
+
+async function restoreApp(recovering: Recovering, app: AppState): Promise<void> {
+  const { restic, backups, state, cluster, host, keeper, say } = recovering;
+  const { volumes } = await keeper.list();
+  const excluded = volumesOfCluster({ apps: { [app.name]: app }, hosts: {}, serial: 0 }).flatMap((each) =>
+    each.isExcluded ? each.name : [],
+  );
+  const progress = progressLine(process.stderr);
+  const snapshots: Record<string, string> = {};
+  const lines: string[] = [];
+  for (const name of Object.keys(app.volumes)) {
+    const volume = `${app.name}/${name}`;
+    const [wanted, present] = [identityOf(app, name), volumes[volume]?.live?.identity];
+    // Its programs may have written to it since an earlier run.
+    if (wanted?.host === host && present?.id === wanted.id && present.generation >= wanted.generation) continue;
+    const backup = newestOf(backups, state.cluster, volume);
+    if (excluded.includes(name)) {
+      snapshots[name] = await emptySnapshot(keeper, volume, state);
+      lines.push(`  volume  ${volume} starts empty, because it has "backup: false"`);
+    } else if (backup === undefined) say(`  volume  ${volume} has no backup`);
+    else {
+      const { bytes } = backup.parts[0];
+      const show = (read: number) => progress.show(`${volume}: ${formatBytes(read)} of ${formatBytes(bytes)}`);
+      snapshots[name] = await fetchBackup(restic, keeper, volume, backup, show).finally(progress.clear);
+      lines.push(`  volume  ${volume}, ${formatBytes(bytes)}, with the writes up to ${timeText(backup.atMs)}`);
+    }
+  }
+  if (lines.length > 0) await promote(cluster, app.name, { host, snapshots }, promotionMs);
+  lines.forEach(say);
+}
+
+/** Unlike `move --empty`, a snapshot can change its host together with restored ones. It gets the files of the image. */
+async function emptySnapshot(keeper: Keeper, volume: string, { id, atMs }: Backup): Promise<string> {
+  const meta = {
+    id: `empty-${id.slice(0, 16)}`,
+    atMs,
+    reason: 'import',
+    volume: null,
+    origin: '',
+    firstId: 0,
+  } as const;
+  const endOfArchive = Readable.from([Buffer.alloc(1024)]);
+  return (await keeper.import(volume, { meta: { ...meta, content: { fresh: true } } }, endOfArchive)).id;
+}
+
+/** Returns whether all apps serve. */
+export async function awaitApps(cluster: Cluster, withinMs: number, say: (line: string) => void): Promise<boolean> {
+  const look = async () => {
+    const [apps, { nodes, schedule }] = [await allApps(cluster), await overviewOf(cluster)];
+    const living = nodes.filter(({ liveness }) => liveness === 'alive');
+    const isRendered = living.every((node) => node.renderedHash === schedule?.hash && node.failedRoles.length === 0);
+    // The restored schedule has the instances of the lost hosts.
+    const lacking = ({ processes }: AppView) =>
+      processes.filter(({ instances, wanted }) => {
+        const serving = instances.filter(
+          ({ state, host }) =>
+            ['ready', 'finished'].includes(state) && living.some(({ hostname }) => hostname === host),
+        );
+        return serving.length < wanted;
+      });
+    return { isRendered, apps: apps.map((app) => ({ ...app, lacking: lacking(app) })) };
+  };
+  const progress = progressLine(process.stderr);
+  const { apps, isRendered } = await poll(withinMs, look, ({ apps, isRendered }) => {
+    // Only the operator can end the wait for a volume without a backup.
+    const awaited = apps.filter(({ lacking }) => lacking.length > 0 && !lacking.some((each) => each.lacksVolume));
+    progress.show(`waiting for ${awaited.map(({ name }) => name).join(', ') || 'the router'}`);
+    return awaited.length === 0 && isRendered;
+  }).finally(progress.clear);
+  for (const { name, urls, lacking, warnings, paused } of apps) {
+    const missing = lacking.map((each) => each.name).join(', ');
+    if (lacking.length === 0)
+      say(`${name} ${paused ? 'is paused' : 'serves'}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`);
+    else say([`${name} lacks instances of ${missing}. See:  stellwerk status ${name}`, ...warnings].join('\n  '));
+  }
+  if (!isRendered) say('This host has not applied the schedule. See:  stellwerk status');
+  say('If the address has changed, point the domains to this host.');
+  return isRendered && apps.every(({ lacking }) => lacking.length === 0);
+}

@@ -1,0 +1,169 @@
+// Brings a lost cluster back on a new host. Each step can be repeated, and a file records which ones are complete.
+import { createWriteStream, existsSync, mkdirSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { keeperOf } from '../../../agent/apps/keeper.ts';
+import { installedDataDir } from '../../../apps/setup/host-files.ts';
+import { keyFileOf } from '../../../apps/setup/keys.ts';
+import type { Access } from '../../../apps/volumes/backup/access.ts';
+import { type Backup, backupNamed, shortId, stateSubject, viewOf } from '../../../apps/volumes/backup/catalog.ts';
+import { patienceMs } from '../../../apps/volumes/backup/context.ts';
+import { type Recovery, readRecovery, recoveryFileOf } from '../../../apps/volumes/backup/recovery-file.ts';
+import { listBackups, readPart } from '../../../apps/volumes/backup/repository.ts';
+import { type Restic, withRestic } from '../../../apps/volumes/backup/restic.ts';
+import { isLoopback, splitAddr } from '../../../base/address.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { removeFile, replaceFile } from '../../../base/replace-file.ts';
+import { accepted, errorOf } from '../../../client/agent.ts';
+import { type Cluster, connectCluster } from '../../../client/cluster.ts';
+import { exits } from '../../../client/exits.ts';
+import { systemAddresses } from '../../../cluster/own-addresses.ts';
+import { findSigner } from '../../../sync/push/signer.ts';
+import { post, sealedFor } from '../../apps/backups/change.ts';
+import { type AccessOptions, askPassword, readAccess } from '../../apps/backups/credentials.ts';
+import { backupLines, timeText } from '../../apps/backups/show.ts';
+import { localAddr, readAgentConfig } from '../setup/agent-config.ts';
+import { runSetup } from '../setup/run.ts';
+import { agentOwner, ensureService } from '../setup/service.ts';
+import { writtenOptions } from '../setup/written-options.ts';
+import { detachFromLostHosts } from './detach.ts';
+import { hostnameOf } from './host.ts';
+import { checkBackup } from './read.ts';
+import { awaitApps, restoreData } from './recover-apps.ts';
+import { restoreBackup } from './restore.ts';
+import { hostServices } from './services.ts';
+
+export interface RecoverOptions extends AccessOptions {
+  readonly backup?: string;
+  readonly address?: string;
+  readonly deadline: number;
+}
+
+const say = (line: string): void => void process.stdout.write(`${line}\n`);
+/** Images pass through it, so it is on the disk that has to hold them anyway. */
+const workDir = join(installedDataDir, 'recovery');
+const answerMs = 2_000;
+
+export async function recover(repository: string, options: RecoverOptions): Promise<number> {
+  if (process.getuid?.() !== 0) throw new Error('this needs root: run it with sudo');
+  process.umask(0o022);
+  const begun = readRecovery(installedDataDir);
+  if (begun === null && existsSync(readAgentConfig().options.clusterKeyFile ?? writtenOptions['cluster-key-file'])) {
+    throw new Error(
+      'this host is in a cluster already. Recover on a host that is not set up, or restore single volumes with: stellwerk backups restore APP/VOLUME',
+    );
+  }
+  if (begun !== null && !begun.backup.startsWith(options.backup ?? '') && begun.step !== 'state')
+    throw new Error(`this host has the state of the backup ${shortId(begun.backup)} already; omit --backup`);
+  ensureService();
+  const access = await readAccess(repository, options, () => askPassword(false));
+  rmSync(workDir, { recursive: true, force: true });
+  mkdirSync(join(workDir, 'tmp'), { recursive: true, mode: 0o755 });
+  const user = agentOwner();
+  try {
+    const { backups } = await withRestic(access, { workDir, user, stalledMs: patienceMs.request }, listBackups);
+    const state = chooseState(backups, options.backup ?? begun?.backup);
+    return await withRestic(access, { workDir, user, stalledMs: patienceMs.transfer }, (restic) =>
+      perform(begun?.step ?? 'state', { restic, access, backups, state }, options),
+    );
+  } finally {
+    rmSync(workDir, { recursive: true, force: true });
+  }
+}
+
+/** The newest backup may be that of a new, empty cluster, so the operator chooses among several clusters. */
+export function chooseState(backups: readonly Backup[], id: string | undefined): Backup {
+  const states = backups.filter(({ subject }) => subject === stateSubject);
+  if (id !== undefined) return backupNamed(states, id);
+  const newest = [...groupBy(states, ({ cluster }) => cluster).values()].flatMap((each) => each.slice(0, 1));
+  if (newest[0] === undefined) throw new Error('the repository has no backup of a cluster');
+  if (newest.length === 1) return newest[0];
+  const lines = backupLines(newest.map(viewOf), true).map((line, index) => {
+    const apps = new Set(newest[index]?.parts.flatMap(({ image }) => image?.split('/')[2] ?? []));
+    return `  ${line}  apps: ${[...apps].join(', ') || 'none'}`;
+  });
+  throw new Error(['the repository has several clusters. Choose one of these with --backup ID:', ...lines].join('\n'));
+}
+
+interface Found {
+  readonly restic: Restic;
+  readonly access: Access;
+  readonly backups: readonly Backup[];
+  readonly state: Backup;
+}
+
+async function perform(first: Recovery['step'], found: Found, { address, deadline }: RecoverOptions): Promise<number> {
+  const { restic, access, backups, state } = found;
+  const file = recoveryFileOf(installedDataDir);
+  const begin = (step: Recovery['step']): void =>
+    replaceFile(file, `${JSON.stringify({ backup: state.id, step } satisfies Recovery)}\n`, {
+      mode: 0o644,
+      durable: true,
+    });
+  say(`Recovering the cluster ${state.cluster} from the backup ${shortId(state.id)} of ${timeText(state.atMs)}.`);
+  if (first === 'state') {
+    await refuseSurvivors(state);
+    begin('state');
+    await restoreState(restic, state);
+    say('Keys, people, secrets, certificates and the list of apps are restored.');
+    begin('data');
+  }
+  if (first !== 'apps') await runSetup(address === undefined ? {} : { address });
+  const { options } = readAgentConfig();
+  const tokenFile = options.tokenFile ?? writtenOptions['token-file'];
+  const cluster = await connectCluster({ to: localAddr(options), tokenFile }, []);
+  try {
+    if (first !== 'apps') {
+      const sign = findSigner(keyFileOf(options.configDir, 'deploy'), {});
+      const keeper = keeperOf(options.lithosMaster);
+      await restoreData({ restic, backups, state, cluster, keeper, sign, workDir, host: hostnameOf('/'), say });
+      await continueBackups(cluster, access);
+      begin('apps');
+    }
+    const isServing = await awaitApps(cluster, deadline, say);
+    removeFile(file);
+    return isServing ? exits.fine : exits.partly;
+  } finally {
+    cluster.close();
+  }
+}
+
+/** Two clusters with the same keys would merge, and the restored volumes would replace newer ones. */
+async function refuseSurvivors({ agents = {} }: Backup): Promise<void> {
+  const own = systemAddresses().map(({ ip }) => ip);
+  const answers = Object.entries(agents).map(async ([name, addr]) => {
+    const { host, port } = splitAddr(addr) ?? {};
+    if (host === undefined || port === undefined || own.includes(host) || isLoopback(host)) return [];
+    const socket = connect({ host, port, timeout: answerMs });
+    const isThere = await new Promise((resolve) => {
+      socket.on('connect', () => resolve(true));
+      for (const event of ['error', 'timeout']) socket.on(event, () => resolve(false));
+    });
+    socket.destroy();
+    return isThere ? [`${name} (${addr})`] : [];
+  });
+  const alive = (await Promise.all(answers)).flat();
+  if (alive.length === 0) return;
+  throw new Error(
+    `nothing was changed, because an agent answers at the address of ${alive.join(', ')}. If a host has survived, join it and use "stellwerk backups restore". Otherwise stop that agent first`,
+  );
+}
+
+async function restoreState(restic: Restic, { parts: [part] }: Backup): Promise<void> {
+  const file = join(workDir, part.file);
+  await pipeline(readPart(restic, part), createWriteStream(file, { flags: 'wx', mode: 0o600 }));
+  const manifest = await checkBackup(file, null);
+  // `setup` starts the agent when it has its new address.
+  const services = { stop: hostServices().stop, start: () => [] };
+  await restoreBackup({ file, passphrase: null, manifest, base: '/', only: [], services, nowMs: Date.now() });
+  detachFromLostHosts('/');
+}
+
+/** The recovered cluster gets a new id, so it never deletes a backup of the lost one, even if this is only a drill. */
+async function continueBackups(cluster: Cluster, access: Access): Promise<void> {
+  const reply = await post(cluster, 'repository', { sealed: await sealedFor(cluster, access), isNewCluster: true });
+  if (reply.status === 200) return say('Backups continue in the same repository. Those of the lost cluster stay.');
+  accepted(await post(cluster, 'off', {}));
+  say(`Backups are off: ${errorOf(reply)}\nTo start them again:  stellwerk backups setup ${access.repository}`);
+}

@@ -1,0 +1,244 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { backupFindings } from '../../../src/agent/problems/backups.ts';
+import type { AppState, AppsState } from '../../../src/apps/model/state.ts';
+import { checkedAccess, locationOf } from '../../../src/apps/volumes/backup/access.ts';
+import { usualPolicy } from '../../../src/apps/volumes/backup/api.ts';
+import {
+  type Backup,
+  type Catalog,
+  newestOf,
+  readCatalog,
+  receiptTags,
+} from '../../../src/apps/volumes/backup/catalog.ts';
+import { isTaskOf, planTasks, type Task } from '../../../src/apps/volumes/backup/plan.ts';
+import { changedPolicy, type Result, type Shared } from '../../../src/apps/volumes/backup/records.ts';
+import { expiredBackups, snapshotsToForget } from '../../../src/apps/volumes/backup/retention.ts';
+import { MustWait, usersOf } from '../../../src/apps/volumes/backup/sources.ts';
+import { chooseState } from '../../../src/cli/host/backup/recover.ts';
+
+const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
+/** A Monday, at midnight. */
+const start = Date.UTC(2026, 0, 5);
+let count = 0;
+
+function backup(atMs: number, { cluster = 'ours', subject = 'wiki/data', id = 'v', generation = 1, data = '' } = {}) {
+  const own = (++count).toString(16).padStart(8, '0');
+  const meta = {
+    id: 's',
+    atMs,
+    reason: 'backup',
+    volume: { id, generation },
+    origin: '',
+    content: {},
+    firstId: 0,
+  } as const;
+  const part = { file: 'data.tar', snapshot: data || `d${own.slice(1)}`, bytes: 1, sha256: '0'.repeat(64) };
+  return { id: own, cluster, subject, atMs, host: 'web1', parts: [part], meta } satisfies Backup;
+}
+
+const newestFirst = (list: readonly Backup[]) => list.toSorted((a, b) => b.atMs - a.atMs);
+const onlyLast = { ...usualPolicy, keepLast: 1, keepDaily: 0, keepWeekly: 0, keepMonthly: 0 };
+
+describe('retention', () => {
+  it('keeps the last backups, and the last one of each day, week and month', () => {
+    const all = newestFirst(Array.from({ length: 80 }, (_, index) => backup(start + index * 12 * hour)));
+    const expired = expiredBackups(all, 'ours', {
+      ...onlyLast,
+      keepLast: 2,
+      keepDaily: 2,
+      keepWeekly: 2,
+      keepMonthly: 2,
+    });
+    const kept = all
+      .filter((each) => !expired.includes(each))
+      .map(({ atMs }) => new Date(atMs).toISOString().slice(5, 13));
+    expect(kept).toEqual(['02-13T12', '02-13T00', '02-12T12', '02-08T12', '01-31T12']);
+  });
+
+  it('never deletes a backup of another cluster, or the last one of a volume or generation', () => {
+    const traits = fc.record({
+      cluster: fc.constantFrom('ours', 'lost'),
+      subject: fc.constantFrom('wiki/data', 'shop/data'),
+      id: fc.constantFrom('first', 'second'),
+      generation: fc.integer({ min: 1, max: 2 }),
+    });
+    const property = fc.property(fc.array(traits, { maxLength: 40, size: 'max' }), (list) => {
+      const all = newestFirst(list.map((each, index) => backup(start + index * day, each)));
+      const keyOf = ({ subject, meta }: Backup) => JSON.stringify([subject, meta?.volume]);
+      for (const expired of expiredBackups(all, 'ours', onlyLast)) {
+        expect(expired.cluster).toBe('ours');
+        expect(all.find((each) => each.cluster === 'ours' && keyOf(each) === keyOf(expired))).not.toBe(expired);
+      }
+    });
+    fc.assert(property);
+  });
+
+  const [old, shared, last] = [backup(1), backup(2, { data: 'aaaaaaaa' }), backup(3, { data: 'aaaaaaaa' })];
+  const data = (id: string, atMs = start, cluster = 'ours') => ({ id: id.padEnd(64, '0'), cluster, atMs });
+  const catalog: Catalog = {
+    backups: [last, shared, old],
+    data: [
+      ...[data(old.parts[0].snapshot), data('aaaaaaaa', 0)],
+      ...[data('b-running'), data('c-broken', 0), data('e-foreign', 0, 'lost')],
+    ],
+    unreadable: 0,
+  };
+
+  it('frees only data that no backup needs, and gives a running backup time', () => {
+    expect(snapshotsToForget(catalog, [old, shared], { cluster: 'ours', nowMs: start + day })).toEqual({
+      receipts: [old.id, shared.id],
+      data: [data(old.parts[0].snapshot).id, data('c-broken').id],
+    });
+  });
+
+  it('frees no data while a newer version has written receipts', () => {
+    expect(snapshotsToForget({ ...catalog, unreadable: 1 }, [old], { cluster: 'ours', nowMs: start }).data).toEqual([]);
+  });
+});
+
+describe('the catalog', () => {
+  it('has only the receipts that are complete', () => {
+    const { id, ...receipt } = backup(start);
+    const tags = receiptTags(receipt);
+    const time = '2026-01-05T00:00:00.123456789Z';
+    const listed = [
+      { id, time, tags: tags.toReversed() },
+      { id: 'other', time, tags: tags.slice(0, -1) },
+      { id: 'foreign', time },
+    ];
+    expect(readCatalog(JSON.stringify(listed))).toEqual({ backups: [{ id, ...receipt }], data: [], unreadable: 1 });
+  });
+
+  it('prefers the current holder to a former one that has written later', () => {
+    const current = backup(1, { generation: 2 });
+    expect(newestOf([backup(3, { cluster: 'lost' }), backup(2), current], 'ours', 'wiki/data')).toBe(current);
+  });
+
+  it('leaves the choice between clusters to the operator', () => {
+    const [empty, lost] = [backup(2, { subject: 'state' }), backup(1, { subject: 'state', cluster: 'lost' })];
+    expect(() => chooseState([empty, lost], undefined)).toThrow(
+      new RegExp(`--backup ID.*${empty.id}.*${lost.id}`, 's'),
+    );
+    expect(chooseState([empty, lost], lost.id)).toBe(lost);
+    expect(chooseState([backup(3), lost], undefined)).toBe(lost);
+  });
+});
+
+function wiki(identity: object = {}, more: object = {}): AppState {
+  return {
+    ...{ name: 'wiki', release: 1, updates: [], volumes: { data: 'web2', cache: 'web2', unused: 'web1' } },
+    instances: { 'db-r1-0': { process: 'db', release: 1 } },
+    identities: { data: { id: 'v', generation: 1, since: start, host: 'web2', host_id: 'two', ...identity } },
+    specs: {
+      r1: {
+        processes: { db: { volumes: ['data', 'cache'], stopWithinMs: minute } },
+        jobs: { dump: { volumes: ['data'] } },
+        storage: { cache: { backup: false } },
+      },
+    },
+    ...more,
+  } as unknown as AppState;
+}
+
+describe('the tasks', () => {
+  const target = { repository: '/mnt/b', repositoryId: 'r', cluster: 'ours', sealed: 'v2:', sinceMs: start };
+  function plan(nowMs: number, results: Record<string, Result> = {}, more: Partial<Shared> = {}, app = wiki()) {
+    const shared = { target, policy: usualPolicy, requests: {}, results: new Map(Object.entries(results)), ...more };
+    const state: AppsState = { apps: { wiki: app }, hosts: {}, serial: 0 };
+    return Object.fromEntries(planTasks(shared, state, nowMs).map((task) => [task.name, task]));
+  }
+  const due = (tasks: Record<string, Task>) => Object.keys(tasks).filter((name) => tasks[name]?.isDue);
+  const done = (atMs: number, names = ['wiki/data', 'state', 'verify', 'prune']): Record<string, Result> =>
+    Object.fromEntries(names.map((name) => [name, { ...plan(atMs)[name]!.stamp, last: { atMs, bytes: 1 } }]));
+  const failed = (more: object = {}) => ({
+    ...done(start),
+    'wiki/data': { series: 'ours v', failure: { atMs: start, text: 'on web2: no room', ...more } },
+  });
+  const problems = (nowMs: number, tasks: Record<string, Task>) =>
+    backupFindings({ backups: { tasks }, nowMs }).map(({ kind, message }) => `${kind}: ${message}`);
+
+  it('do not exist while backups are off', () => {
+    expect(plan(start, {}, { target: null })).toEqual({});
+    expect(plan(start, {}, { target: { ...target, sealed: null } })).toEqual({});
+  });
+
+  it('begin with the used volumes and the state, and then test and prune', () => {
+    expect(due(plan(start))).toEqual(['wiki/data', 'state']);
+    expect(due(plan(start, done(start, ['state'])))).toEqual(['wiki/data']);
+    expect(due(plan(start, done(start, ['state', 'wiki/data'])))).toEqual(['verify', 'prune']);
+  });
+
+  it('belong to the holder, or else to the leader', () => {
+    const own = (id: string, isLeader: boolean) =>
+      Object.values(plan(start)).flatMap((task) =>
+        isTaskOf(task, { id, hostname: 'web2', isLeader }) ? task.name : [],
+      );
+    expect(own('two', false)).toEqual(['wiki/data']);
+    expect(own('reinstalled', true)).toEqual(['state', 'verify', 'prune']);
+  });
+
+  it('run once in each period, on request, and after a clock was wrong', () => {
+    expect(due(plan(start + 6 * hour - 1, done(start + hour)))).toEqual([]);
+    expect(due(plan(start + 6 * hour, done(start + hour)))).toEqual(['wiki/data', 'state']);
+    expect(due(plan(start, done(start), { requests: { verify: 'x' } }))).toEqual(['verify']);
+    expect(due(plan(start, done(start + 400 * day)))).toEqual(['wiki/data', 'state']);
+  });
+
+  it('save the state soon after a deployment, and a new volume of the same name at once', () => {
+    const app = wiki({}, { release: 2, specs: { r2: wiki().specs.r1 } });
+    expect(due(plan(start + minute, done(start), {}, app))).toEqual(['state']);
+    expect(due(plan(start, done(start), {}, wiki({ id: 'new' })))).toEqual(['wiki/data']);
+  });
+
+  it('are repeated after a failure, but do not stop programs again and again', () => {
+    expect(due(plan(start + minute, failed()))).toEqual([]);
+    expect(due(plan(start + minute, failed({ isWaiting: true })))).toEqual(['wiki/data']);
+    expect(due(plan(start + 5 * minute, failed()))).toEqual(['wiki/data']);
+    expect(due(plan(start + 5 * hour, failed({ hasStopped: true })))).toEqual([]);
+  });
+
+  it('are problems if they fail or are overdue', () => {
+    expect(problems(start, plan(start, failed()))).toEqual([
+      'backup-failed: The backup of the volume wiki/data has failed on web2: no room',
+    ]);
+    expect(problems(start, plan(start, failed({ isWaiting: true })))).toEqual([]);
+    expect(problems(start + 9 * hour, plan(start + 9 * hour, done(start)))).toEqual([]);
+    const late = start + 10 * hour;
+    const lost = plan(late, { ...done(late), ...done(start, ['wiki/data']) }, {}, wiki({ away: true }));
+    expect(due(lost)).toEqual([]);
+    expect(problems(late, lost)).toEqual([
+      'backup-overdue: The backup of the volume wiki/data is overdue: its host is lost',
+    ]);
+  });
+
+  it('stop the processes of a plain volume, but wait for a job or an update', () => {
+    expect(usersOf(wiki(), ['wiki/data'])).toEqual({ containers: ['app@wiki/db-r1-0.0'], stopMs: minute });
+    const job = { 'dump-r1-1': { kind: 'job', process: 'dump', release: 1 } };
+    expect(() => usersOf(wiki({}, { instances: job }), ['wiki/data'])).toThrow(MustWait);
+    expect(() => usersOf(wiki({}, { updates: [{ outcome: 'running' }] }), ['wiki/data'])).toThrow(MustWait);
+  });
+});
+
+describe('the settings', () => {
+  it.each([
+    ['sftp:ada@nas:/srv/b', { kind: 'sftp', user: 'ada', host: 'nas', port: '22' }],
+    ['sftp://ada@[fd00::1]:23//srv/b', { kind: 'sftp', user: 'ada', host: 'fd00::1', port: '23' }],
+    ['s3:s3.example.com/bucket/folder', { kind: 's3' }],
+  ])('accept %s', (repository, location) => expect(locationOf(repository)).toEqual(location));
+
+  it.each([
+    ['rclone:remote:x', 'expected a repository'],
+    ['backups', 'expected a repository'],
+    ['sftp:ada@-oProxyCommand=x:/b', 'expected a repository'],
+    ['rest:https://ada:hunter2@nas/b', 'must not contain credentials'],
+    ['s3:https://s3.example.com/bucket', 'S3 needs keys'],
+    ['sftp:ada@nas:/b', '--ssh-key'],
+  ])('refuse %s', (repository, text) => expect(() => checkedAccess({ repository, password: 'x' })).toThrow(text));
+
+  it('always keep a backup', () => {
+    expect(() => changedPolicy(usualPolicy, { keepLast: 0 })).toThrow(
+      'keepLast: expected a whole number of at least 1',
+    );
+  });
+});
