@@ -18,8 +18,10 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { appIdRanges, appSandboxText } from '../../src/apps/model/app-sandbox.ts';
 import { findIdRange, idsPerRange } from '../../src/lithos/config/id-range.ts';
+import { isSubvolume } from '../../src/lithos/volumes/pool.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { stellwerk } from '../support/cluster/host.ts';
+import { createTestPool, detachPool, poolsObstacle } from '../support/cluster/pool.ts';
 import { skipped } from '../support/skipped.ts';
 
 const volumes = '/var/lib/stellwerk/volumes';
@@ -103,6 +105,29 @@ describe('backup', () => {
     ]);
   });
 });
+
+test.skipIf(skipped(poolsObstacle() === null, 'a restore into a pool', poolsObstacle() ?? ''))(
+  'a backup leaves out the files of the keeper, and a restore into a pool makes a subvolume',
+  async () => {
+    for (const name of ['web1', 'web3']) host(name);
+    volume('web3', 'shop/data');
+    const own = ['.pool/btrfs.img', '/.snapshots/shop/data/s1/data/rows', '/shop/.data.locked'].map(
+      (end) => volumes + end,
+    );
+    put('web3', Object.fromEntries(own.map((path) => [path, ''])));
+    expect(run('backup', 'web3', '--include', '/var/lib/stellwerk')).toEqual(fine);
+    expect(spawnSync('tar', ['-tf', join(dir, 'file')], { encoding: 'utf8' }).stdout).not.toMatch(
+      /pool|snapshots|locked/,
+    );
+    await createTestPool(at('web1', volumes));
+    try {
+      expect(run('restore', 'web1', '--only', volumes)).toEqual(fine);
+      expect([rows('web1', 'shop/data'), isSubvolume(at('web1', `${volumes}/shop/data`))]).toEqual(['web3', true]);
+    } finally {
+      detachPool(at('web1', volumes));
+    }
+  },
+);
 
 describe('restore of the volumes of a lost host', () => {
   beforeEach(() => {

@@ -32,8 +32,9 @@ local function candidates(round, app, name)
   local found = {}
   for _, host in ipairs(round.host_list) do
     local copy = volumes.copy_on(host, app, name)
-    -- A host that was away during `remove --volumes` still has the deleted volume.
-    if copy and volumes.has_files(copy) and not (app.was_wiped and copy.id) then found[#found + 1] = { host = host, copy = copy } end
+    -- A host that was away during `remove --volumes` still has the deleted volume. A restored one is wanted.
+    local is_deleted = copy and app.was_wiped and copy.id and copy.state ~= 'restored'
+    if copy and volumes.has_files(copy) and not is_deleted then found[#found + 1] = { host = host, copy = copy } end
   end
   local function is_outdated(one)
     return #func.filter(found, function(other)

@@ -5,6 +5,7 @@ import { Readable, type Transform, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
+import { isSubvolume } from '../../../lithos/volumes/pool.ts';
 import { decrypting, isEncrypted } from './cipher.ts';
 import type { Names } from './host.ts';
 import { type Entry, isBelow, type Manifest, manifestName, readManifest } from './manifest.ts';
@@ -113,7 +114,10 @@ export async function unpackBackup({
     wanted.set(entry.path, { entry: translated, place: `${place}${entry.path.slice(root.length)}` });
   }
   const all = [...wanted.values()];
-  for (const { entry, place } of all) if (entry.kind === 'folder') mkdirSync(place, { mode: 0o700 });
+  for (const { entry, place } of all) {
+    // The caller may have created the top folder as a subvolume.
+    if (entry.kind === 'folder' && !isSubvolume(place)) mkdirSync(place, { mode: 0o700 });
+  }
   await eachFile(file, passphrase, async (name, content) => {
     const found = wanted.get(`/${name}`);
     const sha256 = found?.entry.kind === 'file' ? found.entry.sha256 : null;

@@ -12,7 +12,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { createSubvolume } from '../../../apps/volumes/keeper/btrfs.ts';
 import { isObject, parseJson } from '../../../base/json.ts';
+import { hasProgram, isOnBtrfs, unmountedProblem } from '../../../lithos/volumes/pool.ts';
 import { inspectFolder, readVolumeRecord, recordPathOf } from '../../../lithos/volumes/record.ts';
 import { certificatesFolder, prepareForCertificates } from './certificates.ts';
 import { holdersOf, stopCommand } from './holders.ts';
@@ -98,6 +100,8 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
   let isStopped = false;
   try {
     refuseVolumesInUse(base, places);
+    const unmounted = unmountedProblem(join(base, volumesDirOf(base)));
+    if (unmounted !== null && places.some(({ volume }) => volume !== undefined)) throw new Error(unmounted);
     if (places.some(({ path }) => isBelow(path, certificatesFolder))) prepareForCertificates(base);
     targets = places.flatMap((place) => {
       const owners = claimOwners(base, manifest, place);
@@ -142,10 +146,14 @@ function closeAppFolder(base: string, { to, volume }: Place): void {
 
 async function unpack(targets: readonly Target[], options: RestoreOptions): Promise<void> {
   const { base } = options;
-  for (const { restored, kept } of targets) {
+  for (const { restored, kept, isSubvolume } of targets) {
     if (isThere(kept)) throw new Error(`${kept} exists already`);
     rmSync(restored, { recursive: true, force: true });
     mkdirSync(dirname(restored), { recursive: true });
+    if (isSubvolume && isOnBtrfs(dirname(restored)) && hasProgram('btrfs')) {
+      await createSubvolume(restored);
+      chmodSync(restored, 0o700);
+    }
   }
   const places = new Map(targets.map(({ path, restored, idOf }) => [path, { place: restored, idOf }]));
   await unpackBackup({ ...options, places, users: namesOf(base, 'passwd'), groups: namesOf(base, 'group') });
@@ -187,6 +195,8 @@ interface Target extends Pick<Owners, 'idOf'> {
   readonly kept: string;
   /** A mounted file system cannot be renamed, so its content is exchanged entry by entry. */
   readonly isMount: boolean;
+  /** On btrfs, a whole volume becomes a subvolume, so that it can have snapshots. */
+  readonly isSubvolume: boolean;
 }
 
 /** The record of a volume comes after its folder, so that it never describes a folder that is incomplete. */
@@ -200,7 +210,8 @@ function targetsOf(
     const isMount = isMountPoint(current);
     const beside = isMount ? `${current}/` : current;
     const [restored, kept] = [`${beside}.restoring`, `${beside}.before-restore-${stamp}`];
-    return { kind, path: saved, current, isMount, restored, kept, idOf };
+    const isSubvolume = kind === 'volume' && volume?.isWhole === true && !isMount;
+    return { kind, path: saved, current, isMount, isSubvolume, restored, kept, idOf };
   };
   const current = join(base, to);
   if (volume === undefined) return [target('files', path, current)];

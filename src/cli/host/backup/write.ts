@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { type Pack, pack } from 'tar-stream';
 import { syncFolder } from '../../../base/replace-file.ts';
+import { rootOf, snapshotsName, unmountedName } from '../../../lithos/volumes/pool.ts';
 import { encrypting } from './cipher.ts';
 import { type Names, namesOf } from './host.ts';
 import { type Entry, isBelow, type Manifest, manifestName, type SavedVolumes } from './manifest.ts';
@@ -67,6 +68,12 @@ async function fill(archive: Pack, options: BackupOptions): Promise<Manifest> {
 
 type Context = BackupOptions & { readonly users: Names; readonly groups: Names; readonly volumes: SavedVolumes };
 
+/** Volumes are saved through their own folders, without the pool file, snapshots and locks. */
+function belongsToKeeper(root: string, path: string): boolean {
+  const isLock = rootOf(path) === root && /\/\.[^/]+\.locked$/.test(path);
+  return isLock || [`${root}.pool`, join(root, snapshotsName), join(root, unmountedName)].includes(path);
+}
+
 async function add(archive: Pack, entries: Entry[], path: string, context: Context): Promise<void> {
   const place = join(context.base, path);
   const stat = await lstat(place);
@@ -88,6 +95,7 @@ async function add(archive: Pack, entries: Entry[], path: string, context: Conte
     const isState = !isBelow(path, dir) && !isBelow(path, realDir) && isStateFolder(place);
     for (const name of (await readdir(place)).sort()) {
       if (isLeftByRestore(name)) continue;
+      if ([dir, realDir].some((root) => belongsToKeeper(root, `${path}/${name}`))) continue;
       if (isState && (isNeverSaved(name) || (!context.withHistory && isHistory(name)))) continue;
       await add(archive, entries, `${path}/${name}`, context).catch((error: NodeJS.ErrnoException) => {
         // A running agent replaces and removes its files.
