@@ -12,6 +12,7 @@ import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
 import { datacenterRoutes } from './datacenters/routes.ts';
 import { startDatacenters } from './datacenters/start.ts';
 import type { AgentOptions } from './options/agent.ts';
+import { startBackups } from './parts/backups.ts';
 import { serveContainers } from './parts/containers.ts';
 import { serveMembers } from './parts/members.ts';
 import { startNode } from './parts/node.ts';
@@ -46,6 +47,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const datacenters = startDatacenters(node, ends);
   const verwalter = startScheduling(node, { sync, datacenters, apps: () => apps }, ends);
   const apps: Apps = startApps({ ...options, ...node, verwalter, sync }, ends);
+  const backups = startBackups(node, { verwalter, sync, apps }, ends);
   const scheduling = serveScheduling(node, verwalter, apps.routes, ends);
   const audit = openAuditLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
   const alerting = startAlerting(
@@ -58,6 +60,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       treeStatus: node.tree.status,
       sync: () => sync.summary,
       apps: apps.facts,
+      backups: backups.facts,
       datacenters: datacenters.ownView,
       clusterName: options.clusterName,
       storageDir: options.storageDir,
@@ -71,6 +74,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     ...servedTogether([
       scheduling,
       alerting,
+      backups,
       serveSync(sync, options.clusterName),
       { metrics: apps.metrics },
       {

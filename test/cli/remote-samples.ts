@@ -6,6 +6,7 @@ const localCommands = [
   ...['setup', 'doctor', 'backup', 'restore', 'agent', 'cantal-agent', 'receive', 'quickstart', 'completion'],
   'pool',
   ...['init', 'vagga', 'lithos', 'sync check', 'sync place', 'cantal once', 'cantal values', 'cantal graphite-bridge'],
+  ...['backups recover', 'backups export-image'],
   ...['check', 'defaults', 'schedule', 'render', 'replay', 'simulate'].map((name) => `verwalter ${name}`),
 ];
 
@@ -22,6 +23,9 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
   drain: ['web1'],
   undrain: ['web1'],
   forget: ['web1'],
+  'backups setup': ['/mnt/backups'],
+  'backups forget': ['0123abcd', '--yes'],
+  'backups restore': ['shop/data'],
   'sync push': ['.:/images/a'],
   'sync remove': ['/images/a'],
   'verwalter action': ['{}'],

@@ -17,7 +17,10 @@ import { alertRoutes } from './routes.ts';
 import { activeSilences } from './silence.ts';
 
 export interface AlertingOptions
-  extends Pick<WatchOptions, 'id' | 'hostname' | 'verwalter' | 'treeStatus' | 'sync' | 'apps' | 'datacenters'> {
+  extends Pick<
+    WatchOptions,
+    'id' | 'hostname' | 'verwalter' | 'treeStatus' | 'sync' | 'apps' | 'backups' | 'datacenters'
+  > {
   readonly part: CantalPart;
   readonly records: RecordStore;
   readonly clusterName: string | null;

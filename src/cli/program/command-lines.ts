@@ -92,6 +92,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../cluster/nodes/forget.ts')).forgetCommand();
     case 'link':
       return (await import('../cluster/datacenters/link.ts')).linkCommand();
+    case 'backups':
+      return (await import('../apps/backups/command.ts')).backupsCommand();
     case 'backup':
       return (await import('../host/backup/backup-command.ts')).backupCommand();
     case 'restore':

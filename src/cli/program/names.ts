@@ -25,6 +25,7 @@ const cluster = {
   forget: 'remove a node from the cluster',
   invite: 'print an invitation for new hosts',
   allow: 'let people use the cluster; list and remove them',
+  backups: 'back up volumes and state to a restic repository; restore them',
   link: 'link this cluster to other data centres',
   sync: 'distribute images and other folders to all nodes',
 } as const;
