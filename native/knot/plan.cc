@@ -66,6 +66,8 @@ bool readOwnWord(std::string_view key, WordReader& reader, Plan& plan) {
     plan.interactive = true;
   } else if (key == "foreground") {
     plan.foreground = true;
+  } else if (key == "lease-file") {
+    plan.leaseFiles.push_back(reader.absolute());
   } else if (key == "secrets-file") {
     plan.secretsFile = reader.absolute();
   } else {

@@ -22,6 +22,7 @@ struct Plan {
   bool foreground = false;  // no new session; exits with the program's exit code
   std::string secretsFile;  // NAME=VALUE words, joined by NUL; removed once read
   std::uint64_t killTimeoutMs = 5000; // between the stop signal and SIGKILL
+  std::vector<std::string> leaseFiles; // see lease.hpp
   std::vector<int> normalExitCodes;
   Spec spec;
 };

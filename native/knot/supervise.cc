@@ -8,6 +8,7 @@
 #include "container/kernel.hpp"
 #include "container/start.hpp"
 #include "knot/confine.hpp"
+#include "knot/lease.hpp"
 #include "knot/memory_events.hpp"
 #include "knot/secrets.hpp"
 #include "knot/status.hpp"
@@ -141,6 +142,9 @@ private:
     if (!secrets) {
       return secrets.failure();
     }
+    if (auto done = lease_.open(plan_.leaseFiles); !done) {
+      return done.failure();
+    }
     applySecrets(secrets.value(), plan_.spec);
     Fd writing;
     if (plan_.interactive) {
@@ -193,6 +197,9 @@ private:
         confinement.writable.push_back(folderOf(file));
       }
     }
+    for (const std::string& file : plan_.leaseFiles) {
+      confinement.readable.push_back(folderOf(file));
+    }
     const auto confined = confine(confinement);
     if (!confined) {
       report(confined.failure()); // only a second line of defence, so the container keeps running
@@ -203,13 +210,17 @@ private:
 
   int watch() {
     for (;;) {
-      std::array<pollfd, 4> waiting = {{{.fd = signals_.get(), .events = POLLIN, .revents = 0},
+      std::array<pollfd, 5> waiting = {{{.fd = signals_.get(), .events = POLLIN, .revents = 0},
                                         {.fd = output_.pipe(), .events = POLLIN, .revents = 0},
                                         {.fd = container_.restarts.get(), .events = POLLIN, .revents = 0},
-                                        {.fd = container_.pidfd.get(), .events = POLLIN, .revents = 0}}};
+                                        {.fd = container_.pidfd.get(), .events = POLLIN, .revents = 0},
+                                        {.fd = lease_.timer(), .events = POLLIN, .revents = 0}}};
       outputOpen_ = outputOpen_ && output_.pipe() >= 0;
       waiting[1].fd = outputOpen_ ? output_.pipe() : -1;
       poll(waiting.data(), waiting.size(), timeoutMs());
+      if (waiting[4].revents != 0) {
+        followLease();
+      }
       if (waiting[1].revents != 0) {
         outputOpen_ = output_.take();
       }
@@ -269,6 +280,21 @@ private:
     status_.phase = Phase::stopping;
     save();
     kernel::pidfdSendSignal(container_.pidfd.get(), SIGTERM);
+  }
+
+  // SIGKILL comes before any write, because a disk may hang.
+  void followLease() {
+    const Lease::Due due = lease_.check();
+    if (due == Lease::Due::nothing) {
+      return;
+    }
+    if (due == Lease::Due::kill) {
+      kernel::pidfdSendSignal(container_.pidfd.get(), SIGKILL);
+    }
+    askToStop();
+    const char* const action = due == Lease::Due::kill ? "killed" : "stopped";
+    log_.say(Level::warn, "%s: %s, because the lease of its volume has ended", plan_.name.c_str(), action);
+    output_.mark("Process " + plan_.name + " is " + action + ", because the lease of its volume has ended");
   }
 
   void killWhenDue() {
@@ -383,6 +409,7 @@ private:
   Log log_;
   Output output_;
   MemoryEvents memory_;
+  Lease lease_;
   Fd stateDir_;
   Fd lock_;
   Fd signals_;

@@ -17,6 +17,7 @@ import {
 } from '../instance/state-dirs.ts';
 import { recordJobStart } from '../tree/job-records.ts';
 import { killsAfter, recentKills } from '../tree/kills.ts';
+import { leaseWords } from '../tree/leases.ts';
 import { failedEnd, type Kill } from '../tree/status.ts';
 import type { CgroupLeaves } from './cgroup-leaves.ts';
 import type { Event, State } from './state.ts';
@@ -72,9 +73,10 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
 
   function spawn(instance: DesiredInstance): void {
     const { name, instanceJson, killTimeoutMs } = instance;
+    const lease = leaseWords(master.runtimeDir, instance);
     leaves.keep(name);
     if (instance.jobRecord !== undefined) recordJobStart(instance.jobRecord);
-    const words = network.admit(instance);
+    const words = [...network.admit(instance), ...lease];
     const host = { stateDir, cgroups: leaves.cgroups(), listeners, limitsRequired, logs: master };
     const ready = readyInstance(host, instance, words, network.addressOf(name));
     if ('message' in ready) {

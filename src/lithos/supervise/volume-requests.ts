@@ -1,6 +1,7 @@
 import { refusalTexts } from '../config/load-desired.ts';
 import { instanceNames } from '../instance/state-dirs.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import { extendLeases, type LeaseEnds } from '../tree/leases.ts';
 import type { VolumeCopies, VolumeSizes } from '../tree/status.ts';
 import { claimNamedVolume, removeVolumes, volumeCopies, volumesDirs } from '../volumes/folders.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
@@ -15,6 +16,7 @@ export interface VolumeRequests {
   /** `name` is `SANDBOX/VOLUME`. */
   claimVolume(name: string, claim: VolumeClaim): void;
   removeVolumes(sandbox: string): void;
+  extendLeases(ends: LeaseEnds): void;
 }
 
 export function volumeRequests({ master, log, nowMs }: ShellOptions, { state, configs }: Shell): VolumeRequests {
@@ -23,6 +25,7 @@ export function volumeRequests({ master, log, nowMs }: ShellOptions, { state, co
   return {
     volumes: () => measure(volumesDirs(configs.loaded())),
     copies: () => volumeCopies(volumesDirs(configs.loaded()), holder),
+    extendLeases: (ends) => extendLeases(master.runtimeDir, ends),
     claimVolume(name, claim) {
       const text = claimNamedVolume(master, name, claim, { holderOf: holder, nowMs: nowMs() });
       if (text !== null) log.info(text);

@@ -4,6 +4,7 @@ import { parseJson } from '../../base/json.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
+import type { LeaseEnds } from './leases.ts';
 import type { RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
 
 export interface ReloadAnswer {
@@ -37,6 +38,7 @@ export interface TreeClient {
   claimVolume(sandbox: string, volume: string, claim: VolumeClaim): Promise<void>;
   /** Rejects while the sandbox has containers, and unless it has `allow-remove-volumes`. */
   removeVolumes(sandbox: string): Promise<void>;
+  extendLeases(ends: LeaseEnds): Promise<void>;
   /** Requests that all containers and the tree stop. Does not wait. */
   shutdown(): Promise<void>;
 }
@@ -112,6 +114,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     copies: async () => (await ask('GET', '/v1/copies')) as VolumeCopies,
     claimVolume: async (sandbox, volume, claim) => void (await ask('PUT', `/v1/volumes/${sandbox}/${volume}`, claim)),
     removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
+    extendLeases: async (ends) => void (await ask('PUT', '/v1/leases', ends)),
     shutdown: async () => {
       await ask('POST', '/v1/shutdown');
     },

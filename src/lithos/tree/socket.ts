@@ -9,6 +9,7 @@ import type { ExecRefusal } from '../instance/exec.ts';
 import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
 import { BadRequest } from './bad-request.ts';
 import { parseCheckProblem } from './check-log.ts';
+import { type LeaseEnds, parseLeaseEnds } from './leases.ts';
 
 export interface SocketHandlers {
   status(): unknown;
@@ -22,6 +23,7 @@ export interface SocketHandlers {
   copies(): unknown;
   claimVolume(name: string, claim: VolumeClaim): void;
   removeVolumes(sandbox: string): void;
+  extendLeases(ends: LeaseEnds): void;
   shutdown(): unknown;
   /** Null: there is no such instance. */
   restart(name: string, by: string): unknown;
@@ -109,6 +111,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
       PUT: (body) => handlers.claimVolume(name, parseClaim(jsonOf(body))),
       DELETE: () => handlers.removeVolumes(name),
     },
+    '/v1/leases': { PUT: (body) => handlers.extendLeases(parseLeaseEnds(jsonOf(body))) },
     '/v1/copies': { GET: handlers.copies },
   };
   return routes[name === '' ? route : `${route}NAME`];
