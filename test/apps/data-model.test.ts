@@ -1,17 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { library } from '../../src/verwalter/scheduler/library.ts';
 import { type Defects, type Invariant, Violation } from './data-model/cluster.ts';
+import { edited } from './data-model/defects.ts';
 import { playSequence } from './data-model/sequence.ts';
 
 /** The first 20 sequences find most of the defects below, and the first 80 find all. */
 const sequences = Number(process.env.STELLWERK_MODEL_SEEDS ?? 20);
 const batch = 20;
-
-function edited(module: string, text: string, replacement: string, more: Defects = {}): Defects {
-  const path = `stellwerk/apps/${module}.lua`;
-  if (!library[path]?.includes(text)) throw new Error(`${path} no longer has: ${text}`);
-  return { sources: { ...more.sources, [path]: library[path].replace(text, replacement) } };
-}
 
 describe('the data of apps under random edits, actions and faults', { timeout: 240_000 }, () => {
   it.each(Array.from({ length: Math.ceil(sequences / batch) }, (_, index) => index * batch))(

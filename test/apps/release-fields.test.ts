@@ -91,7 +91,8 @@ const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
   check: 'replaces',
   checkCommand: 'replaces',
   publish: 'keeps',
-  volumes: 'through the image',
+  // Those with `failover: auto`, whose containers need a lease. The others change through the image.
+  volumes: 'replaces',
   user: 'through the image',
   after: 'keeps',
   memoryLimit: 'through the image',

@@ -10,6 +10,7 @@ import type {
   JobState,
   KeptRelease,
   Mark,
+  MoveState,
   OneOffState,
   ProcessState,
   UpdateState,
@@ -138,10 +139,11 @@ const keptRelease = record<KeptRelease>({
   served: flag,
   follows: optional(number),
   outcome: optional(outcome),
+  left: optional(record<At<KeptRelease, 'left'>>({ to: number, at: number, snapshots: table(text) })),
 });
 
 const step = record<UpdateStep>({
-  name: oneOf('prepare', 'once', 'start', 'watch', 'serve', 'back'),
+  name: oneOf('save', 'prepare', 'once', 'start', 'watch', 'serve', 'back'),
   text,
   from: number,
   to: optional(number),
@@ -172,6 +174,9 @@ const update = record<UpdateState>({
   ),
   mark: optional(mark),
   unready: optional(table(number)),
+  saving: optional(record<At<UpdateState, 'saving'>>({ label: text, volumes: list(text) })),
+  unsaved: optional(text),
+  with_data: flag,
 });
 
 const instance = record<InstanceState>({
@@ -229,9 +234,27 @@ const volume = record<VolumeState>({
   used: optional(number),
   claim: optional(oneOf('create', 'adopt', 'keep', 'empty', 'promote')),
   snapshot: optional(text),
+  pending: optional(mark),
   lost: optional(oneOf('missing', 'copy', 'outdated', 'other', 'newer')),
   rival: optional(text),
   away: flag,
+  obstacle: optional(text),
+  copies: optional(table(oneOf('new', 'current', 'behind'))),
+  formers: optional(table(oneOf('move', 'diverged'))),
+  moving: optional(
+    record<MoveState>({
+      token: text,
+      from: text,
+      to: text,
+      phase: oneOf('copy', 'stop', 'promote'),
+      count: number,
+      entered: number,
+      done: optional(mark),
+    }),
+  ),
+  stayed: optional(record<At<VolumeState, 'stayed'>>({ to: text, text, at: number })),
+  recovered: optional(record<At<VolumeState, 'recovered'>>({ from: text, up_to: number, at: number })),
+  lease: optional(text),
 });
 
 const app = record<AppState>({
@@ -273,6 +296,8 @@ const host = record<HostState>({
   strict: flag,
   architecture: optional(text),
   stopped: flag,
+  pool: flag,
+  lost: optional(number),
 });
 
 export const validateAppsState = validator(

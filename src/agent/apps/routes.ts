@@ -3,6 +3,7 @@ import type { AppsView, AppView } from '../../apps/model/api.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import { type AppState, type AppsState, appsOf, specOf } from '../../apps/model/state.ts';
+import { storageHints, storageViews, storageWarnings, transferWarnings } from '../../apps/model/storage-view.ts';
 import { type AppDetails, appView } from '../../apps/model/view.ts';
 import { idleVolumes } from '../../apps/model/volume-view.ts';
 import { parsePeriod } from '../../apps/usage/period.ts';
@@ -31,13 +32,24 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
   }
 
   function viewOf(state: AppsState, app: AppState, { notes, idle }: Awaited<ReturnType<typeof hostDetails>>): AppView {
+    const storage = storageViews(state, app, notes);
     const view = appView(state, app, {
       certificates: options.certificates,
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
-      warnings: [...killWarnings(app.name, notes.values()), ...refusalWarnings(state, app.name, notes.values())],
+      warnings: [
+        ...storageWarnings(state, app).map(({ text }) => text),
+        ...transferWarnings(storage),
+        ...killWarnings(app.name, notes.values()),
+        ...refusalWarnings(state, app.name, notes.values()),
+      ],
     });
-    return { ...view, idleVolumes: idle.filter((volume) => volume.app === app.name) };
+    return {
+      ...view,
+      storage,
+      hints: storageHints(app, storage, Date.now()),
+      idleVolumes: idle.filter((volume) => volume.app === app.name),
+    };
   }
 
   function ofApp(

@@ -2,10 +2,9 @@ import { availableParallelism, totalmem } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AppHost } from '../../apps/host/app-host.ts';
 import { FactExchange } from '../../apps/host/exchange.ts';
-import type { HostFacts } from '../../apps/host/facts.ts';
+import type { AppFacts, HostFacts } from '../../apps/host/facts.ts';
 import { keepFileWriter } from '../../apps/host/keep-files.ts';
 import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
-import { HostStorage } from '../../apps/host/storage.ts';
 import { type HostSettings, hostSettingsOf } from '../../apps/model/host-settings.ts';
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
@@ -15,33 +14,24 @@ import { isObject, type JsonObject } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
-import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Route } from '../../http/route.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { nameInSchedule, rolesOfNode } from '../../verwalter/render/variables.ts';
 import { hasDamagedSchedule } from '../../verwalter/schedule/storage.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
-import type { TreeAccess } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
-import { keeperOf } from './keeper.ts';
 import { betterLeaders, hurryRounds } from './rounds.ts';
 import { appRoutes } from './routes.ts';
 import { secretRoutes } from './secrets.ts';
+import { type StorageOptions, startStorage } from './storage.ts';
 
-export interface AppsOptions {
-  readonly verwalter: Verwalter;
-  readonly cluster: Cluster;
+export interface AppsOptions extends StorageOptions {
   readonly sync: Sync;
   readonly records: RecordStore;
   readonly remote: Remote;
-  readonly http: PeerClient;
-  readonly tree: TreeAccess;
-  readonly keys: readonly Uint8Array[];
-  readonly storageDir: string;
-  readonly lithosMaster: string;
   readonly neverLeader: boolean;
   readonly dryRun: boolean;
 }
@@ -91,22 +81,16 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     writeKeepLists: keepFileWriter(() => hasDamagedSchedule(options.storageDir)),
     onChange: () => loop.wake(),
   });
-  const keeper = keeperOf(options.lithosMaster);
-  const storage = new HostStorage({
-    keeper,
-    hostId: peers.self.id,
-    // A stored schedule may be out of date.
-    state: () => (verwalter.status().scheduleStatus === 'ok' ? state() : null),
-    onChange: () => loop.wake(),
-  });
-  const storageLoop = repeater(async () => {
-    await sleep(burstMs);
-    return settings() === null ? idleMs : storage.pass();
-  }, warn);
+  let folders: AppFacts['volumes'];
+  const storage = startStorage(
+    options,
+    { isSetUp: () => settings() !== null, folders: () => folders, onChange: () => loop.wake() },
+    { stops, warn },
+  );
   const notes = clusterNotes({
     peers,
     http,
-    own: () => ownNotes(tree.client(), host.status),
+    own: async () => ({ ...(await ownNotes(tree.client(), host.status)), copying: storage.notes() }),
   });
 
   const declined = new Set<string>();
@@ -124,24 +108,22 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     await sleep(burstMs);
     const current = settings();
     const pass = current && (await host.pass(current, Date.now()));
+    folders = pass?.facts.volumes;
     const scheduler = verwalter.schedulerKind();
     exchange.publish({
       id: peers.self.id,
       ...capacityOf(verwalter.metadata().machine),
       own_scheduler: scheduler === 'own' && !options.neverLeader,
-      apps: pass ? { ...pass.facts, keeper: storage.facts } : undefined,
+      apps: pass ? { ...pass.facts, ...storage.facts() } : undefined,
     });
     if (scheduler === 'included') giveWay();
     return pass?.pauseMs ?? idleMs;
   }, warn);
   loop.wake();
-  storageLoop.wake();
   stops.push(
     () => router.stop(),
     () => host.stop(),
     loop.stop,
-    storageLoop.stop,
-    verwalter.onChange(storageLoop.wake),
     verwalter.onChange(loop.wake),
     peers.onChange(loop.wake),
     hurryRounds(verwalter, sync),
@@ -151,8 +133,8 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
 
   return {
     settings,
-    keeper,
-    kept: () => storage.list,
+    keeper: storage.keeper,
+    kept: storage.list,
     hosts: () => exchange.all(),
     machine: (role) => (role === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [
@@ -170,10 +152,11 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       ...router.routes,
       exchange.route,
       notes.route,
+      ...storage.routes,
     ],
     metrics: () => [...router.metrics(), ...host.metrics()],
     facts: () => ({
-      host: [...host.problems, ...storage.problems],
+      host: [...host.problems, ...storage.problems()],
       router: router.problems(),
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),

@@ -207,7 +207,10 @@ export class AppHost {
     const isChanging = this.#locals.some(
       ({ app, name, instance }) => instance.stopping || instance.kind || !instances?.[`${app.name}/${name}`]?.ready,
     );
-    if (!isChanging && applied.routes >= state.serial) return pauses.running;
+    const isMoving = appsOf(state).some(({ identities = {} }) =>
+      Object.values(identities).some(({ claim, moving }) => claim === 'promote' || (moving && moving.phase !== 'copy')),
+    );
+    if (!isChanging && !isMoving && applied.routes >= state.serial) return pauses.running;
     return nowMs - this.#schedule.sinceMs < changeMs ? pauses.changing : pauses.busy;
   }
 }

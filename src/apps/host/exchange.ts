@@ -17,6 +17,10 @@ const retryMs = 1_000;
 /** Repairs the leader's copy if a request that had timed out has overtaken a later one. */
 const repeatMs = 60_000;
 
+function withoutSnapshots(facts: JsonObject): string {
+  return JSON.stringify(facts, (key, value) => (key === 'snapshots' || key === 'replicas' ? undefined : value));
+}
+
 /** Each host sends its facts to the leader when they or the leadership change. The leader keeps them in memory. */
 export class FactExchange {
   readonly #options: ExchangeOptions;
@@ -69,7 +73,9 @@ export class FactExchange {
     if (before?.epoch === epoch && before.text === text) return;
     const facts: JsonObject = JSON.parse(text);
     this.#received.set(id, { epoch, text, facts });
-    if (facts.apps !== undefined) this.#options.onChange();
+    // The next regular round is early enough for these, and they change every few seconds.
+    const isRoutine = before?.epoch === epoch && withoutSnapshots(before.facts) === withoutSnapshots(facts);
+    if (facts.apps !== undefined && !isRoutine) this.#options.onChange();
   }
 
   async #send(): Promise<void> {

@@ -1,7 +1,7 @@
 // `input.hosts[HOSTNAME]` of the scheduler. Absent fields are nil in Lua.
 
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
-import type { VolumeCopy } from '../../lithos/volumes/record.ts';
+import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 
@@ -41,6 +41,8 @@ export interface AppFacts {
   readonly volumes: Table<VolumeCopy> | undefined;
   /** Absent while no keeper answers. */
   readonly keeper?: KeeperFacts | undefined;
+  /** The leases of volumes with `failover: auto` that its tree has now. */
+  readonly leases?: Table<true> | undefined;
   /** By `APP/PROCESS`, while an update watches the app. */
   readonly requests: Table<RequestCounts>;
   /** Bytes that new images may use. */
@@ -65,6 +67,31 @@ export interface StoredFacts {
   readonly obstacle?: string | undefined;
   /** Their ids, separated by spaces. A text is much cheaper for the scheduler than a list. */
   readonly snapshots: string;
+  /** The copies that this host keeps. There are two while a new one replaces the last. */
+  readonly replicas?: readonly Replica[] | undefined;
+  /** The hosts whose copy of this host's volume has fallen behind. */
+  readonly behind?: Table<true> | undefined;
+  /** The answer to `saving` of an update. */
+  readonly saved?: { readonly label: string; readonly snapshot?: string; readonly failure?: string } | undefined;
+  /** The end of this host's work for a phase of a move. */
+  readonly sent?: SentFacts | undefined;
+  /** Why the keeper does not promote this generation. */
+  readonly refused?: { readonly generation: number; readonly text: string } | undefined;
+}
+
+export interface Replica extends VolumeIdentity {
+  readonly snapshot: string;
+  /** It has all writes up to this time. Copies with the same time belong together. */
+  readonly at: number;
+}
+
+export interface SentFacts {
+  readonly token: string;
+  readonly phase: 'copy' | 'stop';
+  /** After the phase `stop`: the snapshot on the target, and `used` of the folder from which it was taken. */
+  readonly snapshot?: string | undefined;
+  readonly used?: number | undefined;
+  readonly failure?: string;
 }
 
 export interface InstanceFacts {

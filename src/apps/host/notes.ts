@@ -9,12 +9,15 @@ import type { Peers } from '../../verwalter/ports.ts';
 import { describeKill } from '../model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../model/names.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
+import type { CopyNotes } from './storage.ts';
 
 /** Figures of a host that only people need. They would change the schedule too often. */
 export interface HostNotes {
   readonly volumes: VolumeSizes;
   /** Version 0.2.0 omits it. */
   readonly copies?: VolumeCopies | undefined;
+  /** Version 0.2.0 omits it. */
+  readonly copying?: CopyNotes;
   readonly refused: readonly {
     readonly app: string;
     readonly process: string;

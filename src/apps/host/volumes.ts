@@ -33,10 +33,20 @@ export function duePromotions(
   state: AppsState | null,
   hostId: string,
 ): readonly (PromoteRequest & { readonly volume: string })[] {
-  return ownIdentities(state, hostId).flatMap(({ app, volume, identity: { id, generation, snapshot, host } }) => {
-    if (snapshot === undefined || app.wipe || isHeld(app, volume, host)) return [];
+  return ownIdentities(state, hostId).flatMap(({ app, volume, identity }) => {
+    const { id, generation, snapshot, pending, host } = identity;
+    if (snapshot === undefined || pending || app.wipe || isHeld(app, volume, host)) return [];
     const plain = storageOf(app, volume)?.plain;
     return [{ volume: `${app.name}/${volume}`, id, generation, snapshot, ...(plain && { plain }) }];
+  });
+}
+
+/** The snapshots for which updates wait. `volume` is `APP/VOLUME`. */
+export function dueSnapshots(state: AppsState | null, hostId: string) {
+  return ownIdentities(state, hostId).flatMap(({ app, volume, identity }) => {
+    const { saving, release } = app.updates[0] ?? {};
+    const isDue = saving?.volumes.includes(volume) && !identity.lost && !identity.claim;
+    return saving && isDue ? [{ volume: `${app.name}/${volume}`, label: saving.label, release: `r${release}` }] : [];
   });
 }
 
@@ -45,7 +55,10 @@ export function dueClaims(state: AppsState | null, hostId: string): readonly Due
   return ownIdentities(state, hostId).flatMap(({ app, volume, identity: { id, generation, claim, host } }) => {
     if (claim === undefined || claim === 'promote' || app.wipe) return [];
     if (claim !== 'adopt' && isHeld(app, volume, host)) return [];
-    return [{ app: app.name, volume, id, generation, content: claim === 'adopt' ? 'keep' : claim }];
+    const plain = claim === 'create' || claim === 'empty' ? storageOf(app, volume)?.plain : undefined;
+    return [
+      { app: app.name, volume, id, generation, content: claim === 'adopt' ? 'keep' : claim, ...(plain && { plain }) },
+    ];
   });
 }
 

@@ -7,8 +7,12 @@ export type AppAction = { readonly by?: string } & (
       readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
       readonly release: string | number;
     }
-  /** `careful`: refuse it if it leaves a volume unused. */
-  | { readonly action: 'rollback'; readonly to?: number; readonly careful?: boolean }
+  /**
+   * `careful`: refuse it if it leaves a volume unused. `withData`: the volumes return to the snapshots that were taken
+   * when the release was replaced; refused if one is missing. After a failed deployment, `to` is then by default the
+   * release that serves. A leader of version 0.2.0 ignores `withData`; its views lack `storage`.
+   */
+  | { readonly action: 'rollback'; readonly to?: number; readonly careful?: boolean; readonly withData?: boolean }
   | { readonly action: 'scale'; readonly process: string; readonly instances: number }
   | { readonly action: 'restart'; readonly process?: string }
   | { readonly action: 'pause'; readonly message?: string }
@@ -24,16 +28,22 @@ export type AppAction = { readonly by?: string } & (
   | { readonly action: 'survey' }
 );
 
-/** Ties the volumes of a process to a host. No data is copied. */
+/**
+ * Ties the volumes of a process to a host. Folders that the operator has put there come first. Otherwise lost volumes
+ * continue with the host's copies, and a `careful` move of other volumes takes their data along.
+ */
 export interface MoveAction {
   readonly action: 'move';
   /** A process, or a volume. */
   readonly process: string;
-  readonly host: string;
+  /** Absent: the host with the newest copy, or else any other that can take them. */
+  readonly host?: string;
   /** `copy` accepts outdated copies. `empty` starts empty. `any` accepts copies, and starts the other volumes empty. */
   readonly data?: 'copy' | 'empty' | 'any';
   /** Refuses to start with an empty volume while a living host has the data. */
   readonly careful?: boolean;
+  /** Refuses to continue a lost volume with a copy. */
+  readonly lossless?: boolean;
 }
 
 /**
@@ -78,7 +88,12 @@ export type ActionAnswer =
       readonly update?: number;
       /** Of `run`. */
       readonly container?: string;
+      /** Also of a `move` that sends data or uses a copy. */
       readonly host?: string;
+      /** Of `move`: the volumes that are on their way. `storage` of the view shows the progress. */
+      readonly moving?: readonly string[];
+      /** Of a `move` to a copy, and of a rollback with data: later writes are not in the volumes. */
+      readonly dataUpTo?: number;
       /** Of `promote`, by the name of the volume. */
       readonly generations?: Readonly<Record<string, number>>;
       /** For the user. */
@@ -144,8 +159,38 @@ export interface AppView {
   readonly updates: readonly UpdateView[];
   /** Version 0.2.0 omits it. */
   readonly idleVolumes?: readonly IdleVolumeView[];
+  /** All volumes that the state knows. Version 0.2.0 omits it. */
+  readonly storage?: readonly StorageView[];
+  /** Complete sentences about volumes that are no problem. Version 0.2.0 omits it. */
+  readonly hints?: readonly string[];
   /** Complete sentences. */
   readonly warnings: readonly string[];
+}
+
+/** Where a volume and its copies are. */
+export interface StorageView {
+  readonly name: string;
+  readonly host: string;
+  readonly failover: 'auto' | 'manual';
+  readonly copies: readonly CopyView[];
+  /** Why it has fewer copies than it should, as a sentence with the fix. */
+  readonly hint: string | null;
+  /** `bytes` have been sent in the present transfer. */
+  readonly moving: { readonly to: string; readonly phase: 'copy' | 'stop' | 'promote'; readonly bytes: number } | null;
+  /** Why the last move has failed. */
+  readonly stayed: { readonly to: string; readonly text: string; readonly at: number } | null;
+  /** It has continued from a copy, which had the writes up to `upTo`. */
+  readonly recovered: { readonly from: string; readonly upTo: number; readonly at: number } | null;
+}
+
+export interface CopyView {
+  readonly host: string;
+  /** `new`: the first transfer has not ended. `behind`: it has lacked writes for more than a minute. */
+  readonly state: 'new' | 'current' | 'behind' | 'lost';
+  /** It has all writes up to this time, which advances also while the volume is idle. Null: unknown, or no copy yet. */
+  readonly upTo: number | null;
+  /** Why the last transfer has failed. */
+  readonly problem: string | null;
 }
 
 export interface ProcessView {
@@ -218,7 +263,7 @@ export interface UpdateView {
 }
 
 export interface UpdateStep {
-  readonly name: 'prepare' | 'once' | 'start' | 'watch' | 'serve' | 'back';
+  readonly name: 'save' | 'prepare' | 'once' | 'start' | 'watch' | 'serve' | 'back';
   readonly text: string;
   readonly from: number;
   /** Absent while the step is under way. */

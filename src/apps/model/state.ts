@@ -34,6 +34,10 @@ export interface HostState {
   readonly strict?: true;
   /** It is drained, and the operator has stopped the instances that cannot leave it. */
   readonly stopped?: true;
+  /** It can take and receive snapshots, as its keeper has last reported. */
+  readonly pool?: true;
+  /** Since when a host with a pool is lost. */
+  readonly lost?: number;
 }
 
 /** A schedule that the hosts must apply before the scheduler continues. They report the newest `serial` in effect. */
@@ -95,9 +99,28 @@ export interface VolumeState extends VolumeIdentity {
   readonly used?: number;
   readonly claim?: 'create' | 'adopt' | 'keep' | 'empty' | 'promote';
   readonly snapshot?: string;
+  readonly pending?: Mark;
   readonly lost?: 'missing' | 'copy' | 'outdated' | 'other' | 'newer';
   readonly rival?: string;
   readonly away?: true;
+  readonly obstacle?: string;
+  readonly copies?: Table<'new' | 'current' | 'behind'>;
+  readonly formers?: Table<'move' | 'diverged'>;
+  readonly moving?: MoveState;
+  readonly stayed?: { readonly to: string; readonly text: string; readonly at: number };
+  readonly recovered?: { readonly from: string; readonly up_to: number; readonly at: number };
+  readonly lease?: string;
+}
+
+/** `Moving` in apps/volumes.lua describes the fields. */
+export interface MoveState {
+  readonly token: string;
+  readonly from: string;
+  readonly to: string;
+  readonly phase: 'copy' | 'stop' | 'promote';
+  readonly count: number;
+  readonly entered: number;
+  readonly done?: Mark;
 }
 
 export interface KeptRelease {
@@ -114,6 +137,8 @@ export interface KeptRelease {
   /** The release that served before it. */
   readonly follows?: number;
   readonly outcome?: UpdateView['outcome'];
+  /** The snapshots, by volume, that were taken when the release `to` began to replace it. */
+  readonly left?: { readonly to: number; readonly at: number; readonly snapshots: Table<string> };
 }
 
 export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
@@ -135,6 +160,12 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
   readonly mark?: Mark;
   /** Since when each watched instance has not been ready. */
   readonly unready?: Table<number>;
+  /** The phase begins when these volumes have a snapshot with this label. */
+  readonly saving?: { readonly label: string; readonly volumes: readonly string[] };
+  /** Which of these snapshots have failed, and why. */
+  readonly unsaved?: string;
+  /** A rollback that has restored the volumes. It has no way back. */
+  readonly with_data?: true;
 }
 
 /** `Run` in apps/once.lua describes the fields. */

@@ -1,12 +1,15 @@
 --- Schedules the apps of `stellwerk deploy`. Each step in apps/ changes only the `round` that it gets.
 local actions = require 'stellwerk/apps/actions'
+local copies = require 'stellwerk/apps/copies'
 local doors = require 'stellwerk/apps/doors'
+local failover = require 'stellwerk/apps/failover'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local releases = require 'stellwerk/apps/releases'
 local replace = require 'stellwerk/apps/replace'
 local roles = require 'stellwerk/apps/roles'
 local rounds = require 'stellwerk/apps/round'
+local transfer = require 'stellwerk/apps/transfer'
 local update = require 'stellwerk/apps/update'
 local volumes = require 'stellwerk/apps/volumes'
 local apps = {}
@@ -20,6 +23,9 @@ function apps.schedule(input)
   end
   local answers = actions.apply(round)
   for _, app in pairs(round.apps) do
+    transfer.step(round, app)
+    copies.step(round, app)
+    failover.step(round, app)
     if not app.removed then
       instances.follow_volumes(round, app)
       jobs.step(round, app)

@@ -1,8 +1,10 @@
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
+import { presenceText } from '../../apps/model/storage-view.ts';
 import { exits } from '../../client/exits.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
+import { followMove, moveText, type StartedMove } from './follow-move.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
 
 export interface MoveOptions extends WaitOptions {
@@ -11,11 +13,11 @@ export interface MoveOptions extends WaitOptions {
   readonly useCopy: boolean;
 }
 
-/** `name` is a process or a volume. */
+/** `name` is a process or a volume. Without `host`, the scheduler chooses one. */
 export async function move(
   session: Session,
   app: string,
-  { name, host }: { readonly name: string; readonly host: string },
+  { name, host }: { readonly name: string; readonly host: string | undefined },
   { deadline, force, empty, useCopy }: MoveOptions,
 ): Promise<number> {
   const { cluster, print } = session;
@@ -26,19 +28,50 @@ export async function move(
   const data = useCopy ? (empty ? 'any' : 'copy') : empty ? 'empty' : undefined;
   if (!(await survey(session, app))) {
     if (data !== undefined) throw new Error('the leader has a version without this option; upgrade it first');
+    if (host === undefined) throw new Error('the leader has a version that needs the name of a host');
     if (!force && process !== undefined) await refuseLivingHome(session, process, host);
   }
-  const action: MoveAction = { action: 'move', process: name, host, careful: !force, ...(data && { data }) };
-  const { revision, note } = await sendAction(cluster, app, action);
+  const action: MoveAction = {
+    action: 'move',
+    process: name,
+    ...(host !== undefined && { host }),
+    careful: !force,
+    ...(data && { data }),
+  };
+  const { revision, note, dataUpTo, moving, host: target = host ?? '' } = await sendAction(cluster, app, action);
   if (note !== undefined) print({ app }, note);
+  if (dataUpTo !== undefined) print({ app, host: target, dataUpTo }, presenceText(dataUpTo));
+  const code = moving && (await transfer(session, name, { app, revision, volumes: moving, host: target }, deadline));
+  if (code !== undefined && code !== exits.fine) return code;
   if (process === undefined) return exits.fine;
   return settle(session, {
     app,
     revision,
     names: sharers(processes, process),
     deadline,
-    isOld: (each) => each.host !== host,
+    isOld: (each) => each.host !== target,
   });
+}
+
+const reportEveryMs = 5_000;
+
+async function transfer(
+  { cluster, print }: Session,
+  name: string,
+  move: StartedMove,
+  deadlineMs: number,
+): Promise<number> {
+  const { app, host } = move;
+  let told = { phase: '', atMs: 0 };
+  const outcome = await followMove(cluster, move, deadlineMs, (moving) => {
+    if (moving.phase === told.phase && performance.now() - told.atMs < reportEveryMs) return;
+    told = { phase: moving.phase, atMs: performance.now() };
+    print({ app, ...moving }, `${app}/${name}: ${moveText(moving)}`);
+  });
+  if (outcome.kind === 'moved') return exits.fine;
+  if (outcome.kind === 'failed') throw new Error(`${app}/${name} has not moved; ${outcome.text}`);
+  print({ app, done: false }, `${app}/${name} is still moving to ${host}. The move continues without this command.`);
+  return exits.partly;
 }
 
 /** The names of the process and of all that are connected to it by volumes. They move together. */

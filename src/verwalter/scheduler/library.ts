@@ -1,6 +1,8 @@
 import actions from '../../apps/policy/apps/actions.lua';
 import after from '../../apps/policy/apps/after.lua';
+import copies from '../../apps/policy/apps/copies.lua';
 import doors from '../../apps/policy/apps/doors.lua';
+import failover from '../../apps/policy/apps/failover.lua';
 import handover from '../../apps/policy/apps/handover.lua';
 import instances from '../../apps/policy/apps/instances.lua';
 import jobs from '../../apps/policy/apps/jobs.lua';
@@ -19,10 +21,12 @@ import replace from '../../apps/policy/apps/replace.lua';
 import roles from '../../apps/policy/apps/roles.lua';
 import round from '../../apps/policy/apps/round.lua';
 import router from '../../apps/policy/apps/router.lua';
+import saving from '../../apps/policy/apps/saving.lua';
 import secrets from '../../apps/policy/apps/secrets.lua';
 import shape from '../../apps/policy/apps/shape.lua';
 import sharing from '../../apps/policy/apps/sharing.lua';
 import stored from '../../apps/policy/apps/stored.lua';
+import transfer from '../../apps/policy/apps/transfer.lua';
 import update from '../../apps/policy/apps/update.lua';
 import verdict from '../../apps/policy/apps/verdict.lua';
 import volumes from '../../apps/policy/apps/volumes.lua';
@@ -53,7 +57,9 @@ import toolbox from './lib/toolbox.lua';
 const appSteps = {
   actions,
   after,
+  copies,
   doors,
+  failover,
   handover,
   instances,
   jobs,
@@ -72,10 +78,12 @@ const appSteps = {
   roles,
   round,
   router,
+  saving,
   secrets,
   shape,
   sharing,
   stored,
+  transfer,
   update,
   verdict,
   volumes,

@@ -21,7 +21,10 @@ export type Invariant =
   | 'unused volumes are announced'
   | 'idle data is listed'
   | 'status says why'
-  | 'its advice helps';
+  | 'its advice helps'
+  | 'never two running holders after an automatic failover'
+  | 'no data is deleted that exists nowhere else'
+  | 'it recovers by itself';
 
 export class Violation extends Error {
   readonly invariant: Invariant;
@@ -66,6 +69,9 @@ export class DataCluster implements Surroundings {
   /** What has happened, to explain a failure. */
   readonly story: string[] = [];
   nowMs = 1_800_000_000_000;
+  /** The monotonic clock of all hosts. `nowMs` may jump. */
+  bootMs = 0;
+  roundMs = 1_000;
   schedule: JsonObject = {};
   /** The chance that a host does not get the schedule of a round. */
   lag = 0;
@@ -134,6 +140,14 @@ export class DataCluster implements Surroundings {
     if (lost.length > 0) throw new Violation('no lost write', `${volume} on ${machine.name} lacks ${lost.length}`);
   }
 
+  deleted(volume: string, writes: readonly number[]): void {
+    // Each folder grows from a snapshot, so whatever has the last write has all earlier ones.
+    const last = writes.at(-1);
+    const places = this.machines.flatMap(({ disk, pool }) => [disk.get(volume)?.folder, ...(pool?.of(volume) ?? [])]);
+    if (last !== undefined && !places.some((place) => place?.writes.includes(last)))
+      throw new Violation('no data is deleted that exists nowhere else', `the write ${last} of ${volume}`);
+  }
+
   /** Returns the button that deploys it. */
   upload(release: Release): object {
     const id = this.unique('release');
@@ -143,7 +157,8 @@ export class DataCluster implements Surroundings {
 
   /** Runs the scheduler, lets the hosts follow it, and lets their programs write. */
   async round(button?: object): Promise<Answer> {
-    this.nowMs += 1_000;
+    this.nowMs += this.roundMs;
+    this.bootMs += this.roundMs;
     const run = await runScheduler({ sources: this.#sources, input: this.#input(button), seed: this.#count });
     if (!run.ok) throw new Error(`${run.message}\n${run.traceback}`);
     this.schedule = JSON.parse(run.text ?? '{}');
@@ -154,6 +169,7 @@ export class DataCluster implements Surroundings {
     for (const machine of this.machines) {
       const isCurrent = machine.link === 'up' && this.random() >= this.lag;
       if (isCurrent) machine.schedule = this.schedule;
+      if (machine.isSuspended) continue;
       if (machine.link !== 'off') machine.step(isCurrent);
       this.#write(machine);
     }
@@ -258,7 +274,7 @@ export class DataCluster implements Surroundings {
       peers: Object.fromEntries(peers),
       drained: Object.fromEntries([...this.drained].map((name) => [name, ''])),
       images: byHost(() => [...new Set(images)]),
-      hosts: byHost((each) => ({ id: each.id, cpu: 4, memory: 2 ** 34, labels: {}, apps: each.facts() })),
+      hosts: byHost((each) => ({ id: each.id, cpu: 4, memory: 2 ** 34, labels: each.labels, apps: each.facts() })),
     };
     return JSON.parse(JSON.stringify(input));
   }

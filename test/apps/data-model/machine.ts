@@ -2,10 +2,11 @@
 import type { AppFacts } from '../../../src/apps/host/facts.ts';
 import { dueClaims, duePromotions } from '../../../src/apps/host/volumes.ts';
 import { appsStateOf, specOf, volumesOf } from '../../../src/apps/model/state.ts';
+import { leaseStopMs, type Vote } from '../../../src/apps/volumes/copies/lease.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import type { VolumeSharing } from '../../../src/lithos/instance/desired.ts';
 import { decideClaim, identityProblem } from '../../../src/lithos/volumes/identity.ts';
-import { copyOf, type VolumeCopy, type VolumeIdentity } from '../../../src/lithos/volumes/record.ts';
+import { copyOf, type ExpectedVolume, type VolumeCopy } from '../../../src/lithos/volumes/record.ts';
 import { nameInSchedule, rolesOfNode } from '../../../src/verwalter/render/variables.ts';
 import type { Disk, Entry, Folder } from './disk.ts';
 import type { Pool } from './pool.ts';
@@ -14,6 +15,7 @@ export interface Mounted {
   readonly volume: string;
   readonly folder: Folder;
   readonly generation: number;
+  readonly lease?: string | undefined;
 }
 
 export interface Container {
@@ -25,10 +27,11 @@ export interface Container {
   endsIn: number | null;
 }
 
-type Configs = Record<string, { image: string; kind?: string; volumes?: Record<string, VolumeIdentity> }>;
+type Configs = Record<string, { image: string; kind?: string; volumes?: Record<string, ExpectedVolume> }>;
 
 export interface Surroundings {
   nowMs: number;
+  bootMs: number;
   /** Faults of the host's software, to prove that the invariants notice them. */
   readonly defects: ReadonlySet<string>;
   newFolder(writes?: readonly number[]): Folder;
@@ -40,11 +43,17 @@ export class Machine {
   link: 'up' | 'cut' | 'off' = 'up';
   /** Version 0.2.0 knows no identities. */
   isOld = false;
+  labels: Readonly<Record<string, string>> = {};
   disk: Disk = new Map();
   /** The disk while it is not mounted. */
   hidden: Disk | null = null;
   /** Null: it has no keeper. */
   pool: Pool | null = null;
+  /** Nothing runs, and its clock continues. */
+  isSuspended = false;
+  /** Their ends, by name. */
+  readonly leases = new Map<string, number>();
+  readonly votes = new Map<string, Vote>();
   schedule: JsonObject = {};
   wiped: Record<string, number> = {};
   readonly containers = new Map<string, Container>();
@@ -77,6 +86,8 @@ export class Machine {
     const wanted = (rolesOfNode(this.schedule, name).get('shop')?.processes ?? {}) as unknown as Configs;
     for (const [process, container] of this.containers) {
       if (wanted[process] === undefined) container.endsIn ??= this.#world.stopRounds();
+      // The program uses all the time that its knot gives it.
+      if (container.mounts.some(({ lease }) => !this.#hasLease(lease, leaseStopMs))) container.endsIn = 0;
       if (container.endsIn === null || container.endsIn-- > 0) continue;
       this.containers.delete(process);
       for (const { volume } of container.mounts) this.#noteUse(volume);
@@ -103,6 +114,10 @@ export class Machine {
       applied: { doors: serial, roles: serial, routes: serial },
       instances: Object.fromEntries(instances),
       volumes: this.isOld ? undefined : Object.fromEntries(copies),
+      leases: Object.fromEntries(
+        [...this.leases.keys()].flatMap((name) => (this.#hasLease(name) ? [[name, true]] : [])),
+      ),
+      level: this.pool === null ? undefined : 2,
       keeper: this.pool?.facts(),
       requests: {},
       refused_images: {},
@@ -113,6 +128,17 @@ export class Machine {
 
   holds(volume: string): boolean {
     return [...this.containers.values()].some(({ mounts }) => mounts.some((each) => each.volume === volume));
+  }
+
+  reboot(): void {
+    this.containers.clear();
+    this.leases.clear();
+    for (const [volume, { lease }] of this.votes) this.votes.set(volume, { lease, atMs: this.#world.bootMs });
+  }
+
+  #hasLease(name: string | undefined, graceMs = 0): boolean {
+    if (name === undefined || (graceMs > 0 && this.#world.defects.has('ignores leases'))) return true;
+    return this.#world.bootMs < (this.leases.get(name) ?? Number.NEGATIVE_INFINITY) + graceMs;
   }
 
   #entry(volume: string): Entry {
@@ -157,11 +183,17 @@ export class Machine {
     const isRefused = (volume: string) =>
       expected?.[volume] && identityProblem(volume, this.copyOf(volume), expected[volume]);
     if (volumes.some(isRefused) && !this.#world.defects.has('checks no identity')) return;
+    if (!volumes.every((volume) => this.#hasLease(expected?.[volume]?.lease))) return;
     const mounts = volumes.map((volume) => {
       const entry = this.#entry(volume);
       entry.folder ??= this.#world.newFolder();
       this.#noteUse(volume);
-      return { volume, folder: entry.folder, generation: expected?.[volume]?.generation ?? 1 };
+      return {
+        volume,
+        folder: entry.folder,
+        generation: expected?.[volume]?.generation ?? 1,
+        lease: expected?.[volume]?.lease,
+      };
     });
     this.containers.set(process, { image, mounts, sharing, endsIn: null });
     for (const mounted of mounts) this.#world.started(this, mounted);

@@ -1,6 +1,8 @@
-// The snapshots of a simulated host, with the rules of the keeper's interface.
-import type { KeeperFacts } from '../../../src/apps/host/facts.ts';
-import type { PromoteRequest, SnapshotReason } from '../../../src/apps/volumes/keeper/api.ts';
+// The snapshots of a simulated host, with the keeper's own rules for thinning.
+import type { KeeperFacts, StoredFacts } from '../../../src/apps/host/facts.ts';
+import { replicasOf } from '../../../src/apps/volumes/copies/plan.ts';
+import type { KeptVolume, PromoteRequest, Snapshot, SnapshotReason } from '../../../src/apps/volumes/keeper/api.ts';
+import { expired } from '../../../src/apps/volumes/keeper/retention.ts';
 import type { Disk, Folder } from './disk.ts';
 
 interface Machine {
@@ -10,20 +12,24 @@ interface Machine {
 
 interface Surroundings {
   readonly nowMs: number;
+  readonly defects: ReadonlySet<string>;
   newFolder(writes?: readonly number[]): Folder;
   unique(prefix: string): string;
+  deleted(volume: string, writes: readonly number[]): void;
 }
 
-export interface Frozen {
-  readonly id: string;
-  readonly reason: SnapshotReason;
+export interface Frozen extends Snapshot {
   readonly writes: readonly number[];
+  holds: readonly string[];
 }
 
 export class Pool {
   readonly #snapshots = new Map<string, Frozen[]>();
+  readonly #last = new Map<string, string>();
   readonly #machine: Machine;
   readonly #world: Surroundings;
+  /** What the agent adds to the facts of each volume. */
+  readonly reports = new Map<string, Partial<StoredFacts>>();
 
   constructor(machine: Machine, world: Surroundings) {
     this.#machine = machine;
@@ -35,30 +41,81 @@ export class Pool {
     return this.#snapshots.get(volume)!;
   }
 
-  take(volume: string, reason: SnapshotReason): Frozen {
-    const writes = [...(this.#machine.disk.get(volume)?.folder?.writes ?? [])];
-    return this.receive(volume, { id: this.#world.unique('snapshot'), reason, writes });
+  kept(volume: string): KeptVolume {
+    const { record = null, folder } = this.#machine.disk.get(volume) ?? {};
+    const last = this.of(volume).find(({ id }) => id === this.#last.get(volume));
+    const changed = last?.writes.length !== folder?.writes.length || last?.volume?.generation !== record?.generation;
+    const live = { identity: record, obstacle: null, bytes: null, last: last?.id ?? null, changed, checkedAtMs: 0 };
+    return { live: folder ? live : null, limitBytes: null, snapshots: this.of(volume) };
   }
 
-  receive(volume: string, snapshot: Frozen): Frozen {
-    if (!this.of(volume).includes(snapshot)) this.of(volume).push(snapshot);
+  take(volume: string, reason: SnapshotReason): Frozen {
+    const { record, folder } = this.#machine.disk.get(volume) ?? {};
+    const [id, atMs] = [this.#world.unique('snapshot'), this.#world.nowMs];
+    const snapshot: Frozen = {
+      ...{ id, atMs, reason, origin: '', content: {}, firstId: 0, kind: 'subvolume', holds: [] },
+      volume: record ? { id: record.id, generation: record.generation } : null,
+      marks: reason === 'copy' ? [] : [{ reason, atMs }],
+      writes: [...(folder?.writes ?? [])],
+    };
+    this.of(volume).push(snapshot);
+    this.#last.set(volume, id);
     return snapshot;
   }
 
+  receive(volume: string, snapshot: Frozen): Frozen {
+    const known = this.of(volume).find(({ id }) => id === snapshot.id);
+    if (known === undefined) this.of(volume).push({ ...snapshot, holds: [], receivedAtMs: this.#world.nowMs });
+    return known ?? this.of(volume).at(-1)!;
+  }
+
+  release(volume: string, isReleased: (owner: string) => boolean): void {
+    for (const each of this.of(volume)) each.holds = each.holds.filter((owner) => !isReleased(owner));
+  }
+
+  discard(volume: string, ids: readonly string[]): void {
+    const gone = this.of(volume).filter(({ id }) => ids.includes(id));
+    this.#snapshots.set(
+      volume,
+      this.of(volume).filter((each) => !gone.includes(each)),
+    );
+    for (const { writes } of gone) this.#world.deleted(volume, writes);
+  }
+
+  thin(): void {
+    for (const [volume, snapshots] of this.#snapshots) {
+      const due = expired({ snapshots, last: this.#last.get(volume) ?? null, nowMs: this.#world.nowMs });
+      this.discard(
+        volume,
+        due.map(({ id }) => id),
+      );
+    }
+  }
+
   promote(volume: string, { id, generation, snapshot, keepAs = 'restore' }: PromoteRequest): void {
-    const { record, folder: before } = this.#machine.disk.get(volume) ?? {};
+    const { record } = this.#machine.disk.get(volume) ?? {};
     const found = this.of(volume).find((each) => each.id === snapshot);
     if (!found || this.#machine.holds(volume) || (record?.id === id && record.generation >= generation)) return;
-    if (before) this.take(volume, keepAs);
+    this.retire(volume, keepAs);
     const folder = this.#world.newFolder(found.writes);
     const usedAtMs = this.#world.nowMs;
     this.#machine.disk.set(volume, { record: { id, generation, usedAtMs, folder: folder.stamp }, folder });
+    this.#last.set(volume, found.id);
+  }
+
+  retire(volume: string, keepAs: SnapshotReason): void {
+    const folder = this.#machine.disk.get(volume)?.folder;
+    if (!folder || this.#machine.holds(volume)) return;
+    if (!this.#world.defects.has(`keeps no ${keepAs} snapshot`)) this.take(volume, keepAs);
+    this.#machine.disk.delete(volume);
+    this.#last.delete(volume);
+    this.#world.deleted(volume, folder.writes);
   }
 
   facts(): KeeperFacts {
     const entries = [...this.#snapshots].map(([volume, all]) => [
       `shop/${volume}`,
-      { snapshots: all.map(({ id }) => id).join(' ') },
+      { snapshots: all.map(({ id }) => id).join(' '), replicas: replicasOf(all), ...this.reports.get(volume) },
     ]);
     return { volumes: Object.fromEntries(entries) };
   }

@@ -10,8 +10,10 @@ local place = require 'stellwerk/apps/place'
 local plan = require 'stellwerk/apps/plan'
 local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
+local saving = require 'stellwerk/apps/saving'
 local shape = require 'stellwerk/apps/shape'
 local toolbox = require 'stellwerk/toolbox'
+local transfer = require 'stellwerk/apps/transfer'
 local updates = require 'stellwerk/apps/update'
 local actions = {}
 
@@ -46,6 +48,7 @@ local function process_of(app, name)
 end
 
 local function admit(round, app, spec)
+  if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end
   local problem = plan.of(round, app, spec, 0).refusal
   if problem then return { error = problem } end
   for _, image in ipairs(releases.images(spec)) do
@@ -92,21 +95,26 @@ end
 function of_app.rollback(round, app, button)
   local update = releases.update(app)
   -- While a rollback runs, another one without a number is a repetition.
-  local number = button.to or update and (update.careful and update.from or not update.careful and update.release) or app.previous
+  local number = button.to or update and (update.careful and update.from or not update.careful and update.release)
+    or button.withData and saving.harmed_release(app) or app.previous
   if not number then return refusal('%s has no earlier release that has served.', app.name) end
-  if repeated(app, number) then return repeated(app, number) end
+  if repeated(app, number) and (not button.withData or app.updates[1].with_data) then return repeated(app, number) end
   local spec, refused = kept_release(round, app, number)
   refused = refused or admit(round, app, spec)
   if refused then return refused end
   if not releases.find(app, number).served then return refusal('r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
   local unused = leftovers.unused(app, spec)
   if unused[1] and button.careful then return { error = table.concat(unused, '\n'), unused = unused } end
+  local snapshots, lack
+  if button.withData then snapshots, lack = saving.snapshots_of(round, app, number, spec) end
+  if lack then return { error = lack } end
   leftovers.adopt(round, app, spec)
-  local prepared = func.filter(app.releases, function(each) return each.prepare and each.number > number end)[1]
+  local prepared = not snapshots and func.filter(app.releases, function(each) return each.prepare and each.number > number end)[1]
   return {
     release = number,
-    update = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false).id,
-    note = prepared and ('The changes that prepare of r%d has made are not undone.'):format(prepared.number),
+    update = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false, snapshots).id,
+    note = prepared and ('The changes that prepare of r%d has made are not undone.'):format(prepared.number) or nil,
+    dataUpTo = snapshots and releases.find(app, number).left.at,
     unused = unused[1] and unused,
   }
 end
@@ -150,6 +158,8 @@ function of_app.remove(round, app, button)
       return refusal('The volume "%s" is on %s, which is lost. Wait for that host, or run stellwerk forget %s.', volume, name, name)
     end
   end
+  if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end
+  transfer.cancel(round, app, func.keys(app.identities), 'the app was removed')
   for volume, name in pairs(button.volumes and app.volumes or {}) do app.volumes[volume] = round.hosts[name] and name end
   updates.cancel(round, app, nil)
   app.removed, app.release, app.previous, app.since, app.paused, app.old_files = nil, nil, nil, nil, nil, nil

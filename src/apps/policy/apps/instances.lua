@@ -2,6 +2,7 @@
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
+local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
 local instances = {}
 
@@ -60,6 +61,7 @@ local function is_held(round, app, instance)
   local program = instances.program(app, instance)
   return instance.waits_for ~= nil or not volumes.are_usable(app, program) or (place.home(app, program) or instance.host) ~= instance.host
     or has_stray_holder(round, app, instance)
+    or not stored.has_leases(round:host(instance.host), app, releases.spec(app, instance.release), program.volumes or {})
 end
 
 --- `instance` has `process`, `release` and `reason`. Its `kind` is absent, 'job', 'prepare', 'once' or 'run'.

@@ -1,17 +1,22 @@
 --- The action `move`: the operator names the host on which volumes continue, and with which data.
+local copies = require 'stellwerk/apps/copies'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
+local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
+local stored = require 'stellwerk/apps/stored'
+local transfer = require 'stellwerk/apps/transfer'
 local volumes = require 'stellwerk/apps/volumes'
 local move = {}
 
 ---@class MoveButton
 ---@field process? string A process, or a volume.
----@field host? string
+---@field host? string Absent: the scheduler chooses.
 ---@field data? 'copy'|'empty'|'any' Accepts doubtful copies, starts empty, or starts empty only where there is no copy.
 ---@field careful? boolean Refuses to leave the data behind on a living host.
+---@field lossless? boolean Refuses to continue a lost volume with a copy.
 
 --- The programs that have the volumes, and all that share any with them. A volume that no serving program uses stands for itself.
 ---@param app table
@@ -95,6 +100,102 @@ local function decide(round, app, name, host, button)
   return 'empty', ('The volume "%s" starts empty on %s.%s'):format(name, host.name, aside)
 end
 
+--- Whether the operator has put a usable folder for each volume on the host.
+---@param round table
+---@param app table
+---@param names string[]
+---@param host table
+---@param button MoveButton
+---@return boolean
+local function has_folders(round, app, names, host, button)
+  for _, name in ipairs(names) do
+    local copy = volumes.copy_on(host, app, name)
+    if not (copy and volumes.has_files(copy)) then return false end
+    if not button.data and doubt_about(round, app, name, host, copy) then return false end
+  end
+  return true
+end
+
+--- The host with the newest copy of lost volumes. For others, the best one that can take them, with a copy if possible.
+---@param round table
+---@param app table
+---@param program table
+---@param names string[]
+---@param is_lost boolean
+---@return table? host
+---@return string? refusal
+local function choose_host(round, app, program, names, is_lost)
+  local copied = func.filter(names, function(name) return stored.wanted_copies(stored.spec(app), name) > 0 end)
+  local newest = copies.newest(round, app, program, copied[1] and copied or names)
+  if is_lost then
+    return newest and newest.host, ('No host that can take it has a copy of the volume "%s". Restore a backup, and name its host.'):format(names[1])
+  end
+  local moving, best, reasons = app.identities[names[1]].moving, nil, {}
+  if moving then return round:host(moving.to) end
+  local hindrance = transfer.obstacle(round, app, names)
+  if hindrance then return nil, ('The data cannot be sent: %s.'):format(hindrance) end
+  if newest and newest.host.name ~= app.volumes[names[1]] then return newest.host end
+  for _, host in ipairs(round.host_list) do
+    local obstacle = host.name ~= app.volumes[names[1]] and (promote.obstacle(app, program, host) or '')
+    if obstacle == '' and (not best or host.free_memory > best.free_memory) then best = host end
+    reasons[#reasons + 1] = obstacle and ('%s: %s'):format(host.name, obstacle) or nil
+  end
+  return best, reasons[1] and ('No other host can take it (%s).'):format(table.concat(reasons, '; ')) or 'There is no other host.'
+end
+
+--- Continues lost volumes with the copies that the host has received. Returns nil if it has none.
+---@param round table
+---@param app table
+---@param program table
+---@param names string[]
+---@param host table
+---@param button MoveButton
+---@return table? answer
+local function from_copies(round, app, program, names, host, button)
+  local copied = func.filter(names, function(name) return copies.on(app, { name }, host) ~= nil end)
+  local recovery = copied[1] and copies.on(app, copied, host)
+  if not recovery then
+    local newest = button.careful and not button.data and copies.newest(round, app, program, names)
+    local text = '%s has no copy of the volume "%s", but %s has. Omit the host to continue there, or add --empty.'
+    return newest and { error = text:format(host.name, names[1], newest.host.name) } or nil
+  end
+  if recovery.is_outdated and not button.data then
+    local text = 'The copy of the volume "%s" on %s is from before its last move or restore. To use it anyway, add --use-copy.'
+    return { error = text:format(copied[1], host.name) }
+  end
+  local claims, notes = {}, {}
+  for _, name in ipairs(names) do
+    if recovery.snapshots[name] then
+      notes[#notes + 1] = ('The volume "%s" continues with the copy on %s. Writes since the time of that copy are not in it.'):format(name, host.name)
+    else
+      claims[name], notes[#notes + 1] = decide(round, app, name, host, button.data and button or { data = 'copy' })
+      if not claims[name] then return { error = notes[#notes] } end
+    end
+  end
+  copies.recover(round, app, copied, recovery)
+  for name, claim in pairs(claims) do volumes.assign(round, app, name, host, claim) end
+  return { note = table.concat(notes, ' '), host = host.name, dataUpTo = recovery.at }
+end
+
+--- The answer if the volumes are on their way already. A move to their present host cancels that.
+---@param round table
+---@param app table
+---@param names string[]
+---@param host table
+---@param button MoveButton
+---@return table? answer
+local function while_moving(round, app, names, host, button)
+  local moving = app.identities[names[1]].moving
+  if not moving then return nil end
+  if button.data or host.name ~= moving.to and host.name ~= moving.from then
+    return { error = ('The volume "%s" is moving to %s. To cancel that, move it to %s.'):format(names[1], moving.to, moving.from) }
+  end
+  if host.name == moving.to then return { host = host.name, moving = names } end
+  if moving.done then return { error = ('The move to %s is ending.'):format(moving.to), retry = true } end
+  transfer.cancel(round, app, names, 'the move was cancelled')
+  return { note = ('The move to %s is cancelled.'):format(moving.to) }
+end
+
 --- Makes all hosts read their volumes again, so that the next `move` sees what the operator has just copied.
 ---@param round table
 ---@param app table
@@ -113,10 +214,19 @@ function move.apply(round, app, button)
   if not program then return { error = ('%s has no process or volume %s.'):format(app.name, tostring(button.process)) } end
   local home = place.home(app, program)
   if not home then return { error = ('%s has no volume. To move it, drain its host.'):format(button.process) } end
-  if not host then return { error = ('There is no host %s.'):format(tostring(button.host)) } end
+  if button.host and not host then return { error = ('There is no host %s.'):format(tostring(button.host)) } end
   if app.survey and not instances.is_applied(round, app.survey) then return { error = 'The hosts are reading their volumes.', retry = true } end
 
   local names = func.filter(program.volumes, function(name) return app.volumes[name] ~= nil end)
+  local is_lost = #func.filter(names, function(name) return app.identities[name].lost or app.identities[name].away end) > 0
+  if is_lost and button.lossless then return { error = 'Its volume is lost. See stellwerk status.' } end
+  if not host then
+    local refusal
+    host, refusal = choose_host(round, app, program, names, is_lost)
+    if not host then return { error = refusal } end
+  end
+  local answer = while_moving(round, app, names, host, button)
+  if answer then return answer end
   local affected = func.filter(names, function(name) return app.volumes[name] ~= host.name or app.identities[name].lost or app.identities[name].snapshot end)
   if #affected == 0 and button.data ~= 'empty' then return {} end
   if host.name ~= home and is_regrouped(app, program) then
@@ -125,6 +235,20 @@ function move.apply(round, app, button)
   local obstacle = host.name ~= home and place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host)
     or not (host.facts and host.facts.instances) and 'it does not report its volumes'
   if obstacle then return { error = ('%s cannot take it: %s.'):format(host.name, obstacle) } end
+
+  if button.data ~= 'empty' and stored.keeper(host) and not (button.host and has_folders(round, app, affected, host, button)) then
+    if is_lost then
+      answer = from_copies(round, app, program, affected, host, button)
+    elseif (button.careful or not button.host) and not button.data and host.name ~= home and not transfer.obstacle(round, app, names) then
+      transfer.begin(round, app, names, host)
+      answer = { host = host.name, moving = names }
+    end
+    if answer then
+      if not answer.error then app.survey = nil end
+      return answer
+    end
+  end
+  if not button.host then return { error = 'This option needs the name of a host.' } end
 
   local claims, notes = {}, {}
   for _, name in ipairs(#affected > 0 and affected or names) do

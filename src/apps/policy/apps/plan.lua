@@ -1,5 +1,6 @@
 --- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
 local doors = require 'stellwerk/apps/doors'
+local failover = require 'stellwerk/apps/failover'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local json = require 'stellwerk/json'
@@ -121,7 +122,7 @@ function plan.of(round, app, spec, bytes)
     local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)
     result.refusal = secrets.refusal(app.name, spec) or naming.problem(app, spec) or router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place
-      or one_off_problem(round, app, spec) or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
+      or failover.refusal(round, spec) or one_off_problem(round, app, spec) or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
   end
   return result
 end

@@ -47,7 +47,7 @@ end
 ---@return Identity
 function promote.claim(round, app, name, host, snapshot, id)
   local identity = volumes.assign(round, app, name, host, 'promote', id)
-  identity.snapshot = snapshot
+  identity.snapshot, identity.pending = snapshot, round:mark()
   return identity
 end
 
@@ -104,7 +104,9 @@ function promote.apply(round, app, button)
   local generations, due = {}, {}
   for name, snapshot in pairs(button.snapshots) do
     local identity = app.identities[name]
-    if identity and identity.snapshot == snapshot and identity.host == host.name then
+    if identity and identity.moving and identity.moving.phase ~= 'copy' then
+      return { error = ('The volume "%s" is being moved.'):format(name), retry = true }
+    elseif identity and identity.snapshot == snapshot and identity.host == host.name then
       generations[name] = identity.generation
     elseif not stored.has_snapshot(host, app, name, snapshot) then
       return { error = ('%s has no snapshot %s of the volume "%s".'):format(host.name, snapshot, name), retry = true }
@@ -115,7 +117,10 @@ function promote.apply(round, app, button)
     end
   end
   for _, name in ipairs(func.keys(due)) do
-    generations[name] = promote.claim(round, app, name, host, due[name], (button.ids or {})[name]).generation
+    local before = app.identities[name]
+    local identity = promote.claim(round, app, name, host, due[name], (button.ids or {})[name])
+    if before and before.host_id ~= host.id then stored.note_former(identity, before.host_id, 'diverged') end
+    generations[name] = identity.generation
     round:note(app, ('the volume "%s" continues from the snapshot %s on %s'):format(name, due[name], host.name))
   end
   return { generations = generations }

@@ -59,7 +59,8 @@ local function encoded_identity(spec, name)
   if #process.volumes == 0 and (not process.ownEnviron or process.environTemplates) then
     for other, each in pairs(spec.processes) do doors[other] = each.port ~= 'none' or nil end
   end
-  return json.encode { process.image, process.config, process.port, process.check, process.reaches, process.labels, secrets.environ(spec, process), doors,
+  local leased = func.filter(process.volumes, function(volume) return ((spec.storage or {})[volume] or {}).failover end)
+  return json.encode { table.concat(leased, ' '), process.image, process.config, process.port, process.check, process.reaches, process.labels, secrets.environ(spec, process), doors,
     process.ownAddresses or false, process.environTemplates or false, process.checkCommand or false, secrets.files(spec, process) or false,
     process.sealedWords or false, process.ownEnviron or false, process.once or false, process.restart or false }
 end

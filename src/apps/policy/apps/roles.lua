@@ -58,7 +58,7 @@ local function process_config(round, app, instance)
     ['own-name'] = spec.processes[instance.process] and (round.state.hosts[instance.host] or {}).level and instance.process or nil,
     aliases = aliases_of(app, instance),
     restart = not instance.kind and program.restart or nil,
-    volumes = volumes.expected(app, program),
+    volumes = volumes.expected(app, program, spec),
     door = has_door and { port = app.doors[instance.process], target = tonumber(program.port), drain = program.update.drainMs / 1000 } or nil,
   }
 end

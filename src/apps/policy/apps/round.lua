@@ -66,6 +66,9 @@ function rounds.begin(input)
     if host.facts or known and not host.has_reported then
       local facts = host.facts or known
       state.hosts[name], count = { id = host.id, address = facts.address, router = facts.router, level = facts.level, architecture = facts.architecture, strict = facts.strict, stopped = host.stopped }, count + 1
+      local keeper = (host.facts or {}).keeper
+      state.hosts[name].pool = (keeper and not keeper.obstacle or not keeper and known and known.id == host.id and known.pool) or nil
+      state.hosts[name].lost = not host.alive and state.hosts[name].pool and (known.lost or input.now) or nil
     end
   end
   return setmetatable({

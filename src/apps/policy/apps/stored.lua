@@ -6,6 +6,18 @@ local stored = {}
 ---@class Stored
 ---@field obstacle? string
 ---@field snapshots string
+---@field replicas? { snapshot: string, id: string, generation: integer, at: integer }[]
+---@field behind? table<string, true>
+---@field saved? { label: string, snapshot: string?, failure: string? }
+---@field sent? Sent
+---@field refused? { generation: integer, text: string }
+
+---@class Sent
+---@field token string
+---@field phase 'copy'|'stop'
+---@field snapshot string
+---@field used? integer
+---@field failure? string
 
 --- `VolumeStorage` of src/apps/model/release.ts.
 ---@class Storage
@@ -47,5 +59,59 @@ end
 ---@param name string
 ---@return Storage
 function stored.settings(spec, name) return spec and (spec.storage or {})[name] or {} end
+
+---@param spec table?
+---@param name string
+---@return integer
+function stored.wanted_copies(spec, name)
+  local settings = stored.settings(spec, name)
+  return settings.plain and 0 or settings.copies or 1
+end
+
+--- It goes by the state, so the answer also holds while the host does not report.
+---@param round table
+---@param identity Identity
+---@return boolean
+function stored.has_snapshots(round, identity) return (round.state.hosts[identity.host] or {}).pool ~= nil and not identity.obstacle end
+
+--- Lets a host turn its outdated folder of the volume into a snapshot.
+---@param identity Identity
+---@param host_id string?
+---@param reason 'move'|'diverged'
+function stored.note_former(identity, host_id, reason)
+  if not host_id then return end
+  identity.formers = identity.formers or {}
+  identity.formers[host_id] = reason
+end
+
+---@param round table
+---@param app table
+---@param name string
+---@param identity Identity
+function stored.observe(round, app, name, identity)
+  local home = round:host(identity.host)
+  local keeper = stored.keeper(home)
+  if keeper and not identity.claim then identity.obstacle = keeper.obstacle or stored.on(home, app, name).obstacle end
+  local formers = {}
+  for _, host in ipairs(identity.formers and round.host_list or {}) do
+    local is_rid = host.name == identity.host or host.facts and host.facts.volumes and not host.facts.volumes[app.name .. '/' .. name]
+    if host.id and not is_rid then formers[host.id] = identity.formers[host.id] end
+  end
+  identity.formers = next(formers) and formers or nil
+end
+
+--- Whether the host has the lease for each of these volumes that needs one in the release.
+---@param host table
+---@param app table
+---@param spec table
+---@param names string[]
+---@return boolean
+function stored.has_leases(host, app, spec, names)
+  for _, name in ipairs(spec.storage and names or {}) do
+    local lease = (app.identities[name] or {}).lease
+    if stored.settings(spec, name).failover and not (lease and host.facts and (host.facts.leases or {})[lease]) then return false end
+  end
+  return true
+end
 
 return stored

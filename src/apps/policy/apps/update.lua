@@ -9,6 +9,7 @@ local place = require 'stellwerk/apps/place'
 local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
+local saving = require 'stellwerk/apps/saving'
 local sharing = require 'stellwerk/apps/sharing'
 local verdict = require 'stellwerk/apps/verdict'
 local wanted = require 'stellwerk/apps/wanted'
@@ -31,7 +32,7 @@ local function enter(round, update, phase)
 end
 
 local function finish(round, app, update, outcome)
-  update.outcome, update.mark, update.unready, update.once = outcome, nil, nil, nil
+  update.outcome, update.mark, update.unready, update.once, update.saving = outcome, nil, nil, nil, nil
   releases.find(app, update.release).outcome = outcome
   round:note(app, ('r%d %s'):format(update.release, outcome))
   return enter(round, update, nil)
@@ -173,7 +174,7 @@ function phases.serve(round, app, update)
   if #behind > 0 then
     local problem = ('no confirmation from %s: see stellwerk status'):format(table.concat(behind, ', '))
     if applied == 0 then
-      app.release = update.from
+      app.release = update.with_data and app.release or update.from
       return fail(round, app, update, 'serve', problem)
     end
     show(update, 'serve', text .. '; ' .. problem)
@@ -205,8 +206,8 @@ function updates.cancel(round, app, successor)
   finish(round, app, update, update.failure and 'failed' or 'superseded')
 end
 
---- A `careful` update runs `prepare` and watches one instance first.
-function updates.begin(round, app, number, spec, by, careful)
+--- A `careful` update runs `prepare` and watches one instance first. With `snapshots`, the volumes return to them.
+function updates.begin(round, app, number, spec, by, careful, snapshots)
   updates.cancel(round, app, { release = number, by = by })
   app.specs['r' .. number] = releases.spec(app, number) or func.copy(spec)
   local update = { id = app.revision + 1, release = number, from = app.release, careful = careful, since = round.now }
@@ -214,12 +215,18 @@ function updates.begin(round, app, number, spec, by, careful)
   enter(round, update, careful and spec.prepare and 'backing' or after_prepare(update))
   table.insert(app.updates, 1, update)
   app.updates[kept_updates + 1] = nil
+  if snapshots then saving.restore(round, app, update, snapshots) else saving.begin(round, app, update) end
   return update
 end
 
 --- Returns whether the phase has changed.
 function updates.step(round, app)
   local update = releases.update(app)
+  if update and update.saving then
+    local text, is_done = saving.step(round, app, update)
+    show(update, 'save', text)
+    return is_done and enter(round, update, update.phase)
+  end
   return update and phases[update.phase](round, app, update)
 end
 

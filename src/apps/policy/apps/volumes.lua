@@ -1,8 +1,10 @@
 --- Gives each volume an identity, and compares it with the folders that the hosts report. `app.volumes` has the name
 -- of each volume's host, and `app.identities` everything else.
+local stored = require 'stellwerk/apps/stored'
 local volumes = {}
 
 ---@alias Claim 'create'|'adopt'|'keep'|'empty'|'promote'
+---@alias CopyState 'new'|'current'|'behind'
 ---@alias Loss 'missing'|'copy'|'outdated'|'other'|'newer'
 
 ---@class Identity
@@ -14,9 +16,27 @@ local volumes = {}
 ---@field used? integer The last use that the host has reported for this generation.
 ---@field claim? Claim How the host is to write the record. Only `adopt` lets a running process continue.
 ---@field snapshot? string For the claim `promote`.
+---@field pending? table The promotion waits until all hosts know it. A new leader would not expect its folder otherwise.
 ---@field lost? Loss Why the folder on the host must not be used.
 ---@field rival? string The host with a newer generation than the state knows.
 ---@field away? true The host is lost.
+---@field obstacle? string Why it cannot have snapshots.
+---@field copies? table<string, CopyState> By host.
+---@field formers? table<string, 'move'|'diverged'> The ids of the hosts whose folder a promotion elsewhere has replaced.
+---@field moving? Moving
+---@field stayed? { to: string, text: string, at: integer } Why the last move has failed.
+---@field recovered? { from: string, up_to: integer, at: integer } This generation began with a copy.
+---@field lease? string Its name changes when the former holder may not have stopped.
+
+--- All volumes of one move have the same value.
+---@class Moving
+---@field token string
+---@field from string
+---@field to string
+---@field phase 'copy'|'stop'|'promote'
+---@field count integer The number of its volumes.
+---@field entered integer
+---@field done? table The move cannot be undone any more. The programs start when all hosts know that.
 
 --- `VolumeCopy` of src/lithos/volumes/record.ts.
 ---@class Copy
@@ -68,6 +88,10 @@ local function newest(round, app, name, id)
   return generation, where
 end
 
+---@param round table
+---@return string
+function volumes.new_id(round) return ('%x-%08x'):format(round.now // 1, math.random(0, 0xffffffff)) end
+
 --- Makes the folder on `host` the next generation of the volume. All other folders become outdated.
 ---@param round table
 ---@param app table
@@ -79,7 +103,7 @@ end
 function volumes.assign(round, app, name, host, claim, id)
   ---@type Identity?
   local before = app.identities[name]
-  id = before and before.id or id or ('%x-%08x'):format(round.now // 1, math.random(0, 0xffffffff))
+  id = before and before.id or id or volumes.new_id(round)
   ---@type Identity
   local identity = {
     id = id,
@@ -89,6 +113,14 @@ function volumes.assign(round, app, name, host, claim, id)
     host_id = host.id,
     claim = volumes.cannot_check(host) and 'adopt' or claim,
   }
+  if before then
+    identity.formers, identity.lease = before.formers, before.lease and (before.away and volumes.new_id(round) or before.lease)
+    for other in pairs(before.copies or {}) do
+      identity.copies = identity.copies or {}
+      identity.copies[other] = 'new'
+    end
+    if identity.copies then identity.copies[host.name] = nil end
+  end
   app.volumes[name], app.identities[name] = host.name, identity
   return identity
 end
@@ -101,7 +133,7 @@ local function follow_claim(identity, host, copy)
   local is_adoption = identity.claim == 'adopt'
   identity.host_id = host.id
   if copy and copy.id == identity.id and copy.generation >= identity.generation then
-    identity.claim, identity.snapshot = nil, nil
+    identity.claim, identity.snapshot, identity.pending = nil, nil, nil
   elseif is_adoption and copy and copy.id and identity.generation == 1 then
     -- The state is from a backup that is older than the record.
     identity.id, identity.claim = copy.id, nil
@@ -173,6 +205,7 @@ function volumes.are_usable(app, program)
   for _, name in ipairs(program.volumes or {}) do
     local identity = app.identities[name]
     if identity and (identity.lost or identity.claim and identity.claim ~= 'adopt') then return false end
+    if identity and identity.moving and identity.moving.phase ~= 'copy' then return false end
   end
   return true
 end
@@ -180,13 +213,15 @@ end
 --- The key `volumes` of the process config. Trees that have not written a record yet may not know this key.
 ---@param app table
 ---@param program table
----@return table<string, { id: string, generation: integer, used: integer? }>?
-function volumes.expected(app, program)
+---@param spec table The release of the program.
+---@return table<string, { id: string, generation: integer, used: integer?, lease: string? }>?
+function volumes.expected(app, program, spec)
   local expected = {}
   for _, name in ipairs(program.volumes or {}) do
     local identity = app.identities[name]
     if identity and identity.claim ~= 'adopt' then
-      expected[name] = { id = identity.id, generation = identity.generation, used = identity.used }
+      local lease = stored.settings(spec, name).failover and (identity.lease or 'none')
+      expected[name] = { id = identity.id, generation = identity.generation, used = identity.used, lease = lease }
     end
   end
   return next(expected) and expected or nil

@@ -14,13 +14,14 @@ export function drainCommand(): Command {
         '--stop-rest',
         'stop the instances of apps that cannot leave, or have not by the deadline, until "stellwerk undrain"',
         false,
-      ),
+      )
+      .option('--keep-volumes', 'leave processes with volumes on the node instead of moving their data', false),
   ).action((node: string, options: DrainOptions) =>
     onCluster('drain', options, (session) => drain(session, node, options)),
   );
   return withNotes(command, {
     text: [
-      'An instance of an app stops when its successor is ready. A process with a volume stays. The router of the node continues to forward requests.',
+      'An instance of an app stops when its successor is ready. A process with a volume moves with its data, and is stopped while the last changes are sent. Without a pool on both hosts, it is stopped for the whole transfer. The router of the node continues to forward requests.',
       'Your own scheduler moves the work in its next run, if it takes its nodes from the module stellwerk/nodes or looks at input.drained. The node stays drained after the deadline and after a restart, until "stellwerk undrain".',
     ],
     exitStatus: [

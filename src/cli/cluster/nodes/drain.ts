@@ -9,11 +9,13 @@ import { shortfallLines } from '../../apps/status-text.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
+import { moveVolumes } from './drain-volumes.ts';
 import { gainedHosts, labelOf, openingText, processesOf, restText, type Work, workOn } from './drain-work.ts';
 
 export interface DrainOptions extends WaitOptions {
   readonly reason?: string;
   readonly stopRest: boolean;
+  readonly keepVolumes: boolean;
 }
 
 const askEveryMs = 500;
@@ -53,15 +55,19 @@ export async function drain(session: Session, node: string, options: DrainOption
 
 /** Prints each process when it has left. Returns what cannot leave, or has not left in time. */
 async function followMoves(
-  { cluster, print }: Session,
+  session: Session,
   host: string,
   before: readonly AppView[],
-  { deadline, stopRest }: DrainOptions,
+  { deadline, stopRest, keepVolumes }: DrainOptions,
 ): Promise<readonly Work[] | null> {
+  const { cluster, print } = session;
   const startMs = performance.now();
-  let left = await workOf(cluster, host, before);
-  const first = left ?? [];
-  if (stopRest && first.length > 0 && first.every(({ stays }) => stays !== null)) return first;
+  const found = await workOf(cluster, host, before);
+  const first = found ?? [];
+  const hasMoved = found !== null && !keepVolumes && (await moveVolumes(session, host, before, deadline));
+  let left: readonly Work[] | null = hasMoved ? first.map((work) => ({ ...work, stays: null })) : found;
+  const endMs = performance.now() + deadline;
+  if (stopRest && !hasMoved && first.length > 0 && first.every(({ stays }) => stays !== null)) return first;
   print({ host, work: first }, openingText(host, first));
   const waiting = new Set(first.filter(({ app }) => app !== null));
   const width = Math.max(0, ...[...waiting].map((work) => labelOf(work).length));
@@ -69,7 +75,7 @@ async function followMoves(
     print({ host, ...work, ...facts }, `  ${labelOf(work).padEnd(width)}   ${text}`);
   let now = processesOf(before);
   let told = 0;
-  while (left?.some(({ stays }) => stays === null) && performance.now() - startMs < deadline) {
+  while (left?.some(({ stays }) => stays === null) && performance.now() < endMs) {
     const others = left.filter(({ app }) => app === null).length;
     if (others !== told && others > 0) print({ host, containers: others }, `${others} containers are still there`);
     told = others;

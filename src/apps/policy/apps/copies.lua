@@ -1,0 +1,190 @@
+--- Chooses the hosts that keep copies of volumes, and finds the newest copy of a lost one.
+local func = require 'stellwerk/func'
+local promote = require 'stellwerk/apps/promote'
+local stored = require 'stellwerk/apps/stored'
+local copies = {}
+
+--- A host that restarts keeps its copies.
+local replace_ms = 300000
+
+--- The copies of volumes that belong together, from one moment.
+---@class Recovery
+---@field host table
+---@field at integer
+---@field snapshots table<string, string>
+---@field is_outdated boolean It is of an earlier generation.
+
+---@param app table
+---@param names string[]
+---@param host table
+---@return Recovery?
+function copies.on(app, names, host)
+  local best
+  for _, first in ipairs(stored.on(host, app, names[1]).replicas or {}) do
+    local found, count = { host = host, at = first.at, snapshots = {}, is_outdated = false }, 0
+    for _, name in ipairs(names) do
+      local identity = app.identities[name]
+      local replica = func.filter(stored.on(host, app, name).replicas or {}, function(each) return each.at == first.at and each.id == identity.id end)[1]
+      if replica then
+        found.snapshots[name], count = replica.snapshot, count + 1
+        found.is_outdated = found.is_outdated or replica.generation < identity.generation
+      end
+    end
+    if count == #names and copies.is_newer(found, best) then best = found end
+  end
+  return best
+end
+
+---@param one Recovery
+---@param other Recovery?
+---@return boolean
+function copies.is_newer(one, other)
+  if not other or one.is_outdated ~= other.is_outdated then return not other or other.is_outdated end
+  return one.at > other.at
+end
+
+--- The newest copy on a host that can run the programs of `group`.
+---@param round table
+---@param app table
+---@param group table
+---@param names string[]
+---@return Recovery?
+function copies.newest(round, app, group, names)
+  local best
+  for _, host in ipairs(round.host_list) do
+    local found = copies.on(app, names, host)
+    if found and copies.is_newer(found, best) and not promote.obstacle(app, group, host) then best = found end
+  end
+  return best
+end
+
+---@param round table
+---@param app table
+---@param names string[]
+---@param recovery Recovery
+function copies.recover(round, app, names, recovery)
+  for _, name in ipairs(names) do
+    local before = app.identities[name]
+    local identity = promote.claim(round, app, name, recovery.host, recovery.snapshots[name])
+    identity.recovered = { from = before.host, up_to = recovery.at, at = round.now }
+    if before.host_id ~= identity.host_id then stored.note_former(identity, before.host_id, 'diverged') end
+  end
+end
+
+--- The number of copies on each host, counted once in a round.
+---@param round table
+---@return table<string, integer>
+local function load_of(round)
+  if round.copy_load then return round.copy_load end
+  round.copy_load = {}
+  for _, app in pairs(round.apps) do
+    for _, identity in pairs(app.identities or {}) do
+      for name in pairs(identity.copies or {}) do round.copy_load[name] = (round.copy_load[name] or 0) + 1 end
+    end
+  end
+  return round.copy_load
+end
+
+--- The best host for one more copy: one that could run the programs, in a new zone, with an earlier copy, with few others.
+---@param round table
+---@param app table
+---@param group table
+---@param names string[]
+---@param taken table<string, boolean> Includes the host of the volumes.
+---@return string?
+local function best_host(round, app, group, names, taken)
+  local zones, load, best, best_rank = {}, load_of(round), nil, math.huge
+  for name in pairs(taken) do zones[round:host(name).labels.zone or ''] = true end
+  for _, host in ipairs(round.host_list) do
+    local keeper = stored.keeper(host)
+    if keeper and not keeper.obstacle and not taken[host.name] then
+      local rank = (promote.obstacle(app, group, host) and 4 or 0) + (zones[host.labels.zone or ''] and 2 or 0)
+        + (#stored.on(host, app, names[1]).snapshots > 0 and 0 or 1) + (load[host.name] or 0) / 1e6
+      if rank < best_rank then best, best_rank = host.name, rank end
+    end
+  end
+  if best then load[best] = (load[best] or 0) + 1 end
+  return best
+end
+
+---@param round table
+---@param app table
+---@param group table
+---@param names string[]
+---@param count integer
+---@return string[]
+local function hosts_for(round, app, group, names, count)
+  local home = app.volumes[names[1]]
+  local chosen, taken, silent = {}, { [home] = true }, {}
+  for _, name in ipairs(names) do
+    for host in pairs(app.identities[name].copies or {}) do
+      local known = round.state.hosts[host]
+      if known and known.pool and known.lost and round:reached(known.lost + replace_ms) then
+        silent[host] = true
+      elseif known and known.pool and not taken[host] and #chosen < count then
+        chosen[#chosen + 1], taken[host] = host, true
+      end
+    end
+  end
+  while #chosen < count do
+    -- Without a substitute, a lost host stays, so that its copy shows as overdue.
+    local host = best_host(round, app, group, names, taken) or func.filter(func.keys(silent), function(name) return not taken[name] end)[1]
+    if not host then break end
+    chosen[#chosen + 1], taken[host] = host, true
+  end
+  return chosen
+end
+
+--- `current` lets all other hosts drop their copies, so none of those may be newer.
+---@param round table
+---@param app table
+---@param name string
+---@param hosts string[]
+---@return table<string, CopyState>?
+local function states_of(round, app, name, hosts)
+  local identity, states, others_at = app.identities[name], {}, 0
+  local home = round:host(identity.host)
+  for _, host in ipairs(hosts) do states[host] = (identity.copies or {})[host] or 'new' end
+  for _, host in ipairs(round.host_list) do
+    local found = not states[host.name] and copies.on(app, { name }, host)
+    if found and not found.is_outdated then others_at = math.max(others_at, found.at) end
+  end
+  for host, before in pairs(states) do
+    local found = copies.on(app, { name }, round:host(host))
+    local is_current = found and not found.is_outdated and (before == 'current' or found.at >= others_at)
+    if (stored.on(home, app, name).behind or {})[host] then
+      states[host] = 'behind'
+    elseif stored.keeper(round:host(host)) and stored.keeper(home) then
+      states[host] = is_current and 'current' or 'new'
+    end
+  end
+  return next(states) and states or nil
+end
+
+--- Volumes that belong together get the same hosts. Nothing changes while a volume is lost or gets another folder.
+---@param round table
+---@param app table
+function copies.step(round, app)
+  local spec, is_done = stored.spec(app), {}
+  for first, identity in pairs(app.identities) do
+    stored.observe(round, app, first, identity)
+    if not (identity.lost or identity.away or identity.claim or stored.has_snapshots(round, identity)) then identity.copies = nil end
+  end
+  for first in pairs(app.identities) do
+    local group = not is_done[first] and stored.has_snapshots(round, app.identities[first]) and promote.group(spec, { first })
+    local names, count, is_steady = {}, 0, true
+    for _, name in ipairs(group and group.volumes or {}) do
+      local identity, wanted = app.identities[name], stored.wanted_copies(spec, name)
+      is_done[name], is_steady = true, is_steady and not (identity and (identity.lost or identity.away or identity.claim))
+      if identity and wanted > 0 and stored.has_snapshots(round, identity) then
+        names[#names + 1], count = name, math.max(count, wanted)
+      elseif identity and not (identity.lost or identity.away) then
+        identity.copies = nil
+      end
+    end
+    local hosts = is_steady and names[1] and hosts_for(round, app, group or {}, names, count)
+    for _, name in ipairs(hosts and names or {}) do app.identities[name].copies = states_of(round, app, name, hosts or {}) end
+  end
+end
+
+return copies

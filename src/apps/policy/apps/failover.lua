@@ -1,0 +1,97 @@
+--- `failover: auto`: a copy takes over when the host of its volume is lost. A container with such a volume runs only
+-- while its host has a lease, and a failover begins a new one. src/apps/volumes/copies/lease.ts ensures that two leases
+-- never overlap, so safety does not depend on the times in this module.
+local copies = require 'stellwerk/apps/copies'
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local promote = require 'stellwerk/apps/promote'
+local releases = require 'stellwerk/apps/releases'
+local stored = require 'stellwerk/apps/stored'
+local volumes = require 'stellwerk/apps/volumes'
+local failover = {}
+
+--- The old lease lasts about this long anyway, and a host that returns in time loses nothing.
+local wait_ms = 30000
+--- With fewer hosts, the rest is no majority.
+local least_hosts = 3
+
+--- Why the cluster cannot fail over the volumes of the release, or nil.
+---@param round table
+---@param spec table
+---@return string?
+function failover.refusal(round, spec)
+  for name in pairs(volumes.users(spec)) do
+    local is_auto = stored.settings(spec, name).failover
+    if is_auto and round.host_count < least_hosts then
+      return ('The volume "%s" has failover: auto, which needs at least %d hosts. The cluster has %d.'):format(name, least_hosts, round.host_count)
+    end
+    for host, known in pairs(is_auto and round.state.hosts or {}) do
+      if not known.level then return ('The volume "%s" has failover: auto. Upgrade %s first.'):format(name, host) end
+    end
+    for _, other in ipairs(is_auto and promote.group(spec, { name }).volumes or {}) do
+      if not stored.settings(spec, other).failover then
+        return ('The volumes "%s" and "%s" stay on one host. Set failover: auto for both or for neither.'):format(name, other)
+      end
+    end
+  end
+  return nil
+end
+
+--- Whether every container that may have one of the volumes depends on its lease.
+---@param app table
+---@param names string[]
+---@return boolean
+local function is_fenced(app, names)
+  for _, name in ipairs(names) do
+    local function is_free(instance) return not stored.settings(releases.spec(app, instance.release), name).failover end
+    if instances.holder(app, { volumes = { name } }, is_free) then return false end
+  end
+  return true
+end
+
+--- Whether a living host has a copy that kept up until the volumes were lost.
+---@param round table
+---@param app table
+---@param names string[]
+---@return boolean
+local function has_recent_copy(round, app, names)
+  for host, state in pairs(app.identities[names[1]].copies or {}) do
+    if state == 'current' and copies.on(app, names, round:host(host)) then return true end
+  end
+  return false
+end
+
+---@param round table
+---@param app table
+---@param spec table
+---@param first string
+local function take_over(round, app, spec, first)
+  local home = app.volumes[first]
+  local known = round.state.hosts[home]
+  if known and not (known.lost and round:reached(known.lost + wait_ms)) then return end
+  local group = promote.group(spec, { first })
+  local names = func.filter(group.volumes, function(name) return app.volumes[name] ~= nil end)
+  for _, name in ipairs(names) do
+    if app.volumes[name] ~= home or app.identities[name].moving or not stored.settings(spec, name).failover then return end
+  end
+  local recovery = is_fenced(app, names) and has_recent_copy(round, app, names) and copies.newest(round, app, group, names)
+  if not recovery or recovery.is_outdated then return end
+  copies.recover(round, app, names, recovery)
+  -- After a partition, this state must win over one that does not know the failover.
+  app.changed = math.max(round.now, app.changed + 1)
+  round:note(app, ('the volume "%s" fails over from %s to %s'):format(table.concat(names, '", "'), home, recovery.host.name))
+end
+
+---@param round table
+---@param app table
+function failover.step(round, app)
+  local serving = releases.spec(app, app.release)
+  for _, name in ipairs(func.keys(app.identities)) do
+    local identity, is_leased = app.identities[name], false
+    for _, spec in pairs(app.specs) do is_leased = is_leased or stored.settings(spec, name).failover ~= nil end
+    identity.lease = is_leased and (identity.lease or volumes.new_id(round)) or nil
+    if identity.away and serving and stored.settings(serving, name).failover then take_over(round, app, serving, name) end
+  end
+end
+
+return failover

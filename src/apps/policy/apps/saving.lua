@@ -1,0 +1,122 @@
+--- Snapshots before an update that may change the data, and the rollback that returns to them.
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local promote = require 'stellwerk/apps/promote'
+local releases = require 'stellwerk/apps/releases'
+local stored = require 'stellwerk/apps/stored'
+local volumes = require 'stellwerk/apps/volumes'
+local saving = {}
+
+local wait_ms = 60000
+
+--- Whether the update runs a migration, or gives a volume to another image.
+---@param app table
+---@param update table
+---@return boolean
+local function may_change_data(app, update)
+  local old, spec = releases.spec(app, update.from), releases.spec(app, update.release)
+  if update.careful and spec.prepare or update.once then return true end
+  for name, process in pairs(spec.processes) do
+    local before = old and old.processes[name]
+    if process.volumes[1] and not (before and before.image == process.image) then return true end
+  end
+  return false
+end
+
+--- Asks for snapshots of all volumes of the app. A migration reaches a database without mounting its volume.
+---@param round table
+---@param app table
+---@param update table
+function saving.begin(round, app, update)
+  if update.from == update.release then return end
+  local left = releases.find(app, update.from)
+  if left then left.left = nil end
+  if not may_change_data(app, update) then return end
+  local old, new = volumes.users(releases.spec(app, update.from)), volumes.users(releases.spec(app, update.release))
+  local names = func.filter(func.keys(app.volumes), function(name)
+    return (old[name] or new[name]) and stored.has_snapshots(round, app.identities[name])
+  end)
+  update.saving = names[1] and { label = ('r%d-%d'):format(update.release, round.now // 1), volumes = names }
+end
+
+--- The id of the snapshot, or nil and the reason why there is none. Nothing while the host is to answer.
+---@param round table
+---@param app table
+---@param update table
+---@param name string
+---@return string? snapshot
+---@return string? failure
+local function outcome(round, app, update, name)
+  local identity = app.identities[name]
+  if not identity or identity.lost or identity.away then return nil, 'it is lost' end
+  local saved = stored.on(round:host(identity.host), app, name).saved
+  if saved and saved.label == update.saving.label then return saved.snapshot, saved.failure end
+  return nil, round:reached(update.entered + wait_ms) and ('%s has not answered within a minute'):format(identity.host) or nil
+end
+
+--- Returns the text of the step, and whether it has ended. A failure does not stop the update, which may be the repair.
+---@param round table
+---@param app table
+---@param update table
+---@return string
+---@return boolean
+function saving.step(round, app, update)
+  local snapshots, texts = {}, {}
+  for _, name in ipairs(update.saving.volumes) do
+    local snapshot, failure = outcome(round, app, update, name)
+    if not snapshot and not failure then return ('waits for a snapshot of "%s"'):format(name), false end
+    snapshots[name], texts[#texts + 1] = snapshot, failure and ('no snapshot of "%s": %s'):format(name, failure)
+  end
+  local left = releases.find(app, update.from)
+  if left then left.left = { to = update.release, at = round.now, snapshots = snapshots } end
+  update.saving, update.unsaved = nil, texts[1] and table.concat(texts, '; ')
+  if next(snapshots) then table.insert(texts, 1, 'a snapshot of ' .. table.concat(func.keys(snapshots), ', ')) end
+  return table.concat(texts, '; '), true
+end
+
+--- The release whose data a failed deployment may have changed, if that release still serves.
+---@param app table
+---@return integer?
+function saving.harmed_release(app)
+  local last, serving = app.updates[1], releases.find(app, app.release)
+  return last and last.failure and serving and serving.left and serving.left.to == last.release and app.release or nil
+end
+
+--- The snapshots from the end of a release by volume, or nil and a refusal.
+---@param round table
+---@param app table
+---@param number integer
+---@param spec table
+---@return table<string, string>?
+---@return string?
+function saving.snapshots_of(round, app, number, spec)
+  local left, found = releases.find(app, number).left, {}
+  for name in pairs(volumes.users(spec)) do
+    local snapshot, host = left and left.snapshots[name], round:host(app.volumes[name] or '')
+    if app.volumes[name] and not snapshot then
+      return nil, ('No snapshot of the volume "%s" was taken when r%d was replaced. See stellwerk volume list.'):format(name, number)
+    elseif app.volumes[name] and not stored.has_snapshot(host, app, name, snapshot) then
+      return nil, ('%s does not report the snapshot %s of the volume "%s". See stellwerk volume list.'):format(host.name, snapshot, name)
+    end
+    found[name] = app.volumes[name] and snapshot
+  end
+  if not next(found) then return nil, ('r%d has no volume. Roll back without --with-data.'):format(number) end
+  return found
+end
+
+--- The release serves from now on, even if it fails to start: the one that it replaces must not meet the old data.
+---@param round table
+---@param app table
+---@param update table
+---@param snapshots table<string, string>
+function saving.restore(round, app, update, snapshots)
+  local spec = releases.spec(app, update.release)
+  app.release, update.from, update.with_data = update.release, nil, true
+  for name, snapshot in pairs(snapshots) do promote.claim(round, app, name, round:host(app.volumes[name]), snapshot) end
+  for _, instance in pairs(app.instances) do
+    local is_kept = not instance.kind and releases.alike(releases.spec(app, instance.release), spec, instance.process)
+    if not is_kept then instances.retire(round, app, instance) end
+  end
+end
+
+return saving

@@ -1,0 +1,196 @@
+--- Moves volumes with their data. The phases are `copy` while the programs run, `stop` to send the rest, and `promote`.
+-- The source keeps its folders until the last phase has ended, so every failure can return to them.
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local promote = require 'stellwerk/apps/promote'
+local releases = require 'stellwerk/apps/releases'
+local stored = require 'stellwerk/apps/stored'
+local volumes = require 'stellwerk/apps/volumes'
+local transfer = {}
+
+--- How long stopped programs wait for a living host that does not report.
+local silence_ms = 60000
+
+--- Why the data cannot be sent from its present host, or nil.
+---@param round table
+---@param app table
+---@param names string[]
+---@return string?
+function transfer.obstacle(round, app, names)
+  local home = round:host(app.volumes[names[1]])
+  for _, name in ipairs(names) do
+    local identity = app.identities[name]
+    if identity.lost or identity.away or identity.claim or identity.host ~= home.name then return ('the volume "%s" is not ready'):format(name) end
+  end
+  return not stored.keeper(home) and ('no keeper runs on %s'):format(home.name) or nil
+end
+
+---@param round table
+---@param app table
+---@param names string[]
+---@param host table
+function transfer.begin(round, app, names, host)
+  local token = ('%x-%x'):format(round.now // 1, math.random(0, 0xffffff))
+  for _, name in ipairs(names) do
+    local identity = app.identities[name]
+    identity.stayed = nil
+    identity.moving = { token = token, from = identity.host, to = host.name, phase = 'copy', count = #names, entered = round.now }
+  end
+  round:note(app, ('the volume "%s" moves to %s'):format(table.concat(names, '", "'), host.name))
+end
+
+--- Whether a move has stopped programs of the app.
+---@param app table
+---@return boolean
+function transfer.interrupts(app)
+  for _, identity in pairs(app.identities) do
+    if identity.moving and identity.moving.phase ~= 'copy' then return true end
+  end
+  return false
+end
+
+---@param round table
+---@param app table
+---@param names string[]
+---@param text string
+function transfer.cancel(round, app, names, text)
+  for _, name in ipairs(names) do
+    local identity = app.identities[name]
+    local moving = identity.moving
+    if moving and moving.phase == 'promote' then
+      -- The target may still promote its snapshot. A later generation makes that folder outdated.
+      local target_id = identity.host_id
+      -- With a new lease, as after the loss of a host.
+      identity.away = true
+      identity = volumes.assign(round, app, name, round:host(moving.from), 'keep')
+      stored.note_former(identity, target_id, 'diverged')
+    end
+    if moving then
+      identity.moving, identity.stayed = nil, { to = moving.to, text = text, at = round.now }
+      round:note(app, ('the volume "%s" stays on %s: %s'):format(name, moving.from, text))
+    end
+  end
+end
+
+---@param round table
+---@param moving Moving
+---@param name string
+---@return string?
+local function host_failure(round, moving, name)
+  local host = round:host(name)
+  if not host.alive then return name .. ' is lost' end
+  if host.facts and not stored.keeper(host) then return ('the keeper of %s does not answer'):format(name) end
+  local is_silent = not (host.facts and host.facts.volumes) and moving.phase ~= 'copy'
+  return is_silent and round:reached(moving.entered + silence_ms) and name .. ' does not report its volumes' or nil
+end
+
+--- What the source has sent in this phase. Nil until it has sent all volumes.
+---@param round table
+---@param app table
+---@param names string[]
+---@param moving Moving
+---@return table<string, Sent>? sent
+---@return string? failure
+local function sent_by_source(round, app, names, moving)
+  local failure = host_failure(round, moving, moving.from) or host_failure(round, moving, moving.to)
+  if failure then return nil, failure end
+  if #names ~= moving.count then return nil, 'one of its volumes was replaced' end
+  local found = {}
+  for _, name in ipairs(names) do
+    local sent = stored.on(round:host(moving.from), app, name).sent
+    if app.identities[name].lost then return nil, ('the volume "%s" is lost'):format(name) end
+    if not (sent and sent.token == moving.token and sent.phase == moving.phase) then return nil end
+    if sent.failure then return nil, sent.failure end
+    found[name] = sent
+  end
+  return found
+end
+
+---@param round table
+---@param app table
+---@param names string[]
+---@param phase 'stop'|'promote'
+---@param moving Moving
+local function enter(round, app, names, phase, moving)
+  for _, name in ipairs(names) do
+    local own = func.copy(moving)
+    own.phase, own.entered = phase, round.now
+    app.identities[name].moving = own
+  end
+end
+
+--- A phase returns the reason for which the move fails, or nil.
+---@type table<string, fun(round: table, app: table, names: string[], moving: Moving): string?>
+local phases = {}
+
+function phases.copy(round, app, names, moving)
+  local sent, failure = sent_by_source(round, app, names, moving)
+  local target, spec = round:host(moving.to), releases.spec(app, app.release)
+  if not sent or releases.update(app) or not target.facts then return failure end
+  local group = promote.group(spec, names)
+  if #func.filter(group.volumes, function(name) return app.volumes[name] ~= nil end) > #names then
+    return 'a deployment has changed which volumes belong together'
+  end
+  local obstacle = promote.obstacle(app, group, target)
+  if obstacle then return ('%s cannot take it: %s'):format(target.name, obstacle) end
+  for _, member in ipairs(spec and group.members or {}) do
+    if spec and not round:has_image(target, app, (spec.processes[member] or spec.jobs[member]).image) then
+      return round:reached(moving.entered + 10 * silence_ms) and ('the image of %s has not arrived on %s'):format(member, target.name) or nil
+    end
+  end
+  enter(round, app, names, 'stop', moving)
+  return nil
+end
+
+function phases.stop(round, app, names, moving)
+  local sent, failure = sent_by_source(round, app, names, moving)
+  if not sent or instances.holder(app, { volumes = names }, function(instance) return not instance.held end) then return failure end
+  local source, target = round:host(moving.from), round:host(moving.to)
+  for name, each in pairs(sent) do
+    -- The source sends again if a container has had the volume since.
+    local folder = volumes.copy_on(source, app, name)
+    if not folder or folder.busy or folder.used ~= each.used or not stored.keeper(target) then return nil end
+  end
+  for name, each in pairs(sent) do promote.claim(round, app, name, target, each.snapshot) end
+  enter(round, app, names, 'promote', moving)
+  return nil
+end
+
+function phases.promote(round, app, names, moving)
+  local source, target = round:host(moving.from), round:host(moving.to)
+  local is_done, failure = true, host_failure(round, moving, moving.to)
+  for _, name in ipairs(names) do
+    local identity, refused = app.identities[name], stored.on(target, app, name).refused
+    is_done = is_done and not identity.claim
+    if refused and refused.generation == identity.generation then failure = ('%s: %s'):format(target.name, refused.text) end
+  end
+  if not (is_done or moving.done) then
+    -- Without the source, the target has the only data.
+    return #names == moving.count and volumes.has_files(volumes.copy_on(source, app, names[1])) and failure or nil
+  end
+  local done = moving.done or round:mark()
+  for _, name in ipairs(names) do app.identities[name].moving.done = func.copy(done) end
+  for _, name in ipairs(instances.is_applied(round, done) and names or {}) do
+    app.identities[name].moving = nil
+    stored.note_former(app.identities[name], source.id, 'move')
+  end
+  return nil
+end
+
+---@param round table
+---@param app table
+function transfer.step(round, app)
+  local moves = {}
+  for name, identity in pairs(app.identities) do
+    if identity.pending and instances.is_applied(round, identity.pending) then identity.pending = nil end
+    local token = identity.moving and identity.moving.token
+    if token then moves[token] = moves[token] or {} table.insert(moves[token], name) end
+  end
+  for _, names in pairs(moves) do
+    local moving = app.identities[names[1]].moving
+    local failure = phases[moving.phase](round, app, names, moving)
+    if failure then transfer.cancel(round, app, names, failure) end
+  end
+end
+
+return transfer

@@ -1,0 +1,60 @@
+// The rules of the leases for `failover: auto`. A host runs the programs of such a volume only while it has the lease.
+// The leader extends it with the votes of a majority, and a host votes for a new lease only after the end of the last one
+// for which it has voted. Any two majorities share a host, so two leases of a volume never overlap.
+import { type AppsState, identityOf } from '../../model/state.ts';
+
+/** From the moment at which the holder asks. It outlasts an election or the restart of an agent. */
+export const leaseMs = 30_000;
+export const renewMs = 5_000;
+/** `kLeaseStopMs` of the knot: the time from the end of a lease to SIGKILL. */
+export const leaseStopMs = 10_000;
+/** For clocks that run at different rates, and for killed processes to end. */
+const marginMs = 5_000;
+
+/** The names of leases by `APP/VOLUME`. */
+export type Leases = Readonly<Record<string, string>>;
+
+/** The last vote of a host for a volume. The time is that of its monotonic clock. */
+export interface Vote {
+  readonly lease: string;
+  readonly atMs: number;
+}
+
+/** The leases that the schedule gives to a host. */
+export function leasesOf(state: AppsState | null, hostId: string): Leases {
+  const entries = Object.values(state?.apps ?? {}).flatMap((app) =>
+    Object.keys(app.volumes).flatMap((name) => {
+      const { lease, host_id } = identityOf(app, name) ?? {};
+      return lease !== undefined && host_id === hostId ? [[`${app.name}/${name}`, lease]] : [];
+    }),
+  );
+  return Object.fromEntries(entries);
+}
+
+/** The volumes for whose lease a host votes. It goes by its own schedule, so a lease needs a majority that knows it. */
+export function approved(
+  state: AppsState | null,
+  votes: ReadonlyMap<string, Vote>,
+  { hostId, leases }: { readonly hostId: string; readonly leases: Leases },
+  nowMs: number,
+): readonly string[] {
+  return Object.entries(leasesOf(state, hostId)).flatMap(([volume, lease]) => {
+    const last = votes.get(volume);
+    const isFree = last === undefined || last.lease === lease || nowMs - last.atMs >= leaseMs + leaseStopMs + marginMs;
+    return leases[volume] === lease && isFree ? volume : [];
+  });
+}
+
+/** The ids of the hosts that vote. Lost ones count until they are forgotten. */
+export function votersOf(state: AppsState | null): readonly string[] {
+  return Object.entries(state?.hosts ?? {}).map(([name, { id }]) => id ?? name);
+}
+
+/** Those of the leader's volumes that a majority has approved. `ballots` has the answer of each voter that has given one. */
+export function granted(
+  own: readonly string[],
+  ballots: readonly (readonly string[])[],
+  voters: number,
+): readonly string[] {
+  return own.filter((volume) => 2 * ballots.filter((ballot) => ballot.includes(volume)).length > voters);
+}

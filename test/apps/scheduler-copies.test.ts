@@ -1,0 +1,176 @@
+import { describe, expect, it } from 'vitest';
+import { storageViews, storageWarnings } from '../../src/apps/model/storage-view.ts';
+import { programOf } from '../support/model-cluster.ts';
+import { PoolCluster } from './data-model/pool-cluster.ts';
+import { releaseFrom } from './data-model/sequence.ts';
+
+async function clusterWith(volumes = ['data'], more: object = {}, change = (_: PoolCluster) => {}) {
+  const cluster = new PoolCluster(1);
+  change(cluster);
+  await cluster.deploy(volumes, more);
+  const home = cluster.home('data')!;
+  const copy = cluster.machines.find(({ name }) => name in (identity(cluster).copies ?? {}))!;
+  return { cluster, home, copy, third: cluster.machines.find((each) => each !== home && each !== copy)! };
+}
+
+const identity = (cluster: PoolCluster, name = 'data') => cluster.app!.identities![name]!;
+const view = (cluster: PoolCluster) => storageViews(cluster.state, cluster.app!, new Map())[0]!;
+const warnings = (cluster: PoolCluster) => storageWarnings(cluster.state, cluster.app!);
+const writes = (cluster: PoolCluster) => cluster.home('data')!.disk.get('data')!.folder!.writes;
+const move = (cluster: PoolCluster, more: object = {}) =>
+  cluster.round({ action: 'move', process: 'db', careful: true, ...more });
+async function until(cluster: PoolCluster, isDone: () => unknown) {
+  for (let rounds = 0; !isDone(); rounds++) {
+    expect(rounds).toBeLessThan(30);
+    await cluster.round();
+  }
+}
+
+describe('copies', () => {
+  it('of volumes that belong together are on one host, in another zone', async () => {
+    const { cluster, home, copy } = await clusterWith(['data', 'store'], {}, ({ machines }) => {
+      for (const each of machines) each.labels = { zone: each.name === 'h3' ? 'b' : 'a' };
+    });
+    expect(copy.labels).not.toEqual(home.labels);
+    expect([identity(cluster).copies, identity(cluster, 'store').copies]).toEqual(
+      Array(2).fill({ [copy.name]: 'current' }),
+    );
+  });
+
+  it('leave the schedule as it is while they advance', async () => {
+    const { cluster } = await clusterWith();
+    await cluster.pass(3);
+    const before = cluster.schedule;
+    await cluster.pass(3);
+    expect(cluster.schedule).toEqual(before);
+  });
+
+  it('go to another host after five minutes, and the old one is dropped only when the new one is current', async () => {
+    const { cluster, copy, third } = await clusterWith();
+    copy.link = 'off';
+    await cluster.pass(2);
+    expect(warnings(cluster)).toMatchObject([{ kind: 'copy-missing' }]);
+    cluster.breaks = 1;
+    cluster.nowMs += 300_000;
+    await cluster.pass(2);
+    copy.link = 'up';
+    await cluster.pass(3);
+    expect([identity(cluster).copies, copy.pool!.of('data').length > 0]).toEqual([{ [third.name]: 'new' }, true]);
+    cluster.breaks = 0;
+    await cluster.pass(3);
+    expect([identity(cluster).copies, copy.pool!.of('data')]).toEqual([{ [third.name]: 'current' }, []]);
+  });
+
+  it('are a hint without pools, and a warning only if the manifest asks for them', async () => {
+    const { cluster } = await clusterWith(['data'], {}, ({ machines }) => {
+      for (const each of machines) each.pool = null;
+    });
+    expect([view(cluster).hint, warnings(cluster)]).toEqual([expect.stringContaining('has no pool'), []]);
+    await cluster.deploy(['data'], { storage: { data: { copies: 2 } } });
+    expect(warnings(cluster)).toMatchObject([{ kind: 'copy-missing' }]);
+  });
+
+  it('that have fallen behind are a warning, and take over only on the operator’s word', async () => {
+    const { cluster, home, copy } = await clusterWith(['data'], { storage: { data: { failover: 'auto' } } });
+    home.pool!.reports.set('data', { behind: { [copy.name]: true } });
+    await cluster.round();
+    expect(warnings(cluster)).toMatchObject([{ kind: 'copy-behind' }]);
+    home.reboot();
+    [home.link, cluster.roundMs] = ['off', 10_000];
+    await cluster.pass(10);
+    expect(cluster.home('data')).toBe(home);
+    expect(await move(cluster)).toMatchObject({ host: copy.name, dataUpTo: expect.any(Number) });
+    await until(cluster, () => copy.holds('data'));
+  });
+});
+
+describe('a move with data', () => {
+  it.each(['copy', 'stop', 'promote'])('returns to the source if the target is lost in the phase %s', async (phase) => {
+    const { cluster, home, third } = await clusterWith(['data', 'store']);
+    await move(cluster, { host: third.name });
+    await until(cluster, () => identity(cluster).moving?.phase === phase);
+    third.link = 'off';
+    await until(cluster, () => !identity(cluster).moving && home.holds('data'));
+    expect(view(cluster)).toMatchObject({ host: home.name, stayed: { text: `${third.name} is lost` } });
+    third.link = 'up';
+    await cluster.pass(5);
+    expect([cluster.lost(), cluster.holders()]).toEqual([[], [home]]);
+  });
+
+  it('is cancelled by a move to the source', async () => {
+    const { cluster, home, third } = await clusterWith();
+    await move(cluster, { host: third.name });
+    await until(cluster, () => !home.holds('data'));
+    expect(await move(cluster, { host: home.name })).toMatchObject({ note: `The move to ${third.name} is cancelled.` });
+    await until(cluster, () => home.holds('data'));
+  });
+
+  it('does not happen with --force, which starts empty', async () => {
+    const { cluster, copy } = await clusterWith();
+    expect((await move(cluster, { host: copy.name, careful: false })).note).toContain('starts empty');
+  });
+
+  it('of a lost volume names the host with the copy instead of starting empty', async () => {
+    const { cluster, home, copy, third } = await clusterWith();
+    home.link = 'off';
+    expect((await move(cluster, { host: third.name })).error).toContain(`but ${copy.name} has`);
+    expect((await move(cluster, { lossless: true })).error).toContain('Its volume is lost');
+  });
+});
+
+describe('failover: auto', () => {
+  it('is refused unless all volumes that belong together have it', async () => {
+    const answer = await new PoolCluster(1).deploy(['data', 'store'], { storage: { data: { failover: 'auto' } } });
+    expect(answer.error).toContain('for both or for neither');
+  });
+
+  it('restarts the process under a lease when it is switched on', async () => {
+    const { cluster, home } = await clusterWith();
+    await cluster.deploy(['data'], { storage: { data: { failover: 'auto' } } });
+    await cluster.pass(10);
+    expect([...home.containers.values()].flatMap(({ mounts }) => mounts)).toMatchObject([
+      { lease: expect.any(String) },
+    ]);
+  });
+});
+
+describe('a rollback with data', () => {
+  const migration = { prepare: programOf('second') };
+
+  it('returns to the snapshot from before prepare', async () => {
+    const { cluster } = await clusterWith();
+    await cluster.deploy(['data'], migration, 'second');
+    await until(cluster, () => cluster.app?.updates[0]?.outcome === 'done');
+    expect(cluster.app?.updates[0]?.steps[0]).toMatchObject({ name: 'save', text: 'a snapshot of data' });
+    const last = writes(cluster).at(-1);
+    cluster.ledger('data').acceptedLoss = 2;
+    expect(await cluster.round({ action: 'rollback', withData: true })).toMatchObject({
+      release: 1,
+      dataUpTo: expect.any(Number),
+    });
+    await until(cluster, () => cluster.app?.updates[0]?.outcome === 'done' && cluster.holders().length === 1);
+    expect(writes(cluster)).not.toContain(last);
+  });
+
+  it('is refused after an update that has taken no snapshot', async () => {
+    const { cluster } = await clusterWith();
+    await cluster.deploy(['data']);
+    expect((await cluster.round({ action: 'rollback', withData: true })).error).toContain(
+      'No snapshot of the volume "data"',
+    );
+  });
+
+  it('is refused after a snapshot has failed, which the update shows', async () => {
+    const { cluster, home } = await clusterWith();
+    cluster.agentless.add(home);
+    await cluster.round(cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'second', migration)));
+    await cluster.pass(3);
+    expect(Object.values(cluster.app!.instances).map(({ process }) => process)).not.toContain('prepare');
+    home.pool!.reports.set('data', {
+      saved: { label: cluster.app!.updates[0]!.saving!.label, failure: 'the pool is full' },
+    });
+    await until(cluster, () => cluster.app?.updates[0]?.outcome === 'done');
+    expect(cluster.app?.updates[0]?.unsaved).toBe('no snapshot of "data": the pool is full');
+    expect((await cluster.round({ action: 'rollback', withData: true })).error).toContain('No snapshot');
+  });
+});
