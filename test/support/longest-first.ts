@@ -18,6 +18,7 @@ const longest = [
   'system/mixed-versions.test',
   'system/datacenters.test',
   'system/deploy-compose.test',
+  'system/deploy-copies.test',
   'system/deploy-faults.test',
   'system/deploy-updates.test',
   'system/lithos-cgroup2.test',

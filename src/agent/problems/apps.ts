@@ -1,4 +1,5 @@
-import { type AppState, appsOf } from '../../apps/model/state.ts';
+import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
+import { storageWarnings } from '../../apps/model/storage-view.ts';
 import { appWarnings, reasonsText } from '../../apps/model/view.ts';
 import type { NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
@@ -30,7 +31,25 @@ export function appFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding
       }),
     ),
     ...appsOf(apps.state).flatMap(ofApp),
+    ...(apps.state === null ? [] : ofCopies(apps.state)),
   ];
+}
+
+function ofCopies(state: AppsState): readonly Finding[] {
+  return appsOf(state).flatMap((app) =>
+    storageWarnings(state, app).map(
+      ({ kind, subject, text }): Finding => ({
+        kind,
+        severity: 'warning',
+        host: null,
+        role: app.name,
+        subject,
+        message: text,
+        afterMs,
+        advice: `See stellwerk status ${app.name} and docs/copies.md.`,
+      }),
+    ),
+  );
 }
 
 function ofApp(app: AppState): readonly Finding[] {

@@ -154,13 +154,13 @@ export function removeCommand(): Command {
 export function moveCommand(): Command {
   const command = withWaiting(
     new Command('stellwerk move')
-      .description('Choose the host and the data with which a volume continues; no data is copied')
+      .description('Move volumes with their data to another host, or continue lost ones from their copy')
       .argument('<name>', 'APP/PROCESS or APP/VOLUME; in a project folder, PROCESS or VOLUME')
-      .argument('<host>', 'its new host, or its present one')
+      .argument('[host]', 'its new host, or its present one; default: the host with the newest copy')
       .option('--use-copy', 'continue with the files on that host even if they are outdated', false)
       .option('--empty', 'start with an empty volume; files on that host are kept as an old copy', false)
-      .option('--force', 'start with an empty volume even if the host with the data is alive', false),
-  ).action((name: string, host: string, options: MoveOptions) =>
+      .option('--force', 'start with an empty volume instead of taking the data along', false),
+  ).action((name: string, host: string | undefined, options: MoveOptions) =>
     onCluster('move', options, async (session) => {
       const slash = name.indexOf('/');
       const app = await session.appOr(slash === -1 ? undefined : name.slice(0, slash));
@@ -169,11 +169,13 @@ export function moveCommand(): Command {
   );
   return withNotes(command, {
     text: [
-      'Restore or copy the data to the host first. A copy that is known to be outdated is refused. On another host without a copy, the volume starts empty. The data on the old host is not deleted.',
+      'The data is copied while the process runs. Then the process stops, the rest is sent, and it starts on the new host. The move continues if the command is interrupted; a move to the present host cancels it.',
+      'A lost volume continues from its copy, and the command states up to when data is present. A current folder that you have restored or copied to the host comes first. The data on the old host is not deleted.',
     ],
     exitStatus: exitStatus('the process is ready on the new host', 'it is assigned to the new host, but not ready'),
     examples: [
-      ['stellwerk move wiki/db web3', 'Start the database on web3, after its backup has been restored there.'],
+      ['stellwerk move wiki/db web3', 'Move the database with its data to web3.'],
+      ['stellwerk move wiki/db', 'Continue from the newest copy after the loss of its host.'],
       ['stellwerk move wiki/db web1 --empty', 'Give up the missing data of web1, and start there again.'],
     ],
   });

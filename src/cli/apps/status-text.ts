@@ -36,6 +36,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
     update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
     ...app.certificates.filter(({ notAfter, problem }) => notAfter === null || problem !== null).map(certificateText),
     ...app.warnings,
+    ...(app.hints ?? []),
   ].filter((note) => typeof note === 'string');
   return [
     [title, ...app.urls, ...(Number.isFinite(expiry) ? [`certificate until ${dateText(expiry)}`] : [])].join('   '),
