@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import type { LoadedConfigs } from '../config/load-desired.ts';
 import type { VolumeDisk } from '../tree/status.ts';
 import { isVolumeFolder, volumesDirs } from './folders.ts';
-import { isOnBtrfs } from './pool.ts';
+import { btrfsMagic } from './pool.ts';
 
 /** As often as the scan of the agent measures file systems. */
 const measureEveryMs = 10_000;
@@ -43,11 +43,11 @@ export function volumePlaces(configs: LoadedConfigs): VolumePlaces {
 
 async function measure(path: string): Promise<{ readonly key: string; readonly disk: VolumeDisk }> {
   const stats = await stat(path);
-  const { bsize, blocks, bavail, files, ffree } = await statfs(path);
+  const { type, bsize, blocks, bavail, files, ffree } = await statfs(path);
   return {
     // A folder with a project quota has the device of its disk, but another size.
     // Each subvolume of btrfs has its own device number.
-    key: `${isOnBtrfs(path) ? 'btrfs' : stats.dev} ${blocks}`,
+    key: `${type >>> 0 === btrfsMagic ? 'btrfs' : stats.dev} ${blocks}`,
     disk: { path, volumes: [], bytes: blocks * bsize, freeBytes: bavail * bsize, inodes: files, freeInodes: ffree },
   };
 }

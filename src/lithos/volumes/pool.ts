@@ -15,7 +15,7 @@ export const unmountedName = '.pool-not-mounted';
 /** In the folder of the snapshots and in that of plain volumes. Has `APP.TIME` for each removed app. */
 export const removedName = '.removed';
 
-const btrfsMagic = 0x9123683e;
+export const btrfsMagic = 0x9123683e;
 const subvolumeInode = 256;
 
 /** The PATH of a daemon may lack the folders of these programs. */
