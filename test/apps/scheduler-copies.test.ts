@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { storageViews, storageWarnings } from '../../src/apps/model/storage-view.ts';
 import { programOf } from '../support/model-cluster.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
@@ -61,6 +61,17 @@ describe('copies', () => {
     expect([identity(cluster).copies, copy.pool!.of('data')]).toEqual([{ [third.name]: 'current' }, []]);
   });
 
+  it('delay the removal of an app with its volumes until their host has deleted them', async () => {
+    const { cluster, home, copy } = await clusterWith();
+    const step = vi.spyOn(copy, 'step');
+    await cluster.round({ action: 'remove', volumes: true });
+    step.mockImplementation(() => copy.containers.clear());
+    await cluster.pass(10);
+    expect([home.disk.size, cluster.app?.removing]).toEqual([0, true]);
+    step.mockRestore();
+    await until(cluster, () => cluster.app?.removed);
+  });
+
   it('are a hint without pools, and a warning only if the manifest asks for them', async () => {
     const { cluster } = await clusterWith(['data'], {}, ({ machines }) => {
       for (const each of machines) each.pool = null;
@@ -103,6 +114,13 @@ describe('a move with data', () => {
     await until(cluster, () => !home.holds('data'));
     expect(await move(cluster, { host: home.name })).toMatchObject({ note: `The move to ${third.name} is cancelled.` });
     await until(cluster, () => home.holds('data'));
+  });
+
+  it('is refused while a host has version 0.2.0', async () => {
+    const { cluster, copy, third } = await clusterWith();
+    third.pool = null;
+    expect((await move(cluster)).error).toContain(`${third.name} has version 0.2.0`);
+    expect((await move(cluster, { host: copy.name })).error).toContain('add --force');
   });
 
   it('does not happen with --force, which starts empty', async () => {

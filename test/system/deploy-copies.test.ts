@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -178,6 +179,22 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       await to.switchOn();
       await copied();
       expect(await lostWrites()).toEqual([]);
+    });
+
+    it.runIf(isThorough)('continues a limited transfer after the end of an agent', async () => {
+      const [from, size] = [await home(), 32 * 2 ** 20];
+      ensureText(from.path('config/machine/copies.yaml'), 'mib-per-second: 2\n');
+      await copied();
+      const before = cluster.network.sentBytes(from.number);
+      const sent = () => cluster.network.sentBytes(from.number) - before;
+      writeFileSync(from.path('data/volumes/ledger/data/large'), randomBytes(size));
+      await cluster.until('half of the file', () => sent() > size / 2, { intervalMs: 200 });
+      await from.kill('agent');
+      expect(sent()).toBeLessThan(size);
+      await from.start('agent');
+      await copied();
+      expect(sent()).toBeLessThan(1.4 * size);
+      ensureText(from.path('config/machine/copies.yaml'), '{}\n');
     });
 
     it.runIf(isThorough)('fails over after the old host has stopped it without its agent and tree', async () => {

@@ -155,7 +155,8 @@ local function from_copies(round, app, program, names, host, button)
   local copied = func.filter(names, function(name) return copies.on(app, { name }, host) ~= nil end)
   local recovery = copied[1] and copies.on(app, copied, host)
   if not recovery then
-    local newest = button.careful and not button.data and copies.newest(round, app, program, names)
+    local has_files = volumes.has_files(volumes.copy_on(host, app, names[1]))
+    local newest = button.careful and not button.data and not has_files and copies.newest(round, app, program, names)
     local text = '%s has no copy of the volume "%s", but %s has. Omit the host to continue there, or add --empty.'
     return newest and { error = text:format(host.name, names[1], newest.host.name) } or nil
   end

@@ -83,6 +83,9 @@ local function has_copies(round, app)
     for key in pairs(host.facts and host.facts.wiped[app.name] ~= app.revision and host.facts.volumes or {}) do
       if key:match '^[^/]*' == app.name then return true end
     end
+    for key, kept in pairs(host.facts and host.facts.wiped[app.name] ~= app.revision and (host.facts.keeper or {}).volumes or {}) do
+      if key:match '^[^/]*' == app.name and kept.snapshots ~= '' then return true end
+    end
   end
   return false
 end

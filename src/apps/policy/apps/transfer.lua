@@ -22,6 +22,10 @@ function transfer.obstacle(round, app, names)
     local identity = app.identities[name]
     if identity.lost or identity.away or identity.claim or identity.host ~= home.name then return ('the volume "%s" is not ready'):format(name) end
   end
+  for name, known in pairs(round.state.hosts) do
+    -- As the leader, it would start the programs before their data has arrived.
+    if not known.level then return ('%s has version 0.2.0'):format(name) end
+  end
   return not stored.keeper(home) and ('no keeper runs on %s'):format(home.name) or nil
 end
 
