@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { ensureText } from '../../src/apps/setup/files.ts';
+import { bootClockMs } from '../../src/lithos/tree/leases.ts';
 import { postgresVersion, writeImage } from '../soak/apps/project.ts';
 import type { AppHost } from '../support/cluster/app-host.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
@@ -157,6 +158,28 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect((await snapshotsOn(lost)).snapshots.flatMap(({ marks }) => marks.map(({ reason }) => reason))).toContain(
         'diverged',
       );
+    });
+
+    it('is stopped by its knot when its lease ends, without an agent and a tree', async () => {
+      const host = await home();
+      const [container = ''] = [...(await host.running()).keys()].filter((name) => name.includes('/db-'));
+      const status = () => JSON.parse(readFileSync(host.path('run/state', container, 'status'), 'utf8'));
+      const [file, { knotPid }] = [host.path('lithos/processes/app@ledger.yaml'), status()];
+      const text = readFileSync(file, 'utf8');
+      await host.kill('agent');
+      writeFileSync(file, text.replace('"generation"', '"lease": "short", "generation"'));
+      await host.tree.reload();
+      await host.tree.restart(container, 'test');
+      await cluster.until('the start with the lease', async () => {
+        await host.tree.extendLeases({ short: bootClockMs() + 2_000 });
+        return status().knotPid !== knotPid && status().phase === 'running';
+      });
+      await host.kill('tree');
+      await expect.poll(() => status().phase, patiently).toBe('ended');
+      expect(readFileSync(host.path('log/stdio/app@ledger.log'), 'utf8')).toContain('the lease of its volume has ended');
+      writeFileSync(file, text);
+      await host.startDaemons();
+      expect(await lostWrites()).toEqual([]);
     });
 
     it.runIf(isThorough)('leaves a host without a pool and returns to it by tar', async () => {
