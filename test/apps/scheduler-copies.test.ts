@@ -133,6 +133,17 @@ describe('a move with data', () => {
     home.link = 'off';
     expect((await move(cluster, { host: third.name })).error).toContain(`but ${copy.name} has`);
     expect((await move(cluster, { lossless: true })).error).toContain('Its volume is lost');
+    expect(cluster.lost()[0]?.text).toMatch(/continue from its copy: stellwerk move shop\/db$/);
+  });
+
+  it('of a volume whose disk is lost continues from the copy, as status advises', async () => {
+    const { cluster, home, copy } = await clusterWith();
+    home.reboot();
+    home.disk = new Map();
+    await cluster.pass(3);
+    expect(cluster.lost()[0]?.text).toMatch(/is missing on .* or continue from its copy: stellwerk move shop\/db$/);
+    expect(await move(cluster)).toMatchObject({ host: copy.name });
+    await until(cluster, () => copy.holds('data'));
   });
 });
 

@@ -176,7 +176,9 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       });
       await host.kill('tree');
       await expect.poll(() => status().phase, patiently).toBe('ended');
-      expect(readFileSync(host.path('log/stdio/app@ledger.log'), 'utf8')).toContain('the lease of its volume has ended');
+      expect(readFileSync(host.path('log/stdio/app@ledger.log'), 'utf8')).toContain(
+        'the lease of its volume has ended',
+      );
       writeFileSync(file, text);
       await host.startDaemons();
       expect(await lostWrites()).toEqual([]);

@@ -27,10 +27,15 @@ function lossText(app: AppState, subject: string, volume: string): string | null
   const isAway = Object.values(app.instances).some(
     (each) => each.lost && each.host === host && volumesOf(app, each).includes(volume),
   );
+  const hasCopy = Object.values(identity?.copies ?? {}).some((state) => state !== 'new');
+  const fromCopy = `continue from its copy: stellwerk move ${subject}`;
   if (isAway || identity?.away) {
-    const advice = `If that host does not return, restore the volume on another one and run: stellwerk move ${subject} HOST`;
+    const fromBackup = `restore the volume on another one and run: stellwerk move ${subject} HOST`;
+    const advice = `If that host does not return, ${hasCopy ? fromCopy : fromBackup}`;
     return `${subject} waits for ${host}, which is lost and has its volume "${volume}". ${advice}`;
   }
+  if (identity?.lost === 'missing' && hasCopy)
+    return `${subject}: the volume "${volume}" is missing on ${host}. Mount its disk, or ${fromCopy}`;
   return identity?.lost ? `${subject}: the volume "${volume}" ${reasonOf(identity.lost, identity, subject)}` : null;
 }
 
