@@ -1,4 +1,4 @@
-// The progress of `stellwerk backups recover`. The file belongs to root, and exists until the command has ended.
+// The progress of `stellwerk backups recover`. The file belongs to root, and exists until all apps serve.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -147,6 +147,6 @@ export function usersOf(
 
 function hasRoom(dir: string, names: readonly string[], volumes: KeeperList['volumes']): boolean {
   const { bavail, bsize } = statfsSync(dir);
-  const bytes = names.reduce((sum, name) => sum + (volumes[name]?.live?.bytes ?? 0), 0);
+  const bytes = names.reduce((sum, name) => sum + (volumes[name]?.live?.bytes ?? Number.POSITIVE_INFINITY), 0);
   return bavail * bsize > 2 * bytes + spareBytes;
 }

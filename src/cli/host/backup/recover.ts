@@ -122,7 +122,7 @@ async function perform(first: Recovery['step'], found: Found, { address, deadlin
       begin('apps');
     }
     const isServing = await awaitApps(cluster, deadline, say);
-    removeFile(file);
+    if (isServing) removeFile(file);
     return isServing ? exits.fine : exits.partly;
   } finally {
     cluster.close();
