@@ -1,11 +1,10 @@
 // Creates the folder of a new volume on btrfs: a subvolume, or for a plain volume a folder outside the pool.
-import { execFile } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdirSync, renameSync, rmdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { promisify } from 'node:util';
 import { syncFolder } from '../../base/replace-file.ts';
-import { backingOf, bindPlain, hasProgram, isOnBtrfs, plainFolderOf, rootOf, systemPath } from './pool.ts';
+import { backingOf, bindPlain, hasProgram, isOnBtrfs, plainFolderOf, rootOf } from './pool.ts';
 import { inspectFolder, type VolumeRecord } from './record.ts';
+import type { Work } from './work.ts';
 
 /** Null: it exists, or the start creates an ordinary folder. */
 export function kindToCreate(path: string, record: VolumeRecord | null): 'subvolume' | 'plain' | null {
@@ -19,13 +18,14 @@ export async function createVolumeFolder(
   path: string,
   kind: 'subvolume' | 'plain',
   { uid, gid, mode }: { readonly uid: number; readonly gid: number; readonly mode: number },
+  work: Work,
 ): Promise<void> {
   // A subvolume gets its name last, so that an interrupted start cannot leave one that belongs to root.
   const made = kind === 'plain' ? backingOf(path) : join(dirname(path), `.${basename(path)}.new`);
   if (kind === 'plain') mkdirSync(made, { recursive: true, mode: 0o700 });
   else {
     if (existsSync(made)) rmdirSync(made);
-    await promisify(execFile)('btrfs', ['subvolume', 'create', made], { env: { PATH: systemPath } });
+    await work.run('btrfs', ['subvolume', 'create', made]);
   }
   chownSync(made, uid, gid);
   chmodSync(made, mode);

@@ -76,7 +76,7 @@ export async function prepareVolume(start: VolumeStart, work: Work): Promise<voi
   if (unmounted !== null) throw new Error(unmounted);
   const [kind, own] = [kindToCreate(volume.path, recordOf(volume)), topOf(start)];
   if (kind !== null && own !== null) {
-    await createVolumeFolder(volume.path, kind, own);
+    await createVolumeFolder(volume.path, kind, own, work);
     noteUse(volume.path, Date.now());
   }
   await prepareWhole(start, work);

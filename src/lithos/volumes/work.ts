@@ -1,8 +1,10 @@
 // What the copy into a new volume and the change of owners have in common. Both run as root in folders whose content
 // a container controls, so they reach every file through the descriptor of its folder.
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { systemPath } from './pool.ts';
 
 /** A user and a group. */
 export type Owner = readonly [uid: number, gid: number];
@@ -13,6 +15,8 @@ export interface Work {
   /** Writes the changes of an open file to the disk, now or in `finish`. */
   flush(file: FileHandle): Promise<void>;
   finish(volume: string): Promise<void>;
+  /** The tree reaps children that it does not know, so a program that is started otherwise may never report its end. */
+  run(program: string, words: readonly string[]): Promise<void>;
 }
 
 /** Each level keeps a descriptor of the tree open. */
@@ -35,6 +39,12 @@ export function startWork(isWanted: () => boolean, children = new Set<number>())
     async finish(volume) {
       if (files > fewFiles) await syncFileSystem(volume, children);
       files = 0;
+    },
+    async run(program, words) {
+      const running = promisify(execFile)(program, words, { env: { PATH: systemPath } });
+      const { pid = 0 } = running.child;
+      children.add(pid);
+      await running.finally(() => children.delete(pid));
     },
   };
 }

@@ -11,6 +11,7 @@ import { serveKeeper } from '../../../src/apps/volumes/keeper/serve.ts';
 import { createVolumeFolder, kindToCreate } from '../../../src/lithos/volumes/create.ts';
 import { claimVolume, noteUse } from '../../../src/lithos/volumes/identity.ts';
 import { readVolumeRecord, type VolumeRecord } from '../../../src/lithos/volumes/record.ts';
+import { startWork } from '../../../src/lithos/volumes/work.ts';
 import { createTestPool, detachPool, type TestPool } from '../../support/cluster/pool.ts';
 
 /** A keeper in this process, with a real pool and socket. The test sets its clock and runs its upkeep. */
@@ -63,7 +64,13 @@ export class LocalHost {
     claimVolume(path, claim, { holder: null, maySetAside: true, nowMs: Date.now() });
     const kind = kindToCreate(path, readVolumeRecord(path) as VolumeRecord);
     if (kind === null) execFileSync('install', ['-d', '-o', `${id}`, '-g', `${id}`, path]);
-    else await createVolumeFolder(path, kind, { uid: id, gid: id, mode: 0o755 });
+    else
+      await createVolumeFolder(
+        path,
+        kind,
+        { uid: id, gid: id, mode: 0o755 },
+        startWork(() => true),
+      );
     noteUse(path, Date.now());
     this.sh(volume, script);
   }

@@ -1,0 +1,32 @@
+import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { createVolumeFolder } from '../../src/lithos/volumes/create.ts';
+import { startWork } from '../../src/lithos/volumes/work.ts';
+import { createTestPool, detachPool, poolsObstacle } from '../support/cluster/pool.ts';
+import { skipped } from '../support/skipped.ts';
+
+const obstacle = poolsObstacle();
+
+it.skipIf(skipped(obstacle === null, 'the creation of a subvolume', obstacle ?? ''))(
+  'names the program that creates a subvolume, so that the tree does not reap it as an orphan',
+  { timeout: 60_000 },
+  async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'create-volume-'));
+    const root = join(dir, 'volumes');
+    onTestFinished(() => {
+      detachPool(root);
+      rmSync(dir, { recursive: true });
+    });
+    await createTestPool(root);
+    const children = new Set<number>();
+    const work = startWork(() => true, children);
+    const created = createVolumeFolder(join(root, 'data'), 'subvolume', { uid: 7, gid: 7, mode: 0o700 }, work);
+    const names = [...children].map((pid) => readFileSync(`/proc/${pid}/comm`, 'utf8'));
+    await created;
+    expect(names).toEqual(['btrfs\n']);
+    expect(children.size).toBe(0);
+    expect(statSync(join(root, 'data')).uid).toBe(7);
+  },
+);
