@@ -1,0 +1,126 @@
+// What the subcommands of `stellwerk volume` ask an agent, and how they find the volumes that the user names.
+import { randomUUID } from 'node:crypto';
+import { appNamePattern } from '../../../apps/model/names.ts';
+import { type Choice, choose, type Moment } from '../../../apps/volumes/choose.ts';
+import {
+  type OperationAnswer,
+  type OperationName,
+  type OperationRequest,
+  operationMs,
+} from '../../../apps/volumes/operations.ts';
+import { type VolumesView, type VolumeView, volumesPath } from '../../../apps/volumes/view.ts';
+import { accepted, type ClientReply } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { UsageError } from '../../../client/exits.ts';
+import { suggestion } from '../../../config/suggest.ts';
+import { plainText } from '../../../terminal/plain.ts';
+import type { Session } from '../../remote/session.ts';
+import { poll } from '../../remote/watch.ts';
+import { patiently } from '../requests.ts';
+import { timeText } from './time.ts';
+
+/** `app` is null for all apps. */
+export async function volumesOn(cluster: Pick<Cluster, 'get'>, app: string | null): Promise<VolumesView> {
+  // Equal requests would share an answer.
+  const query = new URLSearchParams({ ...(app !== null && { app }), fresh: randomUUID() });
+  const reply = await patiently(() => cluster.get(`${volumesPath}?${query}`));
+  if (reply.status === 404) throw new Error('the agent has a version without snapshots; upgrade it');
+  return accepted(reply) as VolumesView;
+}
+
+/** Asks the keeper of a host, and repeats that for `patienceMs` while the volume is in use. */
+export async function operate(
+  cluster: Pick<Cluster, 'post'>,
+  [app, volume, operation]: readonly [app: string, volume: string, operation: OperationName],
+  request: OperationRequest,
+  patienceMs = 0,
+): Promise<OperationAnswer> {
+  const path = [volumesPath, ...[app, volume].map(encodeURIComponent), operation].join('/');
+  const answerOf = ({ value }: ClientReply): OperationAnswer => value ?? {};
+  const reply = await poll(
+    patienceMs,
+    () => patiently(() => cluster.post(path, request, { timeoutMs: operationMs + 10_000 })),
+    (each) => answerOf(each).retry !== true,
+  );
+  if (reply.status === 409) throw new Error(answerOf(reply).error);
+  return accepted(reply) as OperationAnswer;
+}
+
+export function warn(text: string): void {
+  process.stderr.write(plainText([`warning: ${text}`]));
+}
+
+export function titleOf({ app, name }: Pick<VolumeView, 'app' | 'name'>): string {
+  return `${app}/${name}`;
+}
+
+/** Reads `APP/VOLUME`, or `VOLUME` in a project folder. */
+export async function volumeName(session: Session, word: string): Promise<Pick<VolumeView, 'app' | 'name'>> {
+  const [, named, name] = /^(?:([^/]+)\/)?(\w[\w.-]*)$/.exec(word) ?? [];
+  const usage = new UsageError(`${word}: expected APP/VOLUME, such as shop/data`);
+  if (name === undefined) throw usage;
+  const app = await session.appOr(named).catch(() => Promise.reject(usage));
+  if (!appNamePattern.test(app)) throw usage;
+  return { app, name };
+}
+
+export function volumeNamed({ volumes }: VolumesView, wanted: Pick<VolumeView, 'app' | 'name'>): VolumeView {
+  const found = volumes.find(({ name }) => name === wanted.name);
+  if (found !== undefined) return found;
+  const names = volumes.map(({ name }) => name);
+  throw new Error(
+    `there is no volume ${titleOf(wanted)}${names.length === 0 ? '; see: stellwerk volume list --all' : suggestion(wanted.name, names)}`,
+  );
+}
+
+export async function oneVolume(session: Session, word: string): Promise<{ view: VolumesView; volume: VolumeView }> {
+  const wanted = await volumeName(session, word);
+  const view = await volumesOn(session.cluster, wanted.app);
+  return { view, volume: volumeNamed(view, wanted) };
+}
+
+export interface Selection {
+  readonly app: string;
+  readonly view: VolumesView;
+  readonly volumes: readonly VolumeView[];
+}
+
+/** Some volumes of one app, or all of them for `APP` and for no words. A volume of the project comes before an app. */
+export async function someVolumes(session: Session, words: readonly string[]): Promise<Selection> {
+  const [first] = words;
+  if (words.length <= 1 && !first?.includes('/')) {
+    const own = first === undefined ? null : await session.ownApp();
+    const isOwn = own !== null && (await volumesOn(session.cluster, own)).volumes.some(({ name }) => name === first);
+    if (!isOwn) return allVolumes(session, await session.appOr(first));
+  }
+  const wanted = await Promise.all(words.map((word) => volumeName(session, word)));
+  const app = wanted[0]?.app ?? '';
+  if (wanted.some((each) => each.app !== app)) throw new UsageError('the volumes must belong to one app');
+  const view = await volumesOn(session.cluster, app);
+  return { app, view, volumes: [...new Set(wanted.map((each) => volumeNamed(view, each)))] };
+}
+
+async function allVolumes({ cluster }: Session, app: string): Promise<Selection> {
+  const view = await volumesOn(cluster, app);
+  const volumes = view.volumes.filter(({ state }) => ['ready', 'changing', 'lost'].includes(state));
+  if (volumes.length === 0) throw new Error(`there is no app ${app} with volumes; see: stellwerk volume list --all`);
+  return { app, view, volumes };
+}
+
+/** Throws unless each volume has a snapshot for that moment, and each id is used. */
+export function chosen(volumes: readonly VolumeView[], moment: Moment): readonly Choice[] {
+  const choices = choose(volumes, moment);
+  const see = (volume: VolumeView | undefined): string =>
+    `see: stellwerk volume snapshots ${volume && titleOf(volume)}`;
+  const unknown = 'ids' in moment && moment.ids.find((id) => !choices.some((each) => each?.snapshot.id === id));
+  if (unknown) throw new Error(`${unknown} is no snapshot of ${volumes.map(titleOf).join(' or ')}; ${see(volumes[0])}`);
+  return volumes.map((volume, index) => {
+    const choice = choices[index];
+    if (choice) return choice;
+    const { obstacle, host, snapshots } = volume;
+    if (snapshots.length === 0 && obstacle !== null)
+      throw new Error(`${titleOf(volume)} has no snapshots on ${host}: ${obstacle}`);
+    const time = 'atMs' in moment ? timeText(moment.atMs) : 'that time';
+    throw new Error(`${titleOf(volume)} has no snapshot from ${time} or earlier; ${see(volume)}`);
+  });
+}

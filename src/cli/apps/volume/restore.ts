@@ -1,0 +1,143 @@
+// Makes snapshots the content of their volumes, and tells the user how to undo that.
+import type { AppView } from '../../../apps/model/api.ts';
+import { keptSince, type Moment, takenWith } from '../../../apps/volumes/choose.ts';
+import { reasonText } from '../../../apps/volumes/summary.ts';
+import type { VolumesView, VolumeView } from '../../../apps/volumes/view.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { exits, PartlyDone } from '../../../client/exits.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+import type { WaitOptions } from '../../remote/options.ts';
+import type { Session } from '../../remote/session.ts';
+import { poll } from '../../remote/watch.ts';
+import { settle } from '../change.ts';
+import { appView, sendAction } from '../requests.ts';
+import { chosen, someVolumes, titleOf, volumesOn } from './requests.ts';
+import { agoText, timeText } from './time.ts';
+
+export interface ReplaceOptions extends WaitOptions {
+  readonly yes: boolean;
+}
+
+export interface Promotion {
+  readonly name: string;
+  readonly host: string;
+  readonly snapshot: string;
+}
+
+/** The processes that mount one of the volumes. */
+export function usersOf(app: AppView | null, names: readonly string[]): readonly string[] {
+  return (app?.processes ?? [])
+    .filter(({ volumes, wanted }) => wanted > 0 && volumes.some(({ name }) => names.includes(name)))
+    .map(({ name }) => name);
+}
+
+/** Says what replacing the files means, and asks on a terminal. */
+export async function announce(session: Session, app: string, names: readonly string[], yes: boolean): Promise<void> {
+  const stops = usersOf(await appView(session.cluster, app), names);
+  const stop = stops.length === 0 ? '' : `This stops ${stops.join(', ')} for a moment. `;
+  session.print({ app, stops }, `${stop}The present files are kept as a snapshot for a week.`);
+  if (!yes && canAsk()) await confirm('Replace the files?');
+}
+
+/** The former host of a volume keeps its folder when it gets the schedule. */
+const keepingMs = 10_000;
+
+/** The command that brings back what the volumes had in `before`. Null: there was nothing, or no host reports it. */
+export async function undoCommand(
+  { cluster }: Session,
+  before: VolumesView,
+  app: string,
+  names: readonly string[],
+): Promise<string | null> {
+  const former = before.volumes.filter(({ name, host, state }) => names.includes(name) && host && state !== 'lost');
+  const look = async (): Promise<readonly string[]> => {
+    const { volumes } = await volumesOn(cluster, app);
+    return former.flatMap((old) => {
+      const now = volumes.find(({ name }) => name === old.name);
+      return (now && keptSince(old, now)?.id) ?? [];
+    });
+  };
+  const ids = await poll(keepingMs, look, ({ length }) => length === former.length);
+  if (former.length === 0 || ids.length < former.length) return null;
+  return `stellwerk volume restore ${former.map(titleOf).join(' ')} --at ${ids.join()}`;
+}
+
+/** Returns the exit code when the processes run again. */
+export async function promote(
+  session: Session,
+  app: string,
+  promotions: readonly Promotion[],
+  { deadline }: WaitOptions,
+): Promise<number> {
+  const { cluster, print } = session;
+  const before = await volumesOn(cluster, app);
+  const generations: Record<string, number> = {};
+  let [revision, refusal]: [number, Error | null] = [0, null];
+  for (const [host, group] of groupBy(promotions, (each) => each.host)) {
+    const snapshots = Object.fromEntries(group.map(({ name, snapshot }) => [name, snapshot]));
+    try {
+      const answer = await sendAction(cluster, app, { action: 'promote', host, snapshots });
+      revision = answer.revision;
+      Object.assign(generations, answer.generations);
+    } catch (error) {
+      if (revision === 0) throw error;
+      refusal = new PartlyDone(`${Object.keys(snapshots).join(', ')} is unchanged: ${(error as Error).message}`);
+    }
+  }
+  const names = Object.keys(generations);
+  const isDone = ({ name, state, generation }: VolumeView): boolean =>
+    state === 'ready' && (generation ?? 0) >= (generations[name] ?? Number.POSITIVE_INFINITY);
+  const look = async (): Promise<number> => (await volumesOn(cluster, app)).volumes.filter(isDone).length;
+  if ((await poll(deadline, look, (count) => count === names.length)) < names.length) {
+    print({ app, done: false }, `The files are not replaced yet. The cluster continues; see:  stellwerk status ${app}`);
+    return exits.partly;
+  }
+  const undo = await undoCommand(session, before, app, names);
+  print(
+    { app, done: true, volumes: promotions.filter(({ name }) => names.includes(name)), undo },
+    `The files of ${names.map((name) => `${app}/${name}`).join(', ')} are in place.`,
+    ...(undo === null ? [] : [`To undo it:  ${undo}`]),
+  );
+  const users = usersOf(await appView(cluster, app), names);
+  const code = users.length === 0 ? exits.fine : await settle(session, { app, revision, names: users, deadline });
+  if (refusal !== null) throw refusal;
+  return code;
+}
+
+export async function restore(
+  session: Session,
+  words: readonly string[],
+  options: ReplaceOptions & { readonly at: Moment },
+): Promise<number> {
+  const { app, view, volumes } = await someVolumes(session, words);
+  const choices = chosen(volumes, options.at);
+  const removed = choices.find(({ snapshot }) => snapshot.removedAtMs !== null)?.volume;
+  if (removed !== undefined)
+    throw new Error(
+      `that snapshot is of a removed volume; first run: stellwerk volume remove ${titleOf(removed)} --undo`,
+    );
+  for (const { volume, snapshot, host } of choices) {
+    const { id, atMs } = snapshot;
+    session.print(
+      { app, volume: volume.name, snapshot: id, atMs, host },
+      `${titleOf(volume)} returns to ${timeText(atMs)} (${agoText(atMs)}): snapshot ${id}, ${reasonText(snapshot)}.`,
+      ...(host === volume.host ? [] : [`It continues on ${host}, which has that snapshot.`]),
+    );
+  }
+  const others = view.volumes.filter(
+    (other) => !volumes.includes(other) && choices.some(({ snapshot }) => takenWith(snapshot, other) !== null),
+  );
+  if (others.length > 0)
+    session.print(
+      { app, unchanged: others.map(({ name }) => name) },
+      `The snapshot was taken together with one of ${others.map(titleOf).join(', ')}, which stays as it is. To restore all volumes, name only the app.`,
+    );
+  const promotions = choices.map(({ volume, snapshot, host }) => ({ name: volume.name, snapshot: snapshot.id, host }));
+  await announce(
+    session,
+    app,
+    promotions.map(({ name }) => name),
+    options.yes,
+  );
+  return promote(session, app, promotions, options);
+}

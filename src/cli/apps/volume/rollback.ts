@@ -1,0 +1,65 @@
+// `stellwerk rollback`, with or without the data.
+import { type Landmark, type VolumesView, volumesPath } from '../../../apps/volumes/view.ts';
+import { exits } from '../../../client/exits.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+import type { RemoteOptions } from '../../remote/options.ts';
+import type { Session } from '../../remote/session.ts';
+import { rollOut } from '../deploy/follow.ts';
+import { Report } from '../deploy/report.ts';
+import { appView } from '../requests.ts';
+import { volumesOn } from './requests.ts';
+import { undoCommand } from './restore.ts';
+import { agoText, timeText } from './time.ts';
+
+export interface RollbackOptions extends RemoteOptions {
+  readonly yes: boolean;
+  readonly withData: boolean;
+}
+
+function landmarkFor({ landmarks }: VolumesView, app: string, to: number | undefined): Landmark {
+  const found = landmarks.find(({ release, isDefault }) => (to === undefined ? isDefault : release === to));
+  if (found !== undefined) return found;
+  const others = landmarks.map(({ release }) => `r${release}`).join(', ');
+  throw new Error(
+    `no snapshots were taken when ${to === undefined ? 'the previous release' : `r${to}`} was replaced` +
+      `${others && `; there are some for ${others}`}. Roll back without --with-data, and see: stellwerk volume list ${app}`,
+  );
+}
+
+/** The rollback has succeeded, so a failed request here is no error. */
+async function hintAtData({ cluster }: Session, app: string, report: Report): Promise<void> {
+  const reply = await cluster.get(`${volumesPath}?${new URLSearchParams({ app })}`).catch(() => null);
+  const landmarks = reply?.status === 200 ? (reply.value as VolumesView).landmarks : [];
+  const serving = landmarks.length === 0 ? null : (await appView(cluster, app).catch(() => null))?.release;
+  const found = landmarks.find(({ release, isMigrated }) => isMigrated && release === serving);
+  if (found !== undefined)
+    report.note(
+      `To return the volumes to ${timeText(found.atMs)}, before the migration:  stellwerk rollback ${app} r${found.release} --with-data`,
+    );
+}
+
+export async function rollBack(
+  session: Session,
+  app: string,
+  to: number | undefined,
+  { yes, withData, json }: RollbackOptions,
+): Promise<number> {
+  const [report, careful] = [new Report(json), !yes && canAsk()];
+  const wish = { client: session.cluster, app, report, wait: true };
+  if (!withData) {
+    const code = await rollOut({ ...wish, action: { action: 'rollback', careful, ...(to !== undefined && { to }) } });
+    if (code === exits.fine) await hintAtData(session, app, report);
+    return code;
+  }
+  const before = await volumesOn(session.cluster, app);
+  const { release, atMs, volumes } = landmarkFor(before, app, to);
+  report.print({ kind: 'data', app, release, atMs, volumes }, [
+    `The files of ${volumes.map((name) => `${app}/${name}`).join(', ')} return to ${timeText(atMs)} (${agoText(atMs)}), when r${release} was replaced.`,
+    'Their processes stop for a moment. The present files are kept as a snapshot for a week.',
+  ]);
+  if (careful) await confirm('Roll back with the data?');
+  const code = await rollOut({ ...wish, action: { action: 'rollback', careful, to: release, withData } });
+  const undo = await undoCommand(session, before, app, volumes);
+  if (undo !== null) report.print({ kind: 'undo', app, undo }, [`To get the later data back:  ${undo}`]);
+  return code;
+}

@@ -1,0 +1,98 @@
+import { describe, expect, it } from 'vitest';
+import type { AppsState } from '../../src/apps/model/state.ts';
+import { choose, keptSince } from '../../src/apps/volumes/choose.ts';
+import type { KeeperList, Snapshot } from '../../src/apps/volumes/keeper/api.ts';
+import { operationObstacle } from '../../src/apps/volumes/routes.ts';
+import { summaryOf } from '../../src/apps/volumes/summary.ts';
+import { volumesView } from '../../src/apps/volumes/view.ts';
+import { listLines } from '../../src/cli/apps/volume/list.ts';
+import { shopWith, withDb } from './scheduled.ts';
+
+const shop = await shopWith(withDb('a'));
+const state: AppsState = shop.state;
+const { id, host: home } = state.apps.shop!.identities!.data!;
+
+function snapshot(name: string, atMs: number, more: Partial<Snapshot> = {}): Snapshot {
+  const meta = { id: name, atMs, volume: { id, generation: 1 }, origin: 'a', content: {}, firstId: 0 };
+  return { ...meta, reason: 'timer', kind: 'subvolume', marks: [], holds: [], ...more };
+}
+
+function listOf(volumes: Readonly<Record<string, readonly Snapshot[]>>): KeeperList {
+  const entries = Object.entries(volumes).map(([name, snapshots]) => [
+    `shop/${name}`,
+    { live: null, limitBytes: null, snapshots },
+  ]);
+  const pool = { kind: 'file', obstacle: null, bytes: 0, freeBytes: 0, growthBytes: 0 } as const;
+  return { pool, volumes: Object.fromEntries(entries) };
+}
+
+function volumesWith(own: Parameters<typeof listOf>[0], other: Parameters<typeof listOf>[0] = {}) {
+  return volumesView(state, new Map(Object.entries({ other: listOf(other), [home]: listOf(own) })), 'shop').volumes;
+}
+
+const picked = (...words: Parameters<typeof choose>) =>
+  choose(...words).map((each) => each && `${each.snapshot.id} on ${each.host}`);
+
+describe('the snapshot for a time', () => {
+  it('is the last one up to then, and no volume changes its host for a later one', () => {
+    const volumes = volumesWith(
+      { data: [snapshot('b', 20), snapshot('d', 40)] },
+      { data: [snapshot('a', 10), snapshot('b', 20), snapshot('c', 30)] },
+    );
+    expect([5, 15, 35, 40].flatMap((atMs) => picked(volumes, { atMs }))).toEqual([
+      null,
+      'a on other',
+      `b on ${home}`,
+      `d on ${home}`,
+    ]);
+  });
+
+  it.each<Partial<Snapshot>>([
+    { reason: 'import', volume: null },
+    { reason: 'diverged' },
+    { volume: { id: 'another', generation: 1 } },
+    { removedAtMs: 30 },
+  ])('is none with %j, which only its id selects', (more) => {
+    const volumes = volumesWith({ data: [snapshot('a', 10), snapshot('b', 20, more)] });
+    expect(picked(volumes, { atMs: 50 })).toEqual([`a on ${home}`]);
+    expect(picked(volumes, { ids: ['b'] })).toEqual([`b on ${home}`]);
+  });
+});
+
+describe('the id of a snapshot', () => {
+  it('selects for other volumes what the same request has taken', () => {
+    const marks = [{ reason: 'manual', atMs: 10, label: 'x' }] as const;
+    const volumes = volumesWith({
+      data: [snapshot('a', 10, { marks })],
+      files: [snapshot('early', 5), snapshot('b', 9_000, { marks }), snapshot('late', 9_500)],
+    });
+    expect(picked(volumes, { ids: ['a'] })).toEqual([`a on ${home}`, `b on ${home}`]);
+  });
+});
+
+describe('the files before a restore', () => {
+  it('are found also if an earlier snapshot has them', () => {
+    const mark = (atMs: number) => ({ reason: 'restore', atMs }) as const;
+    const first = snapshot('a', 10, { marks: [mark(11)] });
+    const [before] = volumesWith({ data: [first, snapshot('b', 20, { marks: [mark(21)] })] });
+    const [after] = volumesWith({ data: [first, snapshot('b', 20, { marks: [mark(21), mark(30)] })] });
+    expect([keptSince(before, before!), keptSince(before, after!)?.id]).toEqual([null, 'b']);
+  });
+});
+
+describe('the list of volumes', () => {
+  it('says what a host without a keeper lacks', () => {
+    const { volumes } = volumesView(state, new Map([[home, 'no keeper runs there']]), null);
+    const summaries = volumes.map((volume) => summaryOf(volume, shop.view, null));
+    expect(listLines(summaries, 0).at(-1)).toBe(
+      `shop/data: It gets no snapshots and no copies on ${home}: no keeper runs there.`,
+    );
+  });
+});
+
+describe('a keeper', () => {
+  it.each(['remove', 'rename'] as const)('is not asked to %s a volume that the scheduler still has', (name) => {
+    expect(operationObstacle(state, { name, app: 'shop', volume: 'data', to: 'store' })).toContain('still uses');
+    expect(operationObstacle(null, { name, app: 'shop', volume: 'data', to: 'store' })).toContain('no schedule');
+  });
+});
