@@ -20,6 +20,7 @@ import { startOverview } from './parts/overview.ts';
 import { servedTogether } from './parts/served.ts';
 import { serveSync, startSync } from './parts/sync.ts';
 import { serveScheduling, startScheduling } from './parts/verwalter.ts';
+import { serveVolumes } from './parts/volumes.ts';
 
 // biome-ignore lint/performance/noBarrelFile: the command line takes it from this bundle, so that the YAML parser is loaded once
 export { applyOptionsFile } from './options/file.ts';
@@ -84,6 +85,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       },
       serveMembers(node, verwalter, overview),
       serveContainers(node, overview, apps, audit),
+      serveVolumes(node, verwalter, apps, audit),
       { routes: [auditRoute(audit)] },
       overview,
     ]),

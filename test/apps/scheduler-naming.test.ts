@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { programOf } from '../support/model-cluster.ts';
 import { DataCluster } from './data-model/cluster.ts';
 import { releaseFrom } from './data-model/sequence.ts';
 
@@ -28,6 +29,21 @@ describe('the action rename-volume', () => {
     expect(cluster.app?.processes.db?.unplaced?.[home.name]).toContain('the volume "data" is now called "store"');
     expect(await cluster.round(rename), 'a repetition').toMatchObject({ host: home.name });
     expect((await cluster.round(remove)).error).toContain('uses the volume "data"');
+  });
+
+  it('lets the database of the next release start before prepare', async () => {
+    const { cluster, home } = await clusterWith();
+    await cluster.round(rename);
+    await cluster.settle();
+    home.disk.set('store', home.disk.get('data')!);
+    home.disk.delete('data');
+    await cluster.round();
+    await cluster.round(cluster.upload(releaseFrom({ db: ['store'] }, 'second', { prepare: programOf('second') })));
+    // The update waits this long for a snapshot, which the model does not take.
+    cluster.nowMs += 60_000;
+    const processes = () => Object.values(cluster.app?.instances ?? {}).map(({ process }) => process);
+    for (let rounds = 0; rounds < 20 && processes().length === 0; rounds++) await cluster.round();
+    expect(processes()).toEqual(['db']);
   });
 
   it('refuses releases with the old name', async () => {

@@ -1,9 +1,8 @@
 import { randomInt } from 'node:crypto';
-import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit from 'p-limit';
-import { isLoopback } from '../../base/address.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { isOwnAddress } from '../../base/own-address.ts';
 import { attempts } from '../../http/access/attempts.ts';
 import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
 import { failable, type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
@@ -192,9 +191,4 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
 function usedSecret(keys: readonly Uint8Array[], request: JoinRequest, expires: number): string | null {
   const secrets = keys.map((key) => secretOf(key, request.invitation, expires));
   return secrets.find((secret) => knowsSecret(secret, request)) ?? null;
-}
-
-function isOwnAddress(ip: string): boolean {
-  if (isLoopback(ip)) return true;
-  return Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === ip));
 }

@@ -110,6 +110,7 @@ function remoteTransfer({ keys, connector }: TarStreamOptions, addr: string, req
       keys,
       connector: onlyTls(connector, unencrypted),
       maxMessageBytes: 2 * blockBytes.export,
+      compress: false,
     },
     {
       opened: () => peer.send(Buffer.from(JSON.stringify(request))),

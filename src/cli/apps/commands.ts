@@ -1,7 +1,6 @@
 import { Command } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { attempt, exits, unconfirmedExit } from '../../client/exits.ts';
-import { canAsk } from '../../terminal/ask.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { type RemoteOptions, type WaitOptions, withRemoteOptions, withWaiting } from '../remote/options.ts';
 import { inSession, onCluster } from '../remote/session.ts';
@@ -12,6 +11,7 @@ import { remove, scale, setPause } from './change.ts';
 import { type MoveOptions, move } from './move.ts';
 import { measuredApps } from './requests.ts';
 import { topLines } from './status-text.ts';
+import type { RollbackOptions } from './volume/rollback.ts';
 
 function forApp(name: string, description: string): Command {
   return new Command(`stellwerk ${name}`)
@@ -58,30 +58,30 @@ export function rollbackCommand(): Command {
       'a release that "stellwerk status APP" lists (default: the one that served before)',
       releaseNumber,
     )
-    .option('-y, --yes', 'do not ask before a volume is left unused', false)
-    .action(
-      (first: string | undefined, second: number | undefined, options: RemoteOptions & { readonly yes: boolean }) =>
-        onCluster('rollback', options, async ({ cluster, appOr, ownApp }) => {
-          const isRelease =
-            second === undefined && first !== undefined && releasePattern.test(first) && (await ownApp()) !== null;
-          const [named, to] = isRelease ? [undefined, releaseNumber(first)] : [first, second];
-          const { rollOut } = await import('./deploy/follow.ts');
-          const { Report } = await import('./deploy/report.ts');
-          const careful = !options.yes && canAsk();
-          const action = { action: 'rollback', careful, ...(to === undefined ? {} : { to }) } as const;
-          return rollOut({
-            client: cluster,
-            app: await appOr(named),
-            action,
-            report: new Report(options.json),
-            wait: true,
-          });
-        }),
+    .option('--with-data', 'also return the volumes to the time when that release was replaced', false)
+    .option('-y, --yes', 'do not ask before files are replaced or a volume is left unused', false)
+    .action((first: string | undefined, second: number | undefined, options: RollbackOptions) =>
+      onCluster('rollback', options, async (session) => {
+        const isRelease =
+          second === undefined &&
+          first !== undefined &&
+          releasePattern.test(first) &&
+          (await session.ownApp()) !== null;
+        const [named, to] = isRelease ? [undefined, releaseNumber(first)] : [first, second];
+        const { rollBack } = await import('./volume/rollback.ts');
+        return rollBack(session, await session.appOr(named), to, options);
+      }),
     );
   return withNotes(command, {
-    text: ['Secrets return with the release. Volumes and the changes made by "prepare" stay as they are.'],
+    text: [
+      'Secrets return with the release. Without --with-data, volumes and the changes made by "prepare" stay as they are.',
+      'With --with-data, all later writes leave the volumes. They are kept as a snapshot for a week, and the command prints how to get them back.',
+    ],
     exitStatus: exitStatus('the release serves', 'it serves in part; the output says why'),
-    examples: [['stellwerk rollback shop r7', 'Let release 7 serve again.']],
+    examples: [
+      ['stellwerk rollback shop r7', 'Let release 7 serve again.'],
+      ['stellwerk rollback shop --with-data', 'Undo the last deployment and its migration.'],
+    ],
   });
 }
 
@@ -141,7 +141,11 @@ export function removeCommand(): Command {
     new Command('stellwerk remove')
       .description('Stop an app, forget its releases, and free its domains and doors')
       .argument('<app>', 'name of the app; required also in its project folder')
-      .option('--volumes', 'also delete the data in its volumes; this cannot be undone', false),
+      .option(
+        '--volumes',
+        'also delete the data in its volumes; "stellwerk volume list" shows if that can be undone',
+        false,
+      ),
   ).action((app: string, options: WaitOptions & { readonly volumes: boolean }) =>
     onCluster('remove', options, (session) => remove(session, app, options)),
   );

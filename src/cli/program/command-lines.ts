@@ -50,6 +50,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../apps/commands.ts')).resumeCommand();
     case 'move':
       return (await import('../apps/commands.ts')).moveCommand();
+    case 'volume':
+      return (await import('../apps/volume/command.ts')).volumeCommand();
     case 'remove':
       return (await import('../apps/commands.ts')).removeCommand();
     case 'certificate':

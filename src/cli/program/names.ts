@@ -12,6 +12,7 @@ const apps = {
   pause: 'answer the requests of an app with a maintenance page',
   resume: 'end the pause of an app',
   move: 'start a process on another host, without the data of its volumes',
+  volume: 'list, restore, export, import, rename and remove volumes',
   remove: 'stop an app and free its names',
   certificate: 'list certificates; install or remove your own',
 } as const;

@@ -12,6 +12,8 @@ export interface PeerSocketOptions {
   /** The first key signs. Empty: unsigned, for a cluster on a single machine. */
   readonly keys: readonly Uint8Array[];
   readonly maxMessageBytes: number;
+  /** Default: true. Compression is slower than a local network. */
+  readonly compress?: boolean;
   /** Opens the connection; default: without TLS. */
   readonly connector?: PeerConnector | undefined;
 }
@@ -34,7 +36,7 @@ export interface PeerSocket {
 
 /** Opens a stream to another agent (peer-streams.ts). The caller handles timeouts. */
 export function openPeerSocket(
-  { addr, path, keys, maxMessageBytes, connector }: PeerSocketOptions,
+  { addr, path, keys, maxMessageBytes, connector, compress = true }: PeerSocketOptions,
   events: PeerSocketEvents,
 ): PeerSocket {
   const key = keys[0];
@@ -55,7 +57,7 @@ export function openPeerSocket(
   try {
     socket = new WebSocket(`ws://${addr}${path}`, {
       maxPayload: maxMessageBytes,
-      perMessageDeflate: true,
+      perMessageDeflate: compress,
       followRedirects: false,
       ...(connector === undefined ? {} : connectedBy(connector, addr)),
       headers: {

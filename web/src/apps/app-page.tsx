@@ -1,3 +1,4 @@
+import { Volumes } from './volumes.tsx';
 import './apps.css';
 import { useState } from 'preact/hooks';
 import type { AppView, UsageView } from '../../../src/apps/model/api.ts';
@@ -14,7 +15,7 @@ import { Certificates } from './certificates.tsx';
 import { Headline, Warnings } from './headline.tsx';
 import { Instances, Unplaced } from './instances.tsx';
 import { Jobs } from './jobs.tsx';
-import { Processes, Volumes } from './processes.tsx';
+import { Processes } from './processes.tsx';
 import { Releases } from './releases.tsx';
 import { Traffic } from './traffic.tsx';
 import { Update } from './update.tsx';
@@ -69,7 +70,7 @@ function Sections({ app, now }: { app: AppView; now: number }) {
       <Releases app={app} now={now} />
       <Instances app={app} now={now} />
       <Jobs jobs={app.jobs} now={now} />
-      <Volumes app={app} />
+      <Volumes app={app} now={now} />
       <Certificates certificates={app.certificates} now={now} />
       {(app.processes.length + app.jobs.length > 0 || update?.failure) && <AppLog app={app.name} />}
     </>

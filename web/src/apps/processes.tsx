@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
-import { type AppView, idleVolumeLabels, type ProcessView, type UsageView } from '../../../src/apps/model/api.ts';
+import type { AppView, ProcessView, UsageView } from '../../../src/apps/model/api.ts';
 import { memoryLimitOf, readyText } from '../../../src/apps/model/process-text.ts';
-import { formatBytes, formatCpu, unknown } from '../format.ts';
+import { formatBytes, formatCpu } from '../format.ts';
 import { AppButton } from './app-button.tsx';
 import { TableSection } from './table.tsx';
 import { trafficOf } from './words.ts';
@@ -88,23 +88,5 @@ function Actions({ app, process: { name, wanted, volumes } }: { app: string; pro
         confirm={`Replace all instances of ${subject}?${volumes.length > 0 ? ' It has a volume, so it stops before it starts again.' : ''}`}
       />
     </form>
-  );
-}
-
-export function Volumes({ app: { processes, idleVolumes = [] } }: { app: AppView }) {
-  const used = processes.flatMap(({ name: process, volumes }) => volumes.map((volume) => ({ ...volume, process })));
-  const idle = idleVolumes.map((volume) => ({ ...volume, process: `none (${idleVolumeLabels[volume.kind]})` }));
-  return (
-    <TableSection
-      title="Volumes"
-      rows={[...used, ...idle]}
-      keyOf={({ process, name, host }) => `${process} ${name} ${host}`}
-      columns={[
-        { title: 'Volume', cell: ({ name }) => name },
-        { title: 'Process', cell: ({ process }) => process },
-        { title: 'Host', cell: ({ host }) => host ?? unknown },
-        { title: 'Size', cell: ({ bytes }) => formatBytes(bytes) },
-      ]}
-    />
   );
 }

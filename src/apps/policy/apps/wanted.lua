@@ -38,9 +38,12 @@ local function has_ready(app, old)
   return false
 end
 
---- Whether the goal neither runs nor can start, as after the loss of all hosts.
+--- Whether the goal neither runs nor can start, as after the loss of all hosts, or when its volume has a new name.
 local function is_void(round, app, old)
   if has_ready(app, old) then return false end
+  for _, volume in ipairs(app.renamed and old.program.volumes or {}) do
+    if app.renamed[volume] and not app.volumes[volume] then return true end
+  end
   for _, host in ipairs(round.host_list) do
     if round:has_image(host, app, old.program.image) then return false end
   end

@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import type { Overview } from '../../../agent/overview/api.ts';
 import type { AppsView } from '../../../apps/model/api.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
+import type { VolumesView } from '../../../apps/volumes/view.ts';
 import { localAgent, urlOf } from '../../../client/target.ts';
 import type { Asked } from './complete.ts';
 
@@ -23,9 +24,10 @@ export async function namesOnHost(asked: Asked): Promise<readonly string[]> {
   }
   if (/^stellwerk (logs|restart|exec|move)$/.test(path) && name === 'name')
     return (await running(options.get('--to'))).containers;
+  if (path.startsWith('stellwerk volume ') && ['volume', '--at', '--snapshot'].includes(name)) return stored(asked);
   if (path.startsWith('stellwerk ') && name === 'app') return (await running(options.get('--to'))).apps;
   if (
-    /^stellwerk (drain|undrain|forget|silence|move|exec|restart)$/.test(path) &&
+    /^stellwerk (drain|undrain|forget|silence|move|exec|restart|volume import)$/.test(path) &&
     ['node', 'host', '--host'].includes(name)
   )
     return (await running(options.get('--to'))).hosts;
@@ -60,6 +62,15 @@ async function running(
   } catch {
     return { containers: [], apps: [], hosts: [] };
   }
+}
+
+/** The names of all volumes, or for an option the snapshots of those that are named. */
+async function stored({ name, words, options }: Asked): Promise<readonly string[]> {
+  const { volumes = [] } = (await ask(options.get('--to'), '/v1/volumes').catch(() => ({}))) as Partial<VolumesView>;
+  if (name === 'volume') return volumes.map((volume) => `${volume.app}/${volume.name}`);
+  return volumes
+    .filter((volume) => words.includes(`${volume.app}/${volume.name}`))
+    .flatMap(({ snapshots }) => snapshots.map(({ id }) => id));
 }
 
 /** Rejects a target with ssh, because a login takes too long and may ask for a passphrase. */

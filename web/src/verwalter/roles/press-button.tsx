@@ -25,6 +25,7 @@ export function useBlocked(request: Request, needsLeader = true): string | null 
 
 function needOf({ path, body }: Request): Need {
   if (path.startsWith('/v1/restart/') || path === '/v1/silence') return { schedulerRole: null };
+  if (path.startsWith('/v1/volumes/')) return { schedulerRole: path.split('/')[3] ?? null };
   if (path !== '/v1/wait_action') return 'admin';
   return { schedulerRole: asText(member(member(body, 'button'), 'role')) };
 }

@@ -28,7 +28,8 @@ export interface Request {
     | '/v1/guard'
     | '/v1/force_render_all'
     | '/v1/force_render_all?nodes=all'
-    | `/v1/restart/${string}`;
+    | `/v1/restart/${string}`
+    | `/v1/volumes/${string}`;
   readonly body: unknown;
   /** The success message, to which the `note` of the response is added; default: the formatted response. */
   readonly done?: string;
