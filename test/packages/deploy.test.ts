@@ -41,7 +41,9 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
     it('root deploys right after setup, and agent and nginx are unprivileged', async () => {
       const output = await on(web1, 'systemctl start ssh; umask 077; stellwerk setup --domain apps.test --acme off');
       expect(output).toContain('web1 runs apps, and answers on ports 80 and 443.\n  next host ');
-      expect(output).not.toContain('warning');
+      expect(output.match(/^warning.*/gm)).toEqual([
+        'warning: volumes have no snapshots or copies: btrfs-progs is not installed',
+      ]);
       await on(web1, 'cd /srv/shop; stellwerk secret shop WORD; stellwerk deploy', 'sesame');
       expect(await on(web2, curl('10.78.0.1'))).toBe('v1');
       const users = 'ps -o user:20= -C nginx -p "$(systemctl show -P MainPID stellwerk-agent)" | sort -u';
