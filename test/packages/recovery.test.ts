@@ -78,7 +78,10 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
       const invitation = await on('web1', 'stellwerk invite --hosts 2 2> /dev/null');
       await on('web1', 'cd /srv/notes; stellwerk deploy; cd /srv/blog; stellwerk deploy');
       for (const name of ['web2', 'web3']) await on(name, 'stellwerk setup --join web1', invitation);
-      await on('web1', 'stellwerk drain web2; stellwerk drain web1 || [ $? = 4 ]; cd /srv/wiki; stellwerk deploy');
+      await on(
+        'web1',
+        'stellwerk drain web2; stellwerk drain web1 --keep-volumes || [ $? = 4 ]; cd /srv/wiki; stellwerk deploy',
+      );
       await on('web1', 'stellwerk undrain web1; stellwerk undrain web2');
       await addRow('wiki/db', 'saved');
       await addRow('notes/web', 'own');
