@@ -44,10 +44,10 @@ const election = (number: number): Promise<Election> => get(number, '/v1/electio
 
 const waiting = { retryErrors: true, intervalMs: 200, tell: () => numbers.map(logOf).join('\n--\n') };
 
-function start(number: number): void {
+function start(number: number, hostname = `node${number}`): void {
   const own = (name: string): string => join(dir, String(number), name);
   const words = [
-    ...[program, 'agent', '--host', hostOf(number), '--port', String(port), '--hostname', `node${number}`],
+    ...[program, 'agent', '--host', hostOf(number), '--port', String(port), '--hostname', hostname],
     ...['--machine-id', idOf(number), '--cluster-key-file', join(dir, 'key'), '--token-file', join(dir, 'tokens')],
     ...['--config-dir', join(dir, 'config'), '--carbon-dir', own('carbon'), '--storage-dir', own('storage')],
     ...['--log-dir', own('log'), '--lithos-master', own('master.yaml'), '--no-process-metrics'],
@@ -100,7 +100,7 @@ beforeAll(async () => {
   await until(together(numbers), { what: 'four nodes have a leader', ...waiting });
 });
 afterAll(async () => {
-  await Promise.all(numbers.map(kill));
+  await Promise.all([...agents.keys()].map(kill));
   rmSync(dir, { recursive: true, force: true });
 });
 
@@ -151,6 +151,17 @@ describe('stellwerk forget', () => {
       },
       { what: 'one of them leads', ...waiting },
     );
+    expect(await forget(1, 'node3')).toMatchObject({ code: 0, err: '' });
+    await until(together([1, 2]), { what: 'two nodes remain', ...waiting });
+  });
+
+  test('finds a lost node by its name, although a removed node had the same one', async () => {
+    start(5, 'node3');
+    await until(together([1, 2, 5]), { what: 'the replacement has joined', ...waiting });
+    await kill(5);
+    const isDead = async () =>
+      (await get<{ nodes: { liveness: string }[] }>(1, '/v1/overview')).nodes.some((node) => node.liveness === 'dead');
+    await until(isDead, { what: 'the replacement is dead', ...waiting });
     expect(await forget(1, 'node3')).toMatchObject({ code: 0, err: '' });
     await until(together([1, 2]), { what: 'two nodes remain', ...waiting });
   });

@@ -71,7 +71,7 @@ export function removalRoutes(options: RemovalOptions): readonly Route[] {
 
 async function remove(options: RemovalOptions, name: string, accepted: readonly unknown[]): Promise<HttpReply> {
   const { cluster, records, nowMs, lastWork } = options;
-  const target = find(options, name);
+  const target = find(options, name, 'remove');
   if ('status' in target) return target;
   const { id, hostname, member } = target;
   const work = lastWork(target);
@@ -117,7 +117,7 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
 }
 
 async function takeBack(options: RemovalOptions, name: string, accepted: readonly unknown[]): Promise<HttpReply> {
-  const target = find(options, name);
+  const target = find(options, name, 'take back');
   if ('status' in target) return target;
   const { id, hostname, member } = target;
   if (member !== null) return problem(409, `${hostname} was not removed`);
@@ -145,7 +145,7 @@ function othersWithout(others: readonly Member[], missing: readonly string[]): n
   return others.filter(({ hostname }) => !missing.includes(hostname)).length;
 }
 
-function find({ cluster, records }: RemovalOptions, name: string): Target | HttpReply {
+function find({ cluster, records }: RemovalOptions, name: string, purpose: 'remove' | 'take back'): Target | HttpReply {
   const removed = [...records.all(removedKind)].map(([id, value]): Target => {
     const hostname = isObject(value) && typeof value.hostname === 'string' ? value.hostname : id;
     return { id, hostname, member: null };
@@ -167,6 +167,8 @@ function find({ cluster, records }: RemovalOptions, name: string): Target | Http
     return problem(404, `there is no node ${name}; the others are: ${names.join(', ') || 'none'}`);
   }
   if (second === undefined) return first;
+  // Members come first. A replacement may have the name of a removed node, and be lost in its turn.
+  if (purpose === 'remove' && first.member?.liveness === 'dead' && second.member === null) return first;
   return problem(409, `several nodes are called ${name}; give the id: ${found.map(({ id }) => id).join(', ')}`);
 }
 
