@@ -105,6 +105,10 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'from Enter to the first instruction of a command of vagga, beside bubblewrap, node -e 0, crun and podman',
     load: () => import('./vagga/vagga.ts'),
   },
+  volumes: {
+    about: 'write rate in a pool, lag and traffic of a copy, and moves beside rsync; needs root',
+    load: () => import('./volumes/volumes.ts'),
+  },
   scan: { about: 'a scan of 10 000 metrics beside a C program that only preads', load: () => import('./scan.ts') },
 };
 

@@ -1,0 +1,62 @@
+import { databasesObstacle } from '../../test/soak/apps/volumes/databases.ts';
+import { clusterObstacle, DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
+import { messageOf } from '../programs.ts';
+import { type BenchRow, failedRow } from '../row.ts';
+import { type Content, idle, moves } from './moves.ts';
+import { postgresLoad } from './postgres.ts';
+
+interface Part {
+  /** How much data a pool must hold. */
+  readonly bytes: number;
+  readonly run: (cluster: DeployCluster) => AsyncIterable<BenchRow>;
+}
+
+function setting(name: string, usual: number): number {
+  const value = Number(process.env[name] ?? usual);
+  if (!Number.isInteger(value) || value < 1) throw new Error(`${name} must be a positive whole number`);
+  return value;
+}
+
+function movePart(content: Content): Part {
+  return { bytes: content.files * content.fileBytes, run: (cluster) => moves(cluster, content) };
+}
+
+function allParts(): Readonly<Record<string, Part>> {
+  const seconds = setting('VOLUMES_SECONDS', 30);
+  const [small, large] = [setting('VOLUMES_MB', 1_000), setting('VOLUMES_LARGE_MB', 10_000)];
+  const files = setting('VOLUMES_FILES', 100_000);
+  return {
+    postgres: { bytes: 2 ** 30, run: (cluster) => postgresLoad(cluster, seconds) },
+    idle: { bytes: 0, run: (cluster) => idle(cluster, seconds / 2) },
+    move: movePart({ title: `${small} MB`, files: small, fileBytes: 1e6, withRsync: true, maxSeconds: 5 }),
+    files: movePart({ title: `${files} files`, files, fileBytes: 4_096, withRsync: true }),
+    large: movePart({ title: `${large} MB`, files: large, fileBytes: 1e6, withRsync: false }),
+  };
+}
+
+/** Each part gets a new cluster of two hosts. VOLUMES_PART selects parts. */
+export async function measure(): Promise<readonly BenchRow[]> {
+  const obstacle = clusterObstacle() ?? databasesObstacle();
+  if (obstacle !== null) throw new Error(obstacle);
+  const parts = allParts();
+  const names = Object.keys(parts);
+  const wanted = process.env.VOLUMES_PART?.split(',') ?? names.filter((name) => name !== 'large');
+  if (!wanted.every((name) => names.includes(name))) throw new Error(`VOLUMES_PART: choose from ${names.join(',')}`);
+  const rows: BenchRow[] = [];
+  for (const [name, { bytes, run }] of Object.entries(parts)) {
+    if (!wanted.includes(name)) continue;
+    const [cluster, startMs] = [new DeployCluster(2), performance.now()];
+    try {
+      const poolBytes = Math.ceil((1.15 * bytes) / 2 ** 30 + 1) * 2 ** 30;
+      await cluster.start({ pool: { bytes: poolBytes, mostBytes: 3 * poolBytes } });
+      for await (const row of run(cluster)) rows.push(row);
+    } catch (error) {
+      process.stderr.write(cluster.logs());
+      rows.push(failedRow('volumes', name, messageOf(error)));
+    } finally {
+      await cluster.stop();
+    }
+    process.stderr.write(`volumes: the part ${name} took ${Math.round((performance.now() - startMs) / 1000)} s\n`);
+  }
+  return rows;
+}

@@ -1,0 +1,124 @@
+// Two apps that store numbers, each in a volume named `data`: one with PostgreSQL, one with SQLite.
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import type { StorageView } from '../../../../src/apps/model/api.ts';
+import { ensureText } from '../../../../src/apps/setup/files.ts';
+import { findProgram } from '../../../../src/apps/setup/find-program.ts';
+import type { DeployCluster } from '../../../support/cluster/deploy-cluster.ts';
+import { type Host, stellwerk } from '../../../support/cluster/host.ts';
+import { poolsObstacle } from '../../../support/cluster/pool.ts';
+import { succeed } from '../../../support/running.ts';
+import { postgresVersion, writeImage } from '../project.ts';
+
+export interface Database {
+  readonly engine: 'PostgreSQL' | 'SQLite';
+  readonly app: string;
+  /** The process with the volume. */
+  readonly process: string;
+}
+
+export const postgres: Database = { engine: 'PostgreSQL', app: 'ledger', process: 'db' };
+export const sqlite: Database = { engine: 'SQLite', app: 'notes', process: 'web' };
+export const password = 'test';
+
+/** Why the apps cannot run in pools here; null: they can. */
+export function databasesObstacle(): string | null {
+  if (postgresVersion() === null) return 'needs the package postgresql';
+  return findProgram('sqlite3') ? poolsObstacle() : 'needs the package sqlite3';
+}
+
+export function postgresProgram(name: string): string {
+  return `/usr/lib/postgresql/${postgresVersion()}/bin/${name}`;
+}
+
+const sqliteScript = `#!/bin/sh
+case $QUERY_STRING in
+  create) sql='PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS writes (id integer UNIQUE)' ;;
+  all) sql='SELECT id FROM writes' ;;
+  '' | *[!0-9]*) sql='SELECT 1' ;;
+  *) sql="INSERT OR IGNORE INTO writes VALUES ($QUERY_STRING)" ;;
+esac
+if rows=$(sqlite3 -init /dev/null -cmd '.timeout 3000' /data/notes.db "$sql" 2>&1)
+then printf 'Content-Type: text/plain\\r\\n\\r\\n%s\\ndone' "$rows"
+else printf 'Status: 503 Unavailable\\r\\nContent-Type: text/plain\\r\\n\\r\\n%s' "$rows"
+fi
+`;
+
+function writeSqliteImage(folder: string): void {
+  const programs = { busybox: findProgram('busybox') ?? '', sqlite3: findProgram('sqlite3') ?? '' };
+  const linked = spawnSync('ldd', Object.values(programs), { encoding: 'utf8' }).stdout;
+  for (const path of new Set(linked.match(/\/\S+(?= \()/g))) cpSync(path, join(folder, path), { dereference: true });
+  for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp']) mkdirSync(join(folder, name), { recursive: true });
+  for (const [name, path] of Object.entries(programs)) cpSync(path, join(folder, 'bin', name), { dereference: true });
+  for (const name of ['sh', 'httpd']) symlinkSync('busybox', join(folder, 'bin', name));
+  ensureText(join(folder, 'www/index.html'), 'notes\n');
+  ensureText(join(folder, 'www/cgi-bin/sql'), sqliteScript, 0o755);
+  ensureText(
+    join(folder, 'config/web.yaml'),
+    'executable: /bin/httpd\narguments: [-f, -p, "8080", -h, /www]\nenviron: { PATH: /bin }\n',
+  );
+}
+
+const common = { files: [], update: { watch: '0s', drain: '1s' } };
+const server = { ...common, config: '/config/web.yaml', port: 8080, memory: '64Mi' };
+
+export function postgresProcess(volume: string): object {
+  return {
+    ...common,
+    config: '/config/database.yaml',
+    port: 5432,
+    memory: '512Mi',
+    'stop-signal': 'SIGINT',
+    environ: { PGPASSWORD: password, FOLDER: '/data' },
+    volumes: { '/data': volume },
+  };
+}
+
+function processesOf(database: Database): object {
+  if (database === sqlite) return { web: { ...server, volumes: { '/data': 'data' } } };
+  const web = { ...server, instances: 2, environ: { PGPASSWORD: password, DATABASE: 'DB' } };
+  return { web, db: postgresProcess('data') };
+}
+
+/** Runs `stellwerk` and returns its output. Throws if it fails. */
+export async function command(cluster: DeployCluster, line: string, cwd = cluster.home): Promise<string> {
+  const words = [...stellwerk, ...line.split(' '), '--to', cluster.entry.addr];
+  return (await succeed(cluster.exec(words, { cwd }))).output;
+}
+
+export function writeProject(cluster: DeployCluster, database: Database): void {
+  const folder = join(cluster.home, database.app);
+  if (database === sqlite) writeSqliteImage(folder);
+  else writeImage(folder, postgresVersion() ?? '');
+}
+
+/** `keys` replace those of the usual manifest. */
+export async function deploy(cluster: DeployCluster, database: Database, keys: object = {}): Promise<void> {
+  const folder = join(cluster.home, database.app);
+  const manifest = { tls: 'off', processes: processesOf(database), ...keys };
+  ensureText(join(folder, 'stellwerk.yaml'), stringify(manifest, { aliasDuplicateObjects: false }));
+  await command(cluster, 'deploy', folder);
+}
+
+/** A number is inserted. Returns the lines of the result. Throws unless the database has confirmed the statement. */
+export async function query(router: Host, { app }: Database, what: 'create' | 'all' | number): Promise<string[]> {
+  const { status, body } = await router.http(`http://${app}.apps.test/cgi-bin/sql?${what}`, { timeout: 8_000 });
+  const lines = body.split('\n').filter((line) => line !== '');
+  if (status === 200 && lines.pop() === 'done') return lines;
+  throw new Error(`${status} ${lines[0]?.slice(0, 120) ?? ''}`);
+}
+
+export async function volumeOf(cluster: DeployCluster, { app }: Database, name = 'data'): Promise<StorageView> {
+  const volume = (await cluster.app(app)).storage?.find((each) => each.name === name);
+  if (volume === undefined) throw new Error(`${app} has no volume ${name}`);
+  return volume;
+}
+
+/** Waits until a current copy has all writes up to `sinceMs`, and returns the name of its host. */
+export async function copied(cluster: DeployCluster, database: Database, sinceMs: number, limitMs = 120_000) {
+  const look = async () =>
+    (await volumeOf(cluster, database)).copies.find(({ state, upTo }) => state === 'current' && (upTo ?? 0) >= sinceMs);
+  return (await cluster.until(`a current copy of ${database.app}/data`, look, { limitMs })).host;
+}
