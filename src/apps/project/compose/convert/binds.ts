@@ -115,7 +115,9 @@ function addData(bound: Bound, root: Bound, input: BindInput): readonly string[]
       `${volume}, which gets these files only once. To send them with each release, read-only, add to ${service.name}:  x-stellwerk: {mounts: {${target}: ${relative(input.folder, source)}}}`,
     );
   else if (!hasVolume && (found.kind === 'folder' || !isOfProject))
-    service.conversion.notes.push(`${volume}, which starts empty. The files of this machine are not copied.`);
+    service.conversion.notes.push(
+      `${volume}, which starts empty. To bring its files along, see "stellwerk volume import --help".`,
+    );
   return isSeed
     ? ignoredPaths(source)
         .map((path) => source + path)

@@ -62,7 +62,7 @@ export function convertVolume(use: MountUse, volumes: Volumes): void {
     );
   else if (external || driver_opts.device)
     conversion.notes.push(
-      `The volume ${volumeNameOf(mount.source)} is a volume of the cluster; the data that Docker has for it is not copied.`,
+      `The volume ${volumeNameOf(mount.source)} does not get the data that Docker has for it. To bring that along, see "stellwerk volume import --help".`,
     );
   volumes.add(use, mount.source, mount.volume?.subpath?.replace(/^\.?\/+|\/+$/g, ''));
 }
