@@ -22,7 +22,7 @@ const tools =
 
 const proxies = /^(?:nginx(?:-unprivileged|-proxy)?|openresty|caddy|traefik|haproxy|httpd|envoy|varnish)$/;
 
-/** `postgres` for `docker.io/library/postgres:17`. Empty for a service that is built. */
+/** `postgres` for `library/postgres:17`. Empty for a service that is built. */
 function baseName({ image = '', build }: ComposeService): string {
   return build ? '' : (image.replace(/@.*/, '').split('/').at(-1) ?? '').replace(/[:.].*/, '');
 }
