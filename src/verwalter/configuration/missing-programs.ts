@@ -1,5 +1,6 @@
 import { isAbsolute, join } from 'node:path';
-import { isFile, programPath } from '../render/program-path.ts';
+import { isFile } from '../../base/is-file.ts';
+import { programPath } from '../render/program-path.ts';
 import { innerCommands, type RenderCommand } from '../render/render-command.ts';
 import { readTemplateTree } from '../render/template-tree.ts';
 import { templateFolders } from './template-folders.ts';

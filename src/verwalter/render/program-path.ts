@@ -1,5 +1,5 @@
-import { statSync } from 'node:fs';
 import { delimiter, isAbsolute, join, normalize } from 'node:path';
+import { isFile } from '../../base/is-file.ts';
 import { cleanPath } from './process.ts';
 
 /** Resolves a program like execvp(3). Returns the name unchanged if it is not found. */
@@ -10,12 +10,4 @@ export function programPath(program: string, cwd: string): string {
     .map((folder) => join(folder, program))
     .find(isFile);
   return found ?? program;
-}
-
-export function isFile(path: string): boolean {
-  try {
-    return statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
-  } catch {
-    return false;
-  }
 }

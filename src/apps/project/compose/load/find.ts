@@ -1,5 +1,5 @@
-import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isFile } from '../../../../base/is-file.ts';
 
 /** In the order in which Compose tries them. */
 export const composeFileNames: readonly string[] = [
@@ -15,14 +15,6 @@ const overrideNames = [
   'docker-compose.override.yml',
   'docker-compose.override.yaml',
 ];
-
-function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
-}
 
 /** Returns the names of the files that Compose reads by default: the main file, then its override file, if any. */
 export function composeFilesIn(folder: string): readonly string[] {
