@@ -1,10 +1,12 @@
 // Converts the key `storage` for the release.
+
 import { suggestion } from '../../config/suggest.ts';
 import type { Release } from '../model/release.ts';
 import { chooser } from './choose.ts';
 import { appKeys } from './manifest/keys.ts';
 import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
+import { upgradeText } from './upgrade-text.ts';
 
 /** `volumes` are those of the release. */
 export function storageOf(
@@ -16,8 +18,7 @@ export function storageOf(
   const refuse = (path: string, message: string): never => {
     throw manifest.errorAt(`storage${path}`, message);
   };
-  if (outdatedHosts.length > 0)
-    refuse('', `this key needs a newer version of Stellwerk on ${outdatedHosts.join(', ')}; upgrade all hosts first`);
+  if (outdatedHosts.length > 0) refuse('', upgradeText('this key', outdatedHosts));
   const given = chooser(appKeys, manifest.keys, manifest.originOf, settings)('storage') ?? [];
   const entries = [...given].map(([name, { copies, failover, limit, snapshots, backup }]) => {
     if (!volumes.includes(name)) refuse(`.${name}`, `no program has this volume${suggestion(name, volumes)}`);

@@ -1,8 +1,10 @@
 // Decides how the readiness of a process is checked.
+
 import type { CheckCommand, ReleaseProcess } from '../../model/release.ts';
 import { type CommandCheck, checkText } from '../manifest/check.ts';
 import { processKeys } from '../manifest/keys.ts';
 import type { Candidate } from '../settings.ts';
+import { upgradeText } from '../upgrade-text.ts';
 import { commandLineOf, type ProgramPlace } from './command-line.ts';
 import { type Healthcheck, readHealthcheck } from './healthcheck.ts';
 import type { ProgramDraft } from './input.ts';
@@ -45,10 +47,7 @@ export function checkOf(input: ProgramDraft, { port, hasRoutes, place }: Checked
 function commandOf(input: ProgramDraft, check: CommandCheck, place: ProgramPlace): CheckCommand {
   const { declared, project, outdatedHosts } = input;
   const refusal = (text: string): Error => project.manifest.errorAt(declared.pathOf('check'), text);
-  if (outdatedHosts.length > 0) {
-    const hosts = outdatedHosts.join(', ');
-    throw refusal(`a check by command needs a newer version of Stellwerk on ${hosts}; upgrade all hosts first`);
-  }
+  if (outdatedHosts.length > 0) throw refusal(upgradeText('a check by command', outdatedHosts));
   const line = commandLineOf(check.run, place);
   if ('problem' in line) throw refusal(line.problem);
   return { words: line.words, intervalMs: check.every, timeoutMs: check.timeout, retries: check.retries };

@@ -1,7 +1,9 @@
 // Refuses what the manifest asks for and hosts of version 0.2.0 lack.
+
 import { has } from '../manifest/manifest.ts';
 import { volumeUseOf } from '../manifest/volume-use.ts';
 import type { BuildContext } from '../sources/source.ts';
+import { upgradeText } from '../upgrade-text.ts';
 
 const newerKeys = [
   ...['aliases', 'once', 'restart', 'default-environ', 'secrets', 'secret-files', 'memory-limit'],
@@ -11,8 +13,7 @@ const newerKeys = [
 export function refuseNewKeys({ project: { manifest }, outdatedHosts }: BuildContext): void {
   if (outdatedHosts.length === 0) return;
   const refuse = (path: string, what: string): never => {
-    const hosts = outdatedHosts.join(', ');
-    throw manifest.errorAt(path, `${what} needs a newer version of Stellwerk on ${hosts}; upgrade all hosts first`);
+    throw manifest.errorAt(path, upgradeText(what, outdatedHosts));
   };
   for (const { keys, pathOf } of [...manifest.processes, ...manifest.jobs]) {
     for (const name of newerKeys) if (has(keys, name)) refuse(pathOf(name), 'this key');

@@ -1,7 +1,9 @@
 // Decides the public ports of a process.
+
 import { doorPorts } from '../../../lithos/doors/api.ts';
 import { portText } from '../../../lithos/doors/ports.ts';
 import type { PublishedPort, ReleaseProcess } from '../../model/release.ts';
+import { upgradeText } from '../upgrade-text.ts';
 import type { ProgramDraft } from './input.ts';
 
 export function publishOf(input: ProgramDraft): Pick<ReleaseProcess, 'publish'> {
@@ -23,5 +25,5 @@ function problemOf({ project, outdatedHosts }: ProgramDraft, wish: PublishedPort
   );
   if (users.length > 1) return `${text} is published by ${users.join(' and by ')}; use each port once`;
   if (outdatedHosts.length === 0) return null;
-  return `a published port needs a newer version of Stellwerk on ${outdatedHosts.join(', ')}; upgrade all hosts first`;
+  return upgradeText('a published port', outdatedHosts);
 }

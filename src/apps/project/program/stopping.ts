@@ -1,5 +1,7 @@
 // Decides how a program is stopped: with which signal, and how long it may take.
+
 import { signalName, sigterm } from '../../../config/signal.ts';
+import { upgradeText } from '../upgrade-text.ts';
 import type { ProgramDraft } from './input.ts';
 
 export interface Stopping {
@@ -19,10 +21,7 @@ export function stoppingOf(input: ProgramDraft, usesSource: boolean): Stopping {
   ]);
   if (signal !== sigterm && input.outdatedHosts.length > 0) {
     const key = keys.stopSignal ? 'stop-signal' : 'config';
-    throw input.project.manifest.errorAt(
-      declared.pathOf(key),
-      `a stop signal needs a newer version of Stellwerk on ${input.outdatedHosts.join(', ')}; upgrade all hosts first`,
-    );
+    throw input.project.manifest.errorAt(declared.pathOf(key), upgradeText('a stop signal', input.outdatedHosts));
   }
   return { signal, withinMs: choose('stop-within', [[own.killTimeout, own.file]]) };
 }
