@@ -101,6 +101,13 @@ describe('the status of an app', () => {
     expect(unplacedLines('shop', { ...full, unplaced: { web1: 'lost' } }, 3, mebibyte)).toHaveLength(2);
   });
 
+  it('does not blame the room of the hosts for a volume that cannot be used', () => {
+    const reason = 'the volume "data" is now called "store": deploy with that name';
+    expect(unplacedLines('shop', { ...full, unplaced: { web1: reason, web2: reason } }, 3, mebibyte)).toEqual([
+      `shop/web: 3 of 4, because ${reason}.`,
+    ]);
+  });
+
   it('is a problem if an instance has no place, but not while one starts', () => {
     const starting = { ...shop, settled: false, processes: [{ ...web, wanted: 4 }] };
     expect([shop, starting, { ...shop, processes: [full] }].map(hasProblem)).toEqual([false, false, true]);

@@ -30,7 +30,7 @@ function lossText(app: AppState, subject: string, volume: string): string | null
   const hasCopy = Object.values(identity?.copies ?? {}).some((state) => state !== 'new');
   const fromCopy = `continue from its copy: stellwerk move ${subject}`;
   if (isAway || identity?.away) {
-    const fromBackup = `restore the volume on another one and run: stellwerk move ${subject} HOST`;
+    const fromBackup = `continue from a backup: stellwerk backups restore ${app.name}/${volume} --host HOST. Or restore its folder on another host and run: stellwerk move ${subject} HOST`;
     const advice = `If that host does not return, ${hasCopy ? fromCopy : fromBackup}`;
     return `${subject} waits for ${host}, which is lost and has its volume "${volume}". ${advice}`;
   }

@@ -173,6 +173,9 @@ export function unplacedLines(
   peakBytes: number | null,
 ): readonly string[] {
   if (unplaced === null) return [];
+  const [reason, ...others] = new Set(Object.values(unplaced));
+  if (others.length === 0 && reason?.startsWith('the volume'))
+    return [`${app}/${name}: ${placed} of ${wanted}, because ${reason}.`];
   const lines = [
     `${app}/${name}: ${placed} of ${wanted}. No host has room for one more (${formatBytes(memory)}, ${cpu} cores):`,
     ...table(Object.entries(unplaced).sort(([a], [b]) => a.localeCompare(b))),
