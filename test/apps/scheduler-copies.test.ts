@@ -181,6 +181,19 @@ describe('a rollback with data', () => {
     expect(writes(cluster)).not.toContain(last);
   });
 
+  it('replaces the files again for a new request, but not for a repeated one', async () => {
+    const { cluster } = await clusterWith();
+    await cluster.deploy(['data'], migration, 'second');
+    await until(cluster, () => cluster.app?.updates[0]?.outcome === 'done');
+    async function generationAfter(token: string): Promise<number | undefined> {
+      cluster.ledger('data').acceptedLoss = cluster.app!.identities!.data!.generation + 1;
+      await cluster.round({ action: 'rollback', to: 1, withData: true, token });
+      await until(cluster, () => cluster.app?.updates[0]?.outcome === 'done' && cluster.holders().length === 1);
+      return cluster.app?.identities?.data?.generation;
+    }
+    expect([await generationAfter('a'), await generationAfter('a'), await generationAfter('b')]).toEqual([2, 2, 3]);
+  });
+
   it('is refused after an update that has taken no snapshot', async () => {
     const { cluster } = await clusterWith();
     await cluster.deploy(['data']);

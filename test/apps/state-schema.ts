@@ -177,6 +177,7 @@ const update = record<UpdateState>({
   saving: optional(record<At<UpdateState, 'saving'>>({ label: text, volumes: list(text) })),
   unsaved: optional(text),
   with_data: flag,
+  token: optional(text),
 });
 
 const instance = record<InstanceState>({

@@ -150,6 +150,16 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(note()).toBe('second');
   });
 
+  it('names the way back to the data after a migration has failed', async () => {
+    const failed = await deploy(
+      '/tmp: data, /files: files',
+      'prepare: [/bin/sh, -c, "echo half > /tmp/note; exit 1"]\n',
+    );
+    expect([failed.code, note()]).toEqual([1, 'half']);
+    await follow(failed.stdout);
+    expect(note()).toBe('second');
+  });
+
   it.skipIf(noBrowser('the volumes on the page of an app'))('restores a snapshot on the page of the app', async () => {
     const browser = await launch();
     try {

@@ -10,9 +10,16 @@ export type AppAction = { readonly by?: string } & (
   /**
    * `careful`: refuse it if it leaves a volume unused. `withData`: the volumes return to the snapshots that were taken
    * when the release was replaced; refused if one is missing. After a failed deployment, `to` is then by default the
-   * release that serves. A leader of version 0.2.0 ignores `withData`; its views lack `storage`.
+   * release that serves. A leader of version 0.2.0 ignores `withData`; its views lack `storage`. `token` tells the
+   * repetition of a request `withData` from a new one, which replaces the files again.
    */
-  | { readonly action: 'rollback'; readonly to?: number; readonly careful?: boolean; readonly withData?: boolean }
+  | {
+      readonly action: 'rollback';
+      readonly to?: number;
+      readonly careful?: boolean;
+      readonly withData?: boolean;
+      readonly token?: string;
+    }
   | { readonly action: 'scale'; readonly process: string; readonly instances: number }
   | { readonly action: 'restart'; readonly process?: string }
   | { readonly action: 'pause'; readonly message?: string }

@@ -166,6 +166,8 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
   readonly unsaved?: string;
   /** A rollback that has restored the volumes. It has no way back. */
   readonly with_data?: true;
+  /** Identifies the request for that rollback. */
+  readonly token?: string;
 }
 
 /** `Run` in apps/once.lua describes the fields. */

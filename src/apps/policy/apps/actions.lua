@@ -98,7 +98,7 @@ function of_app.rollback(round, app, button)
   local number = button.to or update and (update.careful and update.from or not update.careful and update.release)
     or button.withData and saving.harmed_release(app) or app.previous
   if not number then return refusal('%s has no earlier release that has served.', app.name) end
-  if repeated(app, number) and (not button.withData or app.updates[1].with_data) then return repeated(app, number) end
+  if repeated(app, number) and (not button.withData or saving.is_repeated(app.updates[1], button.token)) then return repeated(app, number) end
   local spec, refused = kept_release(round, app, number)
   refused = refused or admit(round, app, spec)
   if refused then return refused end
@@ -110,9 +110,11 @@ function of_app.rollback(round, app, button)
   if lack then return { error = lack } end
   leftovers.adopt(round, app, spec)
   local prepared = not snapshots and func.filter(app.releases, function(each) return each.prepare and each.number > number end)[1]
+  local begun = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false, snapshots)
+  begun.token = snapshots and text_of(button.token, nil)
   return {
     release = number,
-    update = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false, snapshots).id,
+    update = begun.id,
     note = prepared and ('The changes that prepare of r%d has made are not undone.'):format(prepared.number) or nil,
     dataUpTo = snapshots and releases.find(app, number).left.at,
     unused = unused[1] and unused,

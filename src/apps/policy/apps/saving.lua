@@ -82,6 +82,15 @@ function saving.harmed_release(app)
   return last and last.failure and serving and serving.left and serving.left.to == last.release and app.release or nil
 end
 
+--- Whether a rollback with data only repeats the request for this update. Another request must replace the files again,
+-- because the programs have changed them since.
+---@param last table
+---@param token any
+---@return boolean
+function saving.is_repeated(last, token)
+  return last.with_data ~= nil and (last.outcome == 'running' or token ~= nil and token == last.token)
+end
+
 --- The snapshots from the end of a release by volume, or nil and a refusal.
 ---@param round table
 ---@param app table
@@ -96,6 +105,11 @@ function saving.snapshots_of(round, app, number, spec)
     if app.volumes[name] and not snapshot then
       return nil, ('No snapshot of the volume "%s" was taken when r%d was replaced. See stellwerk volume list.'):format(name, number)
     elseif app.volumes[name] and not stored.has_snapshot(host, app, name, snapshot) then
+      local other = func.filter(round.host_list, function(each) return stored.has_snapshot(each, app, name, snapshot) end)[1]
+      if other then
+        return nil, ('The snapshot %s of the volume "%s" is on %s, and the volume is on %s. First run: stellwerk move %s/%s %s')
+          :format(snapshot, name, other.name, host.name, app.name, volumes.users(spec)[name], other.name)
+      end
       return nil, ('%s does not report the snapshot %s of the volume "%s". See stellwerk volume list.'):format(host.name, snapshot, name)
     end
     found[name] = app.volumes[name] and snapshot

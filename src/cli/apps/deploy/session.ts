@@ -6,11 +6,12 @@ import { ManifestError } from '../../../apps/project/failure.ts';
 import { appNameProblem } from '../../../apps/project/manifest/values.ts';
 import { accepted } from '../../../client/agent.ts';
 import { type Cluster, connectCluster } from '../../../client/cluster.ts';
-import { AgentUnreachable, attempt, UsageError } from '../../../client/exits.ts';
+import { AgentUnreachable, attempt, exits, UsageError } from '../../../client/exits.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import { connect } from '../../remote/session.ts';
 import { appView, patiently } from '../requests.ts';
+import { hintAtData } from '../volume/rollback.ts';
 import { rollOut } from './follow.ts';
 import { Report } from './report.ts';
 
@@ -76,14 +77,23 @@ export async function servingRelease(session: Session, view?: AppView | null): P
 }
 
 /** Deploys a release that the cluster has, by its id or number. Returns the exit code. */
-export function start(
+export async function start(
   { app, cluster, report, options }: Session,
-  { processes }: Release,
+  { processes, prepare }: Release,
   release: string | number,
 ): Promise<number> {
   const limits = Object.values(processes).map(
     ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
   );
   const action = { action: 'deploy', release } as const;
-  return rollOut({ client: cluster, app, action, report, wait: options.wait, stepMs: Math.max(0, ...limits) });
+  const code = await rollOut({
+    client: cluster,
+    app,
+    action,
+    report,
+    wait: options.wait,
+    stepMs: Math.max(0, ...limits),
+  });
+  if (code === exits.notFine && prepare !== undefined) await hintAtData(cluster, app, report);
+  return code;
 }

@@ -1,4 +1,5 @@
 // `stellwerk rollback`, with or without the data.
+import { randomUUID } from 'node:crypto';
 import { type Landmark, type VolumesView, volumesPath } from '../../../apps/volumes/view.ts';
 import { exits } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
@@ -26,8 +27,8 @@ function landmarkFor({ landmarks }: VolumesView, app: string, to: number | undef
   );
 }
 
-/** The rollback has succeeded, so a failed request here is no error. */
-async function hintAtData({ cluster }: Session, app: string, report: Report): Promise<void> {
+/** Names the way back if a migration has run on the data of the serving release. A failed request here is no error. */
+export async function hintAtData(cluster: Session['cluster'], app: string, report: Report): Promise<void> {
   const reply = await cluster.get(`${volumesPath}?${new URLSearchParams({ app })}`).catch(() => null);
   const landmarks = reply?.status === 200 ? (reply.value as VolumesView).landmarks : [];
   const serving = landmarks.length === 0 ? null : (await appView(cluster, app).catch(() => null))?.release;
@@ -48,7 +49,7 @@ export async function rollBack(
   const wish = { client: session.cluster, app, report, wait: true };
   if (!withData) {
     const code = await rollOut({ ...wish, action: { action: 'rollback', careful, ...(to !== undefined && { to }) } });
-    if (code === exits.fine) await hintAtData(session, app, report);
+    if (code === exits.fine) await hintAtData(session.cluster, app, report);
     return code;
   }
   const before = await volumesOn(session.cluster, app);
@@ -58,7 +59,10 @@ export async function rollBack(
     'Their processes stop for a moment. The present files are kept as a snapshot for a week.',
   ]);
   if (careful) await confirm('Roll back with the data?');
-  const code = await rollOut({ ...wish, action: { action: 'rollback', careful, to: release, withData } });
+  const code = await rollOut({
+    ...wish,
+    action: { action: 'rollback', careful, to: release, withData, token: randomUUID() },
+  });
   const undo = await undoCommand(session, before, app, volumes);
   if (undo !== null) report.print({ kind: 'undo', app, undo }, [`To get the later data back:  ${undo}`]);
   return code;
