@@ -13,6 +13,7 @@ import type {
   MoveState,
   OneOffState,
   ProcessState,
+  Taking,
   UpdateState,
   VolumeState,
 } from '../../src/apps/model/state.ts';
@@ -74,6 +75,10 @@ const releaseProcess = record<ReleaseProcess>({
   instances: optional(number),
   port: either(number, oneOf('find', 'none')),
   check: text,
+  checkStatus: optional(list(text)),
+  checkTimeoutMs: optional(number),
+  checkRouted: flag,
+  preferredPort: optional(number),
   checkCommand: optional(
     record({ words: list(text), intervalMs: number, timeoutMs: number, retries: number, ofImage: flag }),
   ),
@@ -102,6 +107,7 @@ const release = record<Release>({
   image: text,
   processes: table(releaseProcess),
   prepare: optional(record<Program>(programFields)),
+  prepareWithinMs: optional(number),
   jobs: table(record<Each<Release['jobs']>>({ ...programFields, at: text })),
   shell: optional(record<Program>(programFields)),
   secrets: table(text),
@@ -149,6 +155,8 @@ const step = record<UpdateStep>({
   to: optional(number),
 });
 
+const taking = record<Taking>({ at: number, from: table(oneOf(true)) });
+
 const update = record<UpdateState>({
   id: number,
   release: number,
@@ -178,6 +186,7 @@ const update = record<UpdateState>({
   unsaved: optional(text),
   with_data: flag,
   token: optional(text),
+  takes: optional(table(taking)),
 });
 
 const instance = record<InstanceState>({
@@ -193,6 +202,7 @@ const instance = record<InstanceState>({
   finished: flag,
   port: optional(number),
   ports: optional(list(text)),
+  target: optional(number),
   detail: optional(text),
   failing: optional(number),
   shut: optional(number),
@@ -217,10 +227,12 @@ const process = record<ProcessState>({
   outdated: flag,
   successor: optional(text),
   listens: optional(boolean),
+  port: optional(number),
+  answer: optional(record<At<ProcessState, 'answer'>>({ status: number, routed: flag })),
 });
 
 const job = record<JobState>({
-  timer: record({ at: text, next: optional(number) }),
+  timer: record({ at: text, next: optional(number), offset: optional(number) }),
   last: optional(record<At<JobState, 'last'>>({ start: number, end: number, ok: boolean, text })),
   failures: optional(number),
   unplaced: optional(table(text)),
@@ -287,6 +299,9 @@ const app = record<AppState>({
   volumes: table(text),
   identities: optional(table(volume)),
   survey: optional(mark),
+  taken: optional(table(taking)),
+  moved: optional(table(text)),
+  delegated: optional(table(list(text))),
 });
 
 const host = record<HostState>({

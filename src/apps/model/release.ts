@@ -25,6 +25,9 @@ export interface Release {
   /** Empty for a static site. */
   readonly processes: Readonly<Record<string, ReleaseProcess>>;
   readonly prepare?: Program;
+  /** The time limit of `prepare`. Absent: 10 minutes. */
+  readonly prepareWithinMs?: number;
+  /** `at` begins with `CRON_TZ=NAME ` if the job has a time zone. A leader of version 0.2.0 then does not start it. */
   readonly jobs: Readonly<Record<string, Program & { readonly at: string }>>;
   /** A container that only waits. `stellwerk run` executes its program in it. */
   readonly shell?: Program;
@@ -137,6 +140,14 @@ export interface ReleaseProcess extends Program {
   readonly port: number | 'find' | 'none';
   /** A path, `tcp`, `none`, or `auto`: like `tcp` if the program listens, otherwise like `none`. */
   readonly check: string;
+  /** The statuses with which a path must answer, as `204` or `2xx`. Absent: any below 500. */
+  readonly checkStatus?: readonly string[];
+  /** For the answer to a path. Absent: 5 s. */
+  readonly checkTimeoutMs?: number;
+  /** The check of a path has the headers of a routed request. Absent: only `Host`, as in version 0.2.0. */
+  readonly checkRouted?: true;
+  /** The value of PORT, if `port` is `find`. It wins over the other ports on which the program listens. */
+  readonly preferredPort?: number;
   /** A program in the container that must succeed, in addition to `check`. */
   readonly checkCommand?: CheckCommand;
   /** Ports of the routing hosts that lead to it. */

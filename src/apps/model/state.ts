@@ -89,6 +89,18 @@ export interface AppState {
   readonly identities?: Table<VolumeState>;
   /** The next `move` waits until the hosts have read their volumes for this mark. */
   readonly survey?: Mark;
+  /** The addresses that it has taken from other apps, as `DOMAIN` or `DOMAIN/PATH`. */
+  readonly taken?: Table<Taking>;
+  /** The app that has taken an address of the serving release. */
+  readonly moved?: Table<string>;
+  /** The apps that may claim an address of this one, or a path below it. */
+  readonly delegated?: Table<readonly string[]>;
+}
+
+/** If two apps have taken an address from each other, the later time wins. */
+export interface Taking {
+  readonly at: number;
+  readonly from: Table<true>;
 }
 
 /** `Identity` in apps/volumes.lua describes the fields. */
@@ -168,6 +180,8 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
   readonly with_data?: true;
   /** Identifies the request for that rollback. */
   readonly token?: string;
+  /** These become `taken` of the app when the release begins to serve. */
+  readonly takes?: Table<Taking>;
 }
 
 /** `Run` in apps/once.lua describes the fields. */
@@ -193,6 +207,8 @@ export interface InstanceState {
   readonly port?: number;
   /** The other ports that it had when it was last ready, as `53/udp`. */
   readonly ports?: readonly string[];
+  /** The port to which its door is fixed, because it listens on several and this one is in PORT. */
+  readonly target?: number;
   readonly detail?: string;
   readonly failing?: number;
   /** Since when it fails its check while others pass. */
@@ -228,10 +244,15 @@ export interface ProcessState {
   readonly successor?: string;
   /** Whether its instances listen. Only for a process that can be ready either way. */
   readonly listens?: boolean;
+  /** The port of its last ready instances, if the port is detected. */
+  readonly port?: number;
+  /** The last answer below 500 to the check of the serving release. It does not change during an update. */
+  readonly answer?: { readonly status: number; readonly routed?: true };
 }
 
 export interface JobState {
-  readonly timer: { readonly at: string; readonly next?: number };
+  /** `offset` is that of the job's time zone at the time `next`. */
+  readonly timer: { readonly at: string; readonly next?: number; readonly offset?: number };
   readonly last?: NonNullable<JobView['last']>;
   readonly failures?: number;
   readonly unplaced?: Table<string>;

@@ -1,5 +1,8 @@
---- Times in the notation of crontab(5), in UTC.
+--- Times in the notation of crontab(5): in UTC, or in a time zone if the text begins with `CRON_TZ=NAME`.
 local cron = {}
+
+--- The key in `state` of a schedule that asks for `input.timezones`.
+cron.key = 'stellwerk/cron'
 
 local minute_ms, day_minutes = 60000, 1440
 --- A start that is later than this is dropped.
@@ -61,10 +64,8 @@ local function length_of(year, month)
   return month == 2 and is_leap and 29 or month_days[month]
 end
 
---- The first matching time after `after`. Nil if `at` is invalid or never matches.
-function cron.next(at, after)
-  local sets = parse(at)
-  if not sets then return nil end
+--- The first matching time after `after`, on a clock that is never changed.
+local function next_match(sets, after)
   local minutes, hours, dates, months, weekdays = table.unpack(sets)
   weekdays[0] = weekdays[0] or weekdays[7]
   local first = after // minute_ms + 1
@@ -86,11 +87,77 @@ function cron.next(at, after)
   return nil
 end
 
+--- Whether the times are a rhythm, which continues through a change of the clock. Other times occur once per day.
+local function is_rhythm(sets)
+  for hour = 0, 23 do
+    if not sets[2][hour] then return sets[1].any end
+  end
+  return true
+end
+
+--- `periods` is a list of `{ from, offset }` in milliseconds, oldest first.
+local function next_in_zone(sets, after, periods)
+  local is_fixed = not is_rhythm(sets)
+  for index, period in ipairs(periods) do
+    local ends = periods[index + 1] and periods[index + 1].from or math.huge
+    if after < ends then
+      local earlier = periods[index - 1]
+      local clock = (earlier and math.max(after, period.from - 1) or after) + period.offset
+      if is_fixed and earlier then
+        -- The search continues where the former clock has stopped. That includes skipped times and omits repeated ones.
+        local stopped = period.from - 1 + earlier.offset
+        clock = after < period.from and stopped or math.max(clock, stopped)
+      end
+      local match = next_match(sets, clock)
+      if not match then return nil end
+      local time = earlier and math.max(period.from, match - period.offset) or match - period.offset
+      if time < ends then return time end
+    end
+  end
+  return nil
+end
+
+local function offset_at(periods, time)
+  local offset
+  for _, period in ipairs(periods) do
+    if not offset or period.from <= time then offset = period.offset end
+  end
+  return offset
+end
+
+--- Returns the name of the time zone or nil, and the times.
+function cron.split(at)
+  local zone, times = at:match '^CRON_TZ=([%w_/+-]+) (.*)$'
+  return zone, times or at
+end
+
+function cron.is_valid(at)
+  local sets = parse((select(2, cron.split(at))))
+  return sets ~= nil and next_match(sets, 0) ~= nil
+end
+
+--- The first matching time after `after`. Nil if `at` is invalid or never matches, or if `timezones` lacks its zone.
+function cron.next(at, after, timezones)
+  local zone, times = cron.split(at)
+  local sets = parse(times)
+  if not sets then return nil end
+  if not zone then return next_match(sets, after) end
+  return next_in_zone(sets, after, (timezones or {})[zone] or {})
+end
+
 --- Returns the new timer `{ at, next }` and whether a start is due. It stays due for an hour. After a start, call
 -- this function with `timer` nil, so that several missed starts cause only one.
-function cron.step(timer, at, now)
-  if not timer or timer.at ~= at then return { at = at, next = cron.next(at, now) }, false end
-  if timer.next and timer.next <= now - catch_up_ms then timer = { at = at, next = cron.next(at, now - catch_up_ms) } end
+function cron.step(timer, at, now, timezones)
+  local periods = (timezones or {})[cron.split(at) or '']
+  local function timer_after(time)
+    local start = cron.next(at, time, timezones)
+    return { at = at, next = start, offset = start and periods and offset_at(periods, start) }
+  end
+  if not timer or timer.at ~= at then return timer_after(now), false end
+  -- The offsets have arrived, or the rules of the zone have changed.
+  local is_stale = periods and periods[1] and (not timer.next or timer.next > now and timer.offset ~= offset_at(periods, timer.next))
+  if is_stale then timer = timer_after(now) end
+  if timer.next and timer.next <= now - catch_up_ms then timer = timer_after(now - catch_up_ms) end
   return timer, timer.next ~= nil and timer.next <= now
 end
 
