@@ -70,6 +70,19 @@ const release: Complete<Release> = {
   static: { '/assets': '/work/public' },
   limits: { bodyBytes: 2 ** 20, timeMs: 60_000 },
   tls: 'auto',
+  router: {
+    compress: false,
+    retry: false,
+    streamUploads: true,
+    sticky: true,
+    http2: ['api'],
+    basicAuth: { anna: '$apr1$salt$hash' },
+    allow: ['192.0.2.0/24'],
+    rateLimit: { requests: 10, per: 's' },
+    headers: { '/': { 'X-Frame-Options': 'DENY' } },
+    fallback: '/assets/index.html',
+    errorPages: { 404: '/assets/404.html' },
+  },
   storage: { data: { copies: 2, failover: 'auto', limitBytes: 2 ** 30, plain: true, backup: false } },
 };
 
@@ -136,6 +149,7 @@ const releaseEffects: Readonly<Record<Exclude<keyof Release, 'processes'>, Effec
   static: 'keeps',
   limits: 'keeps',
   tls: 'keeps',
+  router: 'keeps',
   storage: 'keeps',
 };
 

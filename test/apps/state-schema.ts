@@ -116,6 +116,21 @@ const release = record<Release>({
   static: table(text),
   limits: record({ bodyBytes: number, timeMs: number }),
   tls: oneOf('auto', 'own', 'off'),
+  router: optional(
+    record<At<Release, 'router'>>({
+      compress: optional(oneOf(false)),
+      retry: optional(oneOf(false)),
+      streamUploads: flag,
+      sticky: flag,
+      http2: optional(list(text)),
+      basicAuth: optional(table(text)),
+      allow: optional(list(text)),
+      rateLimit: optional(record({ requests: number, per: oneOf('s', 'min') })),
+      headers: optional(table(table(text))),
+      fallback: optional(text),
+      errorPages: optional(table(text)),
+    }),
+  ),
   storage: optional(
     table(
       record<VolumeStorage>({

@@ -2,7 +2,7 @@ import { isIPv4 } from 'node:net';
 import { hashText } from '../../base/canonical-json.ts';
 import type { Door, DoorTable } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
-import { type AppState, type AppsState, appsOf, type InstanceState } from '../model/state.ts';
+import { type AppState, type AppsState, appsOf, containerName, type InstanceState } from '../model/state.ts';
 import { namedProcesses, publications } from './name-table.ts';
 
 /** Only the agent of a lost host may have ended. Requests that are under way there get this long. */
@@ -26,6 +26,15 @@ export function doorTable(
     }
     return counts;
   }
+  function members(app: AppState, instances: readonly InstanceState[]): Pick<Door, 'members'> {
+    if (!Object.values(app.specs).some(({ router }) => router?.sticky)) return {};
+    const all = Object.entries(app.instances).flatMap(([key, instance]) => {
+      if (!instances.includes(instance)) return [];
+      const [name, host] = [containerName(app.name, key), others.get(instance.host)?.address];
+      return instance.host === hostname ? [{ name }] : host === undefined ? [] : [{ name, host }];
+    });
+    return { members: all };
+  }
   const apps = appsOf(state);
   const doors = apps.flatMap((app) =>
     Object.entries(app.doors).map(
@@ -34,6 +43,10 @@ export function doorTable(
         sandbox: sandboxOf(app.name),
         name,
         remote: remote(serving(app, name, dead, (each) => each.port)),
+        ...members(
+          app,
+          serving(app, name, dead, (each) => each.port),
+        ),
       }),
     ),
   );

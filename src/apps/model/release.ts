@@ -1,4 +1,5 @@
 // The stored format of a release: release.json in the image /releases/APP/ID. Lua reads it, so no field is null.
+import type { RouterOptions } from './router-options.ts';
 
 export const releaseFile = 'release.json';
 /** Of one process. */
@@ -40,6 +41,7 @@ export interface Release {
   readonly static: Readonly<Record<string, string>>;
   readonly limits: { readonly bodyBytes: number; readonly timeMs: number };
   readonly tls: 'auto' | 'own' | 'off';
+  readonly router?: RouterOptions;
   /** By the name of a volume. It has only the values that differ from the defaults. */
   readonly storage?: Readonly<Record<string, VolumeStorage>>;
 }

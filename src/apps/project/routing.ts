@@ -9,10 +9,11 @@ import { appKeys } from './manifest/keys.ts';
 import { type Declared, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';
 import { usualRoutes } from './program/exposed.ts';
+import { routerOptionsOf } from './router-options.ts';
 import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
 
-export type Routing = Pick<Release, 'routes' | 'redirects' | 'static' | 'limits' | 'tls'>;
+export type Routing = Pick<Release, 'routes' | 'redirects' | 'static' | 'limits' | 'tls' | 'router'>;
 
 /** The part of a release that concerns the router. `site` is `web` if it consists of static files. */
 export function routingOf(context: BuildContext, main: Draft, site: Declared | null, settings: Settings): Routing {
@@ -39,12 +40,16 @@ export function routingOf(context: BuildContext, main: Draft, site: Declared | n
   const redirects = choose('redirects');
   if (redirects.length > 0 && (routes.length === 0 || routes[0]?.domain?.startsWith('*')))
     throw errorAt('redirects', 'they lead to the first address of http, which must exist and have no wildcard');
+  const files = Object.fromEntries(
+    [...folders].map(([path, folder]) => [path, staticFolder(context, main, path, folder)]),
+  );
   return {
     routes,
     redirects,
-    static: Object.fromEntries([...folders].map(([path, folder]) => [path, staticFolder(context, main, path, folder)])),
+    static: files,
     limits: { bodyBytes: choose('limits.body'), timeMs: choose('limits.time') },
     tls: choose('tls'),
+    ...routerOptionsOf(context, main.tree, { routes, static: files }, settings),
   };
 }
 

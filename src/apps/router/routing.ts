@@ -93,8 +93,8 @@ function locationOf(path: string, { app, process, door, limits }: SiteLocation):
     process: process ?? staticProcess,
     door: process === undefined ? null : (door ?? null),
     prefix: path === '/' ? '' : path,
-    body_bytes: within(limits.bodyBytes, 1, Number.MAX_SAFE_INTEGER),
-    time_ms: within(limits.timeMs, 1, dayMs),
+    body_bytes: within(limits?.bodyBytes ?? 1, 1, Number.MAX_SAFE_INTEGER),
+    time_ms: within(limits?.timeMs ?? 1, 1, dayMs),
   };
 }
 

@@ -71,6 +71,14 @@ export interface Door {
   readonly name: string;
   /** The number of ready instances by the address of another host. */
   readonly remote: Readonly<Record<string, number>>;
+  /** For sticky sessions: the containers of all ready instances, including those of this host. */
+  readonly members?: readonly Member[];
+}
+
+export interface Member {
+  readonly name: string;
+  /** The address of its host. Absent: this host. */
+  readonly host?: string;
 }
 
 /**

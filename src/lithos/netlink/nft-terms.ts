@@ -20,7 +20,7 @@ export type Term =
   | { readonly kind: AddressField; readonly within: string; readonly not?: true }
   /** A name, or a prefix with `*`. */
   | { readonly kind: 'from' | 'to'; readonly name: string; readonly not?: true }
-  | { readonly kind: 'asked-port'; readonly first: number; readonly last: number }
+  | { readonly kind: 'asked-port' | 'source-port'; readonly first: number; readonly last: number }
   | { readonly kind: 'tcp' | 'udp' | 'not-syn' | 'to-this-host' }
   | { readonly kind: 'established' | 'invalid' | 'translated' | 'from-initiator' }
   /** Matches `share` of every `of` packets that reach it. */
@@ -149,6 +149,10 @@ function expressionsOf(term: Term): readonly Expression[] {
       const [first, last] = [bigEndian(term.first, 2), bigEndian(term.last, 2)];
       if (term.first === term.last) return [loadAsked('port'), compare('==', first)];
       return [loadAsked('port'), compare('>=', first), compare('<=', last)];
+    }
+    case 'source-port': {
+      const port = expression('payload', { target, header: 2, offset: 0, length: 2 });
+      return [port, compare('>=', bigEndian(term.first, 2)), compare('<=', bigEndian(term.last, 2))];
     }
     case 'tcp':
     case 'udp': {

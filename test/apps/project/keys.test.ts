@@ -29,6 +29,8 @@ const sections = [
 /** Other keys without which a key has no effect. */
 const needs: Readonly<Record<string, object>> = {
   init: { 'read-only': false },
+  fallback: { static: { '/': 'site' } },
+  'error-pages': { static: { '/': 'site' } },
   storage: { volumes: { '/data': 'data' } },
   'read-only-root': { 'read-only': false },
 };
@@ -46,6 +48,7 @@ const notBuiltHere = /^(?:name|cluster|secrets|build-command|compose\..*|.*\.(?:
 describe('each key of stellwerk.yaml', () => {
   beforeEach(async () => {
     write({ ...lithosImage, 'public/a.css': '', 'container.yaml': 'executable: /bin/sleep', ...jobConfig });
+    write({ 'site/index.html': '', 'site/404.html': '' });
     await writeArchive(join(folder, 'other.tar'), { Cmd: ['server'] }, [
       { name: 'bin/server', mode: 0o755, content: 'y' },
     ]);

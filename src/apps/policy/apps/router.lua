@@ -72,6 +72,13 @@ local function target_of(round, app, claim, next_spec)
   return claim.process
 end
 
+--- An agent of version 0.2.0 ignores `router`, but omits a location without `limits`. So it serves no restricted app.
+local function location_of(app, process, spec)
+  local location, options = { app = app.name, process = process, door = app.doors[process], router = spec.router }, spec.router or {}
+  location[(options.basicAuth or options.allow) and 'restricted_limits' or 'limits'] = spec.limits
+  return location
+end
+
 function router.role(round)
   local role = { template = 'stellwerk/router', sites = {}, paused = {}, files = {} }
   for name, app in pairs(round.apps) do
@@ -81,7 +88,7 @@ function router.role(round)
       role.sites[claim.domain] = site
       if claim.path and not site.redirect then
         local process = target_of(round, app, claim, specs[2])
-        site.locations[claim.path] = { app = name, process = process, door = app.doors[process], limits = specs[1].limits }
+        site.locations[claim.path] = location_of(app, process, specs[1])
         if claim.path == '/' then site.tls = specs[1].tls end
       end
     end

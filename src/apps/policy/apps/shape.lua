@@ -61,6 +61,17 @@ local function program(fields)
   return record(fields)
 end
 
+local off = function(value) return value and '' or nil end
+local router = record {
+  compress = off, retry = off, streamUploads = flag, sticky = flag, http2 = optional(list(name)),
+  basicAuth = optional(map(text('^[%w_.@+-]+$', 64), text '^%$[%w$./]+$')),
+  allow = optional(list(text('^[%x.:/]+$', 64))),
+  rateLimit = optional(record { requests = whole(1, 100000), per = either(text '^s$', text '^min$') }),
+  headers = optional(map(path, map(text('^%a[%w-]*$', 46), text('^[ -~]*$', 4000)))),
+  fallback = optional(path),
+  errorPages = optional(map(text '^[45]0%d$', path)),
+}
+
 local release = record {
   format = whole(1, 1),
   by = any,
@@ -97,8 +108,9 @@ local release = record {
   static = map(path, path),
   limits = record { bodyBytes = number(0, 1 << 50), timeMs = duration },
   tls = name,
+  router = optional(router),
   storage = optional(map(id, record { copies = optional(whole(0, 100)), failover = optional(text '^auto$'), limitBytes = optional(number(1, 1 << 60)),
-    plain = flag, backup = function(value) return value and '' or nil end })),
+    plain = flag, backup = off })),
 }
 
 --- The key of the first invalid value, or nil.

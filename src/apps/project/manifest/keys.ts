@@ -14,6 +14,7 @@ import { containerKeys } from './container-keys.ts';
 import { checkCron } from './cron.ts';
 import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
 import { publishKey } from './publish.ts';
+import { protocolKey, routerKeys } from './router-keys.ts';
 import { secretKeys } from './secret-keys.ts';
 import { storageKey } from './storage-key.ts';
 import * as values from './values.ts';
@@ -204,6 +205,7 @@ export const processOnlyKeys = {
     example: '[example.com, example.org/shop]',
     show: values.routesText,
   }),
+  protocol: protocolKey,
   publish: publishKey,
   instances: key({
     type: integer({ min: 0, max: mostInstances }, 'a count'),
@@ -362,6 +364,7 @@ export const appKeys = {
       show: values.durationText,
     }),
   }),
+  ...routerKeys,
   tls: key({
     type: oneOf(['auto', 'own', 'off']),
     default: 'auto',

@@ -147,7 +147,7 @@ function domainOf(value: string): string | null {
   return isDomain(star + name) ? star + name : null;
 }
 
-function urlPathOf(value: string): string | null {
+export function urlPathOf(value: string): string | null {
   return value.startsWith('/') && isSitePath(normalPath(value)) ? normalPath(value) : null;
 }
 

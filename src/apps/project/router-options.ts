@@ -1,0 +1,96 @@
+// Turns the router's keys of a manifest into the options of a release.
+import { posix } from 'node:path';
+import { isBelow } from '../../config/paths.ts';
+import { camel } from '../../config/record.ts';
+import type { Release } from '../model/release.ts';
+import type { RouterOptions } from '../model/router-options.ts';
+import { mostHeaderPaths } from '../router/option-values.ts';
+import { chooser } from './choose.ts';
+import type { Tree } from './image/tree.ts';
+import { namesOf } from './manifest/declaration.ts';
+import type { Manifest } from './manifest/manifest.ts';
+import { type HeaderEntry, protocolKey, routerKeys } from './manifest/router-keys.ts';
+import type { Settings } from './settings.ts';
+import type { BuildContext } from './sources/source.ts';
+import { upgradeText } from './upgrade-text.ts';
+
+type Addresses = Pick<Release, 'routes' | 'static'>;
+
+/** `tree` is the image with the static files. */
+export function routerOptionsOf(
+  context: BuildContext,
+  tree: Tree,
+  addresses: Addresses,
+  settings: Settings,
+): Pick<Release, 'router'> {
+  const { manifest } = context.project;
+  const choose = chooser(routerKeys, manifest.keys, manifest.originOf, settings);
+  const page = (key: string, path: string): string => checkedPage(manifest, tree, addresses, key, path);
+  const [users, allow, rateLimit] = [choose('basic-auth'), choose('allow'), choose('rate-limit')];
+  const [headers, fallback, pages] = [choose('headers'), choose('fallback'), [...(choose('error-pages') ?? [])]];
+  const http2 = manifest.processes.filter(({ name, keys, pathOf }) => {
+    if (!keys.protocol && !addresses.routes.some(({ process }) => process === name)) return false;
+    const originOf = (key: string): string => manifest.originOf(pathOf(key));
+    return (
+      chooser({ protocol: protocolKey }, keys, originOf, settings.below('processes', name))('protocol') === 'http2'
+    );
+  });
+  const router: RouterOptions = {
+    ...(!choose('compress') && { compress: false }),
+    ...(!choose('retry') && { retry: false }),
+    ...(choose('stream-uploads') && { streamUploads: true }),
+    ...(choose('sticky') && { sticky: true }),
+    ...(http2.length > 0 && { http2: http2.map(({ name }) => name) }),
+    ...(users && { basicAuth: Object.fromEntries(users) }),
+    ...(allow && { allow }),
+    ...(rateLimit && { rateLimit }),
+    ...(headers && { headers: headersByPath(manifest, headers) }),
+    ...(fallback && { fallback: page('fallback', fallback) }),
+    ...(pages.length > 0 && {
+      errorPages: Object.fromEntries(pages.map(([status, path]) => [status, page(`error-pages.${status}`, path)])),
+    }),
+  };
+  const used = namesOf(routerKeys).find((name) => camel(name) in router) ?? http2[0]?.pathOf('protocol');
+  if (used === undefined) return {};
+  if (context.outdatedHosts.length > 0) throw manifest.errorAt(used, upgradeText('this key', context.outdatedHosts));
+  return { router };
+}
+
+function headersByPath(
+  { errorAt }: Manifest,
+  given: ReadonlyMap<string, HeaderEntry>,
+): NonNullable<RouterOptions['headers']> {
+  const byPath: Record<string, Record<string, string>> = {};
+  for (const [key, entry] of given) {
+    const isPath = key.startsWith('/');
+    if (isPath === (typeof entry === 'string'))
+      throw errorAt(
+        `headers.${key}`,
+        isPath ? 'expected headers, such as {Cache-Control: no-store}' : 'expected a text',
+      );
+    const path = isPath ? key : '/';
+    const headers = byPath[path] ?? {};
+    for (const [name, value] of typeof entry === 'string' ? [[key, entry] as const] : entry) {
+      if (Object.keys(headers).some((other) => other.toLowerCase() === name.toLowerCase()))
+        throw errorAt(`headers.${key}`, `${name} is there twice`);
+      headers[name] = value;
+    }
+    byPath[path] = headers;
+  }
+  if (Object.keys(byPath).length > mostHeaderPaths)
+    throw errorAt('headers', `expected at most ${mostHeaderPaths} paths`);
+  return byPath;
+}
+
+function checkedPage({ errorAt }: Manifest, tree: Tree, addresses: Addresses, key: string, path: string): string {
+  const [prefix, folder] =
+    Object.entries(addresses.static)
+      .sort(([a], [b]) => b.length - a.length)
+      .find(([each]) => isBelow(path, each)) ?? [];
+  if (prefix === undefined || folder === undefined)
+    throw errorAt(key, `${path} is not a static file; add its folder to static`);
+  const file = posix.join(folder, path.slice(prefix.length));
+  if (tree.find(file)?.kind !== 'file')
+    throw errorAt(key, `${path} would be ${file}, which is not a file of the image`);
+  return path;
+}
