@@ -5,7 +5,7 @@ import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import type { RouterRole } from '../model/sites.ts';
 import { type ControlOptions, nginxControl } from './control.ts';
 import { routerFolders, routerPath, routerSandbox } from './layout.ts';
-import { type NginxFeatures, nginxFeatures } from './nginx.ts';
+import type { NginxFeatures } from './nginx.ts';
 import { writePauses } from './pause.ts';
 import { type RequestLogs, requestLogs } from './request-logs.ts';
 import { locationsOf, type Routing } from './routing.ts';
@@ -17,7 +17,7 @@ export interface Wanted extends Pick<RouterRole, 'paused' | 'files'> {
 }
 
 export interface HostRouter extends Pick<RequestLogs, 'requests' | 'metrics'> {
-  readonly features: NginxFeatures;
+  features(): NginxFeatures;
   want(wanted: Wanted): void;
   /** The configuration may have been rendered. */
   wake(): void;
@@ -37,7 +37,7 @@ export function hostRouter(
   router: RouterSettings,
   options: ControlOptions & { readonly log: (line: string) => void },
 ): HostRouter {
-  const control = nginxControl(settings, router.http, options);
+  const control = nginxControl(settings, router, options);
   const logs = requestLogs(settings);
   const loop = repeater(step, (problem) => options.log(`router: ${problem}`));
   let wanted: Wanted | null = null;
@@ -87,6 +87,7 @@ export function hostRouter(
     }
     // A signal would end an nginx that is still starting. One that stays silent may need the new configuration.
     if (answered !== null || isLate()) {
+      await control.followProgram();
       if (logs.rotate()) await control.reopenLogs();
       await control.reloadIfDue();
     }
@@ -99,7 +100,7 @@ export function hostRouter(
   }
 
   return {
-    features: nginxFeatures(router.nginx),
+    features: control.features,
     want(next) {
       wanted = next;
       changedAtMs = performance.now();
@@ -110,7 +111,7 @@ export function hostRouter(
     isServing,
     problem() {
       if (loop.problem() !== null) return `The router cannot be updated: ${loop.problem()}.`;
-      if (isServing() || !isLate()) return null;
+      if (control.problem() !== null || isServing() || !isLate()) return control.problem();
       if (hasSites()) return `The router waits for ${missingImages.map(({ folder }) => folder).join(', ')}.`;
       const see = `See the role router and "stellwerk logs ${routerSandbox}".`;
       if (answered !== null) return `The router still uses an earlier configuration. ${see}`;

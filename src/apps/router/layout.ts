@@ -9,8 +9,11 @@ export const inContainer = { router: '/router', images: '/apps', empty: '/empty'
 
 export const routerFolders = ['certificates', 'files', 'log', 'pause', 'run', 'tmp'] as const;
 
-/** `loaded.conf` is a copy of the configuration that nginx has read last. */
-type RouterEntry = (typeof routerFolders)[number] | 'nginx.conf' | 'loaded.conf';
+/**
+ * `loaded.conf` is a copy of the configuration that nginx has read last. `processes.json` and `closing` belong to the
+ * change to a new program (upgrade.ts).
+ */
+type RouterEntry = (typeof routerFolders)[number] | 'nginx.conf' | 'loaded.conf' | 'processes.json' | 'closing';
 
 export function routerPath({ state }: Pick<HostSettings, 'state'>, entry: RouterEntry): string {
   return join(state, 'router', entry);

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { stampOf } from './masters.ts';
 
 /** What the template must know about the nginx and the kernel of this host. */
 export type NginxFeatures = {
@@ -7,20 +8,36 @@ export type NginxFeatures = {
   /** How HTTP/2 is enabled. */
   readonly http2: 'directive' | 'listen' | 'none';
   readonly keepalive_min_timeout: boolean;
+  /** The processes of the sandbox. There are several while a new program takes over. */
+  readonly processes: readonly string[];
 };
+
+type ProgramFeatures = Omit<NginxFeatures, 'processes'>;
 
 const leastVersion = '1.20.0';
 
 /** Why this program cannot be the router; null if it can. */
 export function nginxProblem(program: string): string | null {
   const build = buildOf(program);
+  const [loaderError] = /error while loading shared libraries: .*|version `.*' not found/.exec(build) ?? [];
+  if (loaderError !== undefined) return `${program} does not start: ${loaderError}`;
   if (!build.includes('nginx version')) return `${program} is missing or is not nginx (apt-get install nginx)`;
   if (!isAtLeast(build, leastVersion)) return `${program} is too old: the router needs nginx ${leastVersion} or newer`;
   return build.includes('--with-http_ssl_module') ? null : `${program} was built without http_ssl_module`;
 }
 
-export function nginxFeatures(program: string): NginxFeatures {
-  const build = buildOf(program);
+/** Asks the program again when its file has changed. The last answer holds while the program does not run. */
+export function featureReader(program: string): () => ProgramFeatures {
+  let known = { stamp: '', features: featuresOf('') };
+  return () => {
+    const stamp = stampOf([program]);
+    const build = stamp === known.stamp ? '' : buildOf(program);
+    if (build.includes('nginx version')) known = { stamp, features: featuresOf(build) };
+    return known.features;
+  };
+}
+
+function featuresOf(build: string): ProgramFeatures {
   const http2 = isAtLeast(build, '1.25.1') ? 'directive' : 'listen';
   return {
     ipv6: existsSync('/proc/net/if_inet6'),

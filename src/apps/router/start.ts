@@ -79,7 +79,7 @@ export function startRouter(options: RouterOptions): Router {
       // The strict template fails without these values, so nginx keeps the sites that it has.
       if (host === null || seen.role === null) return {};
       const thumbprint = certificates.thumbprint();
-      return routerVariables(routing, { features: host.features, certificates: certificates.files(), thumbprint });
+      return routerVariables(routing, { features: host.features(), certificates: certificates.files(), thumbprint });
     },
     isServing() {
       refresh();

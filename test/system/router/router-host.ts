@@ -27,7 +27,7 @@ type Given = Omit<RouterOptions, 'settings' | 'role' | 'onChange' | 'treeStatus'
 export type RouterHost = Awaited<ReturnType<typeof routerHost>>;
 
 /** A tree, a renderer with the included template, and the router. The test takes the place of the scheduler. */
-export async function routerHost(given: Given) {
+export async function routerHost(given: Given, program = nginx) {
   const tree = lithosHost(0);
   const { dir } = tree;
   const [http = 0, https = 0] = await freePorts(2);
@@ -36,7 +36,7 @@ export async function routerHost(given: Given) {
     volumes: join(dir, 'volumes'),
     state: join(dir, 'state'),
     secrets_key: '',
-    router: { nginx, http, https, trusted_proxies: [`${trustedProxy}/32`] },
+    router: { nginx: program, http, https, trusted_proxies: [`${trustedProxy}/32`] },
   };
   for (const folder of [settings.images, settings.state]) mkdirSync(folder);
   cpSync(join(packageRoot(), 'templates'), join(dir, 'config/templates'), { recursive: true });

@@ -1,0 +1,137 @@
+// Changes to the nginx program that the distribution has installed. upgrade-step.ts has the decisions.
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
+import { replaceFile } from '../../base/replace-file.ts';
+import { startTimeOf } from '../../lithos/instance/process-identity.ts';
+import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
+import type { HostSettings } from '../model/host-settings.ts';
+import { routerPath, routerSandbox } from './layout.ts';
+import { replacedFilesOf, stampOf, workersOf } from './masters.ts';
+import { nginxProblem } from './nginx.ts';
+import { firstRoster, type Master, processesOf, type Roster, step, upgradeFrom } from './upgrade-step.ts';
+
+export interface UpgradeOptions {
+  readonly treeStatus: () => Promise<TreeStatus>;
+  /** Called when the sandbox needs other processes. */
+  readonly rerender: () => void;
+}
+
+export interface Upgrader {
+  /** The names for the process config. */
+  processes(): readonly string[];
+  /** Takes the next step, if one is due. */
+  follow(): Promise<void>;
+  /** True while the configuration may be meant for another program than the one that serves. */
+  isChanging(): boolean;
+  /** Returns whether the serving master has received the signal. */
+  signal(name: NodeJS.Signals, whom: 'serving' | 'all'): Promise<boolean>;
+  problem(): string | null;
+}
+
+/** At rest, a look reads two files of /proc. */
+const restMs = 5_000;
+
+export function upgrader(settings: HostSettings, program: string, { treeStatus, rerender }: UpgradeOptions): Upgrader {
+  const rosterFile = routerPath(settings, 'processes.json');
+  const closingFile = routerPath(settings, 'closing');
+  const loadedFile = routerPath(settings, 'loaded.conf');
+  let state = upgradeFrom(readRoster(rosterFile), performance.now());
+  let containers: readonly ContainerStatus[] = [];
+  let lookedAtMs = Number.NEGATIVE_INFINITY;
+  /** What the serving nginx has loaded. Each container overwrites the file when it starts. */
+  let loaded: Buffer | null = state.phase === 'starting' ? Buffer.of() : null;
+
+  function servingPid(): number | null {
+    const { serving, starting, retiring } = state.roster;
+    // An operator's template may use another name.
+    const others = containers.filter(({ process }) => process !== starting && !retiring.includes(process));
+    return livingPid(others.find(({ process }) => process === serving) ?? others[0]);
+  }
+
+  function isAtRest(): boolean {
+    return ['current', 'failed'].includes(state.phase) && state.roster.retiring.length === 0 && loaded === null;
+  }
+
+  async function findContainers(): Promise<void> {
+    if (state.phase === 'current' && isAtRest() && containers.length === 1 && servingPid() !== null) return;
+    containers = (await treeStatus()).containers.filter(({ sandbox }) => sandbox === routerSandbox);
+  }
+
+  function send(name: NodeJS.Signals, processes: readonly string[]): void {
+    for (const container of containers) {
+      const pid = processes.includes(container.process) ? livingPid(container) : null;
+      if (pid !== null) process.kill(pid, name);
+    }
+  }
+
+  async function follow(): Promise<void> {
+    if (isAtRest() && performance.now() - lookedAtMs < restMs) return;
+    lookedAtMs = performance.now();
+    await findContainers();
+    const pid = servingPid();
+    const replaced = pid === null ? [] : replacedFilesOf(pid);
+    const stamp = replaced.length === 0 ? null : stampOf([program, ...replaced]);
+    const masters = new Map(containers.map((container) => [container.process, masterOf(container)]));
+    const seen = { stamp, masters, obstacle: null };
+    let next = step(state, seen, performance.now());
+    // The test of the program starts a process, so it waits until it matters.
+    if (next.roster.starting !== null && state.roster.starting === null) {
+      next = step(state, { ...seen, obstacle: nginxProblem(program) }, performance.now());
+      loaded ??= existsSync(loadedFile) ? readFileSync(loadedFile) : Buffer.of();
+    }
+    const before = state;
+    const isChanged = !isDeepStrictEqual(before.roster, next.roster);
+    if (isChanged) replaceFile(rosterFile, `${JSON.stringify(next.roster)}\n`, { mode: 0o600, durable: true });
+    state = next;
+    if (isChanged) rerender();
+    // The workers of this master end as after a reload. The master stays, so the tree does not start it again.
+    send('SIGWINCH', state.roster.retiring);
+    if (state.phase === 'closing') writeFileSync(closingFile, '');
+    else if (before.phase !== 'closing') rmSync(closingFile, { force: true });
+    const isRestarting = [...masters.values()].some(({ failure, workers }) => failure !== null && workers.length === 0);
+    if (loaded === null || state.roster.starting !== null || (state.phase === 'failed' && isRestarting)) return;
+    if (state.roster.serving === before.roster.serving) writeFileSync(loadedFile, loaded);
+    loaded = null;
+  }
+
+  return {
+    processes: () => processesOf(state.roster),
+    follow,
+    isChanging: () => state.phase === 'settling' || loaded !== null,
+    async signal(name, whom) {
+      await findContainers();
+      if (whom === 'all') send(name, state.roster.retiring);
+      const pid = servingPid();
+      return pid !== null && process.kill(pid, name);
+    },
+    problem() {
+      if (state.failure === null) return null;
+      const see = `See the role router and "stellwerk logs ${routerSandbox}".`;
+      return `nginx was upgraded, but the router still runs the old program, because the new one does not work: ${state.failure.reason}. ${see}`;
+    },
+  };
+}
+
+function livingPid(container: ContainerStatus | undefined): number | null {
+  return container?.pid != null && startTimeOf(container.pid) === container.startTime ? container.pid : null;
+}
+
+function masterOf(container: ContainerStatus): Master {
+  const pid = livingPid(container);
+  const { lastEnd, lastOutput } = container;
+  const workers = pid === null ? [] : workersOf(pid);
+  if (lastEnd !== null) return { workers, failure: lastEnd.failure?.message ?? lastOutput?.at(-1) ?? 'it has ended' };
+  // Without this, a program that always looks replaced would be started again and again.
+  const isOutdated = pid !== null && workers.length > 0 && replacedFilesOf(pid).length > 0;
+  return { workers, failure: isOutdated ? 'its files were replaced again' : null };
+}
+
+/** The names go into a template, and nginx can write to this folder. */
+function readRoster(file: string): Roster {
+  try {
+    const roster: Roster = JSON.parse(readFileSync(file, 'utf8'));
+    return processesOf(roster).every((name) => /^nginx(?:-\d+)?$/.test(name)) ? roster : firstRoster;
+  } catch {
+    return firstRoster;
+  }
+}

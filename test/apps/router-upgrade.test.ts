@@ -1,0 +1,64 @@
+import { expect, it } from 'vitest';
+import { deletedCodeIn } from '../../src/apps/router/masters.ts';
+import { firstRoster, step, type Upgrade, upgradeFrom } from '../../src/apps/router/upgrade-step.ts';
+
+/** Each row has the second, the stamp of the new files, and the workers by process. */
+function after(rows: readonly (readonly [number, string | null, Record<string, number[]>])[], from?: Upgrade): Upgrade {
+  return rows.reduce((state, [second, stamp, workers]) => {
+    const masters = new Map(Object.entries(workers).map(([name, pids]) => [name, { workers: pids, failure: null }]));
+    return step(state, { stamp, masters, obstacle: null }, second * 1000);
+  }, from ?? upgradeFrom(firstRoster, 0));
+}
+
+const old = { nginx: [1] };
+const starting = after([
+  [0, 'a', old],
+  [2, 'a', old],
+]);
+
+it('finds replaced programs and libraries, but not shared memory', () => {
+  const maps = `55d0c0a00000-55d0c0b00000 r-xp 00025000 fe:01 1234      /usr/sbin/nginx
+7f1000000000-7f1000400000 rw-s 00000000 00:01 77        /dev/zero (deleted)
+7f1000500000-7f1000510000 r-xp 00000000 00:01 78        /memfd:sljit (deleted)
+7f1000600000-7f1000620000 r--p 00000000 fe:01 4321      /usr/lib/libssl.so.3 (deleted)
+7f1000620000-7f1000680000 r-xp 00020000 fe:01 4321      /usr/lib/libssl.so.3 (deleted)
+`;
+  expect(deletedCodeIn(maps)).toEqual(['/usr/lib/libssl.so.3']);
+});
+
+it('starts the new program when its files have stopped changing', () => {
+  const changing = after([
+    [0, 'a', old],
+    [2, 'b', old],
+    [3, 'b', old],
+  ]);
+  expect([changing.roster.starting, starting.roster.starting]).toEqual([null, 'nginx-2']);
+});
+
+it('keeps the old program if the workers of the new one crash', () => {
+  const state = after(
+    [
+      [3, 'a', { ...old, 'nginx-2': [2] }],
+      [9, 'a', { ...old, 'nginx-2': [3] }],
+    ],
+    starting,
+  );
+  expect(state).toMatchObject({ roster: { serving: 'nginx', retiring: ['nginx-2'] }, phase: 'failed' });
+});
+
+it('tries a program that was never started again after a minute, until no old one runs', () => {
+  const failed = after([[32, 'a', old]], starting);
+  expect(failed.failure?.reason).toBe('the role router has not started it');
+  expect([91, 92].map((second) => after([[second, 'a', old]], failed).phase)).toEqual(['failed', 'starting']);
+  expect(after([[40, null, old]], failed).failure).toBeNull();
+});
+
+it('begins a second upgrade while the first program still has connections', () => {
+  const both = { ...old, 'nginx-2': [2] };
+  const seconds = [3, 6, 7, 9];
+  const state = after(
+    seconds.map((second) => [second, second < 7 ? 'a' : 'b', both]),
+    starting,
+  );
+  expect(state.roster).toEqual({ serving: 'nginx-2', starting: 'nginx-3', retiring: ['nginx'] });
+});
