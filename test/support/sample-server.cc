@@ -77,6 +77,7 @@ Answer answer(const string& head) {
   const string id = after(target, "id=", "&"), needs = setting("NEEDS");
   if (!id.empty() && setting("QUIET").empty()) say(after(head, "", " ") + " " + id);
   sleepMs(number(after(target, "ms=", "&")));
+  if (path == "/exit") _exit(1);
   if (path == "/headers") return {200, head};
   if (path == "/connect") return {200, tryConnection(after(target, "to=", "&"))};
   if (path == "/environ") {
@@ -94,7 +95,8 @@ Answer answer(const string& head) {
 void serve(int fd) {
   const Socket client(fd);
   const string headers = "X-Version: " + setting("VERSION") + "\r\nX-Instance: " + setting("LITHOS_NAME") + "\r\n\r\n";
-  for (string input;;) {
+  int count = 0;
+  for (string input;; count++) {
     while (input.find("\r\n\r\n") == string::npos)
       if (!readMore(fd, input)) return;
     const string head = input.substr(0, input.find("\r\n\r\n") + 4);
@@ -103,6 +105,7 @@ void serve(int fd) {
     while (input.size() < length)
       if (!readMore(fd, input)) return;
     input.erase(0, length);
+    if (count > 0 && head.starts_with("GET /stale")) return;
     if (const string protocol = header("upgrade"); !protocol.empty()) {
       writeAll(fd, "HTTP/1.1 101 Switching\r\nConnection: upgrade\r\nUpgrade: " + protocol + "\r\n" + headers);
       while (writeAll(fd, input)) {
