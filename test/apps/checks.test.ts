@@ -18,7 +18,7 @@ describe('the checker', () => {
   function watching(end: CommandEnd, more: Partial<CheckTarget> = {}, portProblem: string | null = null) {
     const state = { end, portProblem, runs: 0, changes: 0 };
     const checker = new Checker(
-      async () => state.portProblem,
+      async () => (state.portProblem === null ? { kind: 'passed' } : { kind: 'failed', problem: state.portProblem }),
       () => state.changes++,
     );
     const run = async (): Promise<CommandEnd> => {
@@ -106,7 +106,11 @@ it.each<[CommandEnd, CheckCommand, string | undefined]>([
   [ended(1, 'postgres://ada:secret@db/shop'), command, 'the command ended with code 1: postgres://***@db/shop'],
   [ended(1, `${'x'.repeat(999)}y`), command, `the command ended with code 1: ...${'x'.repeat(299)}y`],
   [{ kind: 'ended', code: null, signal: 11, output: '' }, command, 'the command ended by signal 11'],
-  [{ kind: 'timeout', output: 'wait' }, ofImage, 'the HEALTHCHECK of the image did not end within 5 s: wait'],
+  [
+    { kind: 'timeout', output: 'wait' },
+    ofImage,
+    'the HEALTHCHECK of the image did not end within 5 s (limit: check.timeout): wait',
+  ],
   [ended(127, 'sh: curl: not found'), command, 'the command ended with code 127: sh: curl: not found'],
   [ended(127, 'sh: curl: not found'), ofImage, undefined],
 ])('words the end of a command (%#)', (end, given, problem) => {
@@ -143,6 +147,17 @@ describe('the facts of an instance', () => {
       detail: expect.stringContaining('allow-exec: true'),
     });
     expect(factsOf({ checkCommand: command }, passed, forbidden)).toEqual({ ready: true });
+  });
+
+  it.each([
+    ['waits for PORT', [2000], 2000, 90_000, { detail: 'does not answer yet on port 8080, which is in PORT' }],
+    ['takes another port in the end', [2000], 2000, 3_000, { port: 2000 }],
+    ['asks for the door to change', [2000, 8080], 2000, 0, { target: 8080, detail: expect.any(String) }],
+    ['checks PORT among several', [2000, 8080], 8080, 0, { target: 8080, port: 8080 }],
+  ])('with a preferred port: it %s', (_, ports, port, ms, facts) => {
+    const network = { listens: ports.map((each) => `0.0.0.0:${each}`), port, door: 'shut' };
+    const process = { hasRoutes: true, check: '/', preferredPort: 8080, preferredWaitMs: { one: ms, several: ms } };
+    expect(factsOf(process, undefined, { network })).toEqual(facts);
   });
 
   it.each([

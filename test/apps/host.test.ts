@@ -18,14 +18,17 @@ it('accepts any answer below 500 to a check with the domain of the app', async (
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  const result = (check: string, ms = 30_000) => probe({ address: '127.0.0.1', port, check, domain: 'shop.test' }, ms);
+  const result = async (check: string, timeoutMs = 30_000) => {
+    const outcome = await probe({ address: '127.0.0.1', port, check, domain: 'shop.test', timeoutMs });
+    return outcome.kind === 'passed' ? null : outcome.problem;
+  };
   expect(await Promise.all(['/302', '/404', 'tcp', '/503'].map((check) => result(check)))).toEqual([
     null,
     null,
     null,
     'GET /503 answers 503',
   ]);
-  expect(await result('/never', 100)).toBe('GET /never does not answer within 0.1 s');
+  expect(await result('/never', 100)).toBe('GET /never does not answer within 0.1 s (limit: check.timeout)');
   server.close();
   expect(await result('tcp')).toBe(`port ${port} fails with ECONNREFUSED`);
 });

@@ -15,11 +15,27 @@ it('counts by second for ten minutes, and leaves WebSockets out of the time', ()
     '101.001 - 503 0.000',
     '100.500 web 101 99.000',
   );
-  expect(web.between(100_000, 101_000)).toEqual({ requests: 2, errors: 0 });
-  expect(web.between(101_000, 102_000)).toEqual({ requests: 1, errors: 1 });
+  expect(web.between(100_000, 101_000)).toMatchObject({ requests: 2, errors: 0 });
+  expect(web.between(101_000, 102_000)).toMatchObject({ requests: 1, errors: 1 });
   count('701.000 web 200 0.000');
-  expect(web.between(0, 800_000)).toEqual({ requests: 2, errors: 1 });
+  expect(web.between(0, 800_000)).toMatchObject({ requests: 2, errors: 1 });
   expect({ ...web }).toEqual({ requests: 4, errors: 1, timeMs: 1012 });
+});
+
+it('counts a refusal only if that kind of request has succeeded before', () => {
+  const web = new RequestCounts();
+  const count = (second: number, ...requests: readonly string[]) => {
+    const lines = requests.map((each) =>
+      each.replace(/^(\S+) (\d+) (\S+) (.*)/, `${second}.000 $1 $2 0.001 10.0.0.9 $3 "$4 HTTP/1.1" 0 id "curl"\n`),
+    );
+    countLines(lines.join(''), new Map([['web', web]]));
+    return web.between(second * 1000, second * 1000 + 1);
+  };
+  expect(count(1, 'web 200 a.test GET /', 'web 302 b.test GET /item/17?x=1')).toMatchObject({ accepted: 2 });
+  const scanner = ['web 404 a.test GET /.env', 'web 405 a.test POST /', 'web 400 c.test GET /'];
+  const others = ['- 401 a.test GET /', 'web 429 a.test GET /', 'web 499 a.test GET /', 'web 504 a.test GET /'];
+  expect(count(2, ...scanner, ...others)).toEqual({ requests: 6, errors: 1, timeouts: 1, accepted: 0, refused: 0 });
+  expect(count(3, 'web 400 a.test GET /?page=2', 'web 404 b.test GET /item/4')).toMatchObject({ refused: 2 });
 });
 
 it('reads each new line once while the log is renamed and truncated', () => {

@@ -141,7 +141,7 @@ describe('a one-off', () => {
 
   it.each([
     [{ result: { ok: false, text: 'ended with code 3' } }, /^migrate on h\d ended with code 3$/],
-    [{ ready: true } as const, /^migrate on h\d has not ended within 60 s$/],
+    [{ ready: true } as const, /^migrate on h\d has not ended within 60 s \(limit: update.ready-within\)$/],
   ])('fails the update and leaves the old dependant running: %j', async (facts, text) => {
     const shop = await stackWith(stack('a'));
     shop.facts.migrate = facts;
@@ -170,7 +170,7 @@ describe('a one-off', () => {
     const shop = await stackWith(stack('a'));
     shop.facts.minio = {};
     expect(await shop.deploy(stack('b'))).toMatchObject({
-      failure: { text: 'bucket has waited 11 minutes for minio' },
+      failure: { text: 'bucket has waited 11 minutes for minio (limit: 10 minutes plus update.ready-within of minio)' },
     });
   });
 

@@ -184,7 +184,7 @@ describe('a process with after', () => {
     const shop = await shopWith(release('a', processes('pg')));
     shop.behave = (image) => (image === 'pg' ? {} : ready);
     expect((await shop.deploy(release('b', processes('pg'))))?.failure?.text).toBe(
-      'web has waited 10 minutes for db, which is not ready',
+      'web has waited 10 minutes for db, which is not ready (limit: update.ready-within of web, at least 10 minutes)',
     );
     expect(await shop.deploy(release('c', processes('pg2')))).toMatchObject({ outcome: 'done' });
   });

@@ -243,7 +243,7 @@ const process = record<ProcessState>({
   successor: optional(text),
   listens: optional(boolean),
   port: optional(number),
-  answer: optional(record<At<ProcessState, 'answer'>>({ status: number, routed: flag })),
+  answer: optional(record<At<ProcessState, 'answer'>>({ status: number, location: optional(text), routed: flag })),
 });
 
 const job = record<JobState>({

@@ -19,6 +19,7 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
   run: ['shop', 'true'],
   move: ['shop/web', 'web1'],
   remove: ['shop'],
+  delegate: ['shop', 'shop.test/blog', 'blog'],
   'volume snapshots': ['shop/data'],
   'volume restore': ['shop/data', '--at', 'now'],
   'volume fetch': ['shop/data', 'file'],

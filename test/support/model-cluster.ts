@@ -3,6 +3,7 @@ import type { Program, Release, ReleaseProcess } from '../../src/apps/model/rele
 import { type AppsState, appsOf, appsStateOf, specOf } from '../../src/apps/model/state.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { runInput } from '../../src/verwalter/round/round.ts';
+import { timezonesFor } from '../../src/verwalter/round/timezones.ts';
 import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 import { includedScheduler } from '../../src/verwalter/scheduler/library.ts';
 
@@ -109,6 +110,7 @@ export class ModelCluster {
       peers: byHost(({ isDead }, hostname) =>
         hostname === this.leader ? undefined : { hostname, liveness: isDead ? 'dead' : 'alive' },
       ),
+      timezones: timezonesFor(this.parents, this.nowMs),
       drained: byHost(({ drained }) => drained),
       images: byHost(() => [...this.images]),
       hosts: byHost((host, name) => ({

@@ -198,6 +198,27 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       expect(await statuses()).toEqual([200, 200, 200]);
     });
 
+    it('a domain of another app needs a delegation, and moves only for a person with both apps', async () => {
+      const versionAt = async (url: string) => (await cluster.entry.http(url)).body;
+      const keys = 'instances: 1\nmemory: 32Mi\ncpu: 0.01\ntls: off\nupdate: { watch: 0s }\n';
+      const news = { cwd: cluster.sample('news', { version: 'news', manifest: `http: news.test\n${keys}` }) };
+      await run(0, 'deploy', news);
+      const asAnna = (code: number, http: string, ...more: readonly string[]) => {
+        const manifest = `name: shop\ncluster: ssh://root@${cluster.host(1).ip}\nhttp: ${http}\n${keys}`;
+        return run(code, ['deploy', '--plan', ...more], { ...anna, cwd: cluster.sample('claim', { manifest }) });
+      };
+      expect(await asAnna(1, 'news.test/shop')).toContain('stellwerk delegate news news.test/shop shop');
+      expect(await asAnna(1, 'news.test', '--take-from', 'news')).toContain('the right to act on both news and shop');
+      await run(0, 'delegate news news.test/shop shop');
+      await asAnna(0, 'news.test/shop');
+
+      const next = { cwd: cluster.sample('next', { version: 'next', manifest: `http: news.test\n${keys}` }) };
+      expect(await run(0, 'deploy --take-from news', next)).toContain('news.test moves here from news');
+      expect(await versionAt('http://news.test/')).toContain('next');
+      expect(await run(0, 'status news')).toContain('news.test has moved to the app next');
+      await Promise.all([run(0, 'remove next'), run(0, 'remove news')]);
+    });
+
     it('the key of one app is refused for another app and for a drain, with an entry in the audit log', async () => {
       const lines = [
         'scale wiki web=0',

@@ -57,7 +57,16 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
 
     it.each([
       ['ends at its start', { exit: 7 }, /has ended \d+ times with code 7.*sample bad exits with 7/s],
-      ['listens on two ports', { ports: [3000, 3001] }, /ports 3000 and 3001/],
+      [
+        'listens on two ports',
+        { ports: [3000, 3001], manifest: manifestOf('ready-within: 8s') },
+        /ports 3000 and 3001/,
+      ],
+      [
+        'refuses its check',
+        { status: 400, manifest: manifestOf().replace('/health', '/') },
+        /GET \/ answers 400 for shop.apps.test, but r\d+ answered 200.*status: 400/,
+      ],
       [
         'listens on loopback',
         { address: '127.0.0.1', manifest: manifestOf('ready-within: 8s') },
@@ -82,6 +91,19 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       expect(output).toMatch(/% of the requests end in errors, 0.0 % before.*error: cannot answer/s);
       expect(new Set(load.report.failures.map(({ result }) => result))).toEqual(new Set([500]));
       expect(await shop.version()).toBe(before);
+    });
+
+    it('takes back a release that refuses visitors although it passes its check', async () => {
+      const load = shop.cluster.load(url, 90);
+      const output = await shop
+        .deploy({ version: 'bad', status: 404, manifest: manifestOf('watch: 30s') }, 1)
+        .finally(() => load.stop());
+      expect(output).toMatch(/% of the requests that used to succeed get a status of 4xx/);
+    });
+
+    it('leads the door to the port in PORT among several', async () => {
+      await shop.underLoad(() => shop.deploy({ version: 'ports', ports: [2000, 8080] }));
+      expect((await shop.instances()).map(({ port }) => port)).toEqual([8080, 8080, 8080]);
     });
 
     it('lets the later of two deployments win', async () => {

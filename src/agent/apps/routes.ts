@@ -1,6 +1,7 @@
 import { type HostNotes, killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
 import type { AppsView, AppView } from '../../apps/model/api.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
+import { addressHints } from '../../apps/model/moved.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import { type AppState, type AppsState, appsOf, specOf } from '../../apps/model/state.ts';
 import { storageHints, storageViews, storageWarnings, transferWarnings } from '../../apps/model/storage-view.ts';
@@ -47,7 +48,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     return {
       ...view,
       storage,
-      hints: storageHints(app, storage, Date.now()),
+      hints: [...storageHints(app, storage, Date.now()), ...addressHints(app)],
       idleVolumes: idle.filter((volume) => volume.app === app.name),
     };
   }
@@ -127,10 +128,16 @@ function planRoute(scheduling: readonly Route[]): Route {
     byRole: true,
     summary: '{release, bytes} → whether and where the release would run',
     async handle(request) {
-      const { release, bytes = 0 } = isObject(request.body) ? request.body : {};
+      const { release, bytes = 0, takeFrom } = isObject(request.body) ? request.body : {};
       if (!isObject(release) || typeof bytes !== 'number')
         return problem(400, 'the body is {"release": …, "bytes": N}');
-      const button = { role: request.params.app, action: 'plan', release, bytes };
+      const button = {
+        role: request.params.app,
+        action: 'plan',
+        release,
+        bytes,
+        ...(takeFrom !== undefined && { takeFrom }),
+      };
       const reply = await action.handle({ ...request, path, body: { button } });
       if (reply.status >= 300) return reply;
       const { error = null, ...answer } = 'json' in reply && isObject(reply.json) ? reply.json : {};

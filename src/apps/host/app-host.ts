@@ -73,7 +73,7 @@ export class AppHost {
     const isRendered = renderedHash === hash;
     const isServing = isRendered && (settings.router === undefined || router.isServing());
     const state = appsStateOf(data);
-    this.#follow(state, data ?? {}, hash, nowMs);
+    this.#follow(state, data ?? {}, hash, nowMs, settings);
 
     const { status, problem } = await this.#askTree();
     const serial = state?.serial ?? 0;
@@ -133,7 +133,7 @@ export class AppHost {
     this.#checker.watch(new Map());
   }
 
-  #follow(state: AppsState | null, data: JsonObject, hash: string, nowMs: number): void {
+  #follow(state: AppsState | null, data: JsonObject, hash: string, nowMs: number, { router }: HostSettings): void {
     const { peers } = this.#options;
     const dead = peers.members().filter(({ liveness }) => liveness === 'dead');
     if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0) return;
@@ -144,7 +144,7 @@ export class AppHost {
       dead.flatMap(({ hostname }) => (alive.has(hostname) ? [] : [[hostname, this.#dead.get(hostname) ?? nowMs]])),
     );
     const name = nameInSchedule(data, peers.self);
-    this.#locals = state === null ? [] : localInstances(state, name);
+    this.#locals = state === null ? [] : localInstances(state, name, router);
     this.table = state === null ? null : doorTable(state, name, this.#dead, nowMs);
   }
 
@@ -196,6 +196,8 @@ export class AppHost {
           ...during,
           requests_before: before?.requests ?? 0,
           errors_before: before?.errors ?? 0,
+          accepted_before: before?.accepted ?? 0,
+          refused_before: before?.refused ?? 0,
         };
       }
     }

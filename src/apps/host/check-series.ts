@@ -5,7 +5,16 @@ import type { CheckCommand } from '../model/release.ts';
 import type { CommandEnd } from './run-command.ts';
 
 /** The result of one check. An `unknown` one counts neither as a success nor as a failure. */
-export type Outcome = { readonly kind: 'passed' } | { readonly kind: 'failed' | 'unknown'; readonly problem: string };
+export type Outcome =
+  | { readonly kind: 'passed'; readonly answer?: HttpAnswer }
+  /** `isRefusal`: it refuses what the serving release accepts, with a status that a start does not explain. */
+  | { readonly kind: 'failed' | 'unknown'; readonly problem: string; readonly isRefusal?: boolean };
+
+export interface HttpAnswer {
+  readonly status: number;
+  /** Of a redirect. */
+  readonly location?: string | undefined;
+}
 
 /** The results of the port, or those of the command. */
 export interface Series {
@@ -15,14 +24,22 @@ export interface Series {
   readonly problem: string | null;
   /** The duration of the last check. */
   readonly ms: number;
+  /** Of the last check, if that has passed. */
+  readonly answer?: HttpAnswer | undefined;
+  /** In a row. */
+  readonly refusals?: number;
 }
 
-export interface CheckResult extends Omit<Series, 'failures'> {
+export interface CheckResult extends Omit<Series, 'failures' | 'refusals'> {
+  /** It has refused its check for so long that the update should not wait any more. */
+  readonly isRefusing?: boolean;
   /** It has passed before, and has now failed too often in a row. */
   readonly isFailing: boolean;
 }
 
 export const portRetries = 3;
+/** About 2 s for an instance that has not passed yet. */
+const mostRefusals = 8;
 const firstPauseMs = 250;
 const portPauseMs = 2_000;
 /** The longest pause while an instance is not healthy. Docker has the same one during the start period. */
@@ -37,9 +54,10 @@ export function newSeries(hasPassed: boolean): Series {
 }
 
 export function nextSeries(before: Series, outcome: Outcome, ms: number): Series {
-  if (outcome.kind === 'passed') return { ...newSeries(true), ms };
+  if (outcome.kind === 'passed') return { ...newSeries(true), ms, answer: outcome.answer };
   if (outcome.kind === 'unknown') return before.hasPassed ? before : { ...before, problem: outcome.problem };
-  return { hasPassed: before.hasPassed, failures: before.failures + 1, problem: outcome.problem, ms };
+  const refusals = outcome.isRefusal ? (before.refusals ?? 0) + 1 : 0;
+  return { hasPassed: before.hasPassed, failures: before.failures + 1, problem: outcome.problem, ms, refusals };
 }
 
 export function portPauseAfter({ hasPassed }: Series): number {
@@ -67,7 +85,16 @@ export function resultOf(port: Series, command: Series, commandRetries: number):
     isFailing: hasPassed && (port.failures >= portRetries || isCommandFailing),
     problem: port.problem ?? (command.hasPassed && !isCommandFailing ? null : command.problem),
     ms: port.ms + command.ms,
+    answer: port.answer,
+    isRefusing: (port.refusals ?? 0) >= mostRefusals,
   };
+}
+
+/** A redirect may lead to another address each time. Each change would make a new schedule. */
+export function withStableAnswer(before: Series, next: Series): Series {
+  const patternOf = (problem: string | null): string | undefined => problem?.replace(/ \(to \S*\)/, '');
+  const isSame = before.answer?.status === next.answer?.status && patternOf(before.problem) === patternOf(next.problem);
+  return isSame ? { ...next, answer: before.answer, problem: before.problem } : next;
 }
 
 /** Outputs that differ only in times, ids or counters are the same problem. Each change would make a new schedule. */
@@ -89,7 +116,7 @@ export function commandOutcome(end: CommandEnd, { timeoutMs, ofImage }: CheckCom
   if (end.kind === 'ended' && end.code === 0) return { kind: 'passed' };
   const how =
     end.kind === 'timeout'
-      ? `did not end within ${timeoutMs / 1000} s`
+      ? `did not end within ${timeoutMs / 1000} s (limit: check.timeout)`
       : `ended ${end.code === null ? `by signal ${end.signal}` : `with code ${end.code}`}`;
   const output = outputLine(end.output);
   return { kind: 'failed', problem: `${subject} ${how}${output === '' ? '' : `: ${output}`}` };

@@ -10,6 +10,7 @@ import {
   resultOf,
   type Series,
   withoutOutput,
+  withStableAnswer,
   withStableProblem,
 } from './check-series.ts';
 import type { Probe } from './probe.ts';
@@ -35,7 +36,7 @@ type Part = 'port' | 'command';
 
 interface Entry {
   readonly name: string;
-  readonly target: CheckTarget;
+  target: CheckTarget;
   readonly series: Record<Part, Series>;
   readonly timers: Partial<Record<Part, NodeJS.Timeout>>;
 }
@@ -45,10 +46,10 @@ export class Checker {
   /** Containers that are older may have been checked by an earlier agent. */
   readonly startedAtMs = Date.now();
   readonly #entries = new Map<string, Entry>();
-  readonly #probe: (target: Probe) => Promise<string | null>;
+  readonly #probe: (target: Probe) => Promise<Outcome>;
   readonly #onChange: () => void;
 
-  constructor(probe: (target: Probe) => Promise<string | null>, onChange: () => void) {
+  constructor(probe: (target: Probe) => Promise<Outcome>, onChange: () => void) {
     this.#probe = probe;
     this.#onChange = onChange;
   }
@@ -61,7 +62,12 @@ export class Checker {
       this.#entries.delete(name);
     }
     for (const [name, target] of targets) {
-      if (this.#entries.has(name)) continue;
+      const known = this.#entries.get(name);
+      if (known !== undefined) {
+        // What the answer is compared with changes during an update.
+        known.target = target;
+        continue;
+      }
       const { probe, command, hasPassed } = target;
       const series = { port: newSeries(hasPassed || !probe), command: newSeries(hasPassed || !command) };
       const entry = { name, target, series, timers: {} };
@@ -79,9 +85,10 @@ export class Checker {
   async #checkPort(entry: Entry, probe: Probe): Promise<void> {
     const before = entry.series.port;
     const startMs = performance.now();
-    const problem = await this.#probe(probe).catch((error: Error) => error.message);
-    const outcome: Outcome = problem === null ? { kind: 'passed' } : { kind: 'failed', problem };
-    const next = nextSeries(before, outcome, performance.now() - startMs);
+    const outcome = await this.#probe(entry.target.probe ?? probe).catch(
+      (error: Error): Outcome => ({ kind: 'failed', problem: error.message }),
+    );
+    const next = withStableAnswer(before, nextSeries(before, outcome, performance.now() - startMs));
     if (!this.#record(entry, 'port', next)) return;
     entry.timers.port = setTimeout(() => void this.#checkPort(entry, probe), portPauseAfter(next)).unref();
     const { command } = entry.target;
@@ -105,7 +112,8 @@ export class Checker {
     const before = entryResult(entry);
     entry.series[part] = series;
     const after = entryResult(entry);
-    if (after.hasPassed !== before.hasPassed || after.problem !== before.problem) this.#onChange();
+    if ((['hasPassed', 'problem', 'answer', 'isRefusing'] as const).some((key) => after[key] !== before[key]))
+      this.#onChange();
     return true;
   }
 }

@@ -5,19 +5,12 @@ import type { OwnMetric } from '../../native/scanner.ts';
 import { sandboxOf } from '../model/names.ts';
 import { programIn } from '../model/programs.ts';
 import type { Release } from '../model/release.ts';
-import {
-  type AppState,
-  type AppsState,
-  appsOf,
-  containerName,
-  domainOf,
-  type InstanceState,
-  specOf,
-} from '../model/state.ts';
+import { type AppState, type AppsState, appsOf, containerName, type InstanceState, specOf } from '../model/state.ts';
+import { type CheckPlace, type CheckRequest, checkRequestOf } from './check-request.ts';
 import type { Checker, CheckTarget } from './checker.ts';
 import type { InstanceFacts } from './facts.ts';
 import { type CheckedProcess, commandOf, instanceFacts, isAdmitted, needsNoPort, portOf } from './instance-facts.ts';
-import { portWaitMs } from './port-wait.ts';
+import { portWaitMs, preferredWaitMs } from './port-wait.ts';
 import { runCommand } from './run-command.ts';
 
 /** An instance that the schedule assigns to this host. */
@@ -28,18 +21,22 @@ export interface LocalInstance {
   readonly container: string;
   readonly instance: InstanceState;
   readonly process: CheckedProcess | undefined;
-  readonly domain: string;
+  readonly request: CheckRequest;
 }
 
-export function localInstances(state: AppsState, hostname: string): readonly LocalInstance[] {
+export function localInstances(
+  state: AppsState,
+  hostname: string,
+  router?: CheckPlace['router'],
+): readonly LocalInstance[] {
   return appsOf(state).flatMap((app) =>
     Object.entries(app.instances).flatMap(([name, instance]) => {
       if (instance.host !== hostname || instance.finished) return [];
       const spec = specOf(app, instance.release);
       const route = spec?.routes.find(({ process }) => process === instance.process);
-      const domain = (route && domainOf(state, app.name, route))?.replace('*', 'www') ?? hostname;
+      const request = checkRequestOf(state, app, instance, { hostname, router });
       const process = spec && checkedProcess(app, spec, instance, route !== undefined);
-      return [{ app, name, container: containerName(app.name, name), instance, process, domain }];
+      return [{ app, name, container: containerName(app.name, name), instance, process, request }];
     }),
   );
 }
@@ -62,6 +59,7 @@ function checkedProcess(
     ...stored,
     hasRoutes,
     portWaitMs: portWaitMs(spec, instance.process, stored, history),
+    preferredWaitMs: preferredWaitMs(stored, hasRoutes, app.processes[instance.process]?.port),
     hidesOutput: [stored.sealed, stored.sealedWords, stored.secretFiles].some(
       (each) => Object.keys(each ?? {}).length > 0,
     ),
@@ -105,18 +103,18 @@ export async function tendDoors(
 /** Null: there is nothing to check now. */
 function checkTarget(
   tree: Pick<TreeClient, 'exec' | 'logCheck'>,
-  { container: name, instance, process, domain }: LocalInstance,
+  { container: name, instance, process, request }: LocalInstance,
   container: ContainerStatus,
   agentStartMs: number,
 ): CheckTarget | null {
   const { phase, pid, network, startedAtMs } = container;
   if (phase !== 'running' || !pid || !network || !process) return null;
-  const [port, given] = [portOf(container, process), commandOf(container, process)];
+  const [port, given] = [portOf(container, process, Date.now()), commandOf(container, process)];
   // The output only explains a failure that is reported anyway.
   const log = (text: string): void => void tree.logCheck(name, text).catch(() => {});
   const command = given && { ...given, run: () => runCommand(tree, name, given), ...(process.hidesOutput && { log }) };
   if (port !== null) {
-    const probe = { address: network.address, port, domain, check: process.check };
+    const probe = { address: network.address, port, ...request, check: process.check };
     return { pid, probe, command, hasPassed: network.door === 'open' };
   }
   if (command === null || !needsNoPort(process)) return null;

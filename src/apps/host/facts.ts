@@ -100,6 +100,12 @@ export interface InstanceFacts {
   /** It has `restart: on-failure`, and has exited with 0. */
   readonly finished?: true;
   readonly port?: number | undefined;
+  /** The port in PORT, if the program listens on it and on others. The scheduler then fixes the door to it. */
+  readonly target?: number;
+  /** Of the last check of a path that it has passed. */
+  readonly status?: number | undefined;
+  /** Where that answer redirects to. */
+  readonly location?: string | undefined;
   /** The other ports of a ready instance, as `53/udp`. */
   readonly ports?: readonly string[];
   /** What is wrong, as the rest of a sentence about the instance. */
@@ -120,4 +126,10 @@ export interface RequestCounts {
   readonly errors: number;
   readonly requests_before: number;
   readonly errors_before: number;
+  /** `Requests` describes these. Version 0.2.0 omits them. */
+  readonly timeouts?: number;
+  readonly accepted?: number;
+  readonly refused?: number;
+  readonly accepted_before?: number;
+  readonly refused_before?: number;
 }

@@ -3,13 +3,16 @@ import type { ContainerEnd, ContainerStatus } from '../../lithos/tree/status.ts'
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './check-series.ts';
 import type { InstanceFacts } from './facts.ts';
-import { usualPortWaitMs } from './port-wait.ts';
+import { type PreferredWait, usualPortWaitMs } from './port-wait.ts';
 
-export interface CheckedProcess extends Pick<ReleaseProcess, 'port' | 'check' | 'checkCommand' | 'volumes'> {
+export interface CheckedProcess
+  extends Pick<ReleaseProcess, 'port' | 'check' | 'checkCommand' | 'volumes' | 'preferredPort'> {
   /** An HTTP route leads to it. */
   readonly hasRoutes: boolean;
   /** The result of `portWaitMs`. Absent: the usual time. */
   readonly portWaitMs?: number;
+  /** The result of `preferredWaitMs`. */
+  readonly preferredWaitMs?: PreferredWait;
   /** The output of its check could quote a sealed value. */
   readonly hidesOutput?: boolean;
 }
@@ -20,11 +23,31 @@ export function isAdmitted(check: CheckResult, isShut: boolean): boolean {
 }
 
 /** The port to check. Null: the program does not listen, or the router could not know which of its ports speaks HTTP. */
-export function portOf({ network }: ContainerStatus, process: CheckedProcess): number | null {
+export function portOf(container: ContainerStatus, process: CheckedProcess, nowMs: number): number | null {
+  const { network } = container;
   if (process.port === 'none' || network === undefined) return null;
+  if (network.port === process.preferredPort) return network.port;
+  if (awaitsPreferred(container, process, nowMs)) return null;
   // An open door keeps its port when the program opens another one, such as that of a debugger.
   const isChoosing = process.hasRoutes && process.port === 'find' && network.door === 'shut';
   return isChoosing && reachablePorts(network.listens).length > 1 ? null : network.port;
+}
+
+/** Whether the door is about to change to the port in PORT, or the program may still open that port. */
+function awaitsPreferred({ network, startedAtMs }: ContainerStatus, process: CheckedProcess, nowMs: number): boolean {
+  const { preferredPort, preferredWaitMs } = process;
+  if (preferredPort === undefined || network?.door !== 'shut') return false;
+  const ports = reachablePorts(network.listens);
+  if (ports.includes(preferredPort)) return true;
+  const waitMs = preferredWaitMs?.[ports.length > 1 ? 'several' : 'one'] ?? 0;
+  return ports.length > 0 && nowMs - (startedAtMs ?? nowMs) < waitMs;
+}
+
+function targetOf({ network }: ContainerStatus, { preferredPort }: CheckedProcess): Pick<InstanceFacts, 'target'> {
+  const ports = reachablePorts(network?.listens ?? []);
+  return preferredPort !== undefined && ports.length > 1 && ports.includes(preferredPort)
+    ? { target: preferredPort }
+    : {};
 }
 
 /** Whether the process can be ready without listening. */
@@ -57,7 +80,7 @@ export function instanceFacts(
   if (phase !== 'running') return { ...ends, detail: lastEnd === null ? undefined : `has ended ${end}` };
   if (process === undefined) return { ready: true };
 
-  return { ...ends, ...whileRunning(container, process, check, nowMs) };
+  return { ...ends, ...targetOf(container, process), ...whileRunning(container, process, check, nowMs) };
 }
 
 function whileRunning(
@@ -74,9 +97,14 @@ function whileRunning(
   const checked: InstanceFacts = {
     detail: check?.problem ? `fails its check: ${check.problem}` : undefined,
     failing: check?.isFailing || undefined,
+    fatal: check?.isRefusing || undefined,
+    status: check?.answer?.status,
+    location: check?.answer?.location,
   };
-  const port = portOf(container, process);
+  const port = portOf(container, process, nowMs);
   if (port !== null) return { ready: network?.door === 'open' || undefined, port, ...checked };
+  if (awaitsPreferred(container, process, nowMs))
+    return { detail: `does not answer yet on port ${process.preferredPort}, which is in PORT` };
   const ageMs = nowMs - (startedAtMs ?? nowMs);
   const usualMs = usualPortWaitMs(process);
   if (ageMs < (process.portWaitMs ?? usualMs))

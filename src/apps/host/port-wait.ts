@@ -6,12 +6,30 @@ const steadyMs = 2_000;
 const steadyWithVolumeMs = 10_000;
 /** For a known worker. A program that cannot start usually ends within this time. */
 const workerMs = 500;
+/** Delays the first start of a program that ignores PORT. If PORT opens later, the door changes to it. */
+const firstPreferredMs = 10_000;
 const longestMs = 120_000;
 /** Of `ready-within`, so that a program which has stopped listening for good does not fail its update. */
 const longestShare = 0.75;
 
 export function usualPortWaitMs({ volumes }: Pick<ReleaseProcess, 'volumes'>): number {
   return volumes.length > 0 ? steadyWithVolumeMs : steadyMs;
+}
+
+/** How long a program gets to open the port in PORT while it listens on one other port, or on several. */
+export type PreferredWait = Readonly<Record<'one' | 'several', number>>;
+
+/** `formerPort` is that of earlier instances. */
+export function preferredWaitMs(
+  process: ReleaseProcess,
+  hasRoutes: boolean,
+  formerPort: number | undefined,
+): PreferredWait {
+  const longMs = Math.min(longestMs, longestShare * process.update.readyWithinMs);
+  const firstMs = formerPort === undefined && hasRoutes ? Math.min(firstPreferredMs, longMs) : 0;
+  const one = formerPort === process.preferredPort ? longMs : firstMs;
+  // The router could not choose among several other ports, so waiting is the only alternative to a failure.
+  return { one, several: hasRoutes ? longMs : one };
 }
 
 export interface PortHistory {

@@ -1,5 +1,9 @@
-import { get } from 'node:http';
+import { randomBytes } from 'node:crypto';
+import { get, type OutgoingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
+import { doorAddress } from '../../lithos/doors/api.ts';
+import type { HttpAnswer, Outcome } from './check-series.ts';
+import { askHttp2, grpcOutcome, type Http2Request, isGrpc } from './probe-http2.ts';
 
 export interface Probe {
   readonly address: string;
@@ -8,31 +12,137 @@ export interface Probe {
   readonly check: string;
   /** For the Host header, because many frameworks refuse other names. */
   readonly domain: string;
+  /** Gives the request the headers of a routed one. */
+  readonly visit?: { readonly host: string; readonly scheme: 'http' | 'https' } | undefined;
+  /** The router speaks HTTP/2 to the program. */
+  readonly http2?: boolean | undefined;
+  /** `checkStatus` of the release. */
+  readonly statuses?: readonly string[] | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** The good answer of the serving release. A status of 4xx then fails the check. */
+  readonly former?: { readonly status: number; readonly routed?: true; readonly release: number } | undefined;
 }
 
-/** Checks an instance once. Resolves with the problem, or with null. */
-export function probe({ address: host, port, check, domain }: Probe, timeoutMs = 5_000): Promise<string | null> {
-  if (check === 'none') return Promise.resolve(null);
+/** `mayBeGrpc`: a server that speaks only gRPC would answer like this. */
+type Answer = (HttpAnswer | { readonly problem: string }) & { readonly mayBeGrpc?: boolean };
+
+const usualTimeoutMs = 5_000;
+/** Servers also give these answers while they start, so waiting may help. */
+const passingStatuses = [404, 408, 409, 423, 425, 429];
+const mostLocationLength = 200;
+
+/** Checks an instance once. */
+export async function probe(target: Probe): Promise<Outcome> {
+  const { check, port, statuses, visit, former } = target;
+  if (check === 'none') return { kind: 'passed' };
+  const answer = await ask(target);
+  const subject = check.startsWith('/') ? `GET ${check}` : `port ${port}`;
+  if (answer.mayBeGrpc && visit !== undefined && statuses === undefined) {
+    const outcome = await grpcOutcome(http2RequestOf(target));
+    if (typeof outcome === 'object') return outcome;
+    if (outcome === 'no-grpc' && !target.http2) {
+      const problem = `${subject} fails, because the program speaks only HTTP/2. Set protocol: http2 in stellwerk.yaml`;
+      return { kind: 'failed', problem };
+    }
+  }
+  if ('problem' in answer) return { kind: 'failed', problem: `${subject} ${answer.problem}` };
+  if (!check.startsWith('/')) return { kind: 'passed' };
+  const { status, location } = answer;
+  const passed: Outcome = { kind: 'passed', answer: { status, location } };
+  const text = `${subject} answers ${status}${location === undefined ? '' : ` (to ${location})`}`;
+  if (statuses !== undefined) {
+    return statuses.includes(`${status}`) || statuses.includes(`${Math.floor(status / 100)}xx`)
+      ? passed
+      : { kind: 'failed', problem: `${text}, but check.status requires ${statuses.join(' or ')}` };
+  }
+  if (status >= 500) return { kind: 'failed', problem: text };
+  if (former === undefined || status < 400) return passed;
+  if (visit !== undefined && !former.routed) {
+    // The former answer was to a request without the headers of the router. They may be the only difference.
+    const plain = await ask({ ...target, visit: undefined });
+    if ('status' in plain && plain.status < 400) return passed;
+  }
+  const change = `${text} for ${visit?.host ?? target.domain}, but r${former.release} answered ${former.status}`;
+  return {
+    kind: 'failed',
+    problem: `${change}. If this is intended, set check: {path: ${yamlText(check)}, status: ${status}} in stellwerk.yaml`,
+    isRefusal: !passingStatuses.includes(status),
+  };
+}
+
+function yamlText(path: string): string {
+  return /^[\w/.-]+$/.test(path) ? path : JSON.stringify(path);
+}
+
+function headersOf({ domain, visit }: Probe): OutgoingHttpHeaders {
+  const plain = { host: domain, 'user-agent': 'stellwerk-check' };
+  if (visit === undefined) return plain;
+  return {
+    ...plain,
+    host: visit.host,
+    accept: '*/*',
+    'x-forwarded-for': doorAddress,
+    'x-forwarded-proto': visit.scheme,
+    'x-request-id': randomBytes(16).toString('hex'),
+  };
+}
+
+function http2RequestOf(target: Probe): Http2Request {
+  const { address, port, check, timeoutMs = usualTimeoutMs } = target;
+  const { host, ...headers } = headersOf(target);
+  return { address, port, timeoutMs, headers: { ...headers, ':authority': host, ':path': check } };
+}
+
+function lateText(timeoutMs: number, isHttp: boolean): string {
+  return `does not answer within ${timeoutMs / 1000} s${isHttp ? ' (limit: check.timeout)' : ''}`;
+}
+
+async function askInHttp2(request: Http2Request): Promise<Answer> {
+  const answer = await askHttp2(request);
+  if ('problem' in answer) {
+    if (answer.problem === 'timeout') return { problem: lateText(request.timeoutMs, true) };
+    return { problem: `fails in HTTP/2 with ${answer.problem}`, mayBeGrpc: true };
+  }
+  const status = Number(answer.headers[':status']);
+  const mayBeGrpc = status === 405 || status === 415 || isGrpc(answer.headers);
+  return { ...answerOf(status, answer.headers.location), mayBeGrpc };
+}
+
+/** A connection that is accepted has the status 0. */
+function ask(target: Probe): Promise<Answer> {
+  const { address: host, port, check, timeoutMs = usualTimeoutMs } = target;
+  const isHttp = check.startsWith('/');
+  if (isHttp && target.http2) return askInHttp2(http2RequestOf(target));
   return new Promise((resolve) => {
-    const isHttp = check.startsWith('/');
-    const fail = (text: string): void => resolve(`${isHttp ? `GET ${check}` : `port ${port}`} ${text}`);
-    const headers = { host: domain, 'user-agent': 'stellwerk-check' };
     const connection = isHttp
-      ? get({ host, port, path: check, headers, agent: false }, (answer) => {
+      ? get({ host, port, path: check, headers: headersOf(target), agent: false }, (answer) => {
           // Closing before the end of the body would make the program log an error.
           answer.on('error', () => {}).resume();
-          if ((answer.statusCode ?? 500) < 500) resolve(null);
-          else fail(`answers ${answer.statusCode}`);
+          resolve(answerOf(answer.statusCode ?? 500, answer.headers.location));
         })
       : connect(port, host, () => {
-          resolve(null);
+          resolve({ status: 0 });
           connection.destroy();
         });
     const timer = setTimeout(() => {
-      fail(`does not answer within ${timeoutMs / 1000} s`);
+      resolve({ problem: lateText(timeoutMs, isHttp) });
       connection.destroy();
     }, timeoutMs).unref();
-    connection.on('error', (error: NodeJS.ErrnoException) => fail(`fails with ${error.code ?? error.message}`));
+    connection.on('error', ({ code, message }: NodeJS.ErrnoException) =>
+      resolve({ problem: `fails with ${code ?? message}`, mayBeGrpc: isHttp && /^HPE_|^ECONNRESET/.test(code ?? '') }),
+    );
     connection.on('close', () => clearTimeout(timer));
   });
+}
+
+/** Omits the query of a redirect, which may hold a token. */
+function answerOf(status: number, location: string | undefined): HttpAnswer {
+  if (status < 300 || status >= 400 || location === undefined) return { status };
+  return {
+    status,
+    location: location
+      .replace(/[?#;].*/s, '')
+      .replace(/[^!-~]/g, '?')
+      .slice(0, mostLocationLength),
+  };
 }

@@ -6,6 +6,8 @@ export type AppAction = { readonly by?: string } & (
   | {
       readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
       readonly release: string | number;
+      /** The apps whose addresses move to this one when the release serves. The sender must be able to act on them. */
+      readonly takeFrom?: readonly string[];
     }
   /**
    * `careful`: refuse it if it leaves a volume unused. `withData`: the volumes return to the snapshots that were taken
@@ -24,6 +26,8 @@ export type AppAction = { readonly by?: string } & (
   | { readonly action: 'restart'; readonly process?: string }
   | { readonly action: 'pause'; readonly message?: string }
   | { readonly action: 'resume' }
+  /** Lets the app `to` claim `DOMAIN` or `DOMAIN/PATH` and the paths below it. */
+  | { readonly action: 'delegate'; readonly address: string; readonly to: string; readonly remove?: boolean }
   | { readonly action: 'remove'; readonly volumes?: boolean }
   /** Starts the `shell` of a release. It ends unless `keep-run` arrives at least every two minutes. */
   | { readonly action: 'run'; readonly release?: number }
@@ -168,7 +172,7 @@ export interface AppView {
   readonly idleVolumes?: readonly IdleVolumeView[];
   /** All volumes that the state knows. Version 0.2.0 omits it. */
   readonly storage?: readonly StorageView[];
-  /** Complete sentences about volumes that are no problem. Version 0.2.0 omits it. */
+  /** Complete sentences about things that are no problem. Version 0.2.0 omits it. */
   readonly hints?: readonly string[];
   /** Complete sentences. */
   readonly warnings: readonly string[];
@@ -221,6 +225,8 @@ export interface ProcessView {
   readonly unplaced: Readonly<Record<string, string>> | null;
   /** It waits for a lost volume. The warnings of the app say why. */
   readonly lacksVolume?: true;
+  /** Set if its check passes with a status of 3xx or 4xx that `check` does not require. */
+  readonly checkAnswer?: { readonly path: string; readonly status: number; readonly location?: string };
 }
 
 export interface InstanceView {
@@ -242,6 +248,8 @@ export interface InstanceView {
 export interface JobView {
   readonly name: string;
   readonly at: string;
+  /** Of `at`. Absent: UTC. */
+  readonly timezone?: string;
   readonly next: number | null;
   readonly running: boolean;
   readonly last: { readonly start: number; readonly end: number; readonly ok: boolean; readonly text: string } | null;
@@ -282,6 +290,8 @@ export interface PlanRequest {
   readonly release: Release;
   /** Size of the images that the cluster does not have. */
   readonly bytes: number;
+  /** As in the action `deploy`. */
+  readonly takeFrom?: readonly string[] | undefined;
 }
 
 export interface PlanAnswer {
@@ -294,6 +304,8 @@ export interface PlanAnswer {
     readonly hosts: Readonly<Record<string, number>>;
   })[];
   readonly warnings: readonly string[];
+  /** The app from which it takes each address. */
+  readonly takes?: Readonly<Record<string, string>>;
   /** Those of the warnings that are about volumes which the release leaves unused. */
   readonly unused?: readonly string[];
 }

@@ -103,6 +103,11 @@ const endRules: readonly Rule[] = [
     /GET \S+ fails with (?:HPE_|ECONNRESET)/,
     () => 'The program does not answer in HTTP on this port. Set http: none, or set port to its HTTP port.',
   ],
+  [
+    /GET (\S+) does not answer within/,
+    (_, [, path]) => `If the answer needs more time, set check: {path: ${path}, timeout: 30s}.`,
+  ],
+  [/GET \S+ answers \d+.*, but check.status/, () => 'If this answer is correct, add it to check.status.'],
   [/GET \S+ answers 5/, () => 'If this path is expected to fail, set check to another path or to tcp.'],
   [
     /the HEALTHCHECK of the image/,
@@ -116,12 +121,18 @@ const endRules: readonly Rule[] = [
   ],
   [
     /has not ended within [\d.]+ s$/,
-    () => 'If the one-off needs more time, raise update.ready-within. If it is meant to keep running, remove once.',
+    ({ name }) =>
+      name === 'prepare'
+        ? 'If prepare needs more time, raise prepare-within.'
+        : 'If the one-off needs more time, raise update.ready-within. If it is meant to keep running, remove once.',
   ],
 ];
 
 /** Complete sentences, the most likely cause first. */
 export function hintsFor(failed: FailedStart): readonly string[] {
+  const [, domain] = /answers (?:400|403|421) for ([^\s,]+), but r/.exec(failed.end) ?? [];
+  if (domain !== undefined)
+    return [`The program may not accept the name ${domain}. Check its list of host names, such as ALLOWED_HOSTS.`];
   // The end already names its fix, and the errors in the output did not cause it.
   if (failed.end.includes('in stellwerk.yaml')) return [];
   const apply = (rules: readonly Rule[], text: string): readonly string[] => {
@@ -134,7 +145,7 @@ export function hintsFor(failed: FailedStart): readonly string[] {
   // The errors of a check are not those of the program, but the error of a start is.
   const lines = failed.end.includes('before its start') ? [failed.end] : failed.output.toReversed();
   const hints = lines.flatMap((line) => apply(outputRules, line));
-  const ofEnd = apply(endRules, failed.end);
+  const ofEnd = apply(endRules, failed.end.replace(/ \(limit: [^)]*\)$/, ''));
   // The kernel's verdict is certain. Otherwise the output usually has the reason for the end.
   const all = outOfMemoryEnd.test(failed.end) ? [...ofEnd, ...hints] : [...hints, ...ofEnd];
   return [...new Set(all)].slice(0, mostHints);

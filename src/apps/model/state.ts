@@ -247,7 +247,7 @@ export interface ProcessState {
   /** The port of its last ready instances, if the port is detected. */
   readonly port?: number;
   /** The last answer below 500 to the check of the serving release. It does not change during an update. */
-  readonly answer?: { readonly status: number; readonly routed?: true };
+  readonly answer?: { readonly status: number; readonly location?: string; readonly routed?: true };
 }
 
 export interface JobState {

@@ -1,5 +1,7 @@
 // Derives the answers of /v1/apps from the scheduler's state.
 import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView } from './api.ts';
+import { jobTimesOf } from './job-times.ts';
+import { addressOf } from './moved.ts';
 import {
   type AppState,
   type AppsState,
@@ -21,11 +23,16 @@ export interface AppDetails {
 
 export function appView(state: AppsState, app: AppState, details: AppDetails): AppView {
   const spec = specOf(app, app.release);
-  const routes = (spec?.routes ?? []).map((route) => ({ domain: domainOf(state, app.name, route), path: route.path }));
+  const routes = (spec?.routes ?? [])
+    .filter((route) => app.moved?.[addressOf(state, app.name, route)] === undefined)
+    .map((route) => ({ domain: domainOf(state, app.name, route), path: route.path }));
   const certificates =
     spec?.tls === 'off'
       ? []
-      : details.certificates([...routes.flatMap(({ domain }) => domain ?? []), ...(spec?.redirects ?? [])]);
+      : details.certificates([
+          ...routes.flatMap(({ domain }) => domain ?? []),
+          ...(spec?.redirects ?? []).filter((domain) => app.moved?.[domain] === undefined),
+        ]);
   const [host, { router: httpPort = 80 } = {}] = Object.entries(state.hosts).find(([, { router }]) => router) ?? [];
   const urls = (host === undefined ? [] : routes).map(({ domain, path }) => {
     const isSecure = certificates.some((each) => each.domain === domain && each.notAfter !== null);
@@ -46,7 +53,7 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     processes: processViews(app, details),
     jobs: Object.entries(app.jobs).map(([name, { timer, last }]) => ({
       name,
-      at: timer.at,
+      ...jobTimesOf(timer.at),
       next: timer.next ?? null,
       running: Object.values(app.instances).some(({ process, leaving }) => process === name && !leaving),
       last: last ?? null,
@@ -103,7 +110,7 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
 
 function processViews(app: AppState, { volumeBytes }: AppDetails): readonly ProcessView[] {
   const lost = lostVolumes(app);
-  return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null }]) => {
+  return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null, answer }]) => {
     const settings = specOf(app, release)?.processes[name];
     const { memory = 0, memoryLimit, cpu = 0, volumes = [] } = settings ?? {};
     const instances = instanceViews(app, ({ process, kind }) => process === name && !kind);
@@ -124,6 +131,17 @@ function processViews(app: AppState, { volumeBytes }: AppDetails): readonly Proc
       }),
       instances,
       unplaced,
+      ...(answer &&
+        answer.status >= 300 &&
+        release === app.release &&
+        settings &&
+        !settings.checkStatus && {
+          checkAnswer: {
+            path: settings.check,
+            status: answer.status,
+            ...(answer.location && { location: answer.location }),
+          },
+        }),
       ...(lost.some(({ process }) => process === name) && { lacksVolume: true }),
     };
   });
@@ -162,14 +180,21 @@ export function appWarnings(app: AppState): readonly AppWarning[] {
   const lost = lostVolumes(app).map(
     ({ process, text }): AppWarning => ({ kind: 'volume-lost', subject: `${app.name}/${process}`, text }),
   );
-  const jobs = Object.entries(app.jobs).flatMap(([name, { failures = 0, last, unplaced }]): readonly AppWarning[] => {
-    if (failures < 2 && unplaced === undefined) return [];
-    const subject = `${app.name}/${name}`;
-    const what = unplaced
-      ? `is due, but no host can take it (${reasonsText(unplaced)})`
-      : `has failed ${failures} times in a row. The last run ${last?.text}`;
-    return [{ kind: 'job-failing', subject, text: `The job ${subject} ${what}.` }];
-  });
+  const jobs = Object.entries(app.jobs).flatMap(
+    ([name, { failures = 0, last, unplaced, timer }]): readonly AppWarning[] => {
+      const subject = `${app.name}/${name}`;
+      const { timezone } = jobTimesOf(timer.at);
+      if (timezone !== undefined && timer.next === undefined) {
+        const text = `The job ${subject} does not start, because the leader does not know the time zone ${timezone}. Upgrade Stellwerk and Node.js on all hosts.`;
+        return [{ kind: 'job-failing', subject, text }];
+      }
+      if (failures < 2 && unplaced === undefined) return [];
+      const what = unplaced
+        ? `is due, but no host can take it (${reasonsText(unplaced)})`
+        : `has failed ${failures} times in a row. The last run ${last?.text}`;
+      return [{ kind: 'job-failing', subject, text: `The job ${subject} ${what}.` }];
+    },
+  );
   return [...lost, ...jobs];
 }
 

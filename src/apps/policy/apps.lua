@@ -1,6 +1,7 @@
 --- Schedules the apps of `stellwerk deploy`. Each step in apps/ changes only the `round` that it gets.
 local actions = require 'stellwerk/apps/actions'
 local copies = require 'stellwerk/apps/copies'
+local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
 local failover = require 'stellwerk/apps/failover'
 local instances = require 'stellwerk/apps/instances'
@@ -21,6 +22,7 @@ function apps.schedule(input)
     volumes.observe(round, app)
     instances.observe(round, app)
   end
+  domains.settle(round)
   local answers = actions.apply(round)
   for _, app in pairs(round.apps) do
     transfer.step(round, app)
@@ -33,6 +35,7 @@ function apps.schedule(input)
       releases.prune(round, app)
     end
   end
+  domains.settle(round)
   doors.assign(round)
   return { schedule = roles.schedule(round), actions = answers }
 end

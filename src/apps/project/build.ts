@@ -16,6 +16,7 @@ import type { ProgramInput } from './program/input.ts';
 import { refuseNewKeys } from './program/newer-keys.ts';
 import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
 import { inheritedVolumes, warnOfJob } from './program/sharing.ts';
+import { prepareTimeOf, startTimesOf } from './program/times.ts';
 import { routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
 import { keptBy } from './sources/mode.ts';
@@ -99,6 +100,7 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   choose('files');
   const routing = routingOf(context, mainDraft, site, settings);
   choose('prepare');
+  const prepareTime = prepareTimeOf(context, settings);
   refuseNewKeys(context);
   const processInputs: Input[] = [];
   for (const each of daemons)
@@ -117,8 +119,8 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   const taskInputs = [...jobInputs.map(([input]) => input), prepareInput, shellInput].flatMap((each) => each ?? []);
   const mounts = [...processInputs, ...taskInputs].flatMap((each) => volumeMounts(each, processInputs.includes(each)));
   const processes = processInputs.map((input) => [input, addProcess(input, mounts)] as const);
-  const jobs = jobInputs.map(([input, at]) => {
-    input.settings.note('at', at, originOf(input.declared.pathOf('at')));
+  const jobs = jobInputs.map(([input, times]) => {
+    const at = startTimesOf(input, times);
     return [input, { ...addJob(input, mounts), at }] as const;
   });
   const prepare = prepareInput && addJob(prepareInput, mounts);
@@ -132,6 +134,7 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
       processes: byName(processes),
       jobs: byName(jobs),
       ...(prepare ? { prepare: finished([prepareInput, prepare]) } : {}),
+      ...prepareTime,
       ...(shell ? { shell: finished([shellInput, shell]) } : {}),
       ...routing,
       ...storageOf(context, [...new Set(mounts.map(({ volume }) => volume))], settings),

@@ -2,57 +2,105 @@ export interface Requests {
   readonly requests: number;
   /** Answers with a status of 500 or more. */
   readonly errors: number;
+  /** Those of them with status 504. */
+  readonly timeouts: number;
+  /** Answers with a status below 400. */
+  readonly accepted: number;
+  /** Answers with a status of 4xx to a kind of request that has been accepted before. A scanner causes none. */
+  readonly refused: number;
 }
 
+type Counts = { -readonly [Name in keyof Requests]: number };
+
 const keptSeconds = 600;
+const mostKinds = 1_000;
+const mostKindLength = 200;
+/** Limits the work for a busy app. Its frequent kinds are among these anyway. */
+const samplesPerSecond = 50;
+/** The client has caused these by being too slow or too fast, or by leaving. */
+const clientStatuses = [408, 429, 499];
+
+function noCounts(): Counts {
+  return { requests: 0, errors: 0, timeouts: 0, accepted: 0, refused: 0 };
+}
 
 /** The requests of one process: totals, and each of the last 600 seconds. */
 export class RequestCounts {
   requests = 0;
   errors = 0;
   timeMs = 0;
-  readonly #seconds = new Map<number, { requests: number; errors: number }>();
+  readonly #seconds = new Map<number, Counts>();
+  /** The kinds of requests that were accepted, the most recent last. */
+  readonly #kinds = new Set<string>();
 
-  add(second: number, status: number, timeMs: number): void {
-    const errors = status >= 500 ? 1 : 0;
+  /** `kindOf` returns the same text for similar requests, or null if the request is unknown. */
+  add(second: number, status: number, timeMs: number, kindOf: () => string | null): void {
+    const bucket = this.#seconds.get(second) ?? this.#newBucket(second);
     this.requests += 1;
-    this.errors += errors;
+    bucket.requests += 1;
     // The lifetime of a WebSocket is not a response time.
     if (status !== 101) this.timeMs += timeMs;
-    const bucket = this.#seconds.get(second);
-    if (bucket !== undefined) {
-      bucket.requests += 1;
-      bucket.errors += errors;
-      return;
-    }
-    this.#seconds.set(second, { requests: 1, errors });
-    for (const oldest of this.#seconds.keys()) {
-      if (Math.abs(second - oldest) <= keptSeconds) break;
-      this.#seconds.delete(oldest);
-    }
+    if (status >= 500) {
+      this.errors += 1;
+      bucket.errors += 1;
+      if (status === 504) bucket.timeouts += 1;
+    } else if (status < 400) {
+      bucket.accepted += 1;
+      if (bucket.accepted <= samplesPerSecond) this.#remember(kindOf());
+    } else if (!clientStatuses.includes(status) && this.#kinds.has(kindOf() ?? '')) bucket.refused += 1;
   }
 
   /** A second belongs to the interval in which it begins, so adjacent intervals count nothing twice. */
   between(fromMs: number, toMs: number): Requests {
-    const sum = { requests: 0, errors: 0 };
-    for (const [second, { requests, errors }] of this.#seconds) {
+    const sum = noCounts();
+    const names = Object.keys(sum) as readonly (keyof Counts)[];
+    for (const [second, counts] of this.#seconds) {
       if (second * 1000 < fromMs || second * 1000 >= toMs) continue;
-      sum.requests += requests;
-      sum.errors += errors;
+      for (const name of names) sum[name] += counts[name];
     }
     return sum;
   }
+
+  #newBucket(second: number): Counts {
+    const bucket = noCounts();
+    this.#seconds.set(second, bucket);
+    for (const oldest of this.#seconds.keys()) {
+      if (Math.abs(second - oldest) <= keptSeconds) break;
+      this.#seconds.delete(oldest);
+    }
+    return bucket;
+  }
+
+  #remember(kind: string | null): void {
+    if (kind === null) return;
+    this.#kinds.delete(kind);
+    // A part of a string would keep the whole piece of the log in memory.
+    this.#kinds.add(Buffer.from(kind).toString());
+    const [oldest = ''] = this.#kinds;
+    if (this.#kinds.size > mostKinds) this.#kinds.delete(oldest);
+  }
 }
 
-/** Counts lines that begin with `TIME PROCESS STATUS DURATION`, both times in seconds. Ignores other processes. */
+/**
+ * Counts lines that begin with `TIME PROCESS STATUS DURATION`, both times in seconds. Ignores other processes. Refusals
+ * are counted only if `CLIENT HOST "METHOD PATH` follows.
+ */
 export function countLines(text: string, byProcess: ReadonlyMap<string, RequestCounts>): void {
   const fields = /(\d+)\.\d+ (\S+) (\d+) (\d+\.\d+)/y;
+  const request = / \S+ (\S+) "(\S+ [^\s?"]+)/y;
+  const kindOf = (): string | null => {
+    request.lastIndex = fields.lastIndex;
+    const [, host, target] = request.exec(text) ?? [];
+    // Pages that differ only in an id are of one kind.
+    return target ? `${host} ${target.slice(0, mostKindLength).replace(/[\da-f-]{16,}|\d+/g, '0')}` : null;
+  };
   let start = 0;
   do {
     fields.lastIndex = start;
     const found = fields.exec(text);
     if (found !== null) {
-      byProcess.get(found[2] ?? '')?.add(Number(found[1]), Number(found[3]), Math.round(Number(found[4]) * 1000));
+      const timeMs = Math.round(Number(found[4]) * 1000);
+      byProcess.get(found[2] ?? '')?.add(Number(found[1]), Number(found[3]), timeMs, kindOf);
     }
     start = text.indexOf('\n', start) + 1;
   } while (start > 0);

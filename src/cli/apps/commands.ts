@@ -19,7 +19,7 @@ function forApp(name: string, description: string): Command {
     .argument('[app]', 'name of the app (default: that of the project folder)');
 }
 
-function exitStatus(done: string, partly?: string): NonNullable<CommandNotes['exitStatus']> {
+export function exitStatus(done: string, partly?: string): NonNullable<CommandNotes['exitStatus']> {
   return [
     ['0', done],
     ['1', 'not done'],

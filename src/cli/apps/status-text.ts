@@ -36,6 +36,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
     update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
     ...app.certificates.filter(({ notAfter, problem }) => notAfter === null || problem !== null).map(certificateText),
     ...app.warnings,
+    ...processes.flatMap(checkAnswerLines),
     ...(app.hints ?? []),
   ].filter((note) => typeof note === 'string');
   return [
@@ -51,6 +52,20 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
     ]),
     ...notes.map((note) => `  ${note}`),
     ...processes.flatMap((each) => shortfallLines(name, each, usage)),
+  ];
+}
+
+/** Says that a check passes although the program redirects or refuses it. */
+export function checkAnswerLines({ name, checkAnswer }: ProcessView): readonly string[] {
+  if (checkAnswer === undefined) return [];
+  const { path, status, location } = checkAnswer;
+  const [answer, doubt] =
+    status < 400
+      ? [`a redirect (${status})${location === undefined ? '' : ` to ${location}`}`, 'The check does not follow it']
+      : [`status ${status}`, 'Visitors may be refused too'];
+  return [
+    `${name} answers its check GET ${path} with ${answer}. ${doubt}. ` +
+      `Set check to a path that answers 200, or confirm the answer with check: {path: ${JSON.stringify(path)}, status: ${status}}.`,
   ];
 }
 
@@ -105,12 +120,23 @@ function figure(value: number): string {
   return value.toFixed(value > 0 && value < 10 ? 1 : 0);
 }
 
-function jobText({ running, last, next }: JobView, now: number): string {
+function jobText({ running, last, next, timezone }: JobView, now: number): string {
   const before =
     last === null
       ? 'has not run yet'
       : `last ${clockText(last.start, now)}, ${formatDuration(last.end - last.start)}, ${last.ok ? 'done' : last.text}`;
-  return `${running ? 'runs now' : before}${next === null ? '' : `   next ${clockText(next, now)}`}`;
+  return `${running ? 'runs now' : before}${next === null ? '' : `   next ${clockText(next, now)}${zoneText(next, timezone)}`}`;
+}
+
+/** The other times are those of this machine, so the time in the job's own zone follows. */
+function zoneText(ms: number, timeZone: string | undefined): string {
+  if (timeZone === undefined) return '';
+  try {
+    return ` (${new Date(ms).toLocaleTimeString('en-GB', { timeZone, timeStyle: 'short' })} in ${timeZone})`;
+  } catch {
+    // This Node.js is older than that of the leader.
+    return '';
+  }
 }
 
 /** Local time, with the date if it is a day or more away. */

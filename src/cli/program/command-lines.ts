@@ -54,6 +54,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../apps/volume/command.ts')).volumeCommand();
     case 'remove':
       return (await import('../apps/commands.ts')).removeCommand();
+    case 'delegate':
+      return (await import('../apps/delegate.ts')).delegateCommand();
     case 'certificate':
       return (await import('../apps/commands.ts')).certificateCommand();
     case 'vagga':

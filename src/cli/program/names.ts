@@ -14,6 +14,7 @@ const apps = {
   move: 'start a process on another host, without the data of its volumes',
   volume: 'list, restore, export, import, rename and remove volumes',
   remove: 'stop an app and free its names',
+  delegate: 'let another app claim a path of a domain',
   certificate: 'list certificates; install or remove your own',
 } as const;
 

@@ -35,10 +35,11 @@ export function actionRoutes(
         return problem(400, 'Idempotency-Key: 1 to 255 visible ASCII characters');
       }
       const sender = { principal, address };
-      const reply = await verwalter.act({ value: body as Json, wait, deadlineMs, sender, idempotencyKey });
+      const value = withSenderRoles(request, verwalter.schedule()?.data);
+      const reply = await verwalter.act({ value, wait, deadlineMs, sender, idempotencyKey });
       if (!('leader' in reply)) return replyOf(reply.status, reply.value, reply.id);
       if (others === null) return { status: 307, location: `http://${reply.leader}${path}` };
-      return others.askLeader(path, request, deadlineMs) ?? noLeader;
+      return others.askLeader(path, { ...request, body: value }, deadlineMs) ?? noLeader;
     },
   });
   const more = '?deadline=SECONDS, header Idempotency-Key';
@@ -71,8 +72,21 @@ export function deadlineOf({ query, deadline }: Pick<HttpRequest, 'query' | 'dea
 function adminProblem({ grant, body }: HttpRequest, schedule: unknown): string | null {
   const role = isObject(body) && isObject(body.button) ? body.button.role : null;
   if ((role !== 'hosts' && role !== 'router') || grant === undefined || grant.role === 'admin') return null;
-  const mayBeIncluded = !isObject(schedule) || (isObject(schedule.state) && 'stellwerk/apps' in schedule.state);
-  return mayBeIncluded ? `the role ${role} needs an administrator’s token` : null;
+  return mayRunApps(schedule) ? `the role ${role} needs an administrator’s token` : null;
+}
+
+function mayRunApps(schedule: unknown): boolean {
+  return !isObject(schedule) || (isObject(schedule.state) && 'stellwerk/apps' in schedule.state);
+}
+
+/**
+ * A release can claim addresses of other apps, so stellwerk/apps must know on which apps its sender may act. A limited
+ * token cannot send this field itself. The agent that has checked the token adds it, and the leader keeps it.
+ */
+function withSenderRoles({ grant, body, passedOn }: HttpRequest, schedule: unknown): Json {
+  if (passedOn === true || !isObject(body) || !isObject(body.button)) return body as Json;
+  const claims = ['deploy', 'plan', 'rollback'].includes(String(body.button.action));
+  return claims && mayRunApps(schedule) ? { ...body, sender_roles: grant?.schedulerRoles ?? 'all' } : body;
 }
 
 /** A token limited to certain roles may only send buttons of those roles. */

@@ -3,6 +3,7 @@ import { emptyRecord, type Json, type JsonObject } from '../../base/json.ts';
 import type { ParentMeta, QueuedAction, RoundReason } from '../decide/state.ts';
 import type { Member, Peers } from '../ports.ts';
 import type { Schedule } from '../schedule/schedule.ts';
+import { timezonesFor } from './timezones.ts';
 
 export interface InputParts {
   readonly nowMs: number;
@@ -59,6 +60,11 @@ export function schedulerInput(parts: InputParts): JsonObject {
   if (Object.keys(images).length > 0) input.images = images;
   if (parts.hosts !== undefined) input.hosts = parts.hosts;
   if (parts.datacenters !== undefined) input.datacenters = parts.datacenters;
+  const timezones = timezonesFor(
+    parts.parents.map(({ data }) => data),
+    parts.nowMs,
+  );
+  if (timezones !== undefined) input.timezones = timezones;
   // Uses the known hashes of the parents, because their data is most of the input.
   input.seed = seedOf({ ...input, parents: parts.parents.map((parent) => parent.hash) });
   return input;

@@ -1,6 +1,7 @@
 import actions from '../../apps/policy/apps/actions.lua';
 import after from '../../apps/policy/apps/after.lua';
 import copies from '../../apps/policy/apps/copies.lua';
+import domains from '../../apps/policy/apps/domains.lua';
 import doors from '../../apps/policy/apps/doors.lua';
 import failover from '../../apps/policy/apps/failover.lua';
 import handover from '../../apps/policy/apps/handover.lua';
@@ -58,6 +59,7 @@ const appSteps = {
   actions,
   after,
   copies,
+  domains,
   doors,
   failover,
   handover,

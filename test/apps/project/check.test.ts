@@ -15,6 +15,30 @@ async function webOf(config: object, keys = '', outdatedHosts: readonly string[]
   return { ...content.processes.web!, warnings, plan };
 }
 
+describe('a check of a path', () => {
+  it.each([
+    ['/up', { check: '/up', checkRouted: true, preferredPort: 8080 }],
+    ['{status: 401}', { check: '/', checkStatus: ['401'] }],
+    ['{path: /up, status: [2XX, 302], timeout: 20s}', { checkStatus: ['2xx', '302'], checkTimeoutMs: 20_000 }],
+  ])('is read from %s', async (check, fields) => {
+    expect(await webOf({}, `check: ${check}`)).toMatchObject(fields);
+  });
+
+  it.each([
+    ['{path: /, status: 99}', [], /:2:\d+: check.status: "99"; expected a status/],
+    ['{path: up}', [], /:2:\d+: check.path: "up"; expected a path/],
+    ['{status: []}', [], /check.status: expected 1 to 100 statuses/],
+    ['{status: 200}', ['web2'], /check: status or timeout needs a newer version of Stellwerk on web2/],
+  ])('refuses %s with the outdated hosts %j', async (check, hosts, text) => {
+    await expect(webOf({}, `check: ${check}`, hosts)).rejects.toThrow(text);
+  });
+
+  it('stays that of version 0.2.0 while a host has this version', async () => {
+    const { checkRouted, preferredPort } = await webOf({}, 'check: /up', ['web2']);
+    expect([checkRouted, preferredPort]).toEqual([undefined, undefined]);
+  });
+});
+
 describe('a check by command', () => {
   it.each([
     ['{run: ready -q}', { words: ['/bin/ready', '-q'], intervalMs: 10_000, timeoutMs: 5_000, retries: 3 }],

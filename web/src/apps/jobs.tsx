@@ -12,7 +12,14 @@ export function Jobs({ jobs, now }: { jobs: readonly JobView[]; now: number }) {
       keyOf={({ name }) => name}
       columns={[
         { title: 'Job', cell: ({ name }) => name },
-        { title: 'Schedule (UTC)', cell: ({ at }) => <code>{at}</code> },
+        {
+          title: 'Schedule',
+          cell: ({ at, timezone = 'UTC' }) => (
+            <span>
+              <code>{at}</code> {timezone}
+            </span>
+          ),
+        },
         { title: 'Next run', cell: (job) => <NextRun job={job} now={now} /> },
         { title: 'Last run', kind: 'text', cell: (job) => <LastRun job={job} now={now} /> },
       ]}

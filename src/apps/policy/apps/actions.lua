@@ -1,4 +1,5 @@
 --- Applies the buttons of apps and of the role `hosts`. A handler returns its answer; an `error` has changed nothing.
+local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
@@ -47,16 +48,17 @@ local function process_of(app, name)
   return nil, refusal('%s has no process %s. It has: %s.', app.name, tostring(name), next(processes) and table.concat(func.keys(processes), ', ') or 'none')
 end
 
-local function admit(round, app, spec)
+--- Returns a refusal, or nil and the addresses that the release takes from other apps.
+local function admit(round, app, spec, sender)
   if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end
-  local problem = plan.of(round, app, spec, 0).refusal
-  if problem then return { error = problem } end
+  local planned = plan.of(round, app, spec, 0, sender)
+  if planned.refusal then return { error = planned.refusal } end
   for _, image in ipairs(releases.images(spec)) do
     if #func.filter(round.host_list, function(host) return round:has_image(host, app, image) end) == 0 then
       return not_yet('No host has the image /apps/%s/%s.', app.name, image)
     end
   end
-  return nil
+  return nil, planned.takes
 end
 
 --- The answer for a release that serves or is being deployed, so that a command can repeat its action.
@@ -68,31 +70,31 @@ end
 
 local of_app = {}
 
-function of_app.deploy(round, app, button)
+function of_app.deploy(round, app, button, sender)
   local wish = button.release
-  if repeated(app, wish) then return repeated(app, wish) end
+  -- The same release can take addresses that it did not take before.
+  local is_known = not button.takeFrom or (releases.update(app) or {}).takes
+  if is_known and repeated(app, wish) then return repeated(app, wish) end
   local serving = releases.find(app, app.release)
   if serving and serving.id == wish then wish = serving.number end
-  local spec, refused
+  local spec, refused, takes
   if type(wish) == 'string' then
     spec, refused = releases.file(round, app.name, wish), not_yet('The leader does not have /releases/%s/%s.', app.name, wish)
   else
     spec, refused = kept_release(round, app, wish)
   end
-  if spec then refused = admit(round, app, spec) end
+  if spec then refused, takes = admit(round, app, spec, sender) end
   if refused then return refused end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec).number or wish
   local unused = leftovers.unused(app, spec)
   app.removed = nil
   leftovers.adopt(round, app, spec)
-  return {
-    release = number,
-    update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release).id,
-    unused = unused[1] and unused,
-  }
+  local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release)
+  update.takes = domains.takings(round, app, takes or {})
+  return { release = number, update = update.id, unused = unused[1] and unused }
 end
 
-function of_app.rollback(round, app, button)
+function of_app.rollback(round, app, button, sender)
   local update = releases.update(app)
   -- While a rollback runs, another one without a number is a repetition.
   local number = button.to or update and (update.careful and update.from or not update.careful and update.release)
@@ -100,7 +102,7 @@ function of_app.rollback(round, app, button)
   if not number then return refusal('%s has no earlier release that has served.', app.name) end
   if repeated(app, number) and (not button.withData or saving.is_repeated(app.updates[1], button.token)) then return repeated(app, number) end
   local spec, refused = kept_release(round, app, number)
-  refused = refused or admit(round, app, spec)
+  refused = refused or admit(round, app, spec, { roles = sender.roles })
   if refused then return refused end
   if not releases.find(app, number).served then return refusal('r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
   local unused = leftovers.unused(app, spec)
@@ -165,10 +167,11 @@ function of_app.remove(round, app, button)
   for volume, name in pairs(button.volumes and app.volumes or {}) do app.volumes[volume] = round.hosts[name] and name end
   updates.cancel(round, app, nil)
   app.removed, app.release, app.previous, app.since, app.paused, app.old_files = nil, nil, nil, nil, nil, nil
-  app.removing, app.wipe, app.scaled = true, button.volumes == true or nil, {}
+  app.removing, app.wipe, app.scaled, app.delegated = true, button.volumes == true or nil, {}, nil
   return {}
 end
 
+of_app.delegate = domains.delegate
 of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
 of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
 
@@ -224,7 +227,8 @@ end
 --- The volumes of a removed app remain.
 local of_removed_app = { remove = true, move = true, survey = true, ['rename-volume'] = true, ['remove-volume'] = true, ['reinstate-volume'] = true }
 
-local function on_app(round, name, button)
+local function on_app(round, name, button, roles)
+  local sender = { roles = roles, take_from = button.takeFrom }
   local app, action = round.apps[name] or new_app(name), button.action
   if app.removed then
     local parent = (round.input.parents or {})[1]
@@ -238,9 +242,9 @@ local function on_app(round, name, button)
       return of_app[action or ''] and refusal('There is no app %s.', name)
     end
   end
-  if action == 'plan' then return plan.of(round, app, button.release, tonumber(button.bytes or 0) or 0) end
+  if action == 'plan' then return plan.of(round, app, button.release, tonumber(button.bytes or 0) or 0, sender) end
   if not of_app[action or ''] then return refusal('An app has no action %s.', tostring(action)) end
-  local answer = of_app[action](round, app, button)
+  local answer = of_app[action](round, app, button, sender)
   if not answer.error then
     round.apps[name], app.revision, app.changed = app, app.revision + 1, math.max(round.now, app.changed + 1)
     answer.revision = app.revision
@@ -253,7 +257,8 @@ function actions.apply(round)
   local answers = {}
   for role, pressed in pairs((toolbox.split_actions(round.input.actions))) do
     for _, each in ipairs(pressed) do
-      if role == 'hosts' then answers[each.id] = on_hosts(round, each.button) else answers[each.id] = on_app(round, role, each.button) end
+      local roles = round.input.actions[each.id].sender_roles
+      if role == 'hosts' then answers[each.id] = on_hosts(round, each.button) else answers[each.id] = on_app(round, role, each.button, roles) end
     end
   end
   return answers

@@ -155,6 +155,7 @@ function instances.observe(round, app)
       is_gone = not facts and instance.stopping and host.facts.applied.roles >= instance.stopping.serial
       facts = facts or {}
       instance.ready, instance.port, instance.detail = facts.ready, facts.port, facts.detail
+      instance.target = instance.target or facts.target
       instance.failing = facts.failing and (instance.failing or round.now) or nil
       instance.was_ready, instance.finished = instance.was_ready or facts.ready, facts.finished
     end

@@ -45,7 +45,7 @@ end
 --- The result of a one-off that has exceeded its time. The limit also applies after its update has been superseded.
 local function overdue(round, app, instance)
   local limit_ms = instance.kind == 'once' and not instance.pending and instances.program(app, instance).update.readyWithinMs
-  return limit_ms and round:reached(instance.since + limit_ms) and { ok = false, text = ('has not ended within %g s'):format(limit_ms / 1000) } or nil
+  return limit_ms and round:reached(instance.since + limit_ms) and { ok = false, text = ('has not ended within %g s (limit: update.ready-within)'):format(limit_ms / 1000) } or nil
 end
 
 --- Whether a one-off has not started, and its update has failed or has been superseded.
@@ -78,6 +78,15 @@ local function follow(round, app, instance)
   end
 end
 
+--- Adds the time zones of the release's jobs to a set, and returns it.
+function jobs.add_zones(spec, zones)
+  for _, program in pairs(spec.jobs) do
+    local zone = cron.split(program.at)
+    if zone then zones[zone] = true end
+  end
+  return zones
+end
+
 function jobs.step(round, app)
   for _, instance in pairs(app.instances) do
     if instance.kind and not instance.leaving then follow(round, app, instance) end
@@ -86,11 +95,11 @@ function jobs.step(round, app)
   app.jobs = {}
   for name, program in pairs(app.release and releases.spec(app, app.release).jobs or {}) do
     local job = before[name] or {}
-    local timer, is_due = cron.step(job.timer, program.at, round.now)
+    local timer, is_due = cron.step(job.timer, program.at, round.now, round.input.timezones)
     job.unplaced = nil
     if is_due and not jobs.running(app, name) then
       local started, reasons = jobs.start(round, app, 'job', name, app.release)
-      if started then timer = cron.step(nil, program.at, round.now) else job.unplaced = reasons end
+      if started then timer = cron.step(nil, program.at, round.now, round.input.timezones) else job.unplaced = reasons end
     end
     if timer.next then round:reached(timer.next) end
     job.timer, app.jobs[name] = timer, job

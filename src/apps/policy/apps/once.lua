@@ -137,7 +137,9 @@ local function step(round, app, update, goals, name)
       if not limit_ms then return { failure = ('%s: %s'):format(name, obstacle) } end
       run.waits_for, run.since = obstacle, run.waits_for == obstacle and run.since or round.now
       if limit_ms < math.huge and round:reached(run.since + limit_ms) then
-        return { failure = ('%s has waited %.0f minutes for %s'):format(name, limit_ms / 60000, obstacle) }
+        local limited = goals[obstacle] and obstacle or name
+        local key = limit_ms > wait_ms and (' (limit: 10 minutes plus update.ready-within of %s)'):format(limited) or ''
+        return { failure = ('%s has waited %.0f minutes for %s%s'):format(name, limit_ms / 60000, obstacle, key) }
       end
       return { text = 'waits for ' .. obstacle }
     end

@@ -1,13 +1,16 @@
 --- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
+local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
 local failover = require 'stellwerk/apps/failover'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
+local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
 local leftovers = require 'stellwerk/apps/leftovers'
 local once = require 'stellwerk/apps/once'
 local naming = require 'stellwerk/apps/naming'
 local place = require 'stellwerk/apps/place'
+local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
 local secrets = require 'stellwerk/apps/secrets'
@@ -18,6 +21,8 @@ local plan = {}
 
 --- All releases in use are part of the schedule, which has a size limit.
 local most_bytes = 256 << 10
+--- The leader computes the offsets of each zone.
+local most_zones = 30
 
 local function door_problem(round, spec)
   local count = #func.keys(spec.processes)
@@ -101,27 +106,34 @@ local function with_existing(round, app, spec, warnings)
   return planned, refusal
 end
 
---- Returns `{ [refusal], release, urls, processes, warnings, unused }`. `bytes` is the size of the new images.
-function plan.of(round, app, spec, bytes)
+--- Returns `{ [refusal], release, urls, processes, warnings, unused, [takes] }`. `bytes` is the size of the new images.
+-- apps/domains describes `sender`.
+function plan.of(round, app, spec, bytes, sender)
   local result = { release = app.numbered + 1, urls = json.array {}, processes = json.array {}, warnings = json.array {} }
   local invalid = shape.problem(spec)
   if invalid then
     result.refusal = ('The release is invalid at "%s".'):format(invalid)
   elseif #json.encode(spec) > most_bytes then
     result.refusal = ('The settings and secrets of a release may have at most %d KiB.'):format(most_bytes >> 10)
+  elseif #func.keys(jobs.add_zones(spec, {})) > most_zones then
+    result.refusal = ('The jobs of a release may have at most %d time zones.'):format(most_zones)
   elseif round.host_count == 0 then
     result.refusal = 'No host is set up for apps. Run stellwerk setup on each host.'
   elseif app.removing then
     result.refusal = app.name .. ' is being removed. Try again when that is complete.'
   else
-    result.urls = json.array(router.urls(round, app, spec))
+    local addresses = domains.admit(round, app, spec, sender)
+    for _, text in ipairs(addresses.warnings) do table.insert(result.warnings, text) end
+    result.takes = next(addresses.takes) and addresses.takes or nil
+    result.urls = json.array(router.urls(round, app, spec, addresses.takes))
     result.unused = json.array(leftovers.unused(app, spec))
     -- Commands of version 0.2.0 print only the warnings.
     for _, text in ipairs(result.unused) do table.insert(result.warnings, text) end
     local planned, ambiguity = with_existing(round, app, spec, result.warnings)
     local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)
-    result.refusal = secrets.refusal(app.name, spec) or naming.problem(app, spec) or router.conflict(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place
+    result.refusal = secrets.refusal(app.name, spec) or naming.problem(app, spec) or addresses.refusal or publish.conflict(round, app, spec)
+      or door_problem(round, spec) or ambiguity or separation or no_place
       or failover.refusal(round, spec) or one_off_problem(round, app, spec) or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
   end
   return result

@@ -173,7 +173,33 @@ local function listens(goal, all, before)
   return before and before.listens
 end
 
---- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy, successor, listens] }` by process.
+--- Whether all instances that stay belong to the serving release.
+local function is_settled(app) return (releases.update(app) or { phase = 'serve' }).phase == 'serve' end
+
+--- The port of the ready instances, or of the last ones. During an update, new instances are compared with it.
+local function detected_port(app, goal, all, before)
+  if goal.program.port ~= 'find' then return nil end
+  for _, instance in ipairs(is_settled(app) and all or {}) do
+    if instance.ready and instance.port and not instance.leaving then return instance.port end
+  end
+  return before and before.port
+end
+
+--- The answer of the serving instances to their check. If they differ, the highest status counts.
+local function usual_answer(round, app, goal, all, before)
+  if not is_settled(app) then return before and before.answer end
+  if goal.program.check:sub(1, 1) ~= '/' then return nil end
+  local answer
+  for _, instance in ipairs(all) do
+    local facts = instance.ready and not instance.leaving and instances.facts(round, app, instance) or {}
+    if facts.status and facts.status > (answer and answer.status or 0) then
+      answer = { status = facts.status, location = facts.location, routed = instances.program(app, instance).checkRouted }
+    end
+  end
+  return answer or before and before.answer
+end
+
+--- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy, successor, listens, port, answer] }` by process.
 function replace.step(round, app)
   local goals, by_process = wanted.goals(round, app), {}
   for _, instance in pairs(app.instances) do
@@ -207,6 +233,7 @@ function replace.step(round, app)
     local has_no_room = report.unplaced and not report.lacks_image and group.leaving == 0
     report.busy = lacks and not has_no_room or nil
     report.outdated = #group.outdated > count_of(group.outdated, 'lost') or nil
+    report.port, report.answer = detected_port(app, goal, all, before[name]), usual_answer(round, app, goal, all, before[name])
     app.processes[name] = report
   end
 end

@@ -1,8 +1,10 @@
 --- Turns the state into a schedule: a role for each app with the process configs of lithos, the router, and the reasons.
+local cron = require 'stellwerk/cron'
 local doors = require 'stellwerk/apps/doors'
 local explain = require 'stellwerk/explain'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
+local jobs = require 'stellwerk/apps/jobs'
 local releases = require 'stellwerk/apps/releases'
 local rounds = require 'stellwerk/apps/round'
 local router = require 'stellwerk/apps/router'
@@ -59,7 +61,7 @@ local function process_config(round, app, instance)
     aliases = aliases_of(app, instance),
     restart = not instance.kind and program.restart or nil,
     volumes = volumes.expected(app, program, spec),
-    door = has_door and { port = app.doors[instance.process], target = tonumber(program.port), drain = program.update.drainMs / 1000 } or nil,
+    door = has_door and { port = app.doors[instance.process], target = tonumber(program.port) or instance.target, drain = program.update.drainMs / 1000 } or nil,
   }
 end
 
@@ -87,9 +89,12 @@ function roles.schedule(round)
       schedule.nodes[name] = { roles = { router = { drained = round.hosts[name].drained and true } } }
     end
   end
+  local zones = {}
   for _, app in pairs(round.apps) do
     if not app.removed then add_app(round, app, schedule, why) end
+    for _, spec in pairs(app.specs) do jobs.add_zones(spec, zones) end
   end
+  schedule.state[cron.key] = next(zones) and { timezones = zones } or nil
   for name, node in pairs(schedule.nodes) do node.machine_id = round.hosts[name].id end
   schedule.explain, schedule.changes = why:result(), round.changes[1] and round.changes
   return schedule
@@ -116,7 +121,7 @@ function roles.others(input)
       for _, each in ipairs(role_tables(rest)) do
         for _, name in ipairs(func.filter(func.keys(each), is_own)) do each[name] = nil end
       end
-      if state then rest.state[rounds.key] = nil end
+      if state then rest.state[rounds.key], rest.state[cron.key] = nil, nil end
       rest.changes = nil
       for _, node in pairs(state and rest.nodes or {}) do node.machine_id = nil end
       return { schedule = rest }

@@ -81,6 +81,7 @@ function rounds.begin(input)
     host_count = count,
     last_serial = state.serial,
     changes = {},
+    takers = {},
   }, round)
 end
 

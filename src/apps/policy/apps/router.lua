@@ -1,66 +1,22 @@
 --- Maps domains and paths to doors and static files. The result is the role `router`.
-local publish = require 'stellwerk/apps/publish'
-local releases = require 'stellwerk/apps/releases'
+local domains = require 'stellwerk/apps/domains'
 local router = {}
 
-local all_names = '_'
+local all_names, domain_of, address, claims, specs_of = domains.all_names, domains.of, domains.address, domains.claims, domains.specs_of
 
-local function domain_of(round, app, route) return route.domain or round.state.domain and app.name .. '.' .. round.state.domain or all_names end
-
-local function address(domain, path) return path == '/' and domain or domain .. path end
-
---- What the release claims: a list of `{ domain, path, [process] }`, or `{ domain, redirect }`.
-local function claims(round, app, spec)
-  local found = {}
-  for _, route in ipairs(spec.routes) do
-    local domain = domain_of(round, app, route)
-    for path in pairs(spec.static) do found[#found + 1] = { domain = domain, path = path } end
-    if route.process then found[#found + 1] = { domain = domain, path = route.path, process = route.process } end
-  end
-  local first = spec.routes[1]
-  for _, domain in ipairs(first and spec.redirects or {}) do
-    found[#found + 1] = { domain = domain, redirect = address(domain_of(round, app, first), first.path) }
-  end
-  return found
-end
-
---- The release that serves, then the one that is being deployed.
-local function specs_of(app)
-  local update, specs = releases.update(app), { releases.spec(app, app.release) }
-  if update and update.release ~= app.release then specs[#specs + 1] = releases.spec(app, update.release) end
-  return specs
-end
-
-function router.urls(round, app, spec)
+--- Omits the addresses that have moved to other apps, unless they are among `takes`.
+function router.urls(round, app, spec, takes)
   local urls, host, port = {}, nil, nil
   for name, known in pairs(#spec.routes > 0 and round.state.hosts or {}) do
     if known.router then host, port = name, known.router break end
   end
-  for index, route in ipairs(host and spec.routes or {}) do
+  for _, route in ipairs(host and spec.routes or {}) do
     local domain = domain_of(round, app, route)
-    urls[index] = 'http://' .. address((domain == all_names and host or domain) .. (port == 80 and '' or ':' .. port), route.path)
-  end
-  return urls
-end
-
---- Why the release cannot have its addresses, or nil.
-function router.conflict(round, app, spec)
-  local own = claims(round, app, spec)
-  for name, other in pairs(round.apps) do
-    for _, other_spec in ipairs(name ~= app.name and specs_of(other) or {}) do
-      for _, theirs in ipairs(claims(round, other, other_spec)) do
-        for _, claim in ipairs(own) do
-          if claim.domain == theirs.domain and (claim.path == theirs.path or claim.redirect or theirs.redirect) then
-            if claim.domain == all_names then
-              return ('The app %s answers for all names. Set http in stellwerk.yaml, or run stellwerk setup --domain NAME.'):format(name)
-            end
-            return ('%s belongs to the app %s. Choose another name in stellwerk.yaml.'):format(address(claim.domain, claim.path or '/'), name)
-          end
-        end
-      end
+    if (takes or {})[address(domain, route.path)] or not domains.taker_of(round, app, { domain = domain, path = route.path }) then
+      urls[#urls + 1] = 'http://' .. address((domain == all_names and host or domain) .. (port == 80 and '' or ':' .. port), route.path)
     end
   end
-  return publish.conflict(round, app, spec)
+  return urls
 end
 
 --- A process that has passed its volume on cannot answer any more. Its successor gets the requests if it has the route.

@@ -1,5 +1,6 @@
 --- Takes an app from one release to another, or back. The phases are backing, prepare, once, first, switch, watch, rest
 -- and serve. This step only changes the phase. apps/wanted derives the instances from it.
+local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
@@ -15,7 +16,7 @@ local verdict = require 'stellwerk/apps/verdict'
 local wanted = require 'stellwerk/apps/wanted'
 local updates = {}
 
-local prepare_ms, serve_ms, back_ms, old_files_ms = 600000, 30000, 120000, 3600000
+local usual_prepare_ms, serve_ms, back_ms, old_files_ms = 600000, 30000, 120000, 3600000
 local kept_updates = 3
 
 --- Sets the text of the current step. A phase without a text has no step.
@@ -32,7 +33,7 @@ local function enter(round, update, phase)
 end
 
 local function finish(round, app, update, outcome)
-  update.outcome, update.mark, update.unready, update.once, update.saving = outcome, nil, nil, nil, nil
+  update.outcome, update.mark, update.unready, update.once, update.saving, update.takes = outcome, nil, nil, nil, nil, nil
   releases.find(app, update.release).outcome = outcome
   round:note(app, ('r%d %s'):format(update.release, outcome))
   return enter(round, update, nil)
@@ -104,9 +105,10 @@ end
 
 function phases.prepare(round, app, update)
   local instance = app.instances[update.job or '']
-  if round:reached(update.entered + prepare_ms) and not (instance and instance.result) then
+  local limit_ms = releases.spec(app, update.release).prepareWithinMs or usual_prepare_ms
+  if round:reached(update.entered + limit_ms) and not (instance and instance.result) then
     if instance then instances.retire(round, app, instance) end
-    return fail(round, app, update, 'prepare', 'has not ended within 10 minutes', instance)
+    return fail(round, app, update, 'prepare', ('has not ended within %g s (limit: prepare-within)'):format(limit_ms / 1000), instance)
   end
   if not instance then
     if jobs.running(app, 'prepare') then return show(update, 'prepare', 'waits for that of an earlier release') end
@@ -150,6 +152,7 @@ function phases.rest(round, app, update)
     app.old_files = { image = old.image, static = old.static, expires = round.now + old_files_ms }
   end
   app.release, update.mark = update.release, round:mark()
+  domains.take(round, app, update)
   return enter(round, update, 'serve')
 end
 

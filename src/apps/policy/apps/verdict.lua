@@ -8,8 +8,10 @@ local verdict = {}
 
 local ends_at_start, ends_in_watch, unready_ms = 3, 2, 5000
 local least_requests, most_rise = 20, 0.02
+--- Refusals fail an update if they exceed the expected number by this many, and by this many standard deviations.
+local least_refusals, refusal_deviations = 5, 4
 local image_ms, stop_ms = 600000, 30000
---- How long an update waits for a process that `after` names, if no limit of that process applies.
+--- The least time that an update waits for a process that `after` names, if no limit of that process applies.
 local after_ms = 600000
 
 --- The goals that the update has changed so far, each with its `instances`.
@@ -61,17 +63,20 @@ local function of_goal(round, app, update, goal, is_judged)
       ready = ready + 1
     elseif instance.waits_for then
       awaited = instance.waits_for
-      if not is_judged[awaited] and round:reached(since + after_ms) then
-        return { failure = ('%s has waited 10 minutes for %s, which is not ready'):format(goal.name, awaited) }
+      if not is_judged[awaited] and round:reached(since + math.max(after_ms, limits.readyWithinMs)) then
+        local text = '%s has waited %.0f minutes for %s, which is not ready (limit: update.ready-within of %s, at least 10 minutes)'
+        return { failure = text:format(goal.name, math.max(after_ms, limits.readyWithinMs) / 60000, awaited, goal.name) }
       end
     elseif round:reached(since + limits.readyWithinMs) then
-      return failure(instance, ('is not ready after %g s: it %s'):format(limits.readyWithinMs / 1000, instance.detail or 'has not started'))
+      local text = 'is not ready after %g s: it %s (limit: update.ready-within)'
+      return failure(instance, text:format(limits.readyWithinMs / 1000, instance.detail or 'has not started'))
     end
   end
   local is_complete = ready > 0 and goal.is_canary or (ready > 0 or goal.count == 0) and not report.busy and not goal.has_old
   local patience = report.lacks_image and image_ms or limits.readyWithinMs + (report.busy and limits.drainMs + stop_ms + verdict.longest_stop_ms(app) or 0)
   if not is_complete and not awaited and round:reached(newest + patience) then
-    return { failure = goal.name .. ': ' .. (report.unplaced and place.text(goal.program, report.unplaced) or 'its old instances do not stop') }
+    local stuck = 'its old instances do not stop (limit: the sum of update.ready-within, update.drain and stop-within)'
+    return { failure = goal.name .. ': ' .. (report.unplaced and place.text(goal.program, report.unplaced) or stuck) }
   end
   local text = ('%s: %d of %d ready'):format(goal.name, ready, wanted.count(round, app, goal.spec, goal.name))
   if ready > 0 and #func.filter(goal.instances, function(instance) return instance.finished end) == #goal.instances then text = goal.name .. ': finished' end
@@ -110,16 +115,34 @@ end
 --- Sums of the routers' counts. Nil if there are routers and none has reported.
 local function requests_of(round, app, update, process)
   local sums, routers, reports = { requests = 0, errors = 0, requests_before = 0, errors_before = 0 }, 0, 0
+  for _, key in ipairs { 'timeouts', 'accepted', 'refused', 'accepted_before', 'refused_before' } do sums[key] = 0 end
   for name, known in pairs(round.state.hosts) do
     local facts = round:host(name).facts
     local counts = facts and facts.requests[app.name .. '/' .. process]
     routers = routers + (known.router and 1 or 0)
     if counts and counts.since == update.entered then
       reports = reports + 1
-      for key, sum in pairs(sums) do sums[key] = sum + counts[key] end
+      for key, sum in pairs(sums) do sums[key] = sum + (counts[key] or 0) end
     end
   end
   return (reports > 0 or routers == 0) and sums or nil
+end
+
+--- Whether the release has begun to require a status of 4xx, which announces that visitors get it too.
+local function announces_refusals(app, goal)
+  local function requires_4xx(process) return (' ' .. table.concat((process or {}).checkStatus or {}, ' ')):find ' 4' ~= nil end
+  return requires_4xx(goal.program) and not requires_4xx(releases.spec(app, app.release).processes[goal.name])
+end
+
+--- The routers count only refusals of requests that have succeeded before, so those of a scanner play no part.
+local function refusal_text(sums)
+  local count, before = sums.accepted + sums.refused, sums.refused_before / math.max(1, sums.accepted_before + sums.refused_before)
+  local expected = before * count
+  local rise = sums.refused - expected
+  if count < least_requests or rise < most_rise * count or rise < least_refusals + refusal_deviations * math.sqrt(expected) then return nil end
+  local text = '%.1f %% of the requests that used to succeed get a status of 4xx, %.1f %% before. '
+    .. 'If this is intended, deploy once with update: {watch: 0s} in stellwerk.yaml'
+  return text:format(100 * sums.refused / count, 100 * before)
 end
 
 local function of_requests(round, app, update, goal)
@@ -131,7 +154,12 @@ local function of_requests(round, app, update, goal)
   if sums.requests < least_requests then return { is_done = true } end
   local share, before = sums.errors / sums.requests, sums.errors_before / math.max(1, sums.requests_before)
   local text = ('%.1f %% of the requests end in errors, %.1f %% before'):format(100 * share, 100 * before)
-  return share - before >= most_rise and { failure = text, instance = goal.instances[1] } or { is_done = true, text = text }
+  if share - before >= most_rise then
+    local late = sums.timeouts > 0 and ('; %d got status 504 (limit: limits.time)'):format(sums.timeouts) or ''
+    return { failure = text .. late, instance = goal.instances[1] }
+  end
+  local refusal = not announces_refusals(app, goal) and refusal_text(sums)
+  return refusal and { failure = refusal, instance = goal.instances[1] } or { is_done = true, text = text }
 end
 
 --- The routers keep the routes of the serving release until the watch has ended. A process that is new to them gets no requests.

@@ -61,7 +61,13 @@ function movedTo({ value, problemAt }: Layer, process: string): Layer {
 
 /** These values are replaced as a whole, because their parts make sense only together. */
 function isWhole(value: object): boolean {
-  return Array.isArray(value) || 'kind' in value || ('run' in value && 'every' in value) || 'context' in value;
+  return (
+    Array.isArray(value) ||
+    'kind' in value ||
+    ('run' in value && 'every' in value) ||
+    ('path' in value && 'status' in value) ||
+    'context' in value
+  );
 }
 
 function merged(lower: unknown, upper: unknown): unknown {

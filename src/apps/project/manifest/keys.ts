@@ -17,6 +17,7 @@ import { publishKey } from './publish.ts';
 import { protocolKey, routerKeys } from './router-keys.ts';
 import { secretKeys } from './secret-keys.ts';
 import { storageKey } from './storage-key.ts';
+import { prepareWithinKey, timezoneKey } from './time-keys.ts';
 import * as values from './values.ts';
 import { volumeUse } from './volume-use.ts';
 
@@ -292,9 +293,10 @@ export const jobOnlyKeys = {
     required: true,
     default: null,
     description:
-      'The start times in UTC: the five fields of crontab(5), `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`. Put the value in quotes.',
+      'The start times: the five fields of crontab(5), `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`. Put the value in quotes.',
     example: '"0 4 * * *"',
   }),
+  timezone: timezoneKey,
   volumes: {
     ...processOnlyKeys.volumes,
     description:
@@ -383,10 +385,11 @@ export const appKeys = {
     type: run,
     default: null,
     description:
-      'A program that runs once before a release serves, such as a migration. It may take 10 minutes. A failure cancels the release.',
+      'A program that runs once before a release serves, such as a migration. A failure cancels the release.',
     example: 'server migrate',
     show: values.runText,
   }),
+  'prepare-within': prepareWithinKey,
   processes: key({
     type: mapping(values.processName, schemaOf('a process', processKeys)),
     default: null,

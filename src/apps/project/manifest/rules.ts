@@ -15,7 +15,7 @@ export function mistakesOf(manifest: Manifest): readonly Mistake[] {
 /** Between the keys of one program. */
 function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
   const { image, command, run, args, volumes, instances, update, port, http, check, cpu, cpuLimit } = keys;
-  const checksPort = typeof check === 'string' && check !== 'none' && check !== 'auto';
+  const checksPort = typeof check === 'string' ? check !== 'none' && check !== 'auto' : check && 'path' in check;
   const rules = [
     [image && command, 'command', 'a command of vagga.yaml has its own container; with image, use run'],
     [

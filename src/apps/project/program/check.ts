@@ -1,7 +1,7 @@
 // Decides how the readiness of a process is checked.
 
 import type { CheckCommand, ReleaseProcess } from '../../model/release.ts';
-import { type CommandCheck, checkText } from '../manifest/check.ts';
+import { type Check, type CommandCheck, checkText, type PathCheck } from '../manifest/check.ts';
 import { processKeys } from '../manifest/keys.ts';
 import type { Candidate } from '../settings.ts';
 import { upgradeText } from '../upgrade-text.ts';
@@ -16,7 +16,7 @@ export interface CheckedProcess {
 }
 
 export interface Checking {
-  readonly fields: Pick<ReleaseProcess, 'check' | 'checkCommand'>;
+  readonly fields: Pick<ReleaseProcess, 'check' | 'checkCommand' | 'checkStatus' | 'checkTimeoutMs' | 'checkRouted'>;
   /** A default for `update.ready-within`. */
   readonly readyWithin: Candidate<number>;
 }
@@ -28,7 +28,7 @@ export function checkOf(input: ProgramDraft, { port, hasRoutes, place }: Checked
   const { declared, source, settings, given } = input;
   const ofImage = declared.keys.check || declared.keys.once ? null : healthcheckOf(input, place);
   const byPort = port === 'none' ? 'none' : port === 'find' && !hasRoutes ? 'auto' : 'tcp';
-  const chosen = settings.pick<string | CommandCheck>(
+  const chosen = settings.pick<Check>(
     'check',
     [given('check', declared.keys.once ? null : declared.keys.check), [ofImage?.check, source.origin]],
     hasRoutes ? '/' : byPort,
@@ -37,11 +37,28 @@ export function checkOf(input: ProgramDraft, { port, hasRoutes, place }: Checked
   const usualMs = processKeys.update.keys['ready-within'].default;
   const readyMs = ofImage?.startPeriodMs ? Math.min(mostReadyMs, ofImage.startPeriodMs + usualMs) : null;
   const readyWithin = [readyMs, source.origin] as const;
+  if (typeof chosen === 'string' && chosen.startsWith('/'))
+    return { fields: pathFields(input, { path: chosen, status: null, timeout: null }, hasRoutes), readyWithin };
   if (typeof chosen === 'string')
     return { fields: { check: chosen === 'auto' && port === 'none' ? 'none' : chosen }, readyWithin };
+  if ('path' in chosen) return { fields: pathFields(input, chosen, hasRoutes), readyWithin };
   const command = commandOf(input, chosen, place);
   const checkCommand: CheckCommand = ofImage === null ? command : { ...command, ofImage: true };
   return { fields: { check: byPort, checkCommand }, readyWithin };
+}
+
+function pathFields(input: ProgramDraft, { path, status, timeout }: PathCheck, hasRoutes: boolean): Checking['fields'] {
+  const { declared, project, outdatedHosts } = input;
+  if (outdatedHosts.length > 0) {
+    if (status === null && timeout === null) return { check: path };
+    throw project.manifest.errorAt(declared.pathOf('check'), upgradeText('status or timeout', outdatedHosts));
+  }
+  return {
+    check: path,
+    ...(status && { checkStatus: status }),
+    ...(timeout && { checkTimeoutMs: timeout }),
+    ...(hasRoutes && { checkRouted: true }),
+  };
 }
 
 function commandOf(input: ProgramDraft, check: CommandCheck, place: ProgramPlace): CheckCommand {

@@ -19,7 +19,7 @@ import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
 import { environTemplates } from './environ-templates.ts';
-import { environOf, homeOf, refuseSubstitution } from './environment.ts';
+import { environOf, homeOf, preferredPortOf, refuseSubstitution } from './environment.ts';
 import { exposedPort, usualRoutes } from './exposed.ts';
 import { configPathOf, imageModeKeys } from './image-mode.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
@@ -61,7 +61,8 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   if (!keys.once) settings.pick<unknown>('port', [given('port', wish), [exposed, source.origin]], null);
   const routes = choose('http', [], [...usual]);
   // The plan already lists the variables.
-  const place = placeOf(input, environOf({ ...input, settings: new Settings() }, port));
+  const environ = environOf({ ...input, settings: new Settings() }, port);
+  const place = placeOf(input, environ);
   const check = checkOf(input, { port, hasRoutes: routes.length > 0, place });
   const volumes = volumeNames(choose('volumes'));
   if (keys.imageVolumes) choose('image-volumes');
@@ -79,6 +80,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
     ...container,
     ...(instances === null ? {} : { instances }),
     port,
+    ...(port === 'find' && preferredPortOf(input, environ)),
     ...check.fields,
     volumes,
     ...(after && { after }),

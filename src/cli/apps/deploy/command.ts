@@ -41,6 +41,7 @@ export function deployCommand(): Command {
     )
     .option('--no-cache', 'run all steps of a Dockerfile, also those that have not changed')
     .option('--verbose', 'print the output of all steps of a Dockerfile', false)
+    .option('--take-from <app>', 'move the addresses that this release shares with that app to this one', collect)
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
@@ -54,6 +55,7 @@ export function deployCommand(): Command {
     examples: [
       ['stellwerk deploy --plan', 'Show what would be deployed, and where.'],
       ['stellwerk deploy -f compose.prod.yaml --without traefik', 'Deploy a Compose file without its own proxy.'],
+      ['stellwerk deploy --take-from old-shop', 'Move the domains of old-shop that stellwerk.yaml names to this app.'],
       ['stellwerk deploy shop --image shop.tar --to ssh://deploy@web1', 'Deploy the output of "docker save".'],
     ],
     files: [

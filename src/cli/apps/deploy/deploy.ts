@@ -14,7 +14,7 @@ import { appView, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
 import { hostsForBuild } from './hosts.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
-import { decisionLines, settingsLines } from './plan-text.ts';
+import { decisionLines, settingsLines, takeLines } from './plan-text.ts';
 import { chooseSecrets, seal } from './release-secrets.ts';
 import { send, signerOf } from './send.ts';
 import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
@@ -67,7 +67,10 @@ async function deployStored(session: Session, number: number, options: DeployOpt
   const plan = await planOf(session, { release, bytes: 0 });
   if (options.plan) return printPlan(session, [], { ...plan, release: number });
   await confirmWarnings(plan, options);
-  report.print({ kind: 'release', app, release: number }, [`${app} r${number}   made by ${release.by}`]);
+  report.print({ kind: 'release', app, release: number }, [
+    `${app} r${number}   made by ${release.by}`,
+    ...takeLines(plan),
+  ]);
   return start(session, release, number);
 }
 
@@ -132,12 +135,13 @@ async function deployProject(
       refusal: secrets.refusal ?? plan.refusal,
     });
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
-  if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running')
+  if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running' && !plan.takes)
     return deployUnchanged(session, sign, { release, packed, images: built.images }, view);
 
   await confirmWarnings(plan, options, doubts.length > 0);
-  const header = `${app} r${plan.release}   ${historyText(project.folder, release.commit, serving)}`;
-  report.print({ kind: 'release', app, release: plan.release }, [header]);
+  const number = serving?.id === packed.id ? serving.number : plan.release;
+  const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
+  report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
   report.step('build', buildText(cache, built, old?.image), buildMs);
   await send(session, sign, packed, built.images);
   const code = await start(session, release, packed.id);
@@ -145,9 +149,11 @@ async function deployProject(
   return code;
 }
 
-async function planOf({ app, cluster, report }: Session, request: PlanRequest): Promise<PlanAnswer> {
+async function planOf({ app, cluster, report, options }: Session, request: PlanRequest): Promise<PlanAnswer> {
   const plan = accepted(
-    await patiently(() => cluster.post(`/v1/apps/${app}/plan`, request, { timeoutMs: 30_000 })),
+    await patiently(() =>
+      cluster.post(`/v1/apps/${app}/plan`, { ...request, takeFrom: options.takeFrom }, { timeoutMs: 30_000 }),
+    ),
   ) as PlanAnswer;
   for (const warning of plan.warnings) report.warn(warning);
   return plan;

@@ -30,7 +30,7 @@ export interface Expected {
 const pollMs = 50;
 /** Without news for this long, the command checks that there is a leader. */
 const doubtMs = 5_000;
-/** More than the scheduler allows for `prepare`. */
+/** More than the scheduler allows for `prepare` by default. */
 const stalledMs = 12 * 60_000;
 const mostAttempts = 5;
 

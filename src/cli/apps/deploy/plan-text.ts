@@ -31,7 +31,12 @@ function inline(value: unknown): string {
   return text.includes('\n') || /^[|>]/.test(text) ? JSON.stringify(value) : text;
 }
 
-export function decisionLines(app: string, { release, urls, processes, refusal }: PlanAnswer): readonly string[] {
+export function takeLines({ takes = {} }: PlanAnswer): readonly string[] {
+  return Object.entries(takes).map(([address, app]) => `  ${address} moves here from ${app} when the release serves`);
+}
+
+export function decisionLines(app: string, plan: PlanAnswer): readonly string[] {
+  const { release, urls, processes, refusal } = plan;
   if (refusal !== null) return [`${app} would be refused: ${refusal}`];
   const width = Math.max(...processes.map(({ name }) => name.length));
   const placements = processes.flatMap((process) => {
@@ -42,5 +47,9 @@ export function decisionLines(app: string, { release, urls, processes, refusal }
       ...unplacedLines(app, process, placed, null),
     ];
   });
-  return [`${app} would get r${release}${urls.length > 0 ? ` at ${urls.join(', ')}` : ''}`, ...placements];
+  return [
+    `${app} would get r${release}${urls.length > 0 ? ` at ${urls.join(', ')}` : ''}`,
+    ...placements,
+    ...takeLines(plan),
+  ];
 }

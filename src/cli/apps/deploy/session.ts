@@ -17,6 +17,8 @@ import { Report } from './report.ts';
 
 export interface ReleaseOptions extends RemoteOptions {
   readonly wait: boolean;
+  /** The apps whose addresses the release may take. */
+  readonly takeFrom?: readonly string[];
 }
 
 export interface Session {
@@ -79,20 +81,21 @@ export async function servingRelease(session: Session, view?: AppView | null): P
 /** Deploys a release that the cluster has, by its id or number. Returns the exit code. */
 export async function start(
   { app, cluster, report, options }: Session,
-  { processes, prepare }: Release,
+  { processes, prepare, prepareWithinMs = 0 }: Release,
   release: string | number,
 ): Promise<number> {
   const limits = Object.values(processes).map(
     ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
   );
-  const action = { action: 'deploy', release } as const;
+  const { takeFrom } = options;
+  const action = { action: 'deploy', release, ...(takeFrom && { takeFrom }) } as const;
   const code = await rollOut({
     client: cluster,
     app,
     action,
     report,
     wait: options.wait,
-    stepMs: Math.max(0, ...limits),
+    stepMs: Math.max(prepareWithinMs, ...limits),
   });
   if (code === exits.notFine && prepare !== undefined) await hintAtData(cluster, app, report);
   return code;

@@ -9,7 +9,7 @@ import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { patiently } from '../requests.ts';
-import { unplacedLines } from '../status-text.ts';
+import { checkAnswerLines, unplacedLines } from '../status-text.ts';
 import { type Report, seconds } from './report.ts';
 
 interface Container {
@@ -78,6 +78,7 @@ export class UpdatePrinter {
       this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
     if (outcome === 'done') {
       const missing = missingInstances(view);
+      for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
       end(`Serves after ${seconds(performance.now())}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }

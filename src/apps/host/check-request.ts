@@ -1,0 +1,69 @@
+// Decides what the check of a path sends, and with which earlier answer it is compared.
+import { isBelow } from '../../config/paths.ts';
+import type { RouterSettings } from '../model/host-settings.ts';
+import { addressOf } from '../model/moved.ts';
+import type { Release, ReleaseRoute } from '../model/release.ts';
+import { type AppState, type AppsState, domainOf, type InstanceState, specOf } from '../model/state.ts';
+import type { Probe } from './probe.ts';
+
+export type CheckRequest = Pick<Probe, 'domain' | 'visit' | 'http2' | 'statuses' | 'timeoutMs' | 'former'>;
+
+export interface CheckPlace {
+  readonly hostname: string;
+  readonly router: Pick<RouterSettings, 'http' | 'https' | 'trusted_proxies'> | undefined;
+}
+
+export function checkRequestOf(
+  state: AppsState,
+  app: AppState,
+  instance: InstanceState,
+  place: CheckPlace,
+): CheckRequest {
+  const spec = specOf(app, instance.release);
+  const process = spec?.processes[instance.process];
+  const routes = spec?.routes.filter((route) => route.process === instance.process) ?? [];
+  const nameOf = (route: ReleaseRoute | undefined): string | undefined =>
+    (route && domainOf(state, app.name, route))?.replace('*', 'www');
+  const domain = nameOf(routes[0]) ?? place.hostname;
+  if (spec === undefined || process === undefined) return { domain };
+  const kept = routes.filter((route) => app.moved?.[addressOf(state, app.name, route)] === undefined);
+  const route = process.checkRouted && routeFor(process.check, kept.length > 0 ? kept : routes);
+  return {
+    domain,
+    visit: route && visitOf(nameOf(route), spec.tls, place),
+    http2: spec.router?.http2?.includes(instance.process),
+    statuses: process.checkStatus,
+    timeoutMs: process.checkTimeoutMs,
+    former: process.checkStatus ? undefined : formerAnswer(app, instance, routes),
+  };
+}
+
+/** The first route that would lead to the path. A name that visitors really use is better than a wildcard. */
+function routeFor(check: string, routes: readonly ReleaseRoute[]): ReleaseRoute | undefined {
+  const leading = routes.filter(({ path }) => isBelow(check.replace(/\?.*/, ''), path));
+  const candidates = leading.length > 0 ? leading : routes;
+  return candidates.find(({ domain }) => !domain?.startsWith('*')) ?? candidates[0];
+}
+
+/** A certificate can arrive at any time after the deployment, so the scheme does not depend on it. */
+function visitOf(domain: string | undefined, tls: Release['tls'], { hostname, router }: CheckPlace): Probe['visit'] {
+  // A proxy in front of the router usually handles TLS, and has the usual port.
+  if (router !== undefined && router.trusted_proxies.length > 0) return { host: domain ?? hostname, scheme: 'https' };
+  const [scheme, usual] = domain === undefined || tls === 'off' ? (['http', 80] as const) : (['https', 443] as const);
+  const port = router?.[scheme] ?? usual;
+  return { host: `${domain ?? hostname}${port === usual ? '' : `:${port}`}`, scheme };
+}
+
+/** Only the new instances of a deployment are compared. Those of a rollback or a restart are not. */
+function formerAnswer(app: AppState, instance: InstanceState, routes: readonly ReleaseRoute[]): Probe['former'] {
+  const update = app.updates.find(({ release }) => release === instance.release);
+  const isNew = update?.careful && update.outcome !== 'done' && instance.since >= update.since;
+  if (!isNew || !app.updates[0]?.careful || app.release === undefined || app.release === instance.release)
+    return undefined;
+  // A renamed process has the addresses of its predecessor.
+  const predecessor = specOf(app, app.release)?.routes.find((old) =>
+    routes.some(({ domain, path }) => domain === old.domain && path === old.path),
+  )?.process;
+  const answer = app.processes[instance.process]?.answer ?? app.processes[predecessor ?? '']?.answer;
+  return answer !== undefined && answer.status < 400 ? { ...answer, release: app.release } : undefined;
+}

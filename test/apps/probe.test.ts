@@ -1,0 +1,100 @@
+import { once } from 'node:events';
+import { createServer, type IncomingHttpHeaders } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
+import type { AddressInfo, Server } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type Probe, probe } from '../../src/apps/host/probe.ts';
+
+const visit = { host: 'shop.test', scheme: 'https' } as const;
+
+async function checking(server: Server) {
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  return (check: string, more: Partial<Probe> = {}) =>
+    probe({ address: '127.0.0.1', port, check, domain: 'shop.test', visit, timeoutMs: 30_000, ...more });
+}
+
+/** `/A/B` answers A to a routed request, and B to another one. */
+function statusServer(seen: IncomingHttpHeaders[] = []): Server {
+  return createServer(({ url = '', headers }, answer) => {
+    const [, routed, plain = routed] = url.split('/');
+    seen.push(headers);
+    answer.writeHead(Number(headers['x-forwarded-proto'] ? routed : plain), { location: '/login?token=1' }).end();
+  });
+}
+
+describe('the check of a path', () => {
+  it('has the headers of a routed request, unless its release is older', async () => {
+    const seen: IncomingHttpHeaders[] = [];
+    const check = await checking(statusServer(seen));
+    expect(await check('/500/301')).toEqual({ kind: 'failed', problem: 'GET /500/301 answers 500' });
+    expect(await check('/500/301', { visit: undefined })).toEqual({
+      kind: 'passed',
+      answer: { status: 301, location: '/login' },
+    });
+    const plain = { host: 'shop.test', 'user-agent': 'stellwerk-check', connection: 'close' };
+    const id = expect.stringMatching(/^[\da-f]{32}$/);
+    expect(seen).toEqual([
+      { ...plain, accept: '*/*', 'x-forwarded-for': '10.82.0.1', 'x-forwarded-proto': 'https', 'x-request-id': id },
+      plain,
+    ]);
+  });
+
+  it('requires the given statuses', async () => {
+    const check = await checking(statusServer());
+    const statuses = ['2xx', '401', '503'];
+    for (const path of ['/204', '/401', '/503'])
+      expect(await check(path, { statuses })).toMatchObject({ kind: 'passed' });
+    expect(await check('/302', { statuses })).toMatchObject({
+      problem: 'GET /302 answers 302 (to /login), but check.status requires 2xx or 401 or 503',
+    });
+  });
+
+  it('fails with 4xx after a good answer of the serving release, and names the way through', async () => {
+    const check = await checking(statusServer());
+    const former = { status: 200, routed: true, release: 3 } as const;
+    expect(await check('/400', { former })).toEqual({
+      kind: 'failed',
+      problem:
+        'GET /400 answers 400 for shop.test, but r3 answered 200. If this is intended, set check: {path: /400, status: 400} in stellwerk.yaml',
+      isRefusal: true,
+    });
+    expect(await check('/404', { former })).toMatchObject({ kind: 'failed', isRefusal: false });
+    expect(await check('/302', { former })).toMatchObject({ kind: 'passed' });
+  });
+
+  it('compares with an older release by the request that this one has got', async () => {
+    const check = await checking(statusServer());
+    const former = { status: 301, release: 3 };
+    expect(await check('/404/301', { former })).toMatchObject({ kind: 'passed' });
+    expect(await check('/400/400', { former })).toMatchObject({ kind: 'failed' });
+  });
+});
+
+describe('the check of a program that speaks only HTTP/2', () => {
+  it('asks the health service of gRPC', async () => {
+    const health = { code: '0', value: 1 };
+    const check = await checking(
+      createHttp2Server(({ method }, answer) => {
+        if (method !== 'POST') return void answer.writeHead(415).end();
+        answer.setHeader('content-type', 'application/grpc');
+        answer.addTrailers({ 'grpc-status': health.code });
+        answer.end(Buffer.from([0, 0, 0, 0, 2, 8, health.value]));
+      }),
+    );
+    expect([await check('/'), await check('/', { http2: true })]).toEqual([{ kind: 'passed' }, { kind: 'passed' }]);
+    health.value = 2;
+    expect(await check('/')).toMatchObject({ problem: 'the health service of gRPC answers NOT_SERVING' });
+    Object.assign(health, { code: '14', value: 0 });
+    expect(await check('/')).toMatchObject({ problem: 'the health service of gRPC answers UNAVAILABLE' });
+    health.code = '12';
+    expect(await check('/')).toEqual({ kind: 'passed' });
+  });
+
+  it('names the key that any other program needs', async () => {
+    const check = await checking(createHttp2Server((_, answer) => answer.writeHead(204).end()));
+    expect(await check('/')).toMatchObject({ problem: expect.stringContaining('Set protocol: http2') });
+    expect(await check('/', { http2: true })).toEqual({ kind: 'passed', answer: { status: 204 } });
+  });
+});

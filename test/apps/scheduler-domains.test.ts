@@ -1,0 +1,150 @@
+import { describe, expect, it } from 'vitest';
+import type { Release } from '../../src/apps/model/release.ts';
+import type { RouterRole } from '../../src/apps/model/sites.ts';
+import type { JsonObject } from '../../src/base/json.ts';
+import { processOf, releaseOf } from '../support/model-cluster.ts';
+import { ready, Shop } from './scheduled.ts';
+
+type Roles = readonly string[] | 'all' | undefined;
+
+class Sites extends Shop {
+  roles: Roles = 'all';
+  #count = 0;
+
+  constructor() {
+    super(1);
+    this.host('h1').more = { level: 2 };
+  }
+
+  override input(buttons: readonly object[]): JsonObject {
+    const actions = buttons.map((button, index) => [
+      index + 1,
+      { button, ...(this.roles && { sender_roles: this.roles }) },
+    ]);
+    return { ...super.input(buttons), actions: Object.fromEntries(actions) };
+  }
+
+  /** The app of each address. */
+  get served(): Record<string, string> {
+    const { sites } = (this.parents[0] as unknown as { roles: { router: RouterRole } }).roles.router;
+    const entries = Object.entries(sites).flatMap(([domain, { locations }]) =>
+      Object.entries(locations).map(([path, { app }]) => [domain + path, app]),
+    );
+    return Object.fromEntries(entries);
+  }
+
+  release(app: string, addresses: readonly string[], more: Partial<Release> = {}): Release {
+    const image = `i${this.#count++}`;
+    const routes = addresses.map((address) => {
+      const [, domain = '', path] = /^([^/]*)(.*)/.exec(address) ?? [];
+      return { domain, path: path || '/', process: 'web' };
+    });
+    const update = { ...processOf(image).update, watchMs: 0 };
+    return releaseOf(image, { app, routes, processes: { web: processOf(image, { update }) }, ...more });
+  }
+
+  /** Returns the refusal, or runs the update to its end. */
+  async send(button: object): Promise<string | undefined> {
+    const [answer] = await this.round(button);
+    while (Object.values(this.state.apps).some(({ updates }) => updates[0]?.outcome === 'running')) await this.round();
+    return (answer as { error?: string }).error;
+  }
+
+  claim(app: string, addresses: readonly string[], more: Partial<Release> = {}, ...takeFrom: readonly string[]) {
+    return this.send({ ...this.upload(this.release(app, addresses, more)), ...(takeFrom.length > 0 && { takeFrom }) });
+  }
+
+  async plan(release: Release) {
+    return (await this.round({ role: release.app, action: 'plan', release }))[0] as {
+      refusal?: string;
+      warnings: string[];
+    };
+  }
+}
+
+describe('a domain', { timeout: 60_000 }, () => {
+  const assets = { static: { '/assets': '/work' } };
+
+  it('moves with its paths, stays there, and returns', async () => {
+    const sites = new Sites();
+    await sites.claim('shop', ['a.test'], assets);
+    expect(await sites.claim('next', ['a.test'])).toContain('stellwerk deploy --take-from shop');
+    for (sites.roles of [['next'], undefined])
+      expect(await sites.claim('next', ['a.test'], {}, 'shop')).toContain('the right to act on both');
+    sites.roles = ['shop', 'next'];
+    await sites.claim('next', ['a.test'], {}, 'shop');
+    expect([sites.served, sites.view.urls]).toEqual([{ 'a.test/': 'next' }, []]);
+
+    sites.roles = ['shop'];
+    expect((await sites.plan(sites.release('shop', ['a.test']))).warnings).toEqual([
+      expect.stringContaining('--take-from next'),
+    ]);
+    expect(await sites.claim('shop', ['a.test'], assets)).toBeUndefined();
+    expect(await sites.send({ role: 'shop', action: 'rollback' })).toBeUndefined();
+    sites.roles = ['next'];
+    expect(await sites.claim('next', ['a.test'])).toBeUndefined();
+    expect(sites.served).toEqual({ 'a.test/': 'next' });
+
+    sites.roles = 'all';
+    await sites.send({ role: 'shop', action: 'deploy', release: 1, takeFrom: ['next'] });
+    expect(sites.served).toEqual({ 'a.test/': 'shop', 'a.test/assets': 'shop' });
+    await sites.claim('next', ['a.test'], {}, 'shop');
+    expect(sites.served).toEqual({ 'a.test/': 'next' });
+    await sites.send({ role: 'next', action: 'remove' });
+    expect(sites.served).toEqual({ 'a.test/': 'shop', 'a.test/assets': 'shop' });
+  });
+
+  it('stays if the release fails, and returns with a rollback of the new app', async () => {
+    const sites = new Sites();
+    await sites.claim('shop', ['a.test']);
+    await sites.claim('next', ['b.test']);
+    const before = sites.served;
+    sites.behave = (image) => (image === 'i2' ? { fatal: true, detail: 'cannot start' } : ready);
+    await sites.claim('next', ['a.test'], {}, 'shop');
+    expect(sites.served).toEqual(before);
+    await sites.claim('next', ['a.test'], {}, 'shop');
+    expect(sites.served).toEqual({ 'a.test/': 'next' });
+    await sites.send({ role: 'next', action: 'rollback' });
+    expect(sites.served).toEqual(before);
+    await sites.round({ ...sites.upload(sites.release('next', ['a.test'])), takeFrom: ['shop'] });
+    expect(await sites.claim('next', ['a.test']), 'a later release needs the option too').toContain(
+      'belongs to the app shop',
+    );
+    sites.host('h1').more = {};
+    expect(await sites.claim('next', ['a.test'], {}, 'shop')).toContain('newer version of Stellwerk on h1');
+  });
+
+  it('lets another app in only with the consent of its owner', async () => {
+    const sites = new Sites();
+    await sites.round({ role: 'hosts', action: 'domain', name: 'apps.test' });
+    await sites.claim('shop', ['a.test', '*.w.test', 'x.part.test/shop']);
+    await sites.claim('blog', ['a.test/blog']);
+    sites.roles = ['blog'];
+    const refusalOf = async (address: string, more = {}) =>
+      (await sites.plan(sites.release('blog', [address], more))).refusal;
+    for (const address of [
+      'a.test/x',
+      'a.test/blogs',
+      'x.w.test',
+      '*.x.w.test/a',
+      'shop.apps.test',
+      'x.part.test',
+      '*.part.test',
+    ])
+      expect(await refusalOf(address), address).toContain('stellwerk delegate shop ');
+    expect(await refusalOf('a.test/blog', assets)).toContain('a.test/assets is part of a.test');
+    expect(await refusalOf('b.test', { redirects: ['x.w.test'] })).toContain('x.w.test is part of *.w.test');
+    for (const address of ['a.test/blog', 'a.test/blog/feed', 'sub.a.test', 'w.test', 'blog.apps.test'])
+      expect(await refusalOf(address), address).toBeUndefined();
+
+    const delegate = { role: 'shop', action: 'delegate', address: 'a.test/news', to: 'blog' };
+    expect(await sites.send({ ...delegate, role: 'blog' })).toBe('a.test/news does not belong to the app blog.');
+    expect(await sites.send(delegate)).toBeUndefined();
+    expect(await refusalOf('a.test/x')).toContain('belongs to the app shop');
+    expect(await sites.claim('blog', ['a.test/news'])).toBeUndefined();
+    await sites.send({ ...delegate, remove: true });
+    expect(await sites.claim('blog', ['a.test/news'])).toBeUndefined();
+    sites.roles = ['blog', 'shop'];
+    expect(await refusalOf('x.w.test')).toBeUndefined();
+  });
+});
