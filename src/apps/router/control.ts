@@ -3,6 +3,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shortRequest } from '../../http/short-request.ts';
 import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
+import { whileClosing } from './closing.ts';
 import { routerPath } from './layout.ts';
 import { featureReader, type NginxFeatures } from './nginx.ts';
 import { type UpgradeOptions, type Upgrader, upgrader } from './upgrade.ts';
@@ -47,6 +48,14 @@ export function nginxControl(
     unrecorded = null;
   }
 
+  async function reload(): Promise<void> {
+    const text = readFileSync(wanted);
+    if (!(await upgrade.signal('SIGHUP', 'serving'))) return;
+    reloadedAtMs = performance.now();
+    unrecorded = text;
+    record();
+  }
+
   return {
     features: () => ({ ...installed(), processes: upgrade.processes() }),
     followProgram: upgrade.follow,
@@ -64,13 +73,8 @@ export function nginxControl(
       if (upgrade.isChanging() || performance.now() - reloadedAtMs < reloadPauseMs) return;
       const stamps = [wanted, loaded].map((path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs).join();
       if (stamps === compared || !existsSync(wanted)) return;
-      const text = readFileSync(wanted);
-      if (existsSync(loaded) && text.equals(readFileSync(loaded))) compared = stamps;
-      else if (await upgrade.signal('SIGHUP', 'serving')) {
-        reloadedAtMs = performance.now();
-        unrecorded = text;
-        record();
-      }
+      if (existsSync(loaded) && readFileSync(wanted).equals(readFileSync(loaded))) compared = stamps;
+      else await whileClosing(settings, reload);
     },
     reopenLogs: async () => void (await upgrade.signal('SIGUSR1', 'all')),
   };
