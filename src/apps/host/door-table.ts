@@ -26,12 +26,17 @@ export function doorTable(
     }
     return counts;
   }
-  function members(app: AppState, instances: readonly InstanceState[]): Pick<Door, 'members'> {
+  function members(app: AppState, process: string): Pick<Door, 'members'> {
     if (!Object.values(app.specs).some(({ router }) => router?.sticky)) return {};
+    const ready = serving(app, process, dead, (each) => each.port);
     const all = Object.entries(app.instances).flatMap(([key, instance]) => {
-      if (!instances.includes(instance)) return [];
-      const [name, host] = [containerName(app.name, key), others.get(instance.host)?.address];
-      return instance.host === hostname ? [{ name }] : host === undefined ? [] : [{ name, host }];
+      if (instance.process !== process || instance.kind) return [];
+      const member = {
+        name: containerName(app.name, key),
+        ...(!ready.includes(instance) && { isDown: true as const }),
+      };
+      const host = others.get(instance.host)?.address;
+      return instance.host === hostname ? [member] : host === undefined ? [] : [{ ...member, host }];
     });
     return { members: all };
   }
@@ -43,10 +48,7 @@ export function doorTable(
         sandbox: sandboxOf(app.name),
         name,
         remote: remote(serving(app, name, dead, (each) => each.port)),
-        ...members(
-          app,
-          serving(app, name, dead, (each) => each.port),
-        ),
+        ...members(app, name),
       }),
     ),
   );

@@ -71,7 +71,7 @@ export interface Door {
   readonly name: string;
   /** The number of ready instances by the address of another host. */
   readonly remote: Readonly<Record<string, number>>;
-  /** For sticky sessions: the containers of all ready instances, including those of this host. */
+  /** For sticky sessions: the containers of all instances, including those of this host. */
   readonly members?: readonly Member[];
 }
 
@@ -79,6 +79,8 @@ export interface Member {
   readonly name: string;
   /** The address of its host. Absent: this host. */
   readonly host?: string;
+  /** It is not ready. It stays in the list, because hosts select the instances of each other by their position. */
+  readonly isDown?: true;
 }
 
 /**
