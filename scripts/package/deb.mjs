@@ -119,7 +119,7 @@ Maintainer: ${maintainer}
 Installed-Size: ${kibibytes}
 Depends: ${depends.join(', ')}
 Recommends: btrfs-progs, gpgv, restic, uidmap, xz-utils, zstd
-Suggests: bzip2, git, nginx, openssh-client, openssh-server, slirp4netns, sudo
+Suggests: bzip2, git, lego, nginx, openssh-client, openssh-server, slirp4netns, sudo
 Section: admin
 Priority: optional
 Description: orchestration for small and medium Linux clusters

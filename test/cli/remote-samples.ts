@@ -27,6 +27,8 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
   'volume import': ['shop/data'],
   'volume rename': ['shop/data', 'store'],
   'volume remove': ['shop/data'],
+  'acme dns': ['rfc2136'],
+  'acme bind': ['key-1'],
   silence: ['disk-full'],
   drain: ['web1'],
   undrain: ['web1'],

@@ -24,6 +24,8 @@ const packages = {
   gpg: 'gnupg',
   gpgconf: 'gnupg',
   ip: 'iproute2',
+  knotd: 'knot',
+  lego: 'lego',
   'lua5.3': 'lua5.3',
   nft: 'nftables',
   nginx: 'nginx-light',

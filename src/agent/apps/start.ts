@@ -9,6 +9,7 @@ import { type HostSettings, hostSettingsOf } from '../../apps/model/host-setting
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
 import { startRouter } from '../../apps/router/start.ts';
+import { keyFileOf } from '../../apps/setup/keys.ts';
 import type { Keeper, KeeperList } from '../../apps/volumes/keeper/api.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
@@ -32,6 +33,7 @@ export interface AppsOptions extends StorageOptions {
   readonly sync: Sync;
   readonly records: RecordStore;
   readonly remote: Remote;
+  readonly configDir: string;
   readonly neverLeader: boolean;
   readonly dryRun: boolean;
 }
@@ -65,6 +67,8 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     onChange: verwalter.onChange,
     treeStatus: tree.status,
     keys: options.keys,
+    secretsKeyFile: keyFileOf(options.configDir, 'secrets'),
+    neverLeader: options.neverLeader,
     records,
     peers,
     http,

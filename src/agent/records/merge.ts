@@ -24,8 +24,12 @@ export type SharedRecords = ReadonlyMap<string, SharedRecord>;
 
 export const mostRecords = 2_000;
 const usualMostBytes = 4 * 1024;
-/** A secret of 16 KiB has about 22 KiB when it is sealed. The credentials for backups may have keys and certificates. */
-const mostBytesOf: Readonly<Record<string, number>> = { 'app-secrets': 24 * 1024, backups: 24 * 1024 };
+/** A secret of 16 KiB has about 22 KiB when it is sealed. Other credentials may have keys and certificates. */
+const mostBytesOf: Readonly<Record<string, number>> = {
+  'app-secrets': 24 * 1024,
+  backups: 24 * 1024,
+  'acme-dns': 24 * 1024,
+};
 const keyPattern = /^[a-z][a-z-]{0,31}\/[\w.:@-]{1,128}$/;
 /** The year 2200. */
 const latest = Date.UTC(2200, 0);

@@ -1,9 +1,10 @@
-// A client for RFC 8555, limited to one name per order and the challenge http-01.
+// A client for RFC 8555 and RFC 9773, limited to one name per order.
 
-import { sign } from 'node:crypto';
+import { createHmac, sign } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../base/backoff.ts';
 import { version } from '../../base/version.ts';
+import { retryAfterMs } from '../../http/retry-after.ts';
 import { type ShortAnswer, shortRequest } from '../../http/short-request.ts';
 import type { Account } from './account.ts';
 import { signingRequest } from './signing-request.ts';
@@ -14,19 +15,51 @@ export interface AcmeOptions {
   /** The roots of the authority's own TLS in PEM, instead of the usual ones. */
   readonly roots: string | undefined;
   readonly account: Account;
+  /** For a new account (RFC 8555, section 7.3.4). The key is in base64url. */
+  readonly binding?: (() => { readonly keyId: string; readonly key: string }) | undefined;
   /** False ends the work before the next request. */
   readonly mayContinue: () => boolean;
 }
 
+type Server = Pick<AcmeOptions, 'url' | 'roots' | 'mayContinue'>;
+
+export interface Solver {
+  readonly type: 'http-01' | 'dns-01';
+  /** A longer pause between two polls postpones the order. */
+  readonly longestPauseMs: number;
+  /** Makes the answer to the challenge available while `validate` runs. */
+  solve(token: string, validate: () => Promise<void>): Promise<void>;
+  /** Called before the authority is asked to validate. */
+  onValidation(): Promise<void>;
+}
+
 export interface AcmeClient {
-  /** Returns the URL of the order. */
-  newOrder(domain: string): Promise<string>;
+  /** Returns the URL of the order. `replaces` is the id of the certificate that it renews. */
+  newOrder(domain: string, replaces: string | null): Promise<string>;
   /** Continues an order from any state. Returns the chain in PEM. */
-  complete(orderUrl: string, domain: string, key: string): Promise<string>;
+  complete(orderUrl: string, domain: string, key: string, solver: Solver): Promise<string>;
 }
 
 /** The authority has said no, so continuing the same order would not help. */
 export class AcmeRefusal extends Error {}
+
+/** The authority wants no request for a while. */
+export class AcmeDelay extends Error {
+  /** `order`: it is still working on it. `domain`: a limit that may not concern other domains. */
+  readonly scope: 'order' | 'domain' | 'account';
+  readonly waitMs: number;
+
+  constructor(message: string, scope: AcmeDelay['scope'], waitMs: number) {
+    super(message);
+    this.scope = scope;
+    this.waitMs = waitMs;
+  }
+}
+
+interface Directory extends Readonly<Record<'newNonce' | 'newAccount' | 'newOrder', string>> {
+  readonly renewalInfo?: string;
+  readonly meta?: { readonly externalAccountRequired?: boolean };
+}
 
 interface Problem {
   readonly type?: string;
@@ -45,7 +78,7 @@ interface Order extends Resource {
 }
 
 interface Authorization extends Resource {
-  readonly challenges: readonly (Resource & { readonly type: string; readonly url: string })[];
+  readonly challenges: readonly (Resource & Readonly<Record<'type' | 'url' | 'token', string>>)[];
 }
 
 /** A signed request. Without a payload it only reads. */
@@ -53,91 +86,167 @@ type Post = (url: string, payload?: object) => Promise<ShortAnswer>;
 
 const mostNonces = 20;
 const longestWaitMs = 120_000;
+/** For a slow order, so that the others need not wait. */
+const postponeMs = 60_000;
+/** The longest limit of Let's Encrypt lasts a week. A wrong value must not end the orders for good. */
+const longestDelayMs = 7 * 86_400_000;
+const errorPrefix = 'urn:ietf:params:acme:error:';
 
 /** Creates the account unless it exists. */
 export async function acmeClient(options: AcmeOptions): Promise<AcmeClient> {
   const { account } = options;
-  const directory: Record<'newNonce' | 'newAccount' | 'newOrder', string> = JSON.parse(
-    accepted(await send(options, 'GET', options.url)).text,
-  );
+  const directory = await readDirectory(options);
   let nonce: unknown;
   let signer: object = { jwk: account.jwk };
 
   async function post(url: string, payload?: object): Promise<ShortAnswer> {
     for (let attempt = 1; ; attempt++) {
-      nonce ??= (await send(options, 'HEAD', directory.newNonce)).headers['replay-nonce'];
+      nonce ??= accepted(await send(options, 'HEAD', directory.newNonce), 'account').headers['replay-nonce'];
       const answer = await send(options, 'POST', url, signed(account, { ...signer, nonce, url }, payload));
       nonce = answer.headers['replay-nonce'];
-      const isStale = answer.status === 400 && problemOf(answer).type === 'urn:ietf:params:acme:error:badNonce';
-      if (!isStale || attempt === mostNonces) return accepted(answer);
+      const isStale = answer.status === 400 && problemOf(answer).type === `${errorPrefix}badNonce`;
+      if (!isStale || attempt === mostNonces) return accepted(answer, 'kid' in signer ? 'domain' : 'account');
     }
   }
 
-  signer = { kid: locationOf(await post(directory.newAccount, { termsOfServiceAgreed: true })) };
+  signer = { kid: locationOf(await register(post, directory, options)) };
   return {
-    newOrder: async (value) => locationOf(await post(directory.newOrder, { identifiers: [{ type: 'dns', value }] })),
-    async complete(url, domain, key) {
-      let order = await readAfter<Order>(post, url, []);
+    async newOrder(value, replaces) {
+      const order = { identifiers: [{ type: 'dns', value }] };
+      if (replaces === null || directory.renewalInfo === undefined)
+        return locationOf(await post(directory.newOrder, order));
+      // The certificate may be of another authority or account, or an abandoned order may have claimed it.
+      const answer = await post(directory.newOrder, { ...order, replaces }).catch((error: unknown) =>
+        error instanceof AcmeDelay ? Promise.reject(error) : post(directory.newOrder, order),
+      );
+      return locationOf(answer);
+    },
+    async complete(url, domain, key, solver) {
+      const read = (states: readonly string[], last?: ShortAnswer): Promise<Order> =>
+        readAfter({ post, url, states, solver, last });
+      let order = await read([]);
       if (order.status === 'pending') {
-        for (const authorization of order.authorizations) await authorize(post, authorization);
-        order = await readAfter(post, url, ['pending']);
+        for (const authorization of order.authorizations) await authorize(post, authorization, solver);
+        order = await read(['pending']);
       }
-      if (order.status === 'ready') {
-        await post(order.finalize, { csr: signingRequest(domain, key).toString('base64url') });
-      }
-      order = await readAfter(post, url, ['ready', 'processing']);
+      const csr = signingRequest(domain, key).toString('base64url');
+      const finalized = order.status === 'ready' ? await post(order.finalize, { csr }) : undefined;
+      order = await read(['ready', 'processing'], finalized);
       if (order.certificate === undefined) throw new AcmeRefusal(order.error?.detail ?? `the order is ${order.status}`);
       return (await post(order.certificate)).text;
     },
   };
 }
 
-async function authorize(post: Post, url: string): Promise<void> {
-  const before = await readAfter<Authorization>(post, url, []);
-  if (before.status === 'valid') return;
-  const challenge = before.challenges.find(({ type }) => type === 'http-01');
-  if (challenge === undefined) throw new AcmeRefusal('the authority does not offer the challenge http-01');
-  if (challenge.status === 'pending') await post(challenge.url, {});
-  const { status, challenges } = await readAfter<Authorization>(post, url, ['pending']);
-  if (status === 'valid') return;
-  throw new AcmeRefusal(challenges.find(({ error }) => error)?.error?.detail ?? `the authorization is ${status}`);
+/** Null if the authority has no renewal information. The function's `answer` is null after a failure. */
+export async function renewalInfoClient(server: Server) {
+  const { renewalInfo } = await readDirectory(server);
+  if (renewalInfo === undefined) return null;
+  return async (id: string): Promise<{ readonly answer: unknown; readonly waitMs: number | null }> => {
+    const reply = await send(server, 'GET', `${renewalInfo.replace(/\/$/, '')}/${id}`);
+    return { answer: reply.status === 200 ? problemOf(reply) : null, waitMs: waitOf(reply) };
+  };
+}
+
+async function readDirectory(server: Server): Promise<Directory> {
+  return JSON.parse(accepted(await send(server, 'GET', server.url), 'account').text);
+}
+
+async function register(post: Post, directory: Directory, { account, binding }: AcmeOptions): Promise<ShortAnswer> {
+  const { newAccount: url, meta } = directory;
+  const terms = { termsOfServiceAgreed: true };
+  if (binding === undefined && meta?.externalAccountRequired !== true) return post(url, terms);
+  // Some authorities accept a binding only once.
+  try {
+    return await post(url, { onlyReturnExisting: true });
+  } catch (error) {
+    if (!(error instanceof AcmeRefusal)) throw error;
+  }
+  if (binding === undefined)
+    throw new AcmeRefusal('the authority needs an external account binding (stellwerk acme bind KEY-ID)');
+  const { keyId, key } = binding();
+  const [head, payload] = [encode({ alg: 'HS256', kid: keyId, url }), encode(account.jwk)];
+  const signature = createHmac('sha256', Buffer.from(key, 'base64url'))
+    .update(`${head}.${payload}`)
+    .digest('base64url');
+  return post(url, { ...terms, externalAccountBinding: { protected: head, payload, signature } });
+}
+
+async function authorize(post: Post, url: string, solver: Solver): Promise<void> {
+  let state = await readAfter<Authorization>({ post, url, states: [], solver });
+  if (state.status === 'pending') {
+    const challenge = state.challenges.find(({ type }) => type === solver.type);
+    if (challenge === undefined) throw new AcmeRefusal(`the authority does not offer the challenge ${solver.type}`);
+    await solver.solve(challenge.token, async () => {
+      if (challenge.status === 'pending') await solver.onValidation();
+      const last = challenge.status === 'pending' ? await post(challenge.url, {}) : undefined;
+      state = await readAfter({ post, url, states: ['pending'], solver, last });
+    });
+  }
+  if (state.status === 'valid') return;
+  const detail = state.challenges.find(({ error }) => error)?.error?.detail;
+  throw new AcmeRefusal(detail ?? `the authorization is ${state.status}`);
+}
+
+interface Polling {
+  readonly post: Post;
+  readonly url: string;
+  readonly states: readonly string[];
+  readonly solver: Pick<Solver, 'longestPauseMs'>;
+  /** The answer to the request that has started the work. Its Retry-After applies to the first poll. */
+  readonly last?: ShortAnswer | undefined;
 }
 
 /** Reads a resource until it has none of these states. */
-async function readAfter<T extends Resource>(post: Post, url: string, states: readonly string[]): Promise<T> {
+async function readAfter<T extends Resource>({ post, url, states, solver, last }: Polling): Promise<T> {
   const endMs = performance.now() + longestWaitMs;
-  for (let attempt = 1; ; attempt += 1) {
-    const answer = await post(url);
+  let answer = last;
+  for (let attempt = 0; ; attempt += 1) {
+    const askedMs = (answer && waitOf(answer)) ?? 0;
+    const waitMs = Math.max(askedMs, attempt === 0 ? 0 : backoffMs({ firstMs: 250, maxMs: 5_000 }, attempt));
+    if (waitMs > solver.longestPauseMs || performance.now() + waitMs > endMs)
+      throw new AcmeDelay('the authority has not finished the order', 'order', askedMs || postponeMs);
+    await sleep(waitMs, undefined, { ref: false });
+    answer = await post(url);
     const resource: T = JSON.parse(answer.text);
     if (!states.includes(resource.status)) return resource;
-    const pauseMs = backoffMs({ firstMs: 250, maxMs: 5_000 }, attempt);
-    const waitMs = Math.max(pauseMs, Number(answer.headers['retry-after']) * 1000 || 0);
-    if (performance.now() + waitMs > endMs) throw new Error(`${url} is still ${resource.status}`);
-    await sleep(waitMs, undefined, { ref: false });
   }
 }
 
-async function send(options: AcmeOptions, method: string, url: string, body = ''): Promise<ShortAnswer> {
-  if (!options.mayContinue()) throw new Error('the order was interrupted');
+async function send(server: Server, method: string, url: string, body = ''): Promise<ShortAnswer> {
+  if (!server.mayContinue()) throw new Error('the order was interrupted');
   if (!String(url).startsWith('https://')) throw new Error(`${url} is not an https URL`);
   const headers = { 'user-agent': `stellwerk/${version}`, 'content-type': 'application/jose+json' };
-  return shortRequest(url, { method, headers, body, ca: options.roots, timeoutMs: 30_000 }).catch((error: Error) => {
+  return shortRequest(url, { method, headers, body, ca: server.roots, timeoutMs: 30_000 }).catch((error: Error) => {
     throw new Error(`${url}: ${error.message}`);
   });
 }
 
+function encode(value: object): string {
+  return Buffer.from(JSON.stringify(value)).toString('base64url');
+}
+
 function signed({ key }: Account, header: object, content: object | undefined): string {
-  const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
   const head = encode({ alg: 'ES256', ...header });
   const payload = content === undefined ? '' : encode(content);
   const signature = sign('sha256', Buffer.from(`${head}.${payload}`), { key, dsaEncoding: 'ieee-p1363' });
   return JSON.stringify({ protected: head, payload, signature: signature.toString('base64url') });
 }
 
-function accepted(answer: ShortAnswer): ShortAnswer {
-  if (answer.status < 300) return answer;
-  const text = problemOf(answer).detail ?? `the authority answers with status ${answer.status}`;
-  throw answer.status >= 500 || answer.status === 429 ? new Error(text) : new AcmeRefusal(text);
+/** `scope`: whom a rate limit of this request concerns. */
+function accepted(answer: ShortAnswer, scope: 'domain' | 'account'): ShortAnswer {
+  const { status } = answer;
+  if (status < 300) return answer;
+  const { type, detail = `the authority answers with status ${status}` } = problemOf(answer);
+  if (status < 500 && status !== 429 && type !== `${errorPrefix}rateLimited`) throw new AcmeRefusal(detail);
+  const waitMs = waitOf(answer);
+  throw waitMs === null ? new Error(detail) : new AcmeDelay(detail, status >= 500 ? 'account' : scope, waitMs);
+}
+
+/** A date counts from the authority's own time, because the clock of this host may differ. */
+function waitOf({ headers }: ShortAnswer): number | null {
+  const waitMs = retryAfterMs(headers['retry-after'], Date.parse(headers.date ?? '') || Date.now());
+  return waitMs && Math.min(waitMs, longestDelayMs);
 }
 
 function problemOf({ text }: ShortAnswer): Problem {

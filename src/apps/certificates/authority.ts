@@ -11,8 +11,10 @@ export function isPublicAuthority(url: string): boolean {
 }
 
 /** Why the authority is not asked for this domain, which is then not looked up either. */
-export function whyNotOrdered(domain: string, url: string | undefined): string | null {
+export function whyNotOrdered(domain: string, url: string | undefined, hasProvider = false): string | null {
   if (url === undefined) return 'no certificate authority is configured (stellwerk setup --acme URL)';
-  if (domain.startsWith('*') || isIP(domain) !== 0) return 'wildcards and addresses need a certificate of your own';
+  if (isIP(domain) !== 0) return 'addresses need a certificate of your own';
+  if (domain.startsWith('*') && !hasProvider)
+    return `a wildcard needs a DNS provider (stellwerk acme dns PROVIDER '${domain}') or a certificate of your own`;
   return isPublicAuthority(url) && privateNames.test(domain) ? 'public authorities do not certify this name' : null;
 }

@@ -14,14 +14,57 @@ export interface Records {
 
 export type Issued = { readonly digest: string; readonly notBefore: number; readonly notAfter: number };
 
+/** Version 0.2.0 ignores the fields that it does not know. */
 export type Entry = {
   readonly domain: string;
   readonly issued?: Issued;
   /** A host serves this file until it has that of `issued`. */
   readonly previous?: string;
-  /** An order that any leader can continue, with the digest of its key. */
-  readonly order?: { readonly url: string; readonly key: string };
-  readonly failure?: { readonly text: string; readonly count: number; readonly retryAt: number };
+  /** The wildcard whose certificate `issued` repeats. */
+  readonly via?: string;
+  readonly renewal?: Renewal;
+  readonly order?: Order;
+  readonly failure?: Failure;
+  /** The latest validations since the last certificate, and how many of all began despite the self-check. */
+  readonly attempts?: { readonly at: readonly number[]; readonly unconfirmed: number };
+  /** From a Retry-After of this authority. */
+  readonly limit?: { readonly authority: string; readonly until: number; readonly othersUntil: number };
+  /** The id of the last request that has a result. */
+  readonly answered?: string;
+};
+
+/** Any leader can continue it. */
+export type Order = {
+  readonly url: string;
+  /** The digest of its key. */
+  readonly key: string;
+  readonly since?: number;
+  /** The authority wants no poll before this time. */
+  readonly resumeAt?: number;
+  /** The self-check has not succeeded. */
+  readonly isUnconfirmed?: boolean;
+};
+
+export type Failure = {
+  /** Of the last order and of the self-check. */
+  readonly text: string;
+  readonly count: number;
+  readonly retryAt: number;
+  /** The part of `text` about the order. */
+  readonly refusal?: string;
+  /** When the self-checks began to fail. */
+  readonly doubtSince?: number;
+  /** See `settingsStamp`. */
+  readonly settings?: string;
+};
+
+/** The authority's window, the time that was drawn from it, and when to ask again. */
+export type Renewal = {
+  readonly start?: number;
+  readonly end?: number;
+  readonly at?: number;
+  readonly earliest?: number;
+  readonly checkAt: number;
 };
 
 export type Source = CertificateView['source'];

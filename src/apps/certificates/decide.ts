@@ -5,6 +5,7 @@ import type { CertificateView } from '../model/api.ts';
 import type { Site } from '../model/sites.ts';
 import { wildcardsOf } from '../router/names.ts';
 import type { Catalog, Entry, Issued, Source } from './catalog.ts';
+import { type Provider, wildcardFor } from './settings.ts';
 
 export interface TlsSite extends Pick<Site, 'tls'> {
   readonly domain: string;
@@ -14,6 +15,8 @@ export interface Choice {
   readonly domain: string;
   readonly source: Source;
   readonly entry: Entry | undefined;
+  /** The ordered certificate that the domain shares. */
+  readonly wildcard?: string;
 }
 
 /** Parts of the lifetime that are left. */
@@ -22,7 +25,12 @@ const left = { renewAtNight: 1 / 3, warn: 1 / 5, renewNow: 1 / 10 };
 const nightHours = [2, 3, 4];
 
 /** With `auto`, an own certificate is preferred until it expires. */
-export function choose({ domain, tls }: TlsSite, catalog: Catalog, nowMs: number): Choice {
+export function choose(
+  { domain, tls }: TlsSite,
+  catalog: Catalog,
+  nowMs: number,
+  providers: readonly Provider[] = [],
+): Choice {
   const own = [domain, ...wildcardsOf(domain).slice(0, 1)].flatMap((name) => catalog.own.get(name) ?? []);
   const valid = own.find(({ issued }) => issued !== undefined && issued.notAfter > nowMs);
   if (valid !== undefined || tls === 'own') return { domain, source: 'own', entry: valid ?? own[0] };
@@ -30,7 +38,15 @@ export function choose({ domain, tls }: TlsSite, catalog: Catalog, nowMs: number
   const entry = catalog.acme.get(domain);
   const expired = own[0]?.issued;
   const isWaiting = entry?.issued === undefined && expired !== undefined;
-  return { domain, source: 'acme', entry: isWaiting ? { ...entry, domain, issued: expired } : entry };
+  const single = isWaiting ? { ...entry, domain, issued: expired } : entry;
+  const wildcard = wildcardFor(domain, providers);
+  const shared = catalog.acme.get(wildcard ?? '');
+  // While the provider fails, each domain tries to get a certificate of its own.
+  const isFailing = shared?.failure !== undefined && (!shared.issued || lifeLeft(shared.issued, nowMs) < left.renewNow);
+  if (wildcard === null || isFailing) return { domain, source: 'acme', entry: single };
+  const previous = shared?.previous ?? single?.issued?.digest;
+  const used = shared?.issued === undefined ? single : { ...shared, ...(previous && { previous }) };
+  return { domain, source: 'acme', entry: used, wildcard };
 }
 
 export function lifeLeft({ notBefore, notAfter }: Issued, nowMs: number): number {
@@ -42,7 +58,15 @@ export function isDue(entry: Entry | undefined, now: Date, isLost: boolean): boo
   if (entry?.failure !== undefined) return now.getTime() >= entry.failure.retryAt;
   if (entry?.issued === undefined || entry.order !== undefined || isLost) return true;
   const rest = lifeLeft(entry.issued, now.getTime());
-  return rest < left.renewNow || (rest <= left.renewAtNight && nightHours.includes(now.getHours()));
+  const planned = entry.renewal?.at;
+  return (
+    rest < left.renewNow ||
+    (planned === undefined ? rest <= left.renewAtNight && isNight(now) : now.getTime() >= planned)
+  );
+}
+
+export function isNight(time: Date): boolean {
+  return nightHours.includes(time.getHours());
 }
 
 export function retryDelayMs(failures: number): number {

@@ -2,78 +2,182 @@
 import { readFileSync } from 'node:fs';
 import pLimit from 'p-limit';
 import { redactCredentials } from '../../base/credentials.ts';
-import { type AcmeClient, type AcmeOptions, AcmeRefusal, acmeClient } from './acme.ts';
+import { shortened } from '../../base/shortened.ts';
+import { type AcmeClient, AcmeDelay, type AcmeOptions, AcmeRefusal, acmeClient, type Solver } from './acme.ts';
 import { bundleOf } from './bundle.ts';
 import { type Entry, withIssued } from './catalog.ts';
+import { checkedVariables, openCredentials } from './credentials.ts';
 import { retryDelayMs } from './decide.ts';
 import type { KeyFiles } from './key-files.ts';
-import { type SelfCheck, whyNotOurs } from './self-check.ts';
+import { withRecord } from './lego.ts';
+import { loadOf, mayOrder, withAttempt } from './pace.ts';
+import { certificateId, firstRenewal } from './renewal.ts';
+import { type Doubt, type SelfCheck, whyNotOurs } from './self-check.ts';
+import { type AcmeSettings, openRequest, providerOf, settingsStamp } from './settings.ts';
 import { newKey } from './signing-request.ts';
 
-export interface Ordering extends Omit<AcmeOptions, 'roots'> {
+export interface Ordering extends Omit<AcmeOptions, 'roots' | 'binding'> {
   readonly rootsFile: string | undefined;
+  readonly secretsKeyFile?: string | undefined;
   readonly check: Omit<SelfCheck, 'thumbprint'>;
   readonly files: KeyFiles;
+  /** As they are now. */
+  readonly entries: () => ReadonlyMap<string, Entry>;
+  readonly shared: () => AcmeSettings;
   readonly save: (entry: Entry) => Promise<void>;
+  /** For lego. */
+  readonly workDir: string;
+  readonly signal: AbortSignal;
   readonly nowMs: () => number;
   readonly log: (line: string) => void;
+}
+
+/** One order, with the settings and the request as they were at its start. */
+interface Job extends Ordering {
+  readonly settings: AcmeSettings;
+  readonly doubt: Doubt | null;
+  readonly connect: () => Promise<AcmeClient>;
 }
 
 /** Lookups use the four threads that the agent also needs for files. */
 const checksAtOnce = 2;
 /** Keeps the entry within the size of a shared record. */
 const longestText = 600;
+const longestOrderMs = 86_400_000;
+/** An answer does not say whether its limit concerns the name or the account. */
+const othersPauseMs = 60_000;
 
-/** Returns the domains that do not lead to this cluster. */
+/** Returns the domains that do not seem to lead to this cluster. */
 export async function orderAll(entries: readonly Entry[], ordering: Ordering): Promise<readonly string[]> {
-  const { rootsFile, account, save } = ordering;
+  const { account, url, save, nowMs } = ordering;
+  const settings = ordering.shared();
   const check = { ...ordering.check, thumbprint: account.thumbprint };
-  const obstacles = await pLimit(checksAtOnce).map(entries, ({ domain }) => whyNotOurs(domain, check));
+  const doubts = await pLimit(checksAtOnce).map(entries, ({ domain, order }) =>
+    order === undefined && providerOf(domain, settings.providers) === null ? whyNotOurs(domain, check) : null,
+  );
   let client: Promise<AcmeClient> | undefined;
-  const connect = (): Promise<AcmeClient> => {
-    client ??= acmeClient({ ...ordering, roots: rootsFile && readFileSync(rootsFile, 'utf8') });
-    return client;
-  };
-  const renewed: Entry[] = [];
+  const connect = (): Promise<AcmeClient> => (client ??= connectTo(ordering, settings));
+  const renewed = new Map<string, Entry>();
   for (const [index, entry] of entries.entries()) {
     if (!ordering.mayContinue()) break;
-    const text = obstacles[index]?.slice(0, longestText);
-    if (text === undefined) {
-      const next = await orderOne(entry, connect, ordering);
-      if (entry.issued !== undefined && next.failure === undefined) renewed.push(next);
+    const doubt = doubts[index] ?? null;
+    const job = { ...ordering, settings, doubt, connect };
+    const load = loadOf(new Map([...ordering.entries(), ...renewed]).values(), url, nowMs());
+    if (mayOrder(entry, load, openRequest(entry, settings, nowMs()) !== null, doubt, nowMs())) {
+      const next = await orderOne(entry, job);
+      if (entry.issued !== undefined && next.issued !== entry.issued) renewed.set(entry.domain, next);
       else await save(next);
-    } else if (text !== entry.failure?.text) {
-      await save({ ...entry, failure: { count: 0, retryAt: 0, ...entry.failure, text } });
+    } else if (doubt !== null) {
+      const failure = failureOf(entry, entry.failure?.refusal, job);
+      if (failure.text !== entry.failure?.text || failure.settings !== entry.failure.settings)
+        await save({ ...entry, failure });
     }
   }
   // Renewals are published together, so that they cause one reload.
-  await Promise.all(renewed.map(save));
-  return entries.filter((_, index) => obstacles[index] !== null).map(({ domain }) => domain);
+  await Promise.all([...renewed.values()].map(save));
+  return entries.filter((_, index) => doubts[index] !== null).map(({ domain }) => domain);
 }
 
-async function orderOne(entry: Entry, connect: () => Promise<AcmeClient>, ordering: Ordering): Promise<Entry> {
-  const { files, save, nowMs, log } = ordering;
-  const { order: begun, ...withoutOrder } = entry;
-  const { domain } = entry;
-  let order = begun;
+export async function connectTo(
+  options: Pick<Ordering, 'url' | 'account' | 'mayContinue' | 'rootsFile' | 'secretsKeyFile'>,
+  { binding }: Pick<AcmeSettings, 'binding'>,
+): Promise<AcmeClient> {
+  const { url, rootsFile, secretsKeyFile } = options;
+  const open = binding && (() => ({ keyId: binding.keyId, key: openCredentials(binding.sealed, secretsKeyFile) }));
+  return acmeClient({
+    ...options,
+    roots: rootsFile && readFileSync(rootsFile, 'utf8'),
+    binding: binding?.authority === url && open ? open : undefined,
+  });
+}
+
+async function orderOne(before: Entry, job: Job): Promise<Entry> {
+  const { files, save, nowMs } = job;
+  const { domain } = before;
+  let entry = before;
+  const onValidation = (): Promise<void> => {
+    entry = withAttempt(entry, nowMs());
+    return save(entry);
+  };
   try {
-    const client = await connect();
+    const client = await job.connect();
+    let { order } = entry;
     let key = order !== undefined && (await files.fetch(order.key)) ? files.read(order.key) : null;
     if (order === undefined || key === null) {
       key = newKey();
-      order = { key: await files.share(key), url: await client.newOrder(domain) };
-      await save({ ...entry, order });
+      const former = entry.via === undefined && entry.issued !== undefined ? files.read(entry.issued.digest) : null;
+      const url = await client.newOrder(domain, former && certificateId(former));
+      order = { key: await files.share(key), url, since: nowMs(), isUnconfirmed: job.doubt !== null };
+      entry = { ...entry, order };
+      await save(entry);
     }
-    const chain = await client.complete(order.url, domain, key);
-    order = undefined;
+    const chain = await client.complete(order.url, domain, key, { ...solverOf(domain, job), onValidation });
+    entry = withoutOrder(entry);
     const { pem, ...life } = bundleOf(domain, chain, key, nowMs());
-    return withIssued(domain, { digest: await files.share(pem), ...life }, entry);
+    const issued = withIssued(domain, { digest: await files.share(pem), ...life }, before);
+    // A request that has arrived meanwhile needs no second certificate.
+    return { ...issued, ...firstRenewal(before.renewal, life, nowMs()), ...answerOf(before, job.shared(), nowMs()) };
   } catch (error) {
-    const text = `the order failed: ${redactCredentials((error as Error).message)}`.slice(0, longestText);
-    log(`certificate for ${domain}: ${text}`);
-    const count = (entry.failure?.count ?? 0) + 1;
-    const failed = { ...withoutOrder, failure: { text, count, retryAt: nowMs() + retryDelayMs(count) } };
-    // An order gets one more attempt. It may belong to an authority that is no longer configured.
-    return order === undefined || order === begun || error instanceof AcmeRefusal ? failed : { ...failed, order };
+    return afterFailure(entry, before, error as Error, job);
   }
+}
+
+function solverOf(domain: string, job: Job): Omit<Solver, 'onValidation'> {
+  const provider = providerOf(domain, job.settings.providers);
+  if (provider === null) return { type: 'http-01', longestPauseMs: 5_000, solve: (_token, validate) => validate() };
+  const onLeftover = (text: string): void => job.log(`certificate for ${domain}: remove its TXT record: ${text}`);
+  return {
+    type: 'dns-01',
+    // A postponed order loses its record.
+    longestPauseMs: 60_000,
+    solve(token, validate) {
+      const variables = checkedVariables(openCredentials(provider.sealed, job.secretsKeyFile));
+      return withRecord({ ...job, domain, token, provider, variables, onLeftover }, validate);
+    },
+  };
+}
+
+function afterFailure(entry: Entry, before: Entry, error: Error, job: Job): Entry {
+  const { order } = entry;
+  const now = job.nowMs();
+  const delay = error instanceof AcmeDelay ? error : null;
+  if (order !== undefined && delay?.scope === 'order' && now + delay.waitMs < (order.since ?? now) + longestOrderMs)
+    return { ...entry, order: { since: now, ...order, resumeAt: now + delay.waitMs } };
+
+  const until = now + (delay?.waitMs ?? 0);
+  const wait = delay === null ? '' : ` (the authority asks to wait until ${new Date(until).toUTCString()})`;
+  const refusal = `the order failed: ${shortened(redactCredentials(error.message), longestText)}${wait}`;
+  job.log(`certificate for ${entry.domain}: ${refusal}`);
+  // pace.ts delays the orders that are in doubt. Their self-checks continue, so that a correction takes effect soon.
+  const isGuess = order?.isUnconfirmed === true && error instanceof AcmeRefusal;
+  const count = isGuess ? 1 : (entry.failure?.count ?? 0) + 1;
+  const failure = { ...failureOf(entry, refusal, job), count, retryAt: Math.max(until, now + retryDelayMs(count)) };
+  const othersUntil = delay?.scope === 'account' ? until : Math.min(until, now + othersPauseMs);
+  const limit = delay !== null && { limit: { authority: job.url, until, othersUntil } };
+  // An order gets one more attempt. It may belong to an authority that is no longer configured.
+  const isOver = error instanceof AcmeRefusal || (delay === null ? order === before.order : delay.scope === 'order');
+  return { ...(isOver ? withoutOrder(entry) : entry), failure, ...limit, ...answerOf(before, job.settings, now) };
+}
+
+/** With the result of the self-check, and due at once. */
+function failureOf({ domain, failure }: Entry, refusal: string | undefined, job: Job): NonNullable<Entry['failure']> {
+  const { doubt } = job;
+  const told = doubt && `${shortened(doubt.text, longestText)}; orders continue at a low rate`;
+  return {
+    text: [refusal, told].filter(Boolean).join('; '),
+    count: failure?.count ?? 0,
+    retryAt: 0,
+    settings: settingsStamp(domain, job.url, job.settings),
+    ...(refusal !== undefined && { refusal }),
+    ...(doubt !== null && { doubtSince: failure?.doubtSince ?? job.nowMs() }),
+  };
+}
+
+function answerOf(entry: Entry, settings: AcmeSettings, nowMs: number): Pick<Entry, 'answered'> {
+  const answered = openRequest(entry, settings, nowMs)?.id ?? entry.answered;
+  return answered === undefined ? {} : { answered };
+}
+
+function withoutOrder({ order: _order, ...rest }: Entry): Entry {
+  return rest;
 }

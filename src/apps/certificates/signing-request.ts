@@ -1,7 +1,5 @@
-import { createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
-
-const tags = { integer: 2, bits: 3, octets: 4, oid: 6, sequence: 0x30, set: 0x31, dnsName: 0x82, attributes: 0xa0 };
-const oids = { extensionRequest: '2a864886f70d01090e', subjectAltName: '551d11', ecdsaWithSha256: '2a8648ce3d040302' };
+import { createPublicKey, generateKeyPairSync, sign, X509Certificate } from 'node:crypto';
+import { der, oid } from './der.ts';
 
 /** In PEM. */
 export function newKey(): string {
@@ -11,25 +9,49 @@ export function newKey(): string {
 
 /** A PKCS #10 request (RFC 2986) in DER for a key of newKey(). The subject is empty, since it cannot hold long names. */
 export function signingRequest(domain: string, key: string): Buffer {
-  const names = der('sequence', der('dnsName', Buffer.from(domain)));
-  const extensions = der('sequence', der('sequence', oid('subjectAltName'), der('octets', names)));
-  const content = der(
-    'sequence',
+  const extensions = extensionsFor(der('dnsName', Buffer.from(domain)));
+  return signed(
+    key,
     der('integer', Buffer.of(0)),
     der('sequence'),
-    createPublicKey(key).export({ type: 'spki', format: 'der' }),
+    publicKeyOf(key),
     der('attributes', der('sequence', oid('extensionRequest'), der('set', extensions))),
   );
-  const signature = der('bits', Buffer.of(0), sign('sha256', content, key));
-  return der('sequence', content, der('sequence', oid('ecdsaWithSha256')), signature);
 }
 
-function oid(name: keyof typeof oids): Buffer {
-  return der('oid', Buffer.from(oids[name], 'hex'));
+/** A self-signed certificate (RFC 5280) in PEM for 127.0.0.1, from a day before `nowMs` until a day after. */
+export function loopbackCertificate(key: string, nowMs: number): string {
+  const name = der('sequence', der('set', der('sequence', oid('commonName'), der('utf8', Buffer.from('stellwerk')))));
+  const times = [-1, 1].map((days) =>
+    new Date(nowMs + days * 86_400_000).toISOString().replace(/^..|[-:T]|\.\d+/g, ''),
+  );
+  const certificate = signed(
+    key,
+    der('version', der('integer', Buffer.of(2))),
+    der('integer', Buffer.of(1)),
+    algorithm(),
+    name,
+    der('sequence', ...times.map((time) => der('time', Buffer.from(time)))),
+    name,
+    publicKeyOf(key),
+    der('extensions', extensionsFor(der('ipAddress', Buffer.of(127, 0, 0, 1)))),
+  );
+  return new X509Certificate(certificate).toString();
 }
 
-function der(tag: keyof typeof tags, ...parts: readonly Buffer[]): Buffer {
-  const size = parts.reduce((sum, part) => sum + part.length, 0);
-  const length = size < 0x80 ? [size] : size < 0x100 ? [0x81, size] : [0x82, size >> 8, size & 0xff];
-  return Buffer.concat([Buffer.of(tags[tag], ...length), ...parts]);
+function extensionsFor(name: Buffer): Buffer {
+  return der('sequence', der('sequence', oid('subjectAltName'), der('octets', der('sequence', name))));
+}
+
+function publicKeyOf(key: string): Buffer {
+  return createPublicKey(key).export({ type: 'spki', format: 'der' });
+}
+
+function algorithm(): Buffer {
+  return der('sequence', oid('ecdsaWithSha256'));
+}
+
+function signed(key: string, ...fields: readonly Buffer[]): Buffer {
+  const content = der('sequence', ...fields);
+  return der('sequence', content, algorithm(), der('bits', Buffer.of(0), sign('sha256', content, key)));
 }

@@ -1,23 +1,30 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import pLimit from 'p-limit';
 import { repeater } from '../../base/repeater.ts';
 import type { Route } from '../../http/route.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { CertificateView } from '../model/api.ts';
+import { findProgram } from '../setup/find-program.ts';
 import { type Account, accountOf } from './account.ts';
+import { acmeRoutes } from './acme-routes.ts';
 import { whyNotOrdered } from './authority.ts';
-import { isCatalogComplete, type Records, readCatalog } from './catalog.ts';
+import { type Entry, isCatalogComplete, type Records, readCatalog, setOrdered } from './catalog.ts';
 import { copiesIn } from './copies.ts';
 import { type Choice, choose, lifeLeft, type TlsSite, viewOf, warningOf } from './decide.ts';
 import { fileNameOf, type KeyFileOptions, keyFiles } from './key-files.ts';
 import { orderer } from './orderer.ts';
 import { certificateRoutes } from './routes.ts';
 import type { SelfCheck } from './self-check.ts';
+import { providerOf, readSettings } from './settings.ts';
 
 export interface CertificateOptions extends KeyFileOptions, Pick<SelfCheck, 'resolve'> {
   /** The keys of the cluster. */
   readonly keys: readonly Uint8Array[];
   readonly records: Records;
+  /** Opens the credentials of the account and of DNS providers. */
+  readonly secretsKeyFile?: string;
+  readonly neverLeader?: boolean;
   /** Called when a site has another certificate. */
   readonly rerender: () => void;
   readonly log: (line: string) => void;
@@ -31,7 +38,7 @@ export interface Certificates {
   files(): Readonly<Record<string, string>>;
   thumbprint(): string | null;
   views(domains?: readonly string[]): readonly CertificateView[];
-  /** About certificates that expire soon. Only the leader has them. */
+  /** About what this host lacks for orders and, on the leader, about certificates that expire soon. */
   warnings(): readonly string[];
   metrics(): readonly OwnMetric[];
   stop(): void;
@@ -47,23 +54,47 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
   const files = keyFiles(options);
   const copies = copiesIn(files, nowMs);
   let catalog = readCatalog(records);
+  let shared = readSettings(records);
   let changes = 0;
   let sites: readonly TlsSite[] = [];
   let served: Readonly<Record<string, string>> = {};
   let derived: Account | null = null;
-  let isStopped = false;
+  const stopped = new AbortController();
+  /** Two new entries must not take the same record. */
+  const inTurn = pLimit(1);
 
   function account(): Account | null {
     if (keys[0] !== undefined) derived ??= accountOf(keys[0]);
     return derived;
   }
 
+  function siteChoices(): readonly Choice[] {
+    return sites.map((site) => choose(site, catalog, nowMs(), shared.providers));
+  }
+
+  /** Includes the names that an administrator has listed. */
   function choices(): readonly Choice[] {
-    return sites.map((site) => choose(site, catalog, nowMs()));
+    const listed = shared.providers
+      .flatMap(({ names }) => names)
+      .filter((name) => !sites.some(({ domain }) => domain === name));
+    return [
+      ...siteChoices(),
+      ...listed.map((domain) => choose({ domain, tls: 'auto' }, catalog, nowMs(), shared.providers)),
+    ];
+  }
+
+  function store(entry: Entry): Promise<void> {
+    const set = (): Promise<void> =>
+      setOrdered(
+        records,
+        entry,
+        choices().map(({ domain }) => domain),
+      );
+    return catalog.acme.has(entry.domain) ? set() : inTurn(set);
   }
 
   function available(): Readonly<Record<string, string>> {
-    const found = choices().flatMap(({ domain, entry }) => {
+    const found = siteChoices().flatMap(({ domain, entry }) => {
       const digest = [entry?.issued?.digest, entry?.previous].find((each) => each !== undefined && files.has(each));
       return digest === undefined ? [] : [[domain, fileNameOf(digest)]];
     });
@@ -72,20 +103,37 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
 
   async function follow(): Promise<number | null> {
     for (let seen = -1; seen !== changes; await sleep(gatherMs, undefined, { ref: false })) seen = changes;
-    if (isStopped || settings() === null) return null;
+    if (stopped.signal.aborted) return null;
+    const restMs = sites.length + shared.providers.length > 0 ? reviewMs : null;
+    if (settings() === null) return restMs;
     const pauseMs = await copies.update(catalog, isCatalogComplete(records));
     const before = served;
     served = available();
     if (!isDeepStrictEqual(before, served)) options.rerender();
-    ordering.wake();
-    return pauseMs ?? (sites.length > 0 ? reviewMs : null);
+    for (const each of orderers) each.wake();
+    return pauseMs ?? restMs;
   }
 
   function obstacleOf({ domain, source, entry }: Choice): string | null {
     if (copies.isLost(entry?.issued?.digest)) return 'this host cannot get it from any other agent over TLS';
     if (source === 'own') return null;
+    return whyNot(domain) ?? orderers.map((each) => each.problem()).find(Boolean) ?? null;
+  }
+
+  function whyNot(domain: string): string | null {
     if (keys.length === 0) return 'ordering needs a cluster key (--cluster-key-file)';
-    return whyNotOrdered(domain, settings()?.acme?.url) ?? ordering.problem();
+    return whyNotOrdered(domain, settings()?.acme?.url, providerOf(domain, shared.providers) !== null);
+  }
+
+  function warnings(): readonly string[] {
+    const needsLego = shared.providers.length > 0 && !options.neverLeader && settings()?.acme !== undefined;
+    const missing =
+      'This host cannot order certificates by DNS-01 while it leads: lego is missing (apt-get install lego).';
+    const watched = options.peers.leadership().role === 'leader' ? choices().filter(({ wildcard }) => !wildcard) : [];
+    return [
+      ...(needsLego && findProgram('lego') === null ? [missing] : []),
+      ...watched.flatMap((each) => warningOf(each, nowMs()) ?? []),
+    ];
   }
 
   function views(domains?: readonly string[]): readonly CertificateView[] {
@@ -97,22 +145,29 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
   }
 
   const report = (problem: string): void => options.log(`certificates: ${problem}`);
-  const isReady = (): boolean => !isStopped && isRouterUp();
   const following = repeater(follow, report);
-  const ordering = repeater(
-    orderer({ ...options, files, nowMs, choices, account, isReady, isLost: copies.isLost }),
-    report,
-  );
+  const ordering = {
+    ...options,
+    ...{ files, nowMs, choices, account, store, isRouterUp, isLost: copies.isLost, signal: stopped.signal },
+    entries: () => catalog.acme,
+    shared: () => shared,
+  };
+  const orderers = (['http', 'dns'] as const).map((challenge) => repeater(orderer(ordering, challenge), report));
   const unsubscribe = records.onChange(() => {
-    const before = catalog;
-    catalog = readCatalog(records);
-    if (isDeepStrictEqual(before, catalog)) return;
+    const before = [catalog, shared];
+    [catalog, shared] = [readCatalog(records), readSettings(records)];
+    if (isDeepStrictEqual(before, [catalog, shared])) return;
     changes += 1;
     following.wake();
   });
+  if (shared.providers.length > 0) following.wake();
 
   return {
-    routes: [...certificateRoutes({ settings, records, files, views, nowMs }), ...files.routes],
+    routes: [
+      ...certificateRoutes({ settings, records, files, views, nowMs }),
+      ...acmeRoutes({ ...ordering, whyNotOrdered: whyNot }),
+      ...files.routes,
+    ],
     want(all) {
       sites = all.filter(({ tls }) => tls !== 'off');
       served = available();
@@ -121,14 +176,13 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
     files: () => served,
     thumbprint: () => (sites.length === 0 ? null : (account()?.thumbprint ?? null)),
     views,
-    warnings: () =>
-      options.peers.leadership().role === 'leader' ? choices().flatMap((each) => warningOf(each, nowMs()) ?? []) : [],
+    warnings,
     metrics: () => choices().flatMap((choice) => metricsOf(choice, nowMs())),
     stop() {
-      isStopped = true;
+      stopped.abort();
       unsubscribe();
       following.stop();
-      ordering.stop();
+      for (const each of orderers) each.stop();
     },
   };
 }

@@ -1,15 +1,79 @@
+import { Command } from 'commander';
+import { acmePath, type RenewAnswer } from '../../apps/certificates/acme-api.ts';
 import type { CertificateView } from '../../apps/model/api.ts';
+import { withNotes } from '../../base/command-notes.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { accepted } from '../../client/agent.ts';
-import { exits } from '../../client/exits.ts';
-import type { Session } from '../remote/session.ts';
+import { exits, PartlyDone, unconfirmedExit } from '../../client/exits.ts';
+import { type WaitOptions, withRemoteOptions } from '../remote/options.ts';
+import { onCluster, type Session } from '../remote/session.ts';
+import { acmeView, awaitOrders, orderText, withOrderDeadline } from './orders.ts';
 import { certificateText } from './status-text.ts';
 
 const path = '/v1/certificates';
 /** The agent tells the other hosts before it answers. */
 const timeoutMs = 30_000;
 
-export async function listCertificates({ cluster, print }: Session, domain: string | undefined): Promise<number> {
+export function certificateCommand(): Command {
+  const command = new Command('stellwerk certificate')
+    .description('Install your own certificate on all hosts; without files, list or renew the certificates')
+    .argument('[domain]', 'such as shop.example.com or *.example.com')
+    .argument('[cert-file]', 'the certificate and its chain, in PEM')
+    .argument('[key-file]', 'its private key, in PEM and without a passphrase')
+    .option('--remove', 'remove your own certificate of the domain', false)
+    .option('--renew', 'order a new certificate for the domain now, and wait for it', false);
+  withRemoteOptions(withOrderDeadline(command)).action(() => {
+    const [domain, certificate, key] = command.args;
+    const options = command.opts<WaitOptions & Readonly<Record<'remove' | 'renew', boolean>>>();
+    if (options.remove && options.renew) command.error('error: --remove and --renew exclude each other');
+    for (const name of ['remove', 'renew'] as const) {
+      if (options[name] && command.args.length !== 1) command.error(`error: --${name} takes a domain and no files`);
+    }
+    if (command.args.length === 2) command.error('error: the file with the private key is missing');
+    return onCluster('certificate', options, (session) => {
+      if (domain !== undefined && options.remove) return removeCertificate(session, domain);
+      if (domain !== undefined && options.renew) return renewCertificate(session, domain, options.deadline);
+      if (domain === undefined || certificate === undefined || key === undefined)
+        return listCertificates(session, domain);
+      return installCertificate(session, domain, certificate, key);
+    });
+  });
+  return withNotes(command, {
+    text: [
+      'Changes need the role admin. HOST:PORT is not encrypted, so send a key through ssh:// or on a host itself.',
+    ],
+    exitStatus: [
+      ['0', 'done'],
+      ['1', 'not done; with --renew, the order has failed or is not allowed now'],
+      ['2', 'wrong arguments, or a mistake in stellwerk.yaml'],
+      ['3', 'no agent answered, or there is no leader'],
+      ['4', `${unconfirmedExit}; with --renew, the order has not ended in time`],
+    ],
+    examples: [
+      ['stellwerk certificate shop.example.com chain.pem key.pem', 'Install or replace a certificate.'],
+      ['stellwerk certificate shop.example.com --renew', 'Replace an ordered certificate now.'],
+    ],
+  });
+}
+
+async function renewCertificate({ cluster, print }: Session, asked: string, withinMs: number): Promise<number> {
+  // An older agent would only answer that it lacks the route.
+  await acmeView(cluster);
+  const { domain, request } = accepted(
+    await cluster.post(`${acmePath}/renew`, { domain: asked }, { timeoutMs }),
+  ) as RenewAnswer;
+  const [order] = await awaitOrders(cluster, withinMs, (each) => each.domain === domain);
+  if (order === undefined) throw new Error(`${domain} is no longer ordered`);
+  if (order.answered !== request)
+    throw new PartlyDone(
+      'the order has no result yet. A leader with version 0.3.0 continues it; see: stellwerk acme status',
+    );
+  if (order.problem !== null) throw new Error(`${domain} was not renewed: ${order.problem}`);
+  print(order, orderText(order), 'The routers load it within about 10 s.');
+  return exits.fine;
+}
+
+async function listCertificates({ cluster, print }: Session, domain: string | undefined): Promise<number> {
   const all = accepted(await cluster.get(path)) as readonly CertificateView[];
   const found = all.filter((each) => domain === undefined || each.domain === domain);
   if (found.length === 0 && domain !== undefined) throw new Error(`there is no certificate for ${domain}`);
@@ -18,7 +82,7 @@ export async function listCertificates({ cluster, print }: Session, domain: stri
   return exits.fine;
 }
 
-export async function installCertificate(
+async function installCertificate(
   { cluster, print }: Session,
   domain: string,
   certificateFile: string,
@@ -30,7 +94,7 @@ export async function installCertificate(
   return exits.fine;
 }
 
-export async function removeCertificate({ cluster, print }: Session, domain: string): Promise<number> {
+async function removeCertificate({ cluster, print }: Session, domain: string): Promise<number> {
   accepted(await cluster.post(path, { domain, remove: true }, { timeoutMs }));
   print({ domain, removed: true }, `Your certificate for ${domain} is removed.`);
   return exits.fine;

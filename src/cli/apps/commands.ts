@@ -1,12 +1,11 @@
 import { Command } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
-import { attempt, exits, unconfirmedExit } from '../../client/exits.ts';
+import { attempt, exits } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { type RemoteOptions, type WaitOptions, withRemoteOptions, withWaiting } from '../remote/options.ts';
 import { inSession, onCluster } from '../remote/session.ts';
 import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
-import { installCertificate, listCertificates, removeCertificate } from './certificate.ts';
 import { remove, scale, setPause } from './change.ts';
 import { type MoveOptions, move } from './move.ts';
 import { measuredApps } from './requests.ts';
@@ -182,34 +181,5 @@ export function moveCommand(): Command {
       ['stellwerk move wiki/db', 'Continue from the newest copy after the loss of its host.'],
       ['stellwerk move wiki/db web1 --empty', 'Give up the missing data of web1, and start there again.'],
     ],
-  });
-}
-
-export function certificateCommand(): Command {
-  const command = withRemoteOptions(
-    new Command('stellwerk certificate')
-      .description('Install your own certificate on all hosts; without files, list the certificates')
-      .argument('[domain]', 'such as shop.example.com or *.example.com')
-      .argument('[cert-file]', 'the certificate and its chain, in PEM')
-      .argument('[key-file]', 'its private key, in PEM and without a passphrase')
-      .option('--remove', 'remove your own certificate of the domain', false),
-  ).action(() => {
-    const [domain, certificate, key] = command.args;
-    const options = command.opts<RemoteOptions & { readonly remove: boolean }>();
-    if (options.remove && command.args.length !== 1) command.error('error: --remove takes a domain and no files');
-    if (command.args.length === 2) command.error('error: the file with the private key is missing');
-    return onCluster('certificate', options, (session) => {
-      if (domain !== undefined && options.remove) return removeCertificate(session, domain);
-      if (domain === undefined || certificate === undefined || key === undefined)
-        return listCertificates(session, domain);
-      return installCertificate(session, domain, certificate, key);
-    });
-  });
-  return withNotes(command, {
-    text: [
-      'Changes need the role admin. HOST:PORT is not encrypted, so send a key through ssh:// or on a host itself.',
-    ],
-    exitStatus: exitStatus('done', unconfirmedExit),
-    examples: [['stellwerk certificate shop.example.com chain.pem key.pem', 'Install or replace a certificate.']],
   });
 }

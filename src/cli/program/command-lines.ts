@@ -57,7 +57,9 @@ async function definition(name: CommandName): Promise<Command> {
     case 'delegate':
       return (await import('../apps/delegate.ts')).delegateCommand();
     case 'certificate':
-      return (await import('../apps/commands.ts')).certificateCommand();
+      return (await import('../apps/certificate.ts')).certificateCommand();
+    case 'acme':
+      return (await import('../apps/acme.ts')).acmeCommand();
     case 'vagga':
       return (await import('../../vagga/built-ins/definition.ts')).vaggaDefinition();
     case 'lithos':

@@ -15,7 +15,8 @@ const apps = {
   volume: 'list, restore, export, import, rename and remove volumes',
   remove: 'stop an app and free its names',
   delegate: 'let another app claim a path of a domain',
-  certificate: 'list certificates; install or remove your own',
+  certificate: 'list and renew certificates; install or remove your own',
+  acme: 'set DNS providers for wildcard certificates, and the account at the authority',
 } as const;
 
 const cluster = {

@@ -1,9 +1,11 @@
 // Tells temporary failures of a server from refusals, and repeats the requests that met one.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Response } from 'undici';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { formatDuration } from '../../base/quantities.ts';
 import { reasonOf } from '../../http/download/fetch.ts';
+import { retryAfterMs as parseRetryAfter } from '../../http/retry-after.ts';
 
 /** The server is overloaded or broken, or a download has ended early. */
 class TemporaryFailure extends Error {
@@ -37,18 +39,12 @@ const absentCodes = [
 export function answerError(answer: Response, message: string): Error {
   const { status, headers } = answer;
   if (status !== 408 && status !== 429 && status < 500) return new Error(message);
-  const retryAfterMs = parseRetryAfter(headers.get('retry-after'), Date.now());
+  const retryAfterMs = parseRetryAfter(headers.get('retry-after'));
   const isLong = retryAfterMs !== null && retryAfterMs > maxRetryAfterMs;
   return new TemporaryFailure(
     isLong ? `${message}; try again in ${formatDuration(retryAfterMs)}` : message,
     retryAfterMs,
   );
-}
-
-/** Seconds or a date (RFC 9110, section 10.2.3). */
-function parseRetryAfter(header: string | null, nowMs: number): number | null {
-  const ms = /^\d+$/.test(header ?? '') ? 1000 * Number(header) : Date.parse(header ?? '') - nowMs;
-  return Number.isFinite(ms) ? Math.max(0, ms) : null;
 }
 
 /** The content of an answer. A download that ends early throws a temporary failure. */

@@ -35,9 +35,12 @@ export function agentAt(port: number, ports: readonly number[], isLeader: () => 
     http,
     records,
     /** Returns a function that stops everything. */
-    async listen(own: readonly Route[]): Promise<() => Promise<void>> {
+    async listen(
+      own: readonly Route[],
+      more: Partial<Parameters<typeof startHttp>[0]> = {},
+    ): Promise<() => Promise<void>> {
       const routes = [records.route, ...own];
-      const server = await startHttp({ host: '127.0.0.1', port, clusterKeys: keys, peerTls: 'auto', routes });
+      const server = await startHttp({ host: '127.0.0.1', port, clusterKeys: keys, peerTls: 'auto', routes, ...more });
       return () => {
         for (const part of [records, http, connector]) part.stop();
         return server.stop(1);

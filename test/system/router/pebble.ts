@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shortRequest } from '../../../src/http/short-request.ts';
+import { packageRoot } from '../../../src/native/load.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { until } from '../../support/until.ts';
@@ -14,18 +15,30 @@ export interface PebbleOptions {
   /** Where it validates all names. */
   readonly target: { readonly ip: string; readonly port: number };
   readonly lifeSeconds: number;
+  /** The default is Debian's. */
+  readonly program?: string;
+  /** IP:PORT of a DNS server to use instead of its own. */
+  readonly dnsServer?: string;
+  /** Further keys of its configuration. */
+  readonly config?: object;
 }
+
+const built = join(packageRoot(), 'build/pebble/pebble');
+/** Has renewal information. .ci/run builds it. */
+export const newPebble = existsSync(built) ? built : null;
 
 export interface Pebble {
   readonly acme: { readonly url: string; readonly roots: string };
   /** Of the certificates that it issues. */
   readonly root: string;
   counts(): { readonly accounts: number; readonly orders: number; readonly certificates: number };
+  log(): string;
   stop(): void;
 }
 
 /** A certificate authority with a DNS server of its own. It refuses a quarter of all nonces. */
-export async function startPebble({ dir, ip, within = [], target, lifeSeconds }: PebbleOptions): Promise<Pebble> {
+export async function startPebble(options: PebbleOptions): Promise<Pebble> {
+  const { dir, ip, within = [], target, lifeSeconds, program = 'pebble', dnsServer, config } = options;
   const [api, management, dns = '', dnsManagement = ''] = (await freePorts(4)).map((port) => `${ip}:${port}`);
   const folder = mkdtempSync(join(dir, 'pebble-'));
   const tls = selfSigned(`IP:${ip}`);
@@ -41,20 +54,28 @@ export async function startPebble({ dir, ip, within = [], target, lifeSeconds }:
     certificateValidityPeriod: lifeSeconds,
     // Newer versions read this instead.
     profiles: { default: { description: '', validityPeriod: lifeSeconds } },
+    ...config,
   };
   writeFileSync(join(folder, 'config'), JSON.stringify({ pebble }));
   let log = '';
   const run = (...words: string[]): ChildProcess => {
-    const [program = '', ...rest] = [...within, ...words];
-    const env = { PATH: process.env.PATH, PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '25' };
-    const child = spawn(program, rest, { cwd: folder, env });
+    const [first = '', ...rest] = [...within, ...words];
+    const env = {
+      PATH: process.env.PATH,
+      PEBBLE_VA_NOSLEEP: '1',
+      PEBBLE_WFE_NONCEREJECT: '25',
+      PEBBLE_AUTHZREUSE: '0',
+    };
+    const child = spawn(first, rest, { cwd: folder, env });
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (log += chunk));
     return child;
   };
   const off = ['-http01=', '-https01=', '-tlsalpn01=', '-defaultIPv6='];
   const children = [
-    run('pebble-challtestsrv', '-dns01', dns, '-management', dnsManagement, '-defaultIPv4', target.ip, ...off),
-    run('pebble', '-config', 'config', '-dnsserver', dns),
+    ...(dnsServer
+      ? []
+      : [run('pebble-challtestsrv', '-dns01', dns, '-management', dnsManagement, '-defaultIPv4', target.ip, ...off)]),
+    run(program, '-config', 'config', '-dnsserver', dnsServer ?? dns),
   ];
   const stop = (): void => {
     for (const child of children) child.kill('SIGKILL');
@@ -78,6 +99,7 @@ export async function startPebble({ dir, ip, within = [], target, lifeSeconds }:
       orders: count('Added order'),
       certificates: count('Issued certificate'),
     }),
+    log: () => log,
     stop,
   };
 }

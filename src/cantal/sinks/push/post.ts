@@ -1,4 +1,5 @@
 import { redactCredentials } from '../../../base/credentials.ts';
+import { retryAfterMs } from '../../../http/retry-after.ts';
 import { type Endpoint, requestTo } from './endpoint.ts';
 import type { Protocol } from './protocol.ts';
 
@@ -65,14 +66,6 @@ function printable(text: string): string {
     .slice(0, 300)
     .replace(/[^\x20-\x7e]+/g, ' ')
     .trim();
-}
-
-/** RFC 9110, section 10.2.3: seconds, or a date. */
-export function retryAfterMs(header: string | null, nowMs = Date.now()): number | null {
-  if (header === null) return null;
-  if (/^\d{1,9}$/.test(header)) return Number(header) * 1000;
-  const at = Date.parse(header);
-  return Number.isNaN(at) ? null : Math.max(0, at - nowMs);
 }
 
 function reasonOf(error: Error, timeoutMs: number): string {

@@ -1,0 +1,54 @@
+// The secrets of the account binding and of DNS providers. No message contains a value.
+import { isObject } from '../../base/json.ts';
+import { openSecret, sealSecret } from '../../lithos/secrets/secret.ts';
+import { readPrivateKeys } from '../../ssh/private-key.ts';
+
+export type Variables = Readonly<Record<string, string>>;
+
+/** No sandbox of an app accepts it, so a release cannot have the value opened. */
+const namespace = 'stellwerk.acme';
+/** With these, lego would load code, read or write files of the host, or take other options. */
+const refusedName = /^(?:LD_|LEGO_(?!DISABLE_CNAME_SUPPORT$))|_(?:FILE|PATH|DIR|APPLICATION_CREDENTIALS)$/;
+
+export function sealCredentials(text: string, publicKey: string): string {
+  const sealed = sealSecret(publicKey, namespace, text);
+  if ('problem' in sealed) throw new Error(`the credentials cannot be sealed: ${sealed.problem}`);
+  return sealed.wire;
+}
+
+/** `keyFile` has the key that opens the secrets of apps. */
+export function openCredentials(sealed: string, keyFile: string | undefined): string {
+  if (keyFile === undefined) throw new Error('this host has no key for secrets');
+  const read = readPrivateKeys(keyFile);
+  const opened = 'problem' in read ? { reasons: [read.problem] } : openSecret([sealed], read.keys, [namespace]);
+  if ('reasons' in opened) throw new Error(`${keyFile} does not open the credentials: ${opened.reasons.join('; ')}`);
+  return opened.secret;
+}
+
+/** Reads the JSON text of a provider's variables. */
+export function checkedVariables(text: string): Variables {
+  let variables: unknown;
+  try {
+    variables = JSON.parse(text);
+  } catch {
+    // The parser's message would quote the text.
+  }
+  if (!isObject(variables) || Object.keys(variables).length === 0)
+    throw new Error('the credentials are missing; expected lines such as CF_DNS_API_TOKEN=VALUE');
+  for (const [name, value] of Object.entries(variables)) {
+    if (!/^[A-Z][A-Z\d]*(?:_[A-Z\d]+)+$/.test(name) || typeof value !== 'string' || value.includes('\0'))
+      throw new Error('the credentials have an invalid variable; expected names such as CF_DNS_API_TOKEN');
+    if (refusedName.test(name)) throw new Error(`${name} is not allowed: it would give lego access to the host`);
+  }
+  return variables as Variables;
+}
+
+/** The values that must not appear in a message. */
+export function secretsIn(variables: Variables): readonly string[] {
+  const isSetting = /_(?:NAMESERVER|ALGORITHM|REGION|TIMEOUT|INTERVAL|TTL|SUPPORT)$/;
+  return Object.entries(variables).flatMap(([name, value]) =>
+    isSetting.test(name)
+      ? []
+      : [value, encodeURIComponent(value), ...value.split(/[\n:,]/).filter(({ length }) => length > 7)],
+  );
+}

@@ -1,0 +1,172 @@
+import { Command, InvalidArgumentError } from 'commander';
+import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
+import { checkedVariables, sealCredentials } from '../../apps/certificates/credentials.ts';
+import type { AppsView } from '../../apps/model/api.ts';
+import { joinAddr, splitAddr } from '../../base/address.ts';
+import { withNotes } from '../../base/command-notes.ts';
+import { readTextFile } from '../../base/text-file.ts';
+import { accepted } from '../../client/agent.ts';
+import { exits, UsageError } from '../../client/exits.ts';
+import { askLine, canAsk } from '../../terminal/ask.ts';
+import { duration } from '../remote/duration-option.ts';
+import { type RemoteOptions, type WaitOptions, withRemoteOptions } from '../remote/options.ts';
+import { onCluster, type Session } from '../remote/session.ts';
+import { acmeView, awaitOrders, changeMs, orderText, withOrderDeadline } from './orders.ts';
+
+interface DnsOptions extends WaitOptions {
+  readonly credentials?: string;
+  readonly zone?: readonly string[];
+  readonly resolver?: readonly string[];
+  readonly propagation?: number;
+  readonly remove: boolean;
+}
+
+export function acmeCommand(): Command {
+  const command = new Command('stellwerk acme').description(
+    'Configure how the cluster orders certificates: DNS providers for wildcards, and the account',
+  );
+  const status = command.command('status').description('Show the authority, the DNS providers and the orders');
+  withRemoteOptions(status).action((options: RemoteOptions) => onCluster('acme status', options, showStatus));
+
+  const dns = command
+    .command('dns')
+    .description('Order certificates by DNS-01 through a provider of lego, and wait for them')
+    .argument('<provider>', 'its code in "lego dnshelp", such as rfc2136 or route53')
+    .argument('[names...]', 'certificates to keep, such as *.example.com (default: the wildcard of the apps)')
+    .option('--credentials <file>', "lines NAME=VALUE with the provider's variables (default: standard input)")
+    .option('--zone <domain>', 'let every route at or below this domain have a certificate; may be repeated', added)
+    .option('--resolver <address>', 'DNS server that sees the zone as the authority does; may be repeated', resolvers)
+    .option('--propagation <duration>', 'wait this long for a record instead of asking the name servers', duration)
+    .option('--remove', 'delete the provider and its credentials; its certificates stay until they expire', false);
+  withOrderDeadline(withRemoteOptions(dns)).action((code: string, names: readonly string[], options: DnsOptions) =>
+    onCluster('acme dns', options, (session) => setProvider(session, code, names, options)),
+  );
+  withNotes(dns, {
+    text: [
+      'It needs the role admin, and lego on each host that may lead. The command replaces all earlier settings of this provider. It seals the credentials before they leave this machine. NAME_FILE=PATH takes the value of NAME from a local file.',
+    ],
+    exitStatus: [
+      ['0', 'the provider is set, and all names have a certificate'],
+      ['1', 'refused; the cluster keeps its settings'],
+      ['4', 'the provider is set, but an order has failed or has not ended'],
+    ],
+    examples: [
+      ["stellwerk acme dns route53 '*.apps.example.com' --credentials aws.env", 'One certificate for all apps.'],
+      ['stellwerk acme dns rfc2136 --zone corp.example.com < tsig.env', 'Certificates for internal names.'],
+    ],
+  });
+
+  const bind = command
+    .command('bind')
+    .description('Create the account with an external account binding; reads its HMAC key from standard input')
+    .argument('[key-id]', 'as the authority has issued it')
+    .option('--remove', 'delete the binding; the account stays', false);
+  withRemoteOptions(bind).action((keyId: string | undefined, options: RemoteOptions & { readonly remove: boolean }) => {
+    if (options.remove === (keyId !== undefined)) bind.error('error: expected either a key id or --remove');
+    return onCluster('acme bind', options, (session) => setBinding(session, keyId));
+  });
+  return command;
+}
+
+function added(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, text.toLowerCase()];
+}
+
+function resolvers(text: string, before: readonly string[] = []): readonly string[] {
+  const addr = [text, joinAddr(text, 53)].find((each) => splitAddr(each) !== null);
+  if (addr === undefined) throw new InvalidArgumentError('Expected an IP address, with or without a port.');
+  return [...before, addr];
+}
+
+async function showStatus({ cluster, print }: Session): Promise<number> {
+  const view = await acmeView(cluster);
+  const { authority, binding, providers, certificates } = view;
+  print(
+    view,
+    `authority: ${authority ?? 'none (stellwerk setup --acme URL)'}`,
+    ...(binding === null ? [] : [`binding: key ${binding.keyId} at ${binding.authority}`]),
+    ...providers.map(({ code, names, zones }) => {
+      return `DNS provider ${code}: ${[...names, ...zones.map((zone) => `all names in ${zone}`)].join(', ')}`;
+    }),
+    ...certificates.map(orderText),
+  );
+  return exits.fine;
+}
+
+async function setProvider(
+  session: Session,
+  code: string,
+  given: readonly string[],
+  options: DnsOptions,
+): Promise<number> {
+  const { cluster, print } = session;
+  const post = async (body: object) => accepted(await cluster.post(`${acmePath}/dns`, body, { timeoutMs: changeMs }));
+  if (options.remove) {
+    await post({ code, remove: true });
+    print({ code, removed: true }, `The provider ${code} and its credentials are deleted.`);
+    return exits.fine;
+  }
+  const { zone: zones = [], resolver = [], propagation = null } = options;
+  const names =
+    given.length + zones.length > 0 ? given.map((name) => name.toLowerCase()) : [await appsWildcard(session)];
+  const sealed = await sealedFor(session, () => readVariables(options.credentials));
+  await post({ code, names, zones, resolvers: resolver, propagationMs: propagation, sealed });
+  print({ code, names, zones }, `The provider ${code} is set.`);
+  const orders = await awaitOrders(cluster, options.deadline, ({ provider }) => provider === code);
+  for (const order of orders) print(order, orderText(order));
+  const isFine = ({ notAfter, problem }: OrderView): boolean => notAfter !== null && problem === null;
+  return orders.every(isFine) ? exits.fine : exits.partly;
+}
+
+async function appsWildcard({ cluster }: Session): Promise<string> {
+  const { domain } = accepted(await cluster.get('/v1/apps')) as AppsView;
+  if (!domain) throw new UsageError("the cluster has no domain for apps; name a certificate, such as '*.example.com'");
+  return `*.${domain}`;
+}
+
+/** Returns them as JSON. */
+async function readVariables(file: string | undefined): Promise<string> {
+  const lines = file === undefined && canAsk() ? await askLines() : readTextFile(file ?? 0).split(/\r?\n/);
+  const entries = lines.flatMap((line, index) => {
+    if (/^\s*(?:#|$)/.test(line)) return [];
+    const [, name, , value = ''] = /^\s*(?:export\s+)?(\w+)=(["']?)(.*?)\2\s*$/.exec(line) ?? [];
+    if (name === undefined) throw new UsageError(`${file ?? 'standard input'}:${index + 1}: expected NAME=VALUE`);
+    return [name.endsWith('_FILE') ? [name.slice(0, -5), readTextFile(value).trimEnd()] : [name, value]];
+  });
+  const text = JSON.stringify(Object.fromEntries(entries));
+  try {
+    checkedVariables(text);
+  } catch (error) {
+    throw new UsageError((error as Error).message);
+  }
+  return text;
+}
+
+async function askLines(): Promise<readonly string[]> {
+  const line = await askLine('NAME=VALUE (hidden; an empty line ends): ', false);
+  return line === '' ? [] : [line, ...(await askLines())];
+}
+
+async function setBinding(session: Session, keyId: string | undefined): Promise<number> {
+  const body = keyId === undefined ? { remove: true } : { keyId, sealed: await sealedFor(session, readKey) };
+  const { binding } = accepted(
+    await session.cluster.post(`${acmePath}/binding`, body, { timeoutMs: changeMs }),
+  ) as AcmeView;
+  session.print(
+    { binding },
+    binding ? `The cluster has an account at ${binding.authority}` : 'The binding is deleted.',
+  );
+  return exits.fine;
+}
+
+async function readKey(): Promise<string> {
+  const key = canAsk() ? await askLine('HMAC key: ', false) : readTextFile(0).trim();
+  if (!/^[\w+/-]+=*$/.test(key)) throw new UsageError('expected the HMAC key in base64url on standard input');
+  return key;
+}
+
+async function sealedFor({ cluster }: Session, read: () => Promise<string>): Promise<string> {
+  const { publicKey } = await acmeView(cluster);
+  if (publicKey === null) throw new Error('this host is not set up for apps; run there: stellwerk setup');
+  return sealCredentials(await read(), publicKey);
+}

@@ -1,0 +1,52 @@
+// Follows and describes the orders of certificates.
+import type { Command } from 'commander';
+import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
+import { type AgentClient, accepted } from '../../client/agent.ts';
+import { progressLine } from '../../terminal/progress-line.ts';
+import { duration } from '../remote/duration-option.ts';
+import { poll } from '../remote/watch.ts';
+import { certificateText } from './status-text.ts';
+
+/** The agent tells the other hosts, and may ask the authority, before it answers. */
+export const changeMs = 60_000;
+
+export function withOrderDeadline(command: Command): Command {
+  return command.option(
+    '--deadline <duration>',
+    'how long to wait for an order (default: "10 min")',
+    duration,
+    600_000,
+  );
+}
+
+export async function acmeView(cluster: AgentClient): Promise<AcmeView> {
+  const reply = await cluster.get(acmePath);
+  if (reply.status === 404) throw new Error('this needs Stellwerk 0.3.0 on the host; upgrade it');
+  return accepted(reply) as AcmeView;
+}
+
+/** Returns the chosen orders when each has a result, or cannot have one within the time. */
+export function awaitOrders(
+  cluster: AgentClient,
+  withinMs: number,
+  isChosen: (order: OrderView) => boolean,
+): Promise<readonly OrderView[]> {
+  const progress = progressLine(process.stderr);
+  const endMs = Date.now() + withinMs;
+  const look = async () => (await acmeView(cluster)).certificates.filter(isChosen);
+  return poll(withinMs, look, (orders) => {
+    const awaited = orders.filter(({ isOrdering, heldUntil }) => isOrdering && (heldUntil ?? 0) < endMs);
+    progress.show(`ordering ${awaited.map(({ domain }) => domain).join(', ')}`);
+    return awaited.length === 0;
+  }).finally(progress.clear);
+}
+
+export function orderText(order: OrderView): string {
+  const { isOrdering, heldUntil, renewAt, problem } = order;
+  const notes = [
+    isOrdering && 'an order is pending',
+    heldUntil !== null && (isOrdering || problem !== null) && `no order before ${new Date(heldUntil).toUTCString()}`,
+    renewAt !== null && problem === null && `renewal at ${new Date(renewAt).toUTCString()}`,
+  ];
+  return [certificateText({ ...order, source: 'acme' }), ...notes.filter(Boolean)].join('; ');
+}
