@@ -41,7 +41,7 @@ describe('the door network', () => {
       const { chains } = rulesetOf({ table, leases: [open], resolvers: new Map(), uplinks: [] });
       return chains.find(({ name }) => name === 'door-20000')?.rules;
     };
-    expect(rules('app@shop')).toHaveLength(4);
+    expect(rules('app@shop')).toHaveLength(6);
     expect(rules('app@blog')).toEqual([]);
   });
 

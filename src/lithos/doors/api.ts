@@ -15,6 +15,16 @@ export const fallbackAddresses = ['10.82.0.2', '10.82.0.3'] as const;
  */
 export const repeatableSource = fallbackAddresses[0];
 
+/**
+ * Each leads to half of the instances. The router repeats a request that it has sent only at the same address, so a
+ * request that ends the program cannot reach all instances.
+ */
+export const halfAddresses = ['10.82.0.4', '10.82.0.5'] as const;
+/** At a door with `members`, each leads to one instance, and to the same one on all hosts. */
+export const stickyAddresses: readonly string[] = Array.from({ length: 64 }, (_, index) => `10.82.0.${64 + index}`);
+/** The router connects from this address to repeat a request that it has sent. */
+export const repeatSource = fallbackAddresses[1];
+
 export const doorPorts = { first: 20_000, last: 24_999 } as const;
 
 /** PUT /v1/doors of tree.sock. It replaces the previous table and outlives the tree. */

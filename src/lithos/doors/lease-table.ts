@@ -34,7 +34,13 @@ export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
     const before = leases.get(name);
     if (before === undefined) return;
     const next = { ...before, ...change };
-    const after = { ...next, isOpen: shouldOpen(next, verdicts), isReady: shouldBeReady(next, verdicts !== null) };
+    const isOpen = shouldOpen(next, verdicts);
+    const after = {
+      ...next,
+      isOpen,
+      ...(isOpen && { wasOpen: true }),
+      isReady: shouldBeReady(next, verdicts !== null),
+    };
     leases.set(name, after);
     if (!isDeepStrictEqual(before, after)) changed();
   }
@@ -45,7 +51,8 @@ export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
     grant({ name, sandbox }, wish) {
       const place = leases.get(name) ?? freePlace(all(), cursor, Object.values(names));
       if ('cursor' in place) cursor = place.cursor;
-      const lease = { name, sandbox, address: place.address, link: place.link, wish, isAlive: true, ...noRun };
+      const { address, link } = place;
+      const lease = { ...leases.get(name), name, sandbox, address, link, wish, isAlive: true, ...noRun };
       leases.set(name, lease);
       changed();
       return lease;

@@ -19,6 +19,8 @@ export interface Lease {
   readonly pid: number | null;
   readonly port: number | null;
   readonly isOpen: boolean;
+  /** The door has been open, in this run or an earlier one. */
+  readonly wasOpen?: boolean;
   /** All reachable ports, as `53/udp`. */
   readonly ports: readonly string[];
   /** Takes the place of `isOpen` while no port is behind a door. */

@@ -5,6 +5,8 @@ import { doorAddress, fallbackAddresses } from './api.ts';
 export const containerNetwork = '10.82.0.0/16';
 export const gatewayAddresses: readonly string[] = [doorAddress, ...fallbackAddresses];
 export const gatewayNetwork = '10.82.0.0/30';
+/** The gateways and the further addresses at which only programs of the host reach doors. */
+export const routerNetwork = '10.82.0.0/24';
 
 /** Holds the gateway addresses. It has no ports, so it gets only packets for addresses that no container has. */
 export const gatewayInterface = 'lithos0';

@@ -7,6 +7,7 @@ import {
   type Door,
   type DoorTable,
   doorPorts,
+  type Member,
   type NamedPort,
   type NamedProcess,
   type Port,
@@ -90,15 +91,21 @@ function publicationOf(value: unknown, key: string): Publication {
   return { ...processOf(value, key), ...portOf(value, key), target };
 }
 
+function memberOf(value: unknown, key: string): Member {
+  const { name, host } = fieldsOf(value, key);
+  return { name: textOf(name, `${key}.name`), ...(host !== undefined && { host: textOf(host, `${key}.host`) }) };
+}
+
 function doorOf(value: unknown, index: number): Door {
   const key = `doors[${index}]`;
-  const { port, sandbox, name, remote } = fieldsOf(value, key);
+  const { port, sandbox, name, remote, members } = fieldsOf(value, key);
   expect(typeof sandbox === 'string' && typeof name === 'string', key, 'a sandbox and a name');
   return {
     port: integerOf(port, `${key}.port`, doorPorts.first, doorPorts.last),
     sandbox,
     name,
     remote: remoteOf(remote, `${key}.remote`),
+    ...(members !== undefined && { members: listOf(members, `${key}.members`, memberOf) }),
   };
 }
 

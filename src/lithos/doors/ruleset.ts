@@ -4,9 +4,17 @@ import type { Chain, Ruleset } from '../netlink/nft-table.ts';
 import type { Rule, Term } from '../netlink/nft-terms.ts';
 import { type Door, type DoorTable, doorAddress, fallbackAddresses } from './api.ts';
 import type { Uplink } from './forwarding.ts';
+import { type Behind, type LaneRules, laneRules } from './lanes.ts';
 import type { Lease } from './lease.ts';
 import type { HostsEntry } from './names.ts';
-import { closedNetworks, containerNetwork, gatewayAddresses, gatewayInterface, gatewayNetwork } from './networks.ts';
+import {
+  closedNetworks,
+  containerNetwork,
+  gatewayAddresses,
+  gatewayInterface,
+  gatewayNetwork,
+  routerNetwork,
+} from './networks.ts';
 import { forwardPublished, passedOn, routeChains, toPort } from './route-chains.ts';
 import { liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
 import {
@@ -55,6 +63,10 @@ export function rulesetOf(input: RulesetInput): Ruleset {
   const leases = input.leases.filter(({ isAlive }) => isAlive);
   const hosts = liveHosts(table);
   const doors = doorsOf(input);
+  const behind = behindDoors(doors, input.leases, new Set(hosts)).map((each) => ({
+    ...each,
+    ...laneRules(each, table?.address),
+  }));
   const toDoorOfHost = [source('@hosts'), table?.address === undefined ? toThisHost : destination(table.address)];
   return {
     counts: refusedSet,
@@ -63,8 +75,14 @@ export function rulesetOf(input: RulesetInput): Ruleset {
       alive: [...gatewayAddresses, ...hosts, ...leases.map(({ address }) => address)],
     },
     chains: [
-      ...translationChains(leases, toDoorOfHost, table?.address, routes),
-      ...doorChains(doors, leases, new Set(hosts), routes),
+      ...translationChains(
+        leases,
+        toDoorOfHost,
+        table?.address,
+        routes,
+        behind.flatMap(({ sources }) => sources),
+      ),
+      ...doorChains(behind, routes),
       ...routeChains(routes),
       ...resolverChains(leases, resolvers),
       ...filterChains(toDoorOfHost, uplinks, routes),
@@ -88,6 +106,7 @@ function translationChains(
   toDoorOfHost: Rule,
   own: string | undefined,
   { published }: Routes,
+  laneSources: readonly Rule[],
 ): readonly Chain[] {
   const toDoor = [destination(gatewayNetwork), tcp, anyDoor, goto('doors')];
   const leaves: Rule = [source(containerNetwork), { kind: 'destination', within: containerNetwork, not: true }];
@@ -118,7 +137,11 @@ function translationChains(
         ...toPublished,
       ],
     },
-    { name: 'nat-output', hook: { type: 'nat', at: 'output', priority: -101 }, rules: [toDoor, ...toPublished] },
+    {
+      name: 'nat-output',
+      hook: { type: 'nat', at: 'output', priority: -101 },
+      rules: [[destination(routerNetwork), tcp, anyDoor, goto('doors')], ...toPublished],
+    },
     {
       name: 'nat-input',
       hook: { type: 'nat', at: 'input', priority: 99 },
@@ -130,6 +153,7 @@ function translationChains(
       hook: { type: 'nat', at: 'postrouting', priority: 99 },
       rules: [
         [...leaves, destination('@hosts'), udp, withPorts],
+        ...laneSources,
         [...leaves, destination('@hosts'), asThisHost],
         ...published.map((route) => [...passedOn(route), route.protocol === 'udp' ? withPorts : asThisHost]),
         [...leaves, masquerade],
@@ -141,18 +165,21 @@ function translationChains(
   ];
 }
 
-function doorChains(
-  doors: readonly Door[],
-  leases: readonly Lease[],
-  hosts: ReadonlySet<string>,
-  { sideDoors }: Routes,
-): readonly Chain[] {
-  const behind = groupBy(leases, ({ sandbox, wish }) => `${sandbox} ${wish.door?.port}`);
-  const chains = doors.map((door): Chain => {
-    const local = (behind.get(`${door.sandbox} ${door.port}`) ?? []).flatMap(({ address, port, isOpen }) =>
+function behindDoors(doors: readonly Door[], all: readonly Lease[], hosts: ReadonlySet<string>): readonly Behind[] {
+  const byDoor = groupBy(all, ({ sandbox, wish }) => `${sandbox} ${wish.door?.port}`);
+  return doors.map((door) => {
+    const own = byDoor.get(`${door.sandbox} ${door.port}`) ?? [];
+    const leases = own.map((lease) => ({ ...lease, isOpen: lease.isOpen && lease.isAlive }));
+    const local = leases.flatMap(({ address, port, isOpen }) =>
       isOpen && port !== null ? [{ address, port, weight: 1 }] : [],
     );
-    const remote = remoteTargets(door.remote, door.port, hosts);
+    return { door, leases, local, remote: remoteTargets(door.remote, door.port, hosts) };
+  });
+}
+
+function doorChains(all: readonly (Behind & LaneRules)[], { sideDoors }: Routes): readonly Chain[] {
+  const doors = all.map(({ door }) => door);
+  const chains = all.map(({ door, local, remote, destinations }): Chain => {
     const [second, third] = fallbacks(local, remote);
     return {
       name: `door-${door.port}`,
@@ -160,6 +187,7 @@ function doorChains(
         ...inTurn([destination(doorAddress), tcp], [...local, ...remote]),
         ...inTurn([destination(fallbackAddresses[0]), tcp], second),
         ...inTurn([destination(fallbackAddresses[1]), tcp], third),
+        ...destinations,
         ...inTurn([source('@hosts'), tcp], local),
       ],
     };
@@ -212,7 +240,7 @@ function resolverChains(leases: readonly Lease[], resolvers: RulesetInput['resol
 function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[], routes: Routes): readonly Chain[] {
   const refuse = goto('refuse');
   // Also covers a new connection that inherits the tracking entry of an earlier attempt from the same port.
-  const toGoneTarget: Rule = [asked(gatewayNetwork), tcp, anyDoor, fromInitiator, gone, refuse];
+  const toGoneTarget: Rule = [asked(routerNetwork), tcp, anyDoor, fromInitiator, gone, refuse];
   const toGoneContainer: Rule = [destination(containerNetwork), gone, refuse];
   return [
     {

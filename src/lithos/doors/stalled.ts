@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { withNetlink } from '../netlink/socket.ts';
 import { abortSocket, tcpSockets } from '../netlink/tcp-sockets.ts';
 import { repeatableSource } from './api.ts';
-import { gatewayAddresses } from './networks.ts';
+import { contains, routerNetwork } from './networks.ts';
 
 const stalledLookMs = 200;
 /** On a local network, the second timeout comes about 0.7 s after the request. A single lost packet causes only one. */
@@ -26,7 +26,7 @@ function stalledAborter(): () => void {
     if (last === before) return;
     withNetlink('sockets', (own) => {
       for (const socket of tcpSockets(own, 'connected', repeatableSource)) {
-        if (socket.timeouts >= leastTimeouts && gatewayAddresses.includes(socket.peer.host)) abortSocket(own, socket);
+        if (socket.timeouts >= leastTimeouts && contains(routerNetwork, socket.peer.host)) abortSocket(own, socket);
       }
     });
   };

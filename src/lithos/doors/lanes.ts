@@ -1,0 +1,136 @@
+// The addresses by which the router reaches a part of the instances behind a door. api.ts describes their purpose.
+import { createHash } from 'node:crypto';
+import type { NumberRange } from '../../config/ids.ts';
+import type { Rule } from '../netlink/nft-terms.ts';
+import { type Door, halfAddresses, type Member, repeatSource, stickyAddresses } from './api.ts';
+import type { Lease } from './lease.ts';
+import { gatewayNetwork, routerNetwork } from './networks.ts';
+import type { Target } from './routes.ts';
+import { accept, asked, askedPort, destination, inTurn, source, tcp } from './rules.ts';
+
+/** What is behind one door. */
+export interface Behind {
+  readonly door: Door;
+  /** Of this host, ready or not. */
+  readonly leases: readonly Lease[];
+  readonly local: readonly Target[];
+  readonly remote: readonly Target[];
+}
+
+/** One address and the instances that it leads to. */
+interface Lane {
+  readonly address: string;
+  readonly targets: readonly Target[];
+  /** The source ports that select one of several instances on the only target. */
+  readonly ports?: NumberRange;
+}
+
+/**
+ * Another host sees only the number of the door, so the source port tells it which of its instances is meant. Linux gives
+ * none of these ports to ordinary connections.
+ */
+const selectingPorts = { first: 1_024, last: 32_767 } as const;
+
+function portsOf(index: number, count: number): NumberRange {
+  const width = Math.floor((selectingPorts.last - selectingPorts.first + 1) / count);
+  const first = selectingPorts.first + index * width;
+  return { first, last: first + width - 1 };
+}
+
+function countOf(targets: readonly Target[]): number {
+  return targets.reduce((sum, { weight }) => sum + weight, 0);
+}
+
+function byName<T extends { readonly name: string }>(all: readonly T[]): readonly T[] {
+  return all.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function targetOf(lease: Lease | undefined): readonly Target[] {
+  return lease?.isOpen && lease.port !== null ? [{ address: lease.address, port: lease.port, weight: 1 }] : [];
+}
+
+function hasFailed({ wasOpen, isOpen, drainUntilMs }: Lease): boolean {
+  return wasOpen === true && !isOpen && drainUntilMs === null;
+}
+
+/** Each half gets the same load. With an odd number, the instance in the middle belongs to both. */
+function halves({ local, remote }: Behind): readonly Lane[] {
+  const all = [...local, ...remote];
+  const count = countOf(all);
+  if (count === 2 && all.length === 1)
+    return halfAddresses.map((address, index) => ({ address, targets: all, ports: portsOf(index, 2) }));
+  return halfAddresses.map((address, index) => {
+    let end = 0;
+    const targets = all.flatMap((target) => {
+      const start = end;
+      end += 2 * target.weight;
+      const weight = Math.min(end, (index + 1) * count) - Math.max(start, index * count);
+      return weight > 0 ? [{ ...target, weight }] : [];
+    });
+    return { address, targets };
+  });
+}
+
+/** Rendezvous hashing: all hosts choose alike, and the loss of an instance moves only its own addresses. */
+function stickyLanes({ door: { members }, leases, local, remote }: Behind): readonly Lane[] {
+  if (members === undefined) return [];
+  const reachable = members.flatMap((member) => {
+    const siblings = byName(members.filter(({ host }) => host === member.host));
+    const isSelected = member.host !== undefined && siblings.length > 1;
+    const targets =
+      member.host === undefined
+        ? targetOf(leases.find(({ name }) => name === member.name))
+        : remote.filter(({ address }) => address === member.host);
+    const way = { targets, ...(isSelected && { ports: portsOf(siblings.indexOf(member), siblings.length) }) };
+    return targets.length === 0 ? [] : [{ scores: scoresOf(member), way }];
+  });
+  return stickyAddresses.map((address, index) => {
+    const [best] = reachable.toSorted((a, b) => b.scores.readUInt32BE(4 * index) - a.scores.readUInt32BE(4 * index));
+    return { address, ...(best?.way ?? { targets: [...local, ...remote] }) };
+  });
+}
+
+function scoresOf({ name }: Member): Buffer {
+  return createHash('shake128', { outputLength: 4 * stickyAddresses.length })
+    .update(name)
+    .digest();
+}
+
+/** The instances of this host in the order in which other hosts count them. A failed one keeps its place for a while. */
+function selectable({ door: { members }, leases, local }: Behind): readonly (Lease | undefined)[] {
+  if (members === undefined)
+    return byName(leases.filter((lease) => lease.isOpen || (local.length === 1 && hasFailed(lease))));
+  const own = byName(members.filter(({ host }) => host === undefined));
+  return own.map((member) => leases.find(({ name }) => name === member.name));
+}
+
+export interface LaneRules {
+  /** For the chain of the door. A connection that they accept without a translation is refused later. */
+  readonly destinations: readonly Rule[];
+  readonly sources: readonly Rule[];
+}
+
+/** `own` is the address of this host. */
+export function laneRules(behind: Behind, own: string | undefined): LaneRules {
+  const lanes = [...halves(behind), ...stickyLanes(behind)];
+  // The request that is repeated may have ended the other instance, whose lane now leads to the last one.
+  const isLast = countOf([...behind.local, ...behind.remote]) === 1 && behind.leases.some(hasFailed);
+  const toLane: Rule = [destination(routerNetwork), { kind: 'destination', within: gatewayNetwork, not: true }];
+  const places = selectable(behind);
+  const selected = places.flatMap((lease, index): readonly Rule[] => {
+    const match: Rule = [source('@hosts'), tcp, { kind: 'source-port', ...portsOf(index, places.length) }];
+    return lease?.isOpen ? inTurn(match, targetOf(lease)) : [[...match, accept]];
+  });
+  return {
+    destinations: [
+      ...(isLast ? [[source(repeatSource), ...toLane, accept]] : []),
+      ...lanes.flatMap(({ address, targets }) => inTurn([destination(address), tcp], targets)),
+      ...(places.length > 1 ? selected : []),
+    ],
+    sources: lanes.flatMap(({ address, ports }): readonly Rule[] => {
+      if (ports === undefined) return [];
+      const match = [asked(address), tcp, askedPort(behind.door.port), destination('@hosts')];
+      return [[...match, own === undefined ? { kind: 'masquerade', ports } : { kind: 'snat', address: own, ports }]];
+    }),
+  };
+}
