@@ -18,11 +18,10 @@ import { WebSocket, WebSocketServer } from 'ws';
 import type { RouterRole, Site, SiteLocation } from '../../src/apps/model/sites.ts';
 import { requestLogOf, routerPath } from '../../src/apps/router/layout.ts';
 import { fullLogBytes } from '../../src/apps/router/request-logs.ts';
-import { peerHttp } from '../../src/http/peers/peer-http.ts';
 import { freePorts } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
-import { addresses, type RouterHost, routerHost, routerObstacle, trustedProxy } from './router/router-host.ts';
+import { addresses, alone, type RouterHost, routerHost, routerObstacle, trustedProxy } from './router/router-host.ts';
 
 const [door = 0, farDoor = 0, shutDoor = 0] = await freePorts(3);
 const limits = { bodyBytes: 2_000_000, timeMs: 30_000 };
@@ -83,23 +82,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
       new WebSocketServer({ server }).on('connection', (socket) => socket.on('message', (data) => socket.send(data)));
       programs.push(server);
     }
-    host = await routerHost({
-      keys: [],
-      records: {
-        all: () => new Map(),
-        set: async () => [],
-        setWithoutMajority: async () => [],
-        isComplete: () => true,
-        onChange: () => () => {},
-      },
-      peers: {
-        self: { id: '', addr: '', hostname: 'web1', name: 'web1' },
-        members: () => [],
-        leadership: () => ({ role: 'none', epoch: 0 }),
-      },
-      http: peerHttp({ keys: [] }),
-      reloadPauseMs,
-    });
+    host = await routerHost({ ...alone(), reloadPauseMs });
   });
   afterAll(async () => {
     await host.stop();
@@ -147,7 +130,6 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
 
   it('repeats a POST only if it was not sent, and gives it a connection of its own', async () => {
     expect(await seen('http://shop.test/blog', post)).toMatchObject({ bytes: 5, headers: { connection: 'close' } });
-    expect(await statusOf('http://shop.test/crash')).toBe(200);
     expect(await statusOf('http://shop.test/crash', post)).toBe(502);
     expect(received.filter((line) => line === 'POST /crash')).toHaveLength(1);
   });

@@ -1,11 +1,13 @@
 // Keeps the nginx of this host in step with the role `router`.
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { repeater } from '../../base/repeater.ts';
 import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import type { RouterRole } from '../model/sites.ts';
+import { isRestricted } from './blocks.ts';
 import { type ControlOptions, nginxControl } from './control.ts';
 import { routerFolders, routerPath, routerSandbox } from './layout.ts';
 import type { NginxFeatures } from './nginx.ts';
+import { removeOtherPasswords, writePasswords } from './passwords.ts';
 import { writePauses } from './pause.ts';
 import { type RequestLogs, requestLogs } from './request-logs.ts';
 import { locationsOf, type Routing } from './routing.ts';
@@ -45,6 +47,7 @@ export function hostRouter(
   let missingImages: readonly MissingImage[] = [];
   let answered: string | null = null;
   let cleaned: string | null = null;
+  let omitted: readonly string[] = [];
   let probedAtMs = 0;
   let changedAtMs = 0;
 
@@ -53,9 +56,17 @@ export function hostRouter(
     const locations = locationsOf(wanted.routing);
     for (const name of routerFolders) mkdirSync(routerPath(settings, name), { recursive: true, mode: 0o700 });
     logs.follow(locations);
+    writePasswords(routerPath(settings, 'passwords'), wanted.routing.passwords);
     writePauses(routerPath(settings, 'pause'), wanted.paused, wanted.isDrained);
     missingImages = linkStaticFiles(settings, locations, wanted.files);
     written = wanted;
+  }
+
+  /** A template that does not know restrictions gets no locations of such apps, and so does not name their logs. */
+  function omittedApps(routing: Routing): readonly string[] {
+    const apps = new Set(locationsOf(routing).flatMap((each) => (isRestricted(each) ? each.app : [])));
+    const configuration = apps.size === 0 ? '' : readFileSync(routerPath(settings, 'nginx.conf'), 'utf8');
+    return [...apps].filter((app) => !configuration.includes(`log/${app}.log`));
   }
 
   function isIdle(): boolean {
@@ -74,7 +85,9 @@ export function hostRouter(
     writeFiles();
     if (written !== null && hasSites() && cleaned !== written.routing.version) {
       unlinkOthers(settings, locationsOf(written.routing));
+      removeOtherPasswords(routerPath(settings, 'passwords'), written.routing.passwords);
       logs.removeOthers();
+      omitted = omittedApps(written.routing);
       cleaned = written.routing.version;
     }
     if (isIdle()) {
@@ -111,6 +124,8 @@ export function hostRouter(
     isServing,
     problem() {
       if (loop.problem() !== null) return `The router cannot be updated: ${loop.problem()}.`;
+      if (omitted.length > 0 && isServing())
+        return `The router does not serve ${omitted.join(', ')}, because its template ignores basic-auth and allow. Update or remove templates/stellwerk/router, then restart the agent.`;
       if (control.problem() !== null || isServing() || !isLate()) return control.problem();
       if (hasSites()) return `The router waits for ${missingImages.map(({ folder }) => folder).join(', ')}.`;
       const see = `See the role router and "stellwerk logs ${routerSandbox}".`;

@@ -1,10 +1,16 @@
 // Turns the sites of the schedule into values that a template can print without quoting.
 
 import { hashJson, hashText } from '../../base/canonical-json.ts';
+import type { Json } from '../../base/json.ts';
 import { isBelow } from '../../config/paths.ts';
 import { appNamePattern } from '../model/names.ts';
+import type { RouterOptions } from '../model/router-options.ts';
 import type { RouterRole, Site, SiteLocation } from '../model/sites.ts';
 import { anyDomain, isDomain, isSitePath, wildcardsOf } from './names.ts';
+import { optionsProblem } from './options.ts';
+
+/** The hashes are in a file, so that their change causes no reload. */
+export type Options = Omit<RouterOptions, 'basicAuth'> & { readonly hasPassword?: true };
 
 export type Location = {
   /** Identifies the app and the path. */
@@ -17,6 +23,7 @@ export type Location = {
   readonly prefix: string;
   readonly body_bytes: number;
   readonly time_ms: number;
+  readonly options: Options;
 };
 
 export type Server = {
@@ -30,6 +37,8 @@ export interface Routing {
   readonly servers: readonly Server[];
   /** Identifies `servers`. */
   readonly version: string;
+  /** By app. */
+  readonly passwords: ReadonlyMap<string, NonNullable<RouterOptions['basicAuth']>>;
   /** What was omitted, because nginx would refuse the whole configuration or read it differently. */
   readonly problems: readonly string[];
 }
@@ -40,6 +49,7 @@ const dayMs = 86_400_000;
 
 export function routingOf(sites: RouterRole['sites']): Routing {
   const problems: string[] = [];
+  const passwords = new Map<string, NonNullable<RouterOptions['basicAuth']>>();
   const omit = (name: string, reason: string): [] => {
     problems.push(`The router does not serve ${JSON.stringify(name.slice(0, 300))}: ${reason}.`);
     return [];
@@ -54,13 +64,15 @@ export function routingOf(sites: RouterRole['sites']): Routing {
     }
     const locations = sorted(site.locations ?? {}).flatMap(([path, location]) => {
       const reason = locationProblem(path, location);
-      return reason === null ? [locationOf(path, location)] : omit(`${domain}${path}`, reason);
+      if (reason !== null) return omit(`${domain}${path}`, reason);
+      if (location.router?.basicAuth) passwords.set(location.app, location.router.basicAuth);
+      return [locationOf(path, location)];
     });
     return [{ domain, tls, redirect: null, locations }];
   });
   const byDomain = new Map(own.map((server) => [server.domain, server]));
   const servers = own.map((server) => withWildcards(server, byDomain));
-  return { servers, version: hashJson(servers), problems };
+  return { servers, version: hashJson(servers as unknown as Json), passwords, problems };
 }
 
 export function locationsOf({ servers }: Routing): readonly Location[] {
@@ -77,16 +89,19 @@ function redirectOf(target: string): Server['redirect'] {
   return isDomain(domain) && !domain.startsWith('*') && isSitePath(prefix || '/') ? { domain, prefix } : null;
 }
 
-function locationProblem(path: string, { app, process, door, limits }: SiteLocation): string | null {
+function locationProblem(path: string, location: SiteLocation): string | null {
+  const { app, process, door, limits = location.restricted_limits, router = {} } = location;
   if (!isSitePath(path)) return 'the path is reserved, too long or has special characters';
   if (typeof app !== 'string' || !appNamePattern.test(app)) return 'the name of the app is invalid';
   if (![limits?.bodyBytes, limits?.timeMs].every(Number.isFinite)) return 'its limits are not numbers';
-  if (process === undefined) return null;
+  const problem = optionsProblem(router);
+  if (problem !== null || process === undefined) return problem;
   if (!/^\w[\w-]{0,63}$/.test(process)) return 'the name of the process is invalid';
   return door !== undefined && door === within(door, 1, 65_535) ? null : 'the process has no door';
 }
 
-function locationOf(path: string, { app, process, door, limits }: SiteLocation): Location {
+function locationOf(path: string, location: SiteLocation): Location {
+  const { app, process, door, limits = location.restricted_limits, router: { basicAuth, ...options } = {} } = location;
   return {
     id: `${app}-${hashText(path).slice(0, 16)}`,
     app,
@@ -95,6 +110,7 @@ function locationOf(path: string, { app, process, door, limits }: SiteLocation):
     prefix: path === '/' ? '' : path,
     body_bytes: within(limits?.bodyBytes ?? 1, 1, Number.MAX_SAFE_INTEGER),
     time_ms: within(limits?.timeMs ?? 1, 1, dayMs),
+    options: { ...options, ...(basicAuth && { hasPassword: true }) },
   };
 }
 

@@ -1,5 +1,13 @@
 import type { JsonObject } from '../../base/json.ts';
-import { doorAddress, fallbackAddresses, repeatableSource } from '../../lithos/doors/api.ts';
+import {
+  doorAddress,
+  fallbackAddresses,
+  halfAddresses,
+  repeatableSource,
+  repeatSource,
+  stickyAddresses,
+} from '../../lithos/doors/api.ts';
+import { appPagesOf, blocksOf, definitionsOf, isRestricted } from './blocks.ts';
 import { anyDomain } from './names.ts';
 import type { NginxFeatures } from './nginx.ts';
 import { locationsOf, type Routing, type Server } from './routing.ts';
@@ -14,30 +22,60 @@ export interface RouterFacts {
 
 const unknownNames: Server = { domain: anyDomain, tls: 'off', redirect: null, locations: [] };
 
+/** The router sets or removes these request headers. */
+const ownHeaders = [
+  ...['X-Forwarded-For', 'X-Forwarded-Proto', 'X-Forwarded-Host', 'X-Forwarded-Port', 'X-Real-IP', 'X-Request-Id'],
+  ...['Content-Length', 'Content-Type', 'Transfer-Encoding'],
+];
+
+/** With each dash kept or replaced by an underscore. The name itself comes first. */
+function spellingsOf(name: string): readonly string[] {
+  const [first = '', ...rest] = name.split('-');
+  return rest.reduce((all, word) => all.flatMap((each) => [`${each}-${word}`, `${each}_${word}`]), [first]);
+}
+
 /** `machine.router` of templates. */
 export function routerVariables(routing: Routing, { features, certificates, thumbprint }: RouterFacts): JsonObject {
   const hasDefault = routing.servers.some(({ domain }) => domain === anyDomain);
   const files = new Map(Object.entries(certificates));
-  const doors = new Set(locationsOf(routing).flatMap(({ door }) => door ?? []));
+  const all = locationsOf(routing);
+  const doors = new Set(all.flatMap(({ door }) => door ?? []));
   return {
     ...features,
     version: routing.version,
     thumbprint,
+    forged_headers: ownHeaders.flatMap((name) => spellingsOf(name).slice(1)),
     addresses: {
       first: doorAddress,
       second: fallbackAddresses[0],
       third: fallbackAddresses[1],
       repeatable: repeatableSource,
+      repeat: repeatSource,
+      halves: halfAddresses,
+      sticky: stickyAddresses,
     },
     doors: [...doors].sort((a, b) => a - b),
-    servers: [...(hasDefault ? [] : [unknownNames]), ...routing.servers].map(({ domain, redirect, locations }) => ({
-      domain,
-      is_default: domain === anyDomain,
-      certificate: files.get(domain) ?? null,
-      redirect: redirect && { ...redirect, has_certificate: files.has(redirect.domain) },
-      apps: [...new Set(locations.map(({ app }) => app))],
-      has_root: locations.some(({ prefix }) => prefix === ''),
-      locations,
-    })),
+    sticky_doors: Object.fromEntries(
+      [...doors].map((door) => [door, all.some((each) => each.door === door && each.options.sticky)]),
+    ),
+    ...definitionsOf(all),
+    servers: [...(hasDefault ? [] : [unknownNames]), ...routing.servers].map(({ domain, redirect, locations }) => {
+      const apps = [...new Set(locations.map(({ app }) => app))];
+      const root = locations.find(({ prefix }) => prefix === '');
+      return {
+        domain,
+        is_default: domain === anyDomain,
+        certificate: files.get(domain) ?? null,
+        redirect: redirect && { ...redirect, has_certificate: files.has(redirect.domain) },
+        apps,
+        /** Its log gets the requests that are refused before a location is chosen. */
+        main_app: root?.app ?? (apps.length === 1 ? (apps[0] ?? null) : null),
+        has_root: root !== undefined,
+        blocks: blocksOf(locations),
+        app_pages: appPagesOf(locations),
+        // For templates that do not know `blocks`. They would serve a restricted app to everybody.
+        locations: locations.filter((each) => !isRestricted(each)).map(({ options: _, ...plain }) => plain),
+      };
+    }),
   };
 }

@@ -5,10 +5,12 @@ import { dirname, join } from 'node:path';
 import type { HostSettings } from '../../../src/apps/model/host-settings.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
 import { installRouter } from '../../../src/apps/router/install.ts';
+import { routerPath } from '../../../src/apps/router/layout.ts';
 import { nginxProblem } from '../../../src/apps/router/nginx.ts';
 import { type RouterOptions, startRouter } from '../../../src/apps/router/start.ts';
 import { hashJson } from '../../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
+import { peerHttp } from '../../../src/http/peers/peer-http.ts';
 import { type ShortAnswer, shortRequest } from '../../../src/http/short-request.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import { startRenderer } from '../../../src/verwalter/render/renderer.ts';
@@ -19,12 +21,40 @@ import { until } from '../../support/until.ts';
 const nginx = '/usr/sbin/nginx';
 export const routerObstacle = userInfo().uid === 0 ? nginxProblem(nginx) : 'it needs root';
 /** Take the place of the doors. */
-export const addresses = { first: '127.0.0.1', second: '127.0.0.2', third: '127.0.0.3', repeatable: '127.0.0.1' };
+export const addresses = {
+  first: '127.0.0.1',
+  second: '127.0.0.2',
+  third: '127.0.0.3',
+  repeatable: '127.0.0.1',
+  repeat: '127.0.0.4',
+  halves: ['127.0.0.1'],
+  sticky: ['127.0.0.1', '127.0.0.2'],
+};
 export const trustedProxy = '127.0.0.9';
 
 type Role = Partial<RouterRole> & { readonly drained?: boolean };
 type Given = Omit<RouterOptions, 'settings' | 'role' | 'onChange' | 'treeStatus' | 'rerender' | 'log'>;
 export type RouterHost = Awaited<ReturnType<typeof routerHost>>;
+
+/** For an agent without other hosts, records or a cluster key. */
+export function alone(): Given {
+  return {
+    keys: [],
+    records: {
+      all: () => new Map(),
+      set: async () => [],
+      setWithoutMajority: async () => [],
+      isComplete: () => true,
+      onChange: () => () => {},
+    },
+    peers: {
+      self: { id: '', addr: '', hostname: 'web1', name: 'web1' },
+      members: () => [],
+      leadership: () => ({ role: 'none', epoch: 0 }),
+    },
+    http: peerHttp({ keys: [] }),
+  };
+}
 
 /** A tree, a renderer with the included template, and the router. The test takes the place of the scheduler. */
 export async function routerHost(given: Given, program = nginx) {
@@ -76,10 +106,19 @@ export async function routerHost(given: Given, program = nginx) {
     ],
     machine: (): JsonObject => ({
       apps: settings as unknown as JsonObject,
-      router: { ...router.machine(), addresses },
+      router: { ...withCertificates(router.machine()), addresses },
     }),
     onChange: () => changed(),
   });
+
+  const certificates = new Map<unknown, string>();
+  function withCertificates(machine: JsonObject): JsonObject {
+    const servers = (machine.servers as readonly JsonObject[] | undefined)?.map((server) => ({
+      ...server,
+      certificate: certificates.get(server.domain) ?? server.certificate ?? null,
+    }));
+    return { ...machine, ...(servers && { servers }) };
+  }
 
   function schedule(next: Role): void {
     role = { sites: {}, paused: {}, files: {}, ...role, ...next };
@@ -125,6 +164,12 @@ export async function routerHost(given: Given, program = nginx) {
         ...options,
         headers: { host, ...options.headers },
       });
+    },
+    /** Gives the domain a certificate from the next schedule on, without records or an authority. */
+    certify(domain: string, pem: string): void {
+      mkdirSync(routerPath(settings, 'certificates'), { recursive: true });
+      writeFileSync(join(routerPath(settings, 'certificates'), domain), pem);
+      certificates.set(domain, domain);
     },
     put(path: string, text: string): void {
       mkdirSync(dirname(join(dir, path)), { recursive: true });

@@ -1,0 +1,137 @@
+// Applies the options of apps to the locations of a server. A template can print all values without quoting.
+import { hashJson } from '../../base/canonical-json.ts';
+import type { Json } from '../../base/json.ts';
+import { isBelow } from '../../config/paths.ts';
+import { quoted } from './option-values.ts';
+import type { Location, Options } from './routing.ts';
+
+const hsts = 'strict-transport-security';
+/** An error must not be cached like the file that was asked for. */
+const cachingHeaders = ['cache-control', 'expires'];
+
+type Header = readonly [name: string, value: string];
+
+/** Part of the name of a variable or zone. Equal values share it. */
+function tagOf(value: Json): string {
+  return hashJson(value).slice(0, 16);
+}
+
+export function isRestricted({ options }: Location): boolean {
+  return options.hasPassword === true || options.allow !== undefined;
+}
+
+/** The location with the longest prefix of the path. */
+function ownerOf(path: string, locations: readonly Location[]): Location | undefined {
+  return locations
+    .filter(({ prefix }) => isBelow(path, prefix || '/'))
+    .sort((a, b) => b.prefix.length - a.prefix.length)[0];
+}
+
+/** The headers of a longer path replace those of a shorter one. */
+function headersAt(path: string, { headers = {} }: Options): readonly Header[] {
+  const all = Object.entries(headers)
+    .filter(([each]) => isBelow(path, each))
+    .sort(([a], [b]) => a.length - b.length)
+    .flatMap(([, its]) => Object.entries(its));
+  return [...new Map(all.map((header) => [header[0].toLowerCase(), header])).values()];
+}
+
+function headerOf([name, value]: Header) {
+  const lower = name.toLowerCase();
+  return {
+    name,
+    value: lower === hsts ? `$hsts_${tagOf(value)}` : quoted(value),
+    /** Then `$error_VARIABLE` has the program's own value for an error. */
+    variable: cachingHeaders.includes(lower) ? lower.replace('-', '_') : null,
+  };
+}
+
+function guardOf({ app, options: { allow, hasPassword = false, rateLimit } }: Location) {
+  return {
+    allow: allow === undefined ? null : tagOf(allow),
+    has_password: hasPassword,
+    rate: rateLimit === undefined ? null : { zone: tagOf([app, { ...rateLimit }]), burst: rateLimit.requests - 1 },
+  };
+}
+
+/** One block for each location, and one for each path below it that has headers of its own. */
+export function blocksOf(locations: readonly Location[]) {
+  return locations.flatMap((location) => {
+    const { options, ...plain } = location;
+    const own = location.prefix || '/';
+    const below = Object.keys(options.headers ?? {}).filter(
+      (path) => path !== own && ownerOf(path, locations) === location,
+    );
+    const isHttp2 = options.http2?.includes(location.process) === true;
+    const { fallback } = options;
+    return [own, ...below].map((path, index) => {
+      const headers = headersAt(path, options);
+      return {
+        ...plain,
+        ...guardOf(location),
+        name: `${location.id}-${index}`,
+        path: path === '/' ? '' : path,
+        below: path === own ? '' : path.slice(location.prefix.length),
+        headers: headers.map(headerOf),
+        has_cache_control: headers.some(([name]) => name.toLowerCase() === 'cache-control'),
+        /** nginx speaks HTTP/2 to a program only through this module. */
+        module: isHttp2 ? 'grpc' : 'proxy',
+        scheme: isHttp2 ? 'grpc' : 'http',
+        compress: options.compress !== false,
+        retry: options.retry !== false,
+        stream_uploads: isHttp2 || options.streamUploads === true,
+        sticky: options.sticky === true,
+        fallback: fallback !== undefined && ownerOf(fallback, locations) === location ? fallback : null,
+        pages: pagesOf(location, locations),
+      };
+    });
+  });
+}
+
+function pagesOf({ app, options }: Location, locations: readonly Location[]) {
+  const files = locations.filter((each) => each.app === app && each.door === null);
+  return Object.entries(options.errorPages ?? {}).flatMap(([status, path]) => {
+    const owner = ownerOf(path, files);
+    return owner === undefined ? [] : [{ status, id: owner.id, file: path.slice(owner.prefix.length) || '/' }];
+  });
+}
+
+/** What the pages of each app in a server need. */
+export function appPagesOf(locations: readonly Location[]) {
+  return [...new Map(locations.map((location) => [location.app, location])).values()].map((location) => ({
+    app: location.app,
+    ...guardOf(location),
+    headers: headersAt('/', location.options)
+      .map(headerOf)
+      .filter(({ variable }) => variable === null),
+    pages: pagesOf(location, locations),
+  }));
+}
+
+/** What blocks refer to, and nginx needs outside of all servers. */
+export function definitionsOf(locations: readonly Location[]) {
+  const unique = <T extends { readonly tag: string }>(all: readonly T[]): readonly T[] => [
+    ...new Map(all.map((each) => [each.tag, each])).values(),
+  ];
+  const headers = locations.flatMap(({ options }) => Object.values(options.headers ?? {}).flatMap(Object.entries));
+  return {
+    address_lists: unique(
+      locations.flatMap(({ options: { allow } }) =>
+        allow ? [{ tag: tagOf(allow), networks: [...new Set(allow)] }] : [],
+      ),
+    ),
+    rates: unique(
+      locations.flatMap(({ app, options: { rateLimit } }) => {
+        if (rateLimit === undefined) return [];
+        const { requests, per } = rateLimit;
+        const wait = Math.ceil((per === 's' ? 1 : 60) / requests);
+        return [{ tag: tagOf([app, { ...rateLimit }]), rate: `${requests}r/${per === 's' ? 's' : 'm'}`, wait }];
+      }),
+    ),
+    hsts: unique(
+      headers.flatMap(([name, value]) =>
+        name.toLowerCase() === hsts ? [{ tag: tagOf(value), value: quoted(value) }] : [],
+      ),
+    ),
+  };
+}
