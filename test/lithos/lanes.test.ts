@@ -54,8 +54,24 @@ describe('the halves of a door', () => {
     expect(sent).not.toEqual([]);
   });
 
+  it('lead a repetition to instances outside the half only if there are at least three', () => {
+    const repeated = (...leases: Lease[]) => {
+      const own = rulesOf(leases).destinations.filter(
+        ([first]) => first?.kind === 'source' && first.within === repeatSource,
+      );
+      return halfAddresses.map((address) =>
+        targetsAt(
+          address,
+          own.map((rule) => rule.slice(1)),
+        ),
+      );
+    };
+    expect(repeated(lease(0), lease(1))).toEqual([[], []]);
+    expect(repeated(lease(0), lease(1), lease(2))).toEqual([['10.82.1.2'], ['10.82.1.0']]);
+  });
+
   it('refuse a repetition only while the last instance has lost its companion', () => {
-    const refuses = (...leases: Lease[]) => JSON.stringify(rulesOf(leases).destinations).includes(repeatSource);
+    const refuses = (...leases: Lease[]) => rulesOf(leases).destinations[0]?.at(-1)?.kind === 'accept';
     const shut = lease(1, false);
     expect(refuses(lease(0), shut)).toBe(true);
     expect(refuses(lease(0), shut, lease(2))).toBe(false);

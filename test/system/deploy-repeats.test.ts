@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import type { Host } from '../support/cluster/host.ts';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 
 const obstacle = clusterObstacle();
 const common = 'tls: off\nmemory: 32Mi\nupdate: {watch: 0s}\n';
@@ -71,7 +72,19 @@ describe.skipIf(skipped(obstacle === null, 'repeated requests', obstacle ?? ''))
     await expectOneToSurvive(cluster.host(1));
   });
 
-  it('does so too if they are on one host', async () => {
+  it.runIf(isThorough)('loses no GET on a kept connection when the other host is switched off', async () => {
+    const [host, lost] = [cluster.host(1), cluster.host(2)];
+    const load = cluster.load('http://shop.test/', 200, [host]);
+    await cluster.until('load', async () => load.report.sent > 100);
+    await lost.switchOff();
+    const { sent } = load.report;
+    await cluster.until('more load', async () => load.report.sent > sent + 3_000);
+    expect((await load.stop()).failures.filter(({ method }) => method === 'GET')).toEqual([]);
+    await lost.switchOn();
+    await untilAnswering(lost, 'shop', 2);
+  });
+
+  it('spares one of two instances on one host, through either router', async () => {
     await succeed('shop', 'drain', cluster.host(2).name);
     await cluster.until(
       'an empty host',

@@ -17,7 +17,7 @@ export const repeatableSource = fallbackAddresses[0];
 
 /**
  * Each leads to half of the instances. The router repeats a request that it has sent only at the same address, so a
- * request that ends the program cannot reach all instances.
+ * request that ends the program cannot reach both of two instances. With more, a repetition goes to the other half.
  */
 export const halfAddresses = ['10.82.0.4', '10.82.0.5'] as const;
 /** At a door with `members`, each leads to one instance, and to the same one on all hosts. */

@@ -71,6 +71,16 @@ function halves({ local, remote }: Behind): readonly Lane[] {
   });
 }
 
+/** From three instances on, a repetition can spare one and still avoid the instance that has just failed. */
+function detours({ local, remote }: Behind, lanes: readonly Lane[]): readonly Rule[] {
+  const all = [...local, ...remote];
+  if (countOf(all) < 3) return [];
+  return lanes.flatMap(({ address, targets }) => {
+    const others = all.filter((each) => !targets.some((target) => target.address === each.address));
+    return inTurn([source(repeatSource), destination(address), tcp], others);
+  });
+}
+
 /** Rendezvous hashing: all hosts choose alike, and the loss of an instance moves only its own addresses. */
 function stickyLanes({ door: { members }, leases, local, remote }: Behind): readonly Lane[] {
   if (members === undefined) return [];
@@ -124,6 +134,7 @@ export function laneRules(behind: Behind, own: string | undefined): LaneRules {
   return {
     destinations: [
       ...(isLast ? [[source(repeatSource), ...toLane, accept]] : []),
+      ...detours(behind, halves(behind)),
       ...lanes.flatMap(({ address, targets }) => inTurn([destination(address), tcp], targets)),
       ...(places.length > 1 ? selected : []),
     ],
