@@ -92,7 +92,7 @@ function stickyLanes({ door: { members }, leases, local, remote }: Behind): read
         ? targetOf(leases.find(({ name }) => name === member.name))
         : remote.filter(({ address }) => address === member.host);
     const way = { targets, ...(isSelected && { ports: portsOf(siblings.indexOf(member), siblings.length) }) };
-    return targets.length === 0 ? [] : [{ scores: scoresOf(member), way }];
+    return member.isDown || targets.length === 0 ? [] : [{ scores: scoresOf(member), way }];
   });
   return stickyAddresses.map((address, index) => {
     const [best] = reachable.toSorted((a, b) => b.scores.readUInt32BE(4 * index) - a.scores.readUInt32BE(4 * index));

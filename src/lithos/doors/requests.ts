@@ -92,8 +92,12 @@ function publicationOf(value: unknown, key: string): Publication {
 }
 
 function memberOf(value: unknown, key: string): Member {
-  const { name, host } = fieldsOf(value, key);
-  return { name: textOf(name, `${key}.name`), ...(host !== undefined && { host: textOf(host, `${key}.host`) }) };
+  const { name, host, isDown } = fieldsOf(value, key);
+  return {
+    name: textOf(name, `${key}.name`),
+    ...(host !== undefined && { host: textOf(host, `${key}.host`) }),
+    ...(isDown === true && { isDown }),
+  };
 }
 
 function doorOf(value: unknown, index: number): Door {
