@@ -46,10 +46,10 @@ function headerOf([name, value]: Header) {
   };
 }
 
-function guardOf({ app, options: { allow, hasPassword = false, rateLimit } }: Location) {
+function guardOf({ app, options: { allow, hasPassword, rateLimit } }: Location) {
   return {
     allow: allow === undefined ? null : tagOf(allow),
-    has_password: hasPassword,
+    has_password: hasPassword === true,
     rate: rateLimit === undefined ? null : { zone: tagOf([app, { ...rateLimit }]), burst: rateLimit.requests - 1 },
   };
 }

@@ -74,7 +74,7 @@ headers: {X-A: '$a "b"', /app/: {X-B: ""}}`);
     expect(error).not.toContain('hunter2');
   });
 
-  it.each([
+  it.each<unknown>([
     'text',
     { allow: ['all; }'] },
     { allow: ['255.255.255.255'] },
