@@ -114,6 +114,15 @@ describe('a domain', { timeout: 60_000 }, () => {
     expect(await sites.claim('next', ['a.test'], {}, 'shop')).toContain('newer version of Stellwerk on h1');
   });
 
+  it('leaves the old app deployable, although no router counts its requests any more', async () => {
+    const sites = new Sites();
+    await sites.claim('shop', ['a.test']);
+    await sites.claim('next', ['a.test'], {}, 'shop');
+    sites.requests = null;
+    const watched = sites.release('shop', ['a.test'], { processes: { web: processOf('watched') } });
+    expect(await sites.deploy(watched)).toMatchObject({ outcome: 'done' });
+  });
+
   it('lets another app in only with the consent of its owner', async () => {
     const sites = new Sites();
     await sites.round({ role: 'hosts', action: 'domain', name: 'apps.test' });

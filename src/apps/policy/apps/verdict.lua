@@ -1,4 +1,5 @@
 --- Judges the new instances of an update. A verdict is `{ is_done, text }` or `{ failure, [instance] }`.
+local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
@@ -163,9 +164,11 @@ local function of_requests(round, app, update, goal)
 end
 
 --- The routers keep the routes of the serving release until the watch has ended. A process that is new to them gets no requests.
-local function gets_requests(app, goal)
+-- Nor does one whose addresses have all moved to other apps.
+local function gets_requests(round, app, goal)
   local serving = releases.spec(app, app.release)
-  return serving and wanted.is_routed(serving, goal.name) and wanted.is_routed(goal.spec, goal.name)
+  local routed = func.filter(serving and domains.claims(round, app, serving) or {}, function(claim) return claim.process == goal.name end)
+  return routed[1] and wanted.is_routed(goal.spec, goal.name)
 end
 
 function verdict.of_watch(round, app, update)
@@ -183,7 +186,7 @@ function verdict.of_watch(round, app, update)
           if round:reached(unready[name] + unready_ms) then return failure(instance, instance.detail or 'is no longer ready') end
         end
       end
-      local found = gets_requests(app, goal) and of_requests(round, app, update, goal) or { is_done = true }
+      local found = gets_requests(round, app, goal) and of_requests(round, app, update, goal) or { is_done = true }
       if found.failure then return found end
       result.text = found.text or result.text or 'the new instances stay ready'
       result.is_done = round:reached(update.entered + goal.program.update.watchMs) and found.is_done and result.is_done
