@@ -123,6 +123,17 @@ describe('a domain', { timeout: 60_000 }, () => {
     expect(await sites.deploy(watched)).toMatchObject({ outcome: 'done' });
   });
 
+  it('keeps the instances of a removed app while a slow router still sends it requests', async () => {
+    const sites = new Sites();
+    await sites.claim('next', ['a.test']);
+    const { serial } = sites.state;
+    sites.host('h1').more = { applied: { doors: serial + 9, roles: serial + 9, routes: serial } };
+    await sites.round({ role: 'next', action: 'remove' });
+    sites.nowMs += 20_000;
+    await sites.round();
+    expect(sites.running()).toEqual(['next/web-r1']);
+  });
+
   it('lets another app in only with the consent of its owner', async () => {
     const sites = new Sites();
     await sites.round({ role: 'hosts', action: 'domain', name: 'apps.test' });

@@ -6,8 +6,9 @@ local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
 local instances = {}
 
---- The longest wait for a host that does not apply the schedule. nginx reloads at most every 10 s.
-local apply_ms = 15000
+--- The longest wait for a host that does not apply the schedule. Routes need a reload of nginx, which can take 13 s
+-- on an idle host: reloads are 10 s apart, and connections are closed first.
+local apply_ms = { doors = 15000, routes = 30000 }
 
 function instances.name(instance) return ('%s-r%d-%d'):format(instance.process, instance.release, instance.index) end
 
@@ -134,7 +135,10 @@ function instances.follow_volumes(round, app)
   end
 end
 
-function instances.is_applied(round, mark) return #round:behind(mark, mark.part or 'doors') == 0 or round:reached(mark.since + apply_ms) end
+function instances.is_applied(round, mark)
+  local part = mark.part or 'doors'
+  return #round:behind(mark, part) == 0 or round:reached(mark.since + apply_ms[part])
+end
 
 --- Copies the hosts' facts to the instances, reserves their room, and drops those that have ended. Without facts an
 -- instance keeps its state: containers outlive their agent and their tree.
