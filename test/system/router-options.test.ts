@@ -403,4 +403,19 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
     expect((await seen('http://plain.test/', { headers })).headers['x-forwarded-proto']).toBe('http');
     expect(await statusOf('http://secure.test/', { headers: { 'x-forwarded-proto': 'http' } })).toBe(308);
   });
+
+  it('reports a restricted app that an older template does not serve', async () => {
+    host.put(
+      'config/templates/stellwerk/router/server.hbs',
+      `server {
+        server_name {{domain}};
+        listen {{@root.machine.apps.router.http}};
+        add_header Stellwerk-Router {{@root.machine.router.version}} always;
+        {{#each locations}}location {{prefix}}/ { return 200; }{{/each}}
+      }`,
+    );
+    await host.serve({ sites: { ...app('plain', {}), ...app('locked', locked) }, paused: {} });
+    expect([await statusOf('http://plain.test/'), await statusOf('http://locked.test/')]).toEqual([200, 404]);
+    await until(() => host.router.problems().join().includes('does not serve locked'), host.router.problems);
+  });
 });
