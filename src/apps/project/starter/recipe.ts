@@ -20,7 +20,7 @@ export interface Recipe {
   /** Folders of the image by URL path. */
   readonly static?: Readonly<Record<string, string>>;
   /** The image has only static files. `program: none` also means that the router serves them. */
-  readonly site?: { readonly program: 'none' | 'nginx' };
+  readonly site?: { readonly program: 'none' | 'nginx'; readonly fallback?: string };
   /** The app needs PostgreSQL, and reads DATABASE_URL. */
   readonly postgres?: boolean;
 }

@@ -36,12 +36,12 @@ export function site(files: Files, packages: NodePackages): Recipe | null {
   if (script === undefined || (tool === undefined && !hasPage)) return null;
   const [, title = 'Static site', usual = 'dist'] = tool ?? [];
   const output = posix.join('/app', configuredOutput(files, title, packages.json.scripts?.[script] ?? '') ?? usual);
-  const fallback = dependsOn(packages, ...browserRouters) ? '/index.html' : '=404';
-  // The router has no fallback to index.html and does not add .html to a path. It also needs the key `static`.
+  const isSinglePage = dependsOn(packages, ...browserRouters);
+  const fallback = isSinglePage ? '/index.html' : '=404';
+  const lacks = (key: RegExp): boolean => files.has(manifestFile) && !key.test(files.text(manifestFile));
+  // The router does not add .html to a path. It also needs the keys `static` and `fallback`.
   const needsServer =
-    fallback !== '=404' ||
-    ['Next.js', 'SvelteKit'].includes(title) ||
-    (files.has(manifestFile) && !/:\s*["']?\/site\b/.test(files.text(manifestFile)));
+    ['Next.js', 'SvelteKit'].includes(title) || lacks(/:\s*["']?\/site\b/) || (isSinglePage && lacks(/^fallback:/m));
   return {
     title: `${title} with ${packages.manager}`,
     dockerfile: [
@@ -63,7 +63,7 @@ export function site(files: Files, packages: NodePackages): Recipe | null {
         `The script ${script} must write the site to ${posix.basename(output)}. ` +
           'For another folder, change the last line of the Dockerfile.',
     ],
-    site: { program: needsServer ? 'nginx' : 'none' },
+    site: { program: needsServer ? 'nginx' : 'none', ...(isSinglePage && { fallback }) },
     ...(!needsServer && { static: { '/': '/site' } }),
   };
 }

@@ -60,7 +60,8 @@ function textOf(lines: Lines): string {
 
 function manifestValues(recipe: Recipe, procfile: Procfile): ManifestValues {
   const { check, volumes = {}, postgres } = recipe;
-  if (recipe.site?.program === 'none') return { static: { ...recipe.static }, processes: {} };
+  const { program, ...page } = recipe.site ?? {};
+  if (program === 'none') return { static: { ...recipe.static }, ...page, processes: {} };
   const prepare = procfile.release ?? recipe.prepare;
   const secrets = [...(recipe.secrets ?? []), ...(postgres ? ['POSTGRES_PASSWORD', 'DATABASE_URL'] : [])];
   const shared = { ...(Object.keys(volumes).length > 0 && { volumes }), ...(postgres && { after: ['db'] }) };

@@ -99,11 +99,13 @@ describe('a site with a build script', () => {
     expect(lines.slice(-2)).toEqual(['FROM scratch', 'COPY --from=build /app/www /site']);
   });
 
-  it('gets a server with a fallback to index.html if it routes in the browser', () => {
+  it('gets a fallback to index.html if it routes in the browser', () => {
     const json = { ...vite, dependencies: { 'vue-router': '4' } };
-    const { manifest, dockerfile } = starter({ 'package.json': json, 'index.html': '' });
-    expect(manifest).toBe('');
-    expect(dockerfile).toContain('$uri/ /index.html;');
+    const project = { 'package.json': json, 'index.html': '' };
+    const written = starter(project);
+    expect(written.keys).toEqual({ static: { '/': '/site' }, fallback: '/index.html', processes: {} });
+    expect(starter({ ...project, 'stellwerk.yaml': written.manifest })).toEqual(written);
+    expect(starter({ ...project, 'stellwerk.yaml': 'static: {/: /site}' }).dockerfile).toContain('$uri/ /index.html;');
   });
 
   it('gets a server if its own manifest does not name the folder', () => {
