@@ -4,7 +4,7 @@ import type { SyncCluster } from './sync.ts';
 
 /** Samples what four nodes know of their peers until the work ends. */
 export async function watchGossip(
-  cluster: SyncCluster,
+  cluster: Pick<SyncCluster, 'all' | 'get'>,
   work: Promise<unknown>,
 ): Promise<{ readonly p99: number; readonly disturbances: number }> {
   const [trips, suspected, epochs] = [new Map<string, number>(), new Set<string>(), new Set<number>()];
