@@ -156,7 +156,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
       'prepare: [/bin/sh, -c, "echo half > /tmp/note; exit 1"]\n',
     );
     expect([failed.code, note()]).toEqual([1, 'half']);
-    await follow(failed.stdout);
+    await follow(/To return the volumes.*/.exec(failed.output)?.[0] ?? failed.output);
     expect(note()).toBe('second');
   });
 
