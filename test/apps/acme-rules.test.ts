@@ -141,6 +141,7 @@ describe('a DNS provider', () => {
       ['w', '*.apps.test'],
       ['a', undefined],
     ]);
+    expect(chosen({ issued: { digest: 'w', notBefore: 0, notAfter: noon + 1 } })).toEqual(['a', undefined]);
   });
 
   it('gets no variable that loads code or reads a file of the host', () => {

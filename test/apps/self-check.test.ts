@@ -91,7 +91,7 @@ it('lets no redirect lead to another private address or path', async () => {
 
 it('follows any path only to the public IPv4 addresses of others', () => {
   const follows = (address: string, path: string): boolean =>
-    mayFollow(new URL(`http://a.test${path}`), address, 'T', ['198.51.100.1', '203.0.113.1']);
+    mayFollow(new URL(`http://a.test${path}`), address, { token: 'T', sender: '198.51.100.1', hosts: ['203.0.113.1'] });
   const some = ['198.51.100.7', '203.0.113.1', '2001:db8::1', '10.0.0.1'];
   expect(some.map((address) => follows(address, '/x'))).toEqual([true, false, false, false]);
   expect(some.map((address) => follows(address, '/.well-known/acme-challenge/T'))).toEqual([true, true, true, false]);

@@ -138,12 +138,13 @@ export async function acmeClient(options: AcmeOptions): Promise<AcmeClient> {
   };
 }
 
-/** Null if the authority has no renewal information. The function's `answer` is null after a failure. */
+/** Null if the authority has no renewal information. The function's `answer` is null for an unknown certificate. */
 export async function renewalInfoClient(server: Server) {
   const { renewalInfo } = await readDirectory(server);
   if (renewalInfo === undefined) return null;
   return async (id: string): Promise<{ readonly answer: unknown; readonly waitMs: number | null }> => {
     const reply = await send(server, 'GET', `${renewalInfo.replace(/\/$/, '')}/${id}`);
+    if (reply.status === 429 || reply.status >= 500) accepted(reply, 'account');
     return { answer: reply.status === 200 ? problemOf(reply) : null, waitMs: waitOf(reply) };
   };
 }

@@ -25,12 +25,15 @@ export function redirectProblem(status: number, target: URL, ports: readonly num
 
 /**
  * Any container can reach the public IPv4 addresses of others. All other addresses get nothing but the request for the
- * challenge, and private ones only if they are `known`: the hosts, and the server that has sent the redirect.
+ * challenge, and private ones only if they belong to a host or to the sender of the redirect.
  */
-export function mayFollow(target: URL, address: string, token: string, known: readonly string[]): boolean {
+export function mayFollow(
+  target: URL,
+  address: string,
+  { token, hosts, sender }: { readonly token: string; readonly hosts: readonly string[]; readonly sender: string },
+): boolean {
   const scope = scopeOf(address);
-  const isKnown = known.includes(address);
   if (target.pathname + target.search !== `/.well-known/acme-challenge/${token}`)
-    return scope === 'public' && isIPv4(address) && !known.slice(1).includes(address);
-  return scope === 'public' || (scope === 'private' && isKnown);
+    return scope === 'public' && isIPv4(address) && !hosts.includes(address);
+  return scope === 'public' || (scope === 'private' && (address === sender || hosts.includes(address)));
 }

@@ -20,7 +20,7 @@ export interface Choice {
 }
 
 /** Parts of the lifetime that are left. */
-const left = { renewAtNight: 1 / 3, warn: 1 / 5, renewNow: 1 / 10 };
+const left = { renewAtNight: 1 / 3, warn: 1 / 5, renewNow: 1 / 10, overdue: 1 / 20 };
 /** Local time. A reload closes idle connections, which disturbs the fewest clients then. */
 const nightHours = [2, 3, 4];
 
@@ -41,8 +41,9 @@ export function choose(
   const single = isWaiting ? { ...entry, domain, issued: expired } : entry;
   const wildcard = wildcardFor(domain, providers);
   const shared = catalog.acme.get(wildcard ?? '');
-  // While the provider fails, each domain tries to get a certificate of its own.
-  const isFailing = shared?.failure !== undefined && (!shared.issued || lifeLeft(shared.issued, nowMs) < left.renewNow);
+  // If the provider fails, or the leader is too old to use it, each domain gets a certificate of its own.
+  const rest = shared?.issued && lifeLeft(shared.issued, nowMs);
+  const isFailing = shared?.failure === undefined ? (rest ?? 1) < left.overdue : (rest ?? 0) < left.renewNow;
   if (wildcard === null || isFailing) return { domain, source: 'acme', entry: single };
   const previous = shared?.previous ?? single?.issued?.digest;
   const used = shared?.issued === undefined ? single : { ...shared, ...(previous && { previous }) };

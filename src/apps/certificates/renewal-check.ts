@@ -19,7 +19,6 @@ export async function checkRenewals(entries: readonly Entry[], ordering: Orderin
       const id = pem === null ? null : certificateId(pem);
       const reply = id === null ? { answer: null, waitMs: null } : await ask(id);
       await ordering.save({ ...entry, renewal: planRenewal(entry.renewal, reply, nowMs(), Math.random) });
-      if (reply.answer === null && reply.waitMs !== null) return reply.waitMs;
     }
     return 0;
   } catch (error) {

@@ -110,9 +110,8 @@ async function visit(
     redirectProblem(status, target, Object.values(ports)) ??
     (visited.includes(target.href) ? 'a loop' : visited.length > mostRedirects ? 'too many redirects' : null);
   if (problem !== null) return { kind: mistaken, steps: [`${step} (${problem})`] };
-  const known = [address, ...probe.hosts];
   const found = await addressesOf(hostOf(target), probe);
-  const allowed = found.filter((each) => mayFollow(target, each, probe.token, known));
+  const allowed = found.filter((each) => mayFollow(target, each, { ...probe, sender: address }));
   let next: Outcome = { kind: 'unclear', steps: ['this host finds no address that it may ask'] };
   for (const each of [allowed.find((one) => isIPv6(one)), allowed.find((one) => !isIPv6(one))]) {
     if (each === undefined) continue;
