@@ -238,6 +238,12 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     expect(start <= at && at <= end && end < Number(issued?.notAfter)).toBe(true);
     const replacements = (): number => pebble.log().split('is a replacement of').length;
     const before = replacements();
+    // pebble keeps the real time, so the new certificate would be due as well.
+    stops.push(
+      records.onChange(() => {
+        if (entryOf(wildcard)?.issued?.digest !== issued?.digest) aheadMs = 0;
+      }),
+    );
     aheadMs = at - Date.now();
     await until(
       () => entryOf(wildcard)?.issued?.digest !== issued?.digest,
