@@ -188,25 +188,26 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     expect(agents[0]?.views(['*.other.test'])[0]?.problem).toContain('a wildcard needs a DNS provider');
     expect(await stellwerk('certificate *.other.test --renew')).toMatchObject({ code: 1 });
     expect(pebble.counts().certificates).toBe(2);
-    want('shop.apps.test');
   });
 
   it('removes the record after a failure, and keeps the pause of a rate limit under a new leader', async () => {
-    const [before, serial] = [certificateOf('shop.apps.test')?.serialNumber, await knot.serial()];
+    const serial = await knot.serial();
     const retryAfter = new Date(Date.now() + 2 * hourMs).toUTCString();
     intercept = (path) => (path.startsWith('/chalZ') ? { status: 429, retryAfter } : null);
-    const { code, output } = await stellwerk('certificate shop.apps.test --renew');
+    // A new name, because pebble sometimes reuses an authorization even if it is told not to.
+    want('db.corp.test');
+    const { code, output } = await stellwerk('certificate db.corp.test --renew');
     expect([code, output]).toEqual([1, expect.stringContaining('too many orders (the authority asks to wait until')]);
-    expect([await knot.serial(), await knot.challenges('apps.test')]).toEqual([serial + 2, []]);
+    expect([await knot.serial(), await knot.challenges('db.corp.test')]).toEqual([serial + 2, []]);
 
     intercept = () => null;
     aheadMs += hourMs;
-    const [again] = await Promise.all([stellwerk('certificate shop.apps.test --renew'), changeLeader()]);
+    const [again] = await Promise.all([stellwerk('certificate db.corp.test --renew'), changeLeader()]);
     expect(again).toEqual({ code: 1, output: expect.stringContaining('the authority allows no order before') });
     expect(asked.filter((path) => !/renewalInfo|dir/.test(path)).at(-1)).toMatch(/^\/chalZ/);
     aheadMs += hourMs + 5_000;
     await until(
-      () => certificateOf('shop.apps.test')?.serialNumber !== before,
+      () => certificateOf('db.corp.test'),
       () => said,
     );
   });
@@ -228,7 +229,9 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
       () => certificateOf('nat.test'),
       () => said,
     );
+    const before = entryOf('nat.test')?.issued?.digest;
     expect(await stellwerk('certificate nat.test --renew')).toMatchObject({ code: 0 });
+    expect(entryOf('nat.test')?.issued?.digest).not.toBe(before);
   });
 
   it.skipIf(isOld)('renews at a time in the window of the authority, and names the replaced certificate', async () => {

@@ -64,7 +64,9 @@ async function renewCertificate({ cluster, print }: Session, asked: string, with
   ) as RenewAnswer;
   const [order] = await awaitOrders(cluster, withinMs, (each) => each.domain === domain);
   if (order === undefined) throw new Error(`${domain} is no longer ordered`);
-  if (order.answered !== request)
+  // An order that was already running may have met a limit, which now holds the request back.
+  const isHeld = order.heldUntil !== null && order.problem !== null;
+  if (order.answered !== request && !isHeld)
     throw new PartlyDone(
       'the order has no result yet. A leader with version 0.3.0 continues it; see: stellwerk acme status',
     );
