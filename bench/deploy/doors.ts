@@ -30,7 +30,7 @@ export async function overhead(cluster: DeployCluster): Promise<readonly BenchRo
     { peer: 'nginx with only proxy_pass', keepsConnections: false, speeds: [] as Speed[] },
     { peer: 'nginx with upstream keepalive, no log', keepsConnections: true, speeds: [] as Speed[] },
   ];
-  for (let round = 0; round < roundsOr(5); round++) {
+  for (let round = 0; round < roundsOr(9); round++) {
     own.push(await speedOf(cluster, host, appUrl));
     for (const { keepsConnections, speeds } of peers) {
       const nginx = await startNginx(host, [`${network?.address}:${network?.port}`], keepsConnections);
@@ -38,6 +38,8 @@ export async function overhead(cluster: DeployCluster): Promise<readonly BenchRo
       await nginx.stop();
     }
   }
+  for (const { peer, speeds } of [{ peer: 'stellwerk', speeds: own }, ...peers])
+    process.stderr.write(`${peer}: ${speeds.map(({ perSecond }) => perSecond.toFixed(0)).join(' ')} requests/s\n`);
   return peers.flatMap(({ peer, speeds }) => {
     const both = (key: keyof Speed) => ({
       bench,
