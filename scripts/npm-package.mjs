@@ -11,11 +11,11 @@ import { makeUws, uwsTargets } from './uws.mjs';
 const architectures = ['x64', 'arm64'];
 
 /** Creates all files of the package at their places in the checkout. */
-export async function preparePackage() {
+export async function preparePackage({ fetchesUws = true } = {}) {
   await buildAll();
   const lock = await lockCheckout();
   for (const arch of architectures) await buildNative({ arch, lock });
-  makeUws(uwsTargets.filter(({ arch }) => architectures.includes(arch)));
+  if (fetchesUws) makeUws(uwsTargets.filter(({ arch }) => architectures.includes(arch)));
   lock.release();
   for (const arch of architectures) {
     const folder = join(root, 'prebuilds', `linux-${arch}`);
@@ -23,9 +23,9 @@ export async function preparePackage() {
   }
 }
 
-/** Creates stellwerk-VERSION.tgz in a folder and returns its path. */
-export async function makeNpmPackage(folder) {
-  await preparePackage();
+/** Creates stellwerk-VERSION.tgz in a folder and returns its path. `finish` may change the unpacked package. */
+export async function makeNpmPackage(folder, { fetchesUws = true, finish = () => {} } = {}) {
+  await preparePackage({ fetchesUws });
   const staged = join(root, 'build', 'npm-package');
   rmSync(staged, { recursive: true, force: true });
   mkdirSync(staged, { recursive: true });
@@ -37,6 +37,7 @@ export async function makeNpmPackage(folder) {
   // Removes the scripts, because npm warns about them, and they are only for development.
   const { scripts, devDependencies, ...manifest } = describe(join(staged, 'package'));
   writeFileSync(join(staged, 'package', 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+  finish(join(staged, 'package'));
   run('npm', ['pack', '--loglevel=error', '--pack-destination', resolve(folder)], {
     cwd: join(staged, 'package'),
     quiet: true,

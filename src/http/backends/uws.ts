@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import type { UwsModule } from './uws-backend.ts';
 import binaries from './uws-binaries.json' with { type: 'json' };
@@ -23,11 +23,17 @@ const thisPlatform: Platform = {
   node: process.version,
 };
 
-const sums: Readonly<Record<string, { readonly source: string; readonly patched: string }>> = binaries;
+type Sums = Readonly<Record<string, { readonly source: string; readonly patched: string }>>;
+
+/** `npm run package -- --uws` records the digests of the release that it was given. */
+function sumsOf(root: string): Sums {
+  const record = join(root, 'prebuilds', 'uws-release.json');
+  return existsSync(record) ? (JSON.parse(readFileSync(record, 'utf8')) as { binaries: Sums }).binaries : binaries;
+}
 
 /** Throws an error with the reason if it is not available. */
 export function loadUws(root: string, { arch, abi, node }: Platform = thisPlatform): UwsModule {
-  const expected = sums[`${arch}_${abi}`]?.patched;
+  const expected = sumsOf(root)[`${arch}_${abi}`]?.patched;
   if (expected === undefined) {
     throw new Error(`there is no binary of it for Node ${node} (module ABI ${abi}) on ${arch}`);
   }
