@@ -18,7 +18,8 @@ import { freePorts } from '../../support/free-port.ts';
 import { lithosHost } from '../../support/lithos-host.ts';
 import { until } from '../../support/until.ts';
 
-const nginx = '/usr/sbin/nginx';
+/** The variable selects another version. */
+const nginx = process.env.STELLWERK_NGINX ?? '/usr/sbin/nginx';
 export const routerObstacle = userInfo().uid === 0 ? nginxProblem(nginx) : 'it needs root';
 /** Take the place of the doors. */
 export const addresses = {
