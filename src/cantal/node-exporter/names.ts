@@ -1,3 +1,4 @@
+import { pageBytes } from '../../base/page-size.ts';
 import type { Labels } from '../query/dataset.ts';
 
 /** A metric as node_exporter names it. */
@@ -19,7 +20,6 @@ const ticks = 100;
 const milliseconds = 1000;
 const microseconds = 1_000_000;
 const sectorBytes = 512;
-const pageBytes = 4096;
 
 const machine: Readonly<Record<string, Named>> = {
   load_avg_1min: gauge('load1'),
@@ -130,6 +130,6 @@ function networkNames(name: string): readonly Named[] {
   if (!sockstat.test(name)) return [];
   return [
     gauge(`sockstat_${text}`),
-    ...(name.endsWith('.mem') ? [gauge(`sockstat_${text}_bytes`, 1 / pageBytes)] : []),
+    ...(name.endsWith('.mem') ? [gauge(`sockstat_${text}_bytes`, 1 / pageBytes())] : []),
   ];
 }
