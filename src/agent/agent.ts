@@ -76,7 +76,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       scheduling,
       alerting,
       backups,
-      serveSync(sync, options.clusterName),
+      serveSync(sync, node),
       { metrics: apps.metrics },
       {
         routes: datacenterRoutes(datacenters, records, options),

@@ -2,15 +2,19 @@ import { spawn } from 'node:child_process';
 import { Duplex } from 'node:stream';
 import { UsageError } from './exits.ts';
 
+/** The last two undo settings of ~/.ssh/config that are meant for interactive logins to the same host. */
+export const sshOptions: readonly string[] = [
+  '-T',
+  ...['ServerAliveInterval=10', 'ConnectTimeout=10', 'RemoteCommand=none', 'ClearAllForwardings=yes'].flatMap(
+    (setting) => ['-o', setting],
+  ),
+];
+
 /** Runs `stellwerk receive` on the host. Returns its standard input and output; destroying the stream ends ssh. */
 export function sshStream(target: string, words: readonly string[] = [], identity?: string): Duplex {
-  const options = ['-T', '-o', 'ServerAliveInterval=10', '-o', 'ConnectTimeout=10'];
-  if (identity !== undefined) options.push('-i', identity);
-  // Ctrl-C reaches ssh as well, but the command may still need the connection. ssh leaves an ignored signal ignored.
-  const script = 'command -v ssh >/dev/null || exit 126; trap "" INT; exec ssh "$@"';
-  const ssh = spawn('/bin/sh', ['-c', script, 'sh', ...options, target, 'stellwerk', 'receive', ...words], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
+  const options = [...sshOptions, ...(identity === undefined ? [] : ['-i', identity])];
+  const [program, all] = sshCommand([...options, target, 'stellwerk', 'receive', ...words], process.platform);
+  const ssh = spawn(program, all, { stdio: ['pipe', 'pipe', 'inherit'] });
   const stream = new Duplex({
     read: () => void ssh.stdout.resume(),
     write: (chunk, _encoding, done) => void ssh.stdin.write(chunk, () => done()),
@@ -32,13 +36,20 @@ export function sshStream(target: string, words: readonly string[] = [], identit
   ssh.stdout.on('data', (chunk) => stream.push(chunk) || ssh.stdout.pause());
   // The exit status explains more than a broken pipe.
   ssh.stdin.on('error', () => {});
-  ssh.on('error', (error) => stream.destroy(error));
+  ssh.on('error', (error: NodeJS.ErrnoException) => stream.destroy(error.code === 'ENOENT' ? noSsh() : error));
   ssh.on('close', (code, signal) =>
-    stream.destroy(
-      code === 126
-        ? new UsageError('ssh cannot be started; install the package openssh-client')
-        : new Error(`ssh has ended with ${signal ?? `status ${code}`}`),
-    ),
+    stream.destroy(code === 126 ? noSsh() : new Error(`ssh has ended with ${signal ?? `status ${code}`}`)),
   );
   return stream;
+}
+
+function sshCommand(words: readonly string[], platform: NodeJS.Platform): readonly [string, readonly string[]] {
+  if (platform === 'win32') return ['ssh', words];
+  // Ctrl-C reaches ssh as well, but the command may still need the connection. ssh leaves an ignored signal ignored.
+  return ['/bin/sh', ['-c', 'command -v ssh >/dev/null || exit 126; trap "" INT; exec ssh "$@"', 'sh', ...words]];
+}
+
+function noSsh(): UsageError {
+  const what = process.platform === 'linux' ? 'the package openssh-client' : 'the OpenSSH client';
+  return new UsageError(`ssh cannot be started; install ${what}`);
 }

@@ -23,8 +23,14 @@ export function keyText(key: Uint8Array): string {
   return Buffer.from(key).toString('base64url');
 }
 
+/** The wire format of a stored key. An Ed25519 key is stored as its 32 bytes, and any other key in the wire format. */
+export function blobOf(key: string): Buffer {
+  const bytes = Buffer.from(key, 'base64url');
+  return bytes.length === keyBytes ? pack(keyType, bytes) : bytes;
+}
+
 /** As `ssh-keygen -l` prints it. */
 export function fingerprintOf(key: string): string {
-  const digest = createHash('sha256').update(pack(keyType, Buffer.from(key, 'base64url')));
+  const digest = createHash('sha256').update(blobOf(key));
   return `SHA256:${digest.digest('base64').replace(/=+$/, '')}`;
 }

@@ -1,7 +1,8 @@
-import { createHash, createPrivateKey, createPublicKey, sign, verify } from 'node:crypto';
+import { createHash, createPrivateKey, sign } from 'node:crypto';
 import { Packed, pack } from './packed.ts';
 import type { PrivateKey } from './private-key.ts';
 import { keyText, keyType } from './public-key.ts';
+import { type SigningKey, signingKeyOf } from './signing-key.ts';
 
 /** A text with a signature in the format of `ssh-keygen -Y sign` (PROTOCOL.sshsig of OpenSSH). */
 export interface Signed {
@@ -19,8 +20,8 @@ function messageOf(text: string): Buffer {
   return Buffer.concat([Buffer.from(magic), pack(namespace, '', hashName, createHash(hashName).update(text).digest())]);
 }
 
-function armoured(key: Uint8Array, value: Uint8Array): string {
-  const fields = pack(pack(keyType, key), namespace, '', hashName, pack(keyType, value));
+function armoured(blob: Uint8Array, algorithm: string, value: Uint8Array): string {
+  const fields = pack(blob, namespace, '', hashName, pack(algorithm, value));
   const lines = Buffer.concat([Buffer.from(start), fields])
     .toString('base64')
     .replace(/.{1,70}/g, '$&\n');
@@ -31,28 +32,38 @@ export function signText(text: string, { seed, publicKey }: PrivateKey): Signed 
   const key = { kty: 'OKP', crv: 'Ed25519', x: keyText(publicKey), d: keyText(seed) };
   return {
     text,
-    signature: armoured(publicKey, sign(null, messageOf(text), createPrivateKey({ key, format: 'jwk' }))),
+    signature: armoured(
+      pack(keyType, publicKey),
+      keyType,
+      sign(null, messageOf(text), createPrivateKey({ key, format: 'jwk' })),
+    ),
   };
 }
 
-function unpack(signature: string): { readonly key: string; readonly value: Buffer } | null {
+interface Unpacked {
+  readonly key: SigningKey;
+  readonly algorithm: string;
+  readonly value: Buffer;
+}
+
+function unpack(signature: string): Unpacked | null {
   const packed = new Packed(Buffer.from(signature.replace(/-----.*-----/g, ''), 'base64'));
   if (!packed.skip(start)) return null;
-  const fields = Array.from({ length: 5 }, () => packed.string());
-  const [key, value] = [fields[0]?.subarray(-32), fields[4]?.subarray(-64)];
-  if (key?.length !== 32 || value?.length !== 64) return null;
-  // Only one encoding is valid, so that nobody can derive further tickets from a signed one.
-  return armoured(key, value) === signature ? { key: keyText(key), value } : null;
+  const [blob, , , , inner] = Array.from({ length: 5 }, () => packed.string());
+  if (!blob || !inner) return null;
+  const fields = new Packed(inner);
+  const [key, algorithm, value] = [signingKeyOf(blob), fields.string()?.toString('latin1'), fields.string()];
+  if (key === null || algorithm === undefined || value === null) return null;
+  // Only one encoding is valid. ECDSA still has two values for each signature, so tickets are compared by key and text.
+  return armoured(blob, algorithm, value) === signature ? { key, algorithm, value } : null;
 }
 
 export function isAuthentic({ text, signature }: Signed): boolean {
   const found = unpack(signature);
-  if (found === null) return false;
-  const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: found.key }, format: 'jwk' });
-  return verify(null, messageOf(text), key, found.value);
+  return found?.key.verifies(messageOf(text), found.algorithm, found.value) ?? false;
 }
 
 /** The key that a signature names, without verifying it. Undefined: the signature is malformed. */
 export function signingKey(signature: string): string | undefined {
-  return unpack(signature)?.key;
+  return unpack(signature)?.key.text;
 }

@@ -1,9 +1,11 @@
+import { isOwnAddress } from '../base/own-address.ts';
 import { type HttpReply, json, problem, type Route, type Stream } from '../http/route.ts';
 import type { OwnMetric } from '../native/scanner.ts';
 import { isPending, type SyncView, type Transfers } from './api.ts';
 import type { Caller } from './channel.ts';
 import type { MoverProtocol, Submission, Summary } from './protocols.ts';
 import type { Sync } from './shell.ts';
+import type { Greeting } from './trust/greeting.ts';
 
 /** Anybody may present a ticket, and each one costs the placer some time. */
 const mostSubmissions = 16;
@@ -18,7 +20,8 @@ function transfersOf({ transfers, offenders }: Summary): Transfers {
   return { transfers, offenders: offenders.filter(({ until }) => until > Date.now()) };
 }
 
-export function syncRoutes(sync: Sync, clusterName: string): readonly Route[] {
+/** `greet` takes the name of the person who uploads, if it is known. */
+export function syncRoutes(sync: Sync, greet: (name: string | null) => Greeting): readonly Route[] {
   let submissions = 0;
   let wokenMs = Number.NEGATIVE_INFINITY;
   const withMover = async (use: (mover: Caller<MoverProtocol>) => Promise<HttpReply>): Promise<HttpReply> => {
@@ -81,8 +84,9 @@ export function syncRoutes(sync: Sync, clusterName: string): readonly Route[] {
       method: 'GET',
       path: '/v1/sync/ticket',
       access: 'open',
-      summary: 'the name of the cluster, which a ticket must contain; also starts the placers',
-      handle() {
+      summary:
+        'the name of the cluster, which a ticket must contain, and the usable kinds of keys; also starts the placers',
+      handle({ query, remoteAddress }) {
         if (performance.now() - wokenMs > wakeEveryMs) {
           wokenMs = performance.now();
           // The upload itself reports a failure.
@@ -91,7 +95,8 @@ export function syncRoutes(sync: Sync, clusterName: string): readonly Route[] {
             ?.call('wake', {})
             .catch(() => {});
         }
-        return json({ cluster: clusterName });
+        // Only `stellwerk receive` needs the key of a person.
+        return json(greet(isOwnAddress(remoteAddress) ? query.get('as') : null));
       },
     },
     {

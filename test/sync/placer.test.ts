@@ -162,7 +162,7 @@ describe('an agent that was taken over', () => {
     node.write('sync/configs/t.yaml', `directory: ${node.dir}/t\nupload-keys: [other]\n`);
     const good = node.ticket('/s/a');
     for (const [ticket, reason] of [
-      [{ ...good, signature: '' }, /no ssh-ed25519 signature/],
+      [{ ...good, signature: '' }, /no signature of a supported key/],
       [{ ...good, text: good.text.replace('/s/a', '/s/b') }, /signature does not match/],
       [node.ticket('/s/a', {}, generateKey()), /SHA256:.* may not upload/],
       [node.ticket('/s/a', {}, other), /may not upload/],

@@ -1,6 +1,9 @@
 import { resolve } from 'node:path';
+import { fingerprintOf } from '../../ssh/public-key.ts';
 import { syncMetrics, syncRoutes, syncStream } from '../../sync/routes.ts';
 import { Sync } from '../../sync/shell.ts';
+import { readGrant } from '../../sync/trust/grant.ts';
+import { type Greeting, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
 import { grantsKind } from '../access/people.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from './node.ts';
@@ -33,9 +36,17 @@ export function startSync({ options, hostname, keys, cluster, records }: AgentNo
   return sync;
 }
 
-export function serveSync(sync: Sync, clusterName: string): Served {
+export function serveSync(sync: Sync, { options, cluster, records }: AgentNode): Served {
+  const greet = (name: string | null): Greeting => {
+    const holder = name === null ? undefined : readGrant(records.get(`${grantsKind}/${name}`))?.holder;
+    return {
+      cluster: options.clusterName,
+      keyTypes: verifiableKeyTypes(cluster.members().map(({ version }) => version)),
+      ...(holder && { signer: fingerprintOf(holder) }),
+    };
+  };
   return {
-    routes: syncRoutes(sync, clusterName),
+    routes: syncRoutes(sync, greet),
     streams: [syncStream(sync)],
     metrics: () => syncMetrics(sync.summary, Date.now()),
     onChange: (listener) => sync.onChange(listener),

@@ -251,7 +251,8 @@ export class Mover {
 
   async #submit(submission: MoverProtocol['submit'][0]): Promise<Admission> {
     const ticket = readTicket(submission.ticket);
-    if (ticket === null) return { kind: 'refused', error: 'the ticket is malformed or has no ssh-ed25519 signature' };
+    if (ticket === null)
+      return { kind: 'refused', error: 'the ticket is malformed or has no signature of a supported key' };
     const verdict = await this.#placer.call('admit', {
       ticket: ticket.signed,
       as: submission.as,

@@ -10,7 +10,7 @@ import { list, optional, record } from '../../config/record.ts';
 import { boolean, checked, integer, matching, nullable, text, type ValueOf } from '../../config/schema.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox, type SandboxConfig } from '../../lithos/config/sandbox.ts';
-import { keyText, parsePublicKey } from '../../ssh/public-key.ts';
+import { parseSigningKey } from '../../ssh/signing-key.ts';
 import { isImagePath, pathRule } from '../image/path.ts';
 import type { PlacerSettings } from '../protocols.ts';
 import { shareNames } from '../share-names.ts';
@@ -133,8 +133,8 @@ function readKeys(file: string, problems: string[]): readonly string[] {
     .split('\n')
     .flatMap((line, index) => {
       if (/^\s*(#|$)/.test(line)) return [];
-      const parsed = parsePublicKey(line);
-      if ('publicKey' in parsed) return [keyText(parsed.publicKey)];
+      const parsed = parseSigningKey(line);
+      if ('text' in parsed) return [parsed.text];
       problems.push(`${file}:${index + 1}:1: ${parsed.problem}`);
       return [];
     });

@@ -135,7 +135,7 @@ export class Placer {
   /** Returns the ticket, or why it is invalid. */
   #verify(signed: unknown): Ticket | string {
     const ticket = readTicket(signed);
-    if (ticket === null) return 'the ticket is malformed or has no ssh-ed25519 signature';
+    if (ticket === null) return 'the ticket is malformed or has no signature of a supported key';
     const keeper = this.#builders.get(shareOf(ticket.path))?.keeper;
     if (keeper === undefined) return this.#unusable(shareOf(ticket.path));
     return ticketProblem(ticket, keeper.authority, this.#nowMs()) ?? ticket;

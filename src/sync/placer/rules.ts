@@ -45,7 +45,12 @@ export function ticketProblem(ticket: Ticket, authority: Authority, nowMs: numbe
 export function configProblem(ticket: Ticket, authority: Authority): string | null {
   const { name, numLevels, appendOnly, maxSize } = authority.share;
   if (signersOf(ticket, authority).length === 0) {
-    return `the key ${fingerprintOf(ticket.key)} may not upload to ${ticket.path}; add it to upload-keys of /${name}`;
+    const holder = authority.grants.find(({ holder, paths }) => holder === ticket.key && paths.length > 0);
+    const advice =
+      holder === undefined
+        ? `an administrator runs "stellwerk allow NAME KEY.pub", or adds it to upload-keys of /${name}`
+        : `${holder.name} may upload only below ${holder.paths.join(', ')}; an administrator changes this with "stellwerk allow ${holder.name} KEY.pub --apps …"`;
+    return `the key ${fingerprintOf(ticket.key)} may not upload to ${ticket.path}; ${advice}`;
   }
   if (namesOf(ticket.path).length !== numLevels)
     return `expected a path of the form /${name}${'/NAME'.repeat(numLevels)}`;

@@ -16,11 +16,12 @@ import {
   type Refusal,
   type UploadProtocol,
 } from '../protocols.ts';
+import type { Greeting } from '../trust/greeting.ts';
 import type { SenderProtocol } from './sender.ts';
 
 /** What an uploader asks of one node, directly or through `stellwerk receive`. */
 export type GateProtocol = UploadProtocol & {
-  cluster: [Nothing, { readonly cluster: string }];
+  cluster: [Nothing, Greeting];
   submit: [{ readonly ticket: Signed }, Accepted | Refusal];
 };
 
@@ -52,10 +53,10 @@ function directGate(addr: string, sender: Handlers<SenderProtocol>, as: string |
   let channel: Channel<UploadProtocol, SenderProtocol> | null = null;
   return {
     async cluster() {
-      const reply = await agent.get(ticketPath, 5_000);
+      const reply = await agent.get(as === null ? ticketPath : `${ticketPath}?as=${encodeURIComponent(as)}`, 5_000);
       const cluster = (reply.value as { readonly cluster?: unknown } | null)?.cluster;
       if (typeof cluster !== 'string') throw new Error(`it does not accept uploads: ${errorOf(reply)}`);
-      return { cluster };
+      return reply.value as Greeting;
     },
     async submit({ ticket }) {
       const reply = await agent.post(ticketPath, { ticket, as }, { timeoutMs: 30_000 });

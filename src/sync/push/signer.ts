@@ -1,33 +1,104 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { existsSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
+import { isSshTarget } from '../../client/target.ts';
 import { parsePrivateKeys } from '../../ssh/private-key.ts';
-import { isAuthentic, namespace, type Signed, signText } from '../../ssh/signature.ts';
+import { type Signed, signText } from '../../ssh/signature.ts';
+import { parseSigningKey } from '../../ssh/signing-key.ts';
+import type { Greeting } from '../trust/greeting.ts';
 import { PushFailure } from './failure.ts';
+import { loginKeys } from './login-key.ts';
+import { inTemporaryFolder, type KeySource, signWithOpenSsh, unlocked } from './openssh.ts';
 
 export type Signer = (text: string) => Signed;
 
+/** Chooses keys for the node that takes an upload. */
+export interface Signers {
+  /** At least one. An upload tries the next if the node does not accept a key. Throws a PushFailure. */
+  at(target: string, greeting: Greeting): readonly Signer[];
+}
+
 const keyVariables = ['STELLWERK_SYNC_KEY', 'CIRUELA_KEY'];
 
-/** Finds the user's private key. Throws a PushFailure if there is none. */
+/** Finds the user's private key without regard to a login. Throws a PushFailure if there is none. */
 export function findSigner(file: string | undefined, env: NodeJS.ProcessEnv): Signer {
+  return namedSigner(file, env) ?? usualSigner(env) ?? noKey();
+}
+
+/**
+ * A key that the user names is the only one. Otherwise the key that logs in comes first. The usual key follows, because
+ * an ordinary login may use a key that the shares do not know.
+ */
+export function findSigners(file: string | undefined, env: NodeJS.ProcessEnv, targets: readonly string[]): Signers {
+  const only = targets.some(isSshTarget) ? namedSigner(file, env) : findSigner(file, env);
+  if (only !== null) return { at: () => [only] };
+  const chosen = new Map<string, readonly Signer[]>();
+  return {
+    at(target, { signer }) {
+      const all = chosen.get(target) ?? signersAt(target, signer, env);
+      chosen.set(target, all);
+      return all;
+    },
+  };
+}
+
+function signersAt(target: string, expected: string | undefined, env: NodeJS.ProcessEnv): readonly Signer[] {
+  const [first, ...others] = isSshTarget(target) ? loginKeys(target, expected, env) : [];
+  // The login of a person accepts no other key.
+  if (first !== undefined && first.fingerprint === expected) return [signerOf(first)];
+  const usual = usualSigner(env);
+  const spare = [...others.map((key) => onDemand(() => signerOf(key))), ...(usual === null ? [] : [usual])];
+  if (first === undefined) return usual === null ? noKey() : spare;
+  try {
+    return [signerOf(first), ...spare];
+  } catch (error) {
+    if (spare.length === 0) throw error;
+    process.stderr.write(`Trying another key: ${(error as Error).message}\n`);
+    return spare;
+  }
+}
+
+function noKey(): never {
+  throw new PushFailure('usage', 'no private key found; name one with -i FILE, or create one: ssh-keygen -t ed25519');
+}
+
+function namedSigner(file: string | undefined, env: NodeJS.ProcessEnv): Signer | null {
   if (file !== undefined) return signerOfFile(file);
   const variable = keyVariables.find((name) => env[name]);
-  if (variable !== undefined) {
-    const parsed = parsePrivateKeys(env[variable] ?? '');
-    if ('problem' in parsed) throw new PushFailure('usage', `${variable}: ${parsed.problem}`);
-    return (text) => signText(text, parsed.keys[0]!);
-  }
-  const usual = ['id_ed25519', 'id_ciruela']
-    .map((name) => join(homedir(), '.ssh', name))
-    .find((path) => existsSync(path));
-  if (usual !== undefined) return signerOfFile(usual);
-  const inAgent =
-    env.SSH_AUTH_SOCK && /^ssh-ed25519 .*$/m.exec(spawnSync('ssh-add', ['-L'], { encoding: 'utf8' }).stdout ?? '')?.[0];
-  if (inAgent) return (text) => signWithAgent(text, inAgent);
-  throw new PushFailure('usage', 'no private key found; name one with -i FILE, or create one: ssh-keygen -t ed25519');
+  return variable === undefined ? null : signerOfVariable(variable, env[variable] ?? '');
+}
+
+/** Ed25519 keys come first, because all versions verify them. */
+function usualSigner(env: NodeJS.ProcessEnv): Signer | null {
+  const ofFiles = (...names: readonly string[]): Signer | null => {
+    const file = names.map((name) => join(homedir(), '.ssh', name)).find((path) => existsSync(path));
+    return file === undefined ? null : onDemand(() => signerOfFile(file));
+  };
+  const ed25519 = ofFiles('id_ed25519', 'id_ciruela');
+  if (ed25519 !== null) return ed25519;
+  const lines = (spawnSync('ssh-add', ['-L'], { env, encoding: 'utf8' }).stdout ?? '').split(/\r?\n/);
+  const usable = lines.filter((line) => 'text' in parseSigningKey(line));
+  const line = usable.find((each) => each.startsWith('ssh-ed25519 ')) ?? usable[0];
+  return line === undefined
+    ? ofFiles('id_ecdsa', 'id_rsa')
+    : signerOf({ kind: 'agent', line, socket: env.SSH_AUTH_SOCK });
+}
+
+/** Asks for a passphrase only if the key is used. */
+function onDemand(open: () => Signer): Signer {
+  let sign: Signer | undefined;
+  return (text) => {
+    sign ??= open();
+    return sign(text);
+  };
+}
+
+function signerOf(key: KeySource): Signer {
+  return key.kind === 'file'
+    ? signerOfFile(key.file)
+    : (text) => signWithOpenSsh(text, key, 'the key of the ssh-agent');
 }
 
 function signerOfFile(file: string): Signer {
@@ -37,41 +108,20 @@ function signerOfFile(file: string): Signer {
   } catch (error) {
     throw new PushFailure('usage', `the key ${file} cannot be read (${(error as NodeJS.ErrnoException).code})`);
   }
-  return (text) => ('keys' in parsed ? signText(text, parsed.keys[0]!) : signWithOpenSsh(text, file));
+  if ('keys' in parsed) return (text) => signText(text, parsed.keys[0]!);
+  const key = unlocked(file);
+  return (text) => signWithOpenSsh(text, key, file);
 }
 
-/** ssh-keygen asks for the passphrase, or uses the ssh-agent. */
-function signWithOpenSsh(text: string, file: string): Signed {
-  return inTemporaryFolder((folder) => {
-    // Standard input stays free for the passphrase.
-    writeFileSync(join(folder, 'text'), text);
-    const { status, stderr, error } = spawnSync(
-      'ssh-keygen',
-      ['-q', '-Y', 'sign', '-n', namespace, '-f', file, join(folder, 'text')],
-      { encoding: 'utf8', stdio: ['inherit', 'ignore', 'pipe'] },
-    );
-    if (error !== undefined)
-      throw new PushFailure('usage', `${file} needs ssh-keygen; install the package openssh-client`);
-    if (status !== 0) throw new PushFailure('usage', `ssh-keygen cannot sign with ${file}: ${stderr.trim()}`);
-    const signed = { text, signature: readTextFile(join(folder, 'text.sig')) };
-    if (!isAuthentic(signed))
-      throw new PushFailure('usage', `${file} is not an ed25519 key; create one: ssh-keygen -t ed25519`);
-    return signed;
-  });
-}
-
-function signWithAgent(text: string, publicKey: string): Signed {
-  return inTemporaryFolder((folder) => {
-    writeFileSync(join(folder, 'key.pub'), `${publicKey}\n`);
-    return signWithOpenSsh(text, join(folder, 'key.pub'));
-  });
-}
-
-function inTemporaryFolder<T>(use: (folder: string) => T): T {
-  const folder = mkdtempSync(join(tmpdir(), 'stellwerk-sign-'));
-  try {
-    return use(folder);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+function signerOfVariable(variable: string, value: string): Signer {
+  const parsed = parsePrivateKeys(value);
+  if ('keys' in parsed) return (text) => signText(text, parsed.keys[0]!);
+  const isOtherType = /"(?:ssh-rsa|ecdsa-)/.test(parsed.problem) || /BEGIN (?:RSA |EC )?PRIVATE KEY/.test(value);
+  if (!isOtherType) throw new PushFailure('usage', `${variable}: ${parsed.problem}`);
+  return (text) =>
+    inTemporaryFolder((folder) => {
+      const file = join(folder, 'key');
+      writeFileSync(file, `${value.replaceAll('\r\n', '\n').trim()}\n`, { mode: 0o600 });
+      return signWithOpenSsh(text, { kind: 'file', file }, variable);
+    });
 }

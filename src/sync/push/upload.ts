@@ -3,13 +3,15 @@ import { UsageError } from '../../client/exits.ts';
 import { type Failure, unreachableText } from '../../client/unreachable.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import type { NodeView } from '../api.ts';
+import type { Accepted, Refusal } from '../protocols.ts';
+import { type Greeting, keyTypeProblem } from '../trust/greeting.ts';
 import { readTicket, type Ticket, type TicketFields, ticketText } from '../trust/ticket.ts';
 import { PushFailure } from './failure.ts';
 import { type Gate, openGate } from './gate.ts';
 import { type Outcome, outcomeOf, type Wait } from './outcome.ts';
 import type { Scan } from './scan.ts';
 import { Sender } from './sender.ts';
-import type { Signer } from './signer.ts';
+import type { Signer, Signers } from './signer.ts';
 
 export interface UploadOptions {
   readonly path: string;
@@ -20,7 +22,7 @@ export interface UploadOptions {
   readonly targets: readonly string[];
   /** For a caller that already has a connection to the target. */
   readonly openGate?: typeof openGate;
-  readonly sign: Signer;
+  readonly sign: Signer | Signers;
   readonly wait: Wait;
   /** The deadline. */
   readonly signal: AbortSignal;
@@ -38,6 +40,15 @@ export type UploadEvent =
       readonly sentBytes: number;
     };
 
+interface Presented {
+  readonly sign: Signer;
+  readonly ticket: Ticket;
+  readonly answer: Accepted | Refusal;
+}
+
+/** The refusals that another key could avoid. Nodes of version 0.2.0 mark them only by their text. */
+const otherKey = /may not upload to|accepts only the key of/;
+
 /** With several targets, an upload that makes no progress tries the next one. */
 const stuckMs = 15_000;
 
@@ -49,7 +60,8 @@ export function upload(options: UploadOptions): Promise<void> {
 class Upload {
   readonly #options: UploadOptions;
   readonly #sender: Sender;
-  #ticket: Ticket | null = null;
+  /** The next node gets the same ticket, unless it needs another key. */
+  #made: Omit<Presented, 'answer'> | null = null;
   #gate: Gate | null = null;
   #outcome: Outcome | null = null;
 
@@ -96,8 +108,8 @@ class Upload {
     ].join('\n  ');
   }
 
-  #signed(cluster: string, mode: Ticket['mode']): Ticket {
-    const { path, scan, sign } = this.#options;
+  #signed(cluster: string, mode: Ticket['mode'], sign: Signer): Ticket {
+    const { path, scan } = this.#options;
     const { id = '', bytes = 0, indexBytes = 0 } = mode === 'remove' ? {} : (scan ?? {});
     const fields: TicketFields = { cluster, path, mode, id, bytes, indexBytes, time: Date.now() };
     const ticket = readTicket(sign(ticketText(fields)));
@@ -105,20 +117,46 @@ class Upload {
     return ticket;
   }
 
+  /** Tries the keys in turn. If none is accepted, the refusal of the first one counts. */
+  async #present(gate: Gate, target: string, greeting: Greeting): Promise<Presented> {
+    const { sign: given, mode } = this.#options;
+    let first: Presented | undefined;
+    let failure: unknown;
+    for (const sign of typeof given === 'function' ? [given] : given.at(target, greeting)) {
+      let ticket: Ticket;
+      try {
+        ticket = this.#made?.sign === sign ? this.#made.ticket : this.#signed(greeting.cluster, mode, sign);
+      } catch (error) {
+        failure ??= error;
+        continue;
+      }
+      if (ticket.key === first?.ticket.key) continue;
+      const error = keyTypeProblem(ticket.key, greeting);
+      if (first === undefined) this.#made ??= { sign, ticket };
+      const answer =
+        error === null ? await gate.submit({ ticket: ticket.signed }) : ({ kind: 'refused', error } as const);
+      if (answer.kind === 'accepted' || (error === null && !otherKey.test(answer.error)))
+        return { sign, ticket, answer };
+      first ??= { sign, ticket, answer };
+    }
+    if (first === undefined) throw failure;
+    return first;
+  }
+
   async #submit(gate: Gate, target: string): Promise<Ticket> {
     const { mode, onEvent } = this.#options;
-    const { cluster } = await gate.cluster({});
-    this.#ticket ??= this.#signed(cluster, mode);
-    let answer = await gate.submit({ ticket: this.#ticket.signed });
+    const greeting = await gate.cluster({});
+    let { sign, ticket, answer } = await this.#present(gate, target, greeting);
     if (answer.kind === 'refused' && answer.isUnfinished === true && this.#outcome === null) {
       // An abandoned or refused upload must not block its name.
-      await gate.submit({ ticket: this.#signed(cluster, 'remove').signed });
-      this.#ticket = this.#signed(cluster, mode);
-      answer = await gate.submit({ ticket: this.#ticket.signed });
+      await gate.submit({ ticket: this.#signed(greeting.cluster, 'remove', sign).signed });
+      ticket = this.#signed(greeting.cluster, mode, sign);
+      answer = await gate.submit({ ticket: ticket.signed });
     }
+    this.#made = { sign, ticket };
     if (answer.kind === 'refused') throw new PushFailure('refused', `refused by ${target}: ${answer.error}`);
-    onEvent({ kind: 'accepted', target, signer: answer.signer, fingerprint: fingerprintOf(this.#ticket.key) });
-    return this.#ticket;
+    onEvent({ kind: 'accepted', target, signer: answer.signer, fingerprint: fingerprintOf(ticket.key) });
+    return ticket;
   }
 
   async #follow(gate: Gate, ticket: Ticket): Promise<void> {

@@ -95,7 +95,7 @@ function withRelease(command: Command): Command {
   return withRemoteOptions(command)
     .option(
       '-i, --identity <file>',
-      'private ssh-ed25519 key (default: STELLWERK_SYNC_KEY, ~/.ssh/id_ed25519, the ssh-agent)',
+      'private SSH key that signs the release (default: STELLWERK_SYNC_KEY, the key of the ssh login, ~/.ssh/id_ed25519, the ssh-agent)',
     )
     .option('--no-wait', 'end as soon as the cluster has accepted the release');
 }

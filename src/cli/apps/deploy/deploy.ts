@@ -82,7 +82,7 @@ async function deployProject(
   const isPlan = options.plan;
   const { app, cluster, report } = session;
   // A missing key or secret is reported before a long build.
-  const sign = isPlan ? null : signerOf(session);
+  const sign = isPlan ? null : await signerOf(session);
   // Makes the nodes start their placers during the build.
   if (!isPlan) cluster.get('/v1/sync/ticket').catch(() => {});
   const known = await secretsOf(session);

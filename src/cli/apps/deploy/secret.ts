@@ -118,7 +118,7 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
     report.print({ kind: 'result', app, release: null, outcome: 'stored' }, [text]);
     return exits.fine;
   }
-  const sign = signerOf(session);
+  const sign = await signerOf(session);
   // The note is part of the schedule, so a long list of names is left out.
   const subject =
     names.length > mostNamed ? `${names.length} secrets` : `secret${names.length > 1 ? 's' : ''} ${names.join(', ')}`;

@@ -6,7 +6,8 @@ import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { localAgent } from '../../../client/target.ts';
 import { stateText } from '../../../sync/api.ts';
 import { openGate, resolveTargets, streamGate } from '../../../sync/push/gate.ts';
-import { findSigner, type Signer } from '../../../sync/push/signer.ts';
+import { Sender } from '../../../sync/push/sender.ts';
+import { findSigners, type Signers } from '../../../sync/push/signer.ts';
 import { type UploadEvent, type UploadOptions, upload } from '../../../sync/push/upload.ts';
 import type { Session } from './session.ts';
 
@@ -15,15 +16,24 @@ type Upload = readonly [path: string, image: PackedImage];
 /** The limit is on the time without progress, because a large image on a slow link may take any time. */
 const stalledMs = 180_000;
 
-export function signerOf({ cluster, options }: Session): Signer {
+/** Chooses the key and asks for its passphrase now, so that neither has to wait for a long build. */
+export async function signerOf({ cluster, options }: Session): Promise<Signers> {
   const ofHost = cluster.targets()[0] === localAgent ? hostIdentity(process.env) : undefined;
-  return findSigner(options.identity ?? ofHost, process.env);
+  const signers = findSigners(options.identity ?? ofHost, process.env, cluster.targets());
+  const { tunnel, target } = await cluster.link();
+  if (tunnel === null) return signers;
+  const gate = streamGate(tunnel.open('upload'), new Sender(null).handlers);
+  // The upload reports a failure, and can use another host.
+  const greeting = await gate.cluster({}).catch(() => null);
+  gate.close();
+  if (greeting !== null) signers.at(target, greeting);
+  return signers;
 }
 
 /** Uploads a release and its images, until the cluster no longer needs this command to distribute them. */
 export async function send(
   session: Session,
-  sign: Signer,
+  sign: Signers,
   release: PackedImage,
   images: readonly PackedImage[],
 ): Promise<void> {

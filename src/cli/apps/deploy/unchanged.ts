@@ -6,7 +6,7 @@ import type { Release } from '../../../apps/model/release.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
-import type { Signer } from '../../../sync/push/signer.ts';
+import type { Signers } from '../../../sync/push/signer.ts';
 import { appView, patiently } from '../requests.ts';
 import { send } from './send.ts';
 import type { Session } from './session.ts';
@@ -22,7 +22,7 @@ const pollMs = 250;
 const arrivalMs = 30_000;
 
 /** Uploads what the cluster has lost, and waits for the app in that case. Returns the exit code. */
-export async function deployUnchanged(session: Session, sign: Signer, built: Built, view: AppView): Promise<number> {
+export async function deployUnchanged(session: Session, sign: Signers, built: Built, view: AppView): Promise<number> {
   const { app, report, options } = session;
   const { release, packed, images } = built;
   const paths = [releasePath(app, packed.id), ...images.map(({ id }) => imagePath(app, id))];

@@ -29,7 +29,10 @@ export function allowCommand(): Command {
     new Command('stellwerk allow')
       .description('Let a person use the cluster and print a new token for them; without a name, list who may use it')
       .argument('[name]', 'name of the person, which the audit log shows')
-      .argument('[key]', 'file with the public ssh-ed25519 key with which the person deploys and uploads images'),
+      .argument(
+        '[key]',
+        'file with the public SSH key (Ed25519, ECDSA or RSA) with which the person deploys and uploads images',
+      ),
     { preference },
   )
     .addOption(

@@ -72,7 +72,7 @@ export function syncCommand(): Command {
     .action((options: HostOptions) => attempt('sync place', async () => (await import('./host.ts')).place(options)));
   return withNotes(command, {
     text: [
-      'A share is a folder with the same name on several nodes. To define the share /images, write the lines "directory: /srv/images" and "upload-keys: [ci]" to configs/images.yaml, and an ssh-ed25519 public key to keys/ci.key, on each node.',
+      'A share is a folder with the same name on several nodes. To define the share /images, write the lines "directory: /srv/images" and "upload-keys: [ci]" to configs/images.yaml, and a public SSH key to keys/ci.key, on each node.',
     ],
     exitStatus: [
       ['0', 'done'],
@@ -106,7 +106,7 @@ function withUpload(command: Command): Command {
     )
     .option(
       '-i, --identity <file>',
-      'private ssh-ed25519 key (default: STELLWERK_SYNC_KEY, ~/.ssh/id_ed25519, ~/.ssh/id_ciruela, the ssh-agent)',
+      'private SSH key that signs (default: STELLWERK_SYNC_KEY, the key of the ssh login, ~/.ssh/id_ed25519, ~/.ssh/id_ciruela, the ssh-agent)',
     )
     .option(
       '--wait <nodes>',

@@ -6,7 +6,7 @@ import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import { resolveTargets } from '../../../sync/push/gate.ts';
 import type { Wait } from '../../../sync/push/outcome.ts';
 import { type ScanOptions, scanFolder } from '../../../sync/push/scan.ts';
-import { findSigner } from '../../../sync/push/signer.ts';
+import { findSigners } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
 import { plain } from '../../../terminal/plain.ts';
 import { defaultTargets } from '../../remote/targets.ts';
@@ -37,8 +37,8 @@ export async function push(sources: readonly Source[], options: PushOptions): Pr
   const signal = AbortSignal.timeout(Math.min(options.deadline, longestTimerMs));
   let reporter: Reporter | undefined;
   try {
-    const sign = findSigner(options.identity, env);
     const named = options.to.length > 0 ? options.to : await defaultTargets('this-host');
+    const sign = findSigners(options.identity, env, named);
     const targets = await resolveTargets(named.length > 0 ? named : [localAgent]);
     if (!/^\d*$/.test(env.SOURCE_DATE_EPOCH ?? ''))
       throw new PushFailure('usage', 'SOURCE_DATE_EPOCH: expected a number of seconds');

@@ -7,7 +7,8 @@ import type { SharedRecord } from '../../../agent/records/merge.ts';
 import { entriesOfText, sortOut } from '../../../agent/records/stored.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { isValidName, receiveKeyName } from '../../../http/access/token.ts';
-import { publicKeyLine } from '../../../ssh/public-key.ts';
+import { blobOf } from '../../../ssh/public-key.ts';
+import { storedKey } from '../../../ssh/signing-key.ts';
 import { readGrant } from '../../../sync/trust/grant.ts';
 import { localAddr, readAgentConfig } from './agent-config.ts';
 
@@ -31,10 +32,10 @@ export function authorizedKeys(records: readonly Pick<SharedRecord, 'key' | 'val
   const values = new Map(records.map(({ key, value }) => [key, value]));
   const lines = records.flatMap(({ key, value }) => {
     const { name = '', holder = '', paths = [] } = readGrant(value) ?? {};
-    const publicKey = Buffer.from(holder, 'base64url');
+    const type = storedKey(holder)?.type;
     const isPerson = isValidName(name) && key === `${grantsKind}/${name}` && values.get(`people/${name}`);
-    if (!isPerson || paths.length === 0 || publicKey.length !== 32) return [];
-    return [`restrict,command="${command} -- ${name}" ${publicKeyLine(publicKey)}\n`];
+    if (!isPerson || paths.length === 0 || type === undefined) return [];
+    return [`restrict,command="${command} -- ${name}" ${type} ${blobOf(holder).toString('base64')}\n`];
   });
   return lines.join('');
 }
