@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { buildAll } from './build.mjs';
 import { buildNative } from './build-native.mjs';
 import { lockCheckout } from './lock.mjs';
+import { publishedManifest } from './npm-manifest.mjs';
 import { root, run } from './run.mjs';
 import { makeUws, uwsTargets } from './uws.mjs';
 
@@ -34,8 +35,7 @@ export async function makeNpmPackage(folder, { fetchesUws = true, finish = () =>
   const file = `${name}-${version}.tgz`;
   run('npm', ['pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', staged], { quiet: true });
   run('tar', ['-xzf', file], { cwd: staged });
-  // Removes the scripts, because npm warns about them, and they are only for development.
-  const { scripts, devDependencies, ...manifest } = describe(join(staged, 'package'));
+  const manifest = publishedManifest(describe(join(staged, 'package')));
   writeFileSync(join(staged, 'package', 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   finish(join(staged, 'package'));
   run('npm', ['pack', '--loglevel=error', '--pack-destination', resolve(folder)], {

@@ -44,6 +44,15 @@ async function run(name: string, args: readonly string[]): Promise<void> {
     process.exitCode = 2;
     return;
   }
+  const refusal =
+    process.platform === 'linux'
+      ? null
+      : (await import('./program/linux-only.ts')).linuxOnlyText(name, args, process.platform);
+  if (refusal !== null) {
+    process.stderr.write(refusal);
+    process.exitCode = 1;
+    return;
+  }
   // vagga parses its own command line, because most of its commands are defined by the project.
   if (name === 'vagga') return (await import('../vagga/commands.ts')).vagga(args);
   if (args[0] === '_compgen')

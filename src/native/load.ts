@@ -38,6 +38,7 @@ const addons = new Map<Addon, unknown>();
 /** Loads `prebuilds/linux-ARCH/NAME.node` once per thread. If it is missing, the error says how to build it. */
 export function loadAddon(name: Addon): unknown {
   if (addons.has(name)) return addons.get(name);
+  if (process.platform !== 'linux') throw new Error('this needs Linux');
   const kept = (globalThis as { readonly [keptAddons]?: Partial<Record<Addon, string>> })[keptAddons];
   const file = kept?.[name] ?? nativeFile(`${name}.node`);
   if (!existsSync(file)) throw new Error(`stellwerk: ${file} is missing; in a checkout, build it with: npm run build`);
@@ -46,4 +47,18 @@ export function loadAddon(name: Addon): unknown {
   process.dlopen(loaded, file);
   addons.set(name, loaded.exports);
   return loaded.exports;
+}
+
+const unusable = new Set<Addon>();
+
+/** False on other systems than Linux with glibc, and in a package without the addons. */
+export function hasAddon(name: Addon): boolean {
+  if (unusable.has(name)) return false;
+  try {
+    loadAddon(name);
+    return true;
+  } catch {
+    unusable.add(name);
+    return false;
+  }
 }

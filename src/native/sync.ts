@@ -1,7 +1,8 @@
 /** TypeScript interface of the `sync` addon (native/sync). Errors of the kernel are thrown with their `code`. */
 
+import { blake2b } from '@noble/hashes/blake2.js';
 import type { NativeFailure } from './container.ts';
-import { loadAddon } from './load.ts';
+import { hasAddon, loadAddon } from './load.ts';
 
 /** Files are hashed in chunks of this size. It is part of the format of an index. */
 export const chunkBytes = 256 * 1024;
@@ -96,9 +97,15 @@ export function digestOf(bytes: Buffer): string {
   return digestParts(bytes, [bytes.length]);
 }
 
-/** The digests of consecutive parts, without separators. */
+/** The digests of consecutive parts, without separators. It also works without the addon, but slowly. */
 export function digestParts(bytes: Buffer, sizes: readonly number[]): string {
-  return addon().digestParts(bytes, sizes);
+  if (hasAddon('sync')) return addon().digestParts(bytes, sizes);
+  let end = 0;
+  const digests = sizes.map((size) => {
+    end += size;
+    return blake2b(bytes.subarray(end - size, end), { dkLen: 32 });
+  });
+  return Buffer.concat(digests).toString('hex');
 }
 
 /** A file that is too short gets the digest of the bytes that it has. */

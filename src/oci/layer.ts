@@ -113,7 +113,7 @@ function hide(
 /** The highest 32-bit value is not a valid id: it means "unchanged" (chown(2)). */
 const greatestId = 2 ** 32 - 2;
 
-function refuseDamaged({ name, uid = 0, gid = 0, mode = 0, mtime }: Header): void {
+export function refuseDamaged({ name, uid = 0, gid = 0, mode = 0, mtime }: Header): void {
   const isId = (id: number): boolean => Number.isInteger(id) && id >= 0 && id <= greatestId;
   const damaged = !isId(uid)
     ? 'owner'

@@ -36,7 +36,8 @@ export async function openSource(path: string, scratch: string): Promise<Source>
         const from = entry.header.type === 'symlink' ? posix.dirname(name) : '';
         links.set(name, posix.normalize(`/${from}/${entry.header.linkname ?? ''}`).slice(1));
       }
-      if (entry.header.type === 'file' && name !== '' && !name.endsWith('/') && !name.includes('\0')) {
+      // On Windows, a name with backslashes could leave the folder.
+      if (entry.header.type === 'file' && name !== '' && !name.endsWith('/') && !/[\0\\]/.test(name)) {
         const file = join(scratch, name);
         mkdirSync(dirname(file), { recursive: true });
         await pipeline(Readable.from(entry), createWriteStream(file, { mode: 0o600 }));

@@ -6,12 +6,22 @@ import type { Layer } from './layout.ts';
 import { Refusal } from './refusal.ts';
 import type { Source } from './source.ts';
 
-/** Unpacks a layer over the existing files and hashes it before and after decompression. `part` runs from 0 to 1. */
-export async function unpackLayer(
+/** Unpacks a layer over the existing files. `part` runs from 0 to 1. */
+export function unpackLayer(
   source: Pick<Source, 'open' | 'sizeOf'>,
-  { name, digest, diffId }: Layer,
+  layer: Layer,
   context: LayerContext,
   part: (done: number) => void,
+): Promise<void> {
+  return readLayer(source, layer, (tar) => applyLayer(tar, context), part);
+}
+
+/** Passes the tar stream of a layer to `apply`, and hashes it before and after decompression. */
+export async function readLayer(
+  source: Pick<Source, 'open' | 'sizeOf'>,
+  { name, digest, diffId }: Layer,
+  apply: (tar: Readable) => Promise<void>,
+  part: (done: number) => void = () => {},
 ): Promise<void> {
   const [packed, plain] = [createHash('sha256'), createHash('sha256')];
   const size = source.sizeOf(name);
@@ -22,7 +32,7 @@ export async function unpackLayer(
   });
   try {
     const tar = padded(hashed(await decompressed(blob), plain, () => {}));
-    await applyLayer(Readable.from(tar, { objectMode: false }), context);
+    await apply(Readable.from(tar, { objectMode: false }));
   } catch (error) {
     // File system errors have a path. All other errors concern the input.
     if (error instanceof Refusal || (error as NodeJS.ErrnoException).path !== undefined) throw error;

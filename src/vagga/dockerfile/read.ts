@@ -1,6 +1,6 @@
 // Finds a Dockerfile and the .dockerignore that applies to it.
 import { existsSync, statSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { join, relative, resolve } from '../../base/local-path.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { readRegularFile } from '../../config/load.ts';
 import type { BuildRequest } from './request.ts';

@@ -1,6 +1,6 @@
 // The sources of build secrets.
 import { homedir } from 'node:os';
-import { relative, resolve } from 'node:path';
+import { relative, resolve } from '../../base/local-path.ts';
 import { readRegularFile } from '../../config/load.ts';
 import { optional, record } from '../../config/record.ts';
 import { checked, nullable, path, text, type ValueOf } from '../../config/schema.ts';
