@@ -13,6 +13,7 @@ import { datacenterRoutes } from './datacenters/routes.ts';
 import { startDatacenters } from './datacenters/start.ts';
 import type { AgentOptions } from './options/agent.ts';
 import { startBackups } from './parts/backups.ts';
+import { serveClients } from './parts/clients.ts';
 import { serveContainers } from './parts/containers.ts';
 import { serveMembers } from './parts/members.ts';
 import { startNode } from './parts/node.ts';
@@ -86,6 +87,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       serveMembers(node, verwalter, overview),
       serveContainers(node, overview, apps, audit),
       serveVolumes(node, verwalter, apps, audit),
+      serveClients(verwalter, apps, audit),
       { routes: [auditRoute(audit)] },
       overview,
     ]),

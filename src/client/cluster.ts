@@ -85,6 +85,15 @@ export async function connectCluster(options: ClusterOptions, listed: readonly s
   };
 }
 
+/** For commands that run for long: logs in again if ssh has ended. */
+export async function liveLink(cluster: Cluster): Promise<Link> {
+  const link = await cluster.link();
+  if (link.tunnel?.isOpen() !== false) return link;
+  // The failure of a request makes the cluster drop the link.
+  await cluster.get('/v1/session').catch(() => {});
+  return cluster.link();
+}
+
 /** A file in the working directory must not be able to send the administrator's token of this host elsewhere. */
 function secretTo(target: string, options: ClusterOptions): string | null {
   const isImplied = options.to === undefined && options.tokenFile === undefined && target !== localAgent;

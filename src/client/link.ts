@@ -1,5 +1,7 @@
+import { request } from 'node:http';
 import type { WebSocket } from 'ws';
 import { type AgentClient, agentClient } from './agent.ts';
+import type { Send } from './agent-proxy.ts';
 import { AgentUnreachable } from './exits.ts';
 import type { Tunnel } from './ssh-tunnel.ts';
 import { isSshTarget, urlOf } from './target.ts';
@@ -10,6 +12,8 @@ export interface Link extends AgentClient {
   readonly tunnel: Tunnel | null;
   /** The socket is still connecting. */
   socket(path: string): Promise<WebSocket>;
+  /** Starts a request with the rights of this connection. */
+  readonly send: Send;
 }
 
 const handshakeTimeout = 15_000;
@@ -22,14 +26,21 @@ export async function openLink(target: string, secretFor: () => string | null, i
   const secret = isSsh ? null : secretFor();
   const tunnel = isSsh ? await logIn(target, identity) : null;
   const createConnection = tunnel === null ? undefined : () => tunnel.open('agent');
+  const authorization = secret === null ? {} : { authorization: `Bearer ${secret}` };
   return {
     ...agentClient(url, secret, null, createConnection),
     target,
     tunnel,
+    send: ({ headers, ...options }) =>
+      request(isSsh ? 'http://localhost' : url, {
+        ...options,
+        headers: { ...headers, ...authorization },
+        ...(createConnection === undefined ? { agent: false } : { createConnection }),
+      }),
     async socket(path) {
       const { WebSocket } = await import('ws');
       return new WebSocket(`${isSsh ? 'ws://localhost' : url.replace(/^http/, 'ws')}${path}`, {
-        headers: secret === null ? {} : { authorization: `Bearer ${secret}` },
+        headers: authorization,
         handshakeTimeout,
         perMessageDeflate: false,
         createConnection,

@@ -12,6 +12,7 @@ export const sessionOptions = { settings: { initialWindowSize: windowBytes }, ma
 
 export interface Tunnel {
   open(service: Service): Socket;
+  isOpen(): boolean;
   close(): void;
 }
 
@@ -38,6 +39,7 @@ export function openTunnel(stream: Duplex): Promise<Tunnel> {
       resolve({
         // HTTP clients accept any duplex stream, although their types ask for a socket.
         open: (service) => open(service) as Socket,
+        isOpen: () => !session.closed && !session.destroyed,
         close,
       });
     });

@@ -17,6 +17,7 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
   scale: ['web=1'],
   exec: ['shop', 'true'],
   run: ['shop', 'true'],
+  forward: ['shop/db'],
   move: ['shop/web', 'web1'],
   remove: ['shop'],
   delegate: ['shop', 'shop.test/blog', 'blog'],

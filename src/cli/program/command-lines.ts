@@ -42,6 +42,10 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../apps/commands.ts')).scaleCommand();
     case 'run':
       return (await import('../cluster/containers/exec-command.ts')).runCommand();
+    case 'forward':
+      return (await import('../apps/forward/command.ts')).forwardCommand();
+    case 'ui':
+      return (await import('../remote/ui/command.ts')).uiCommand();
     case 'top':
       return (await import('../apps/commands.ts')).topCommand();
     case 'pause':

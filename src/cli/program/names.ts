@@ -9,6 +9,7 @@ const apps = {
   top: 'requests, errors, memory and CPU of the apps, live',
   exec: 'run a program in a running container on any host',
   run: 'run a program once in a new container of an app',
+  forward: 'open a local port to a process of an app, such as a database',
   pause: 'answer the requests of an app with a maintenance page',
   resume: 'end the pause of an app',
   move: 'start a process on another host, without the data of its volumes',
@@ -21,6 +22,7 @@ const apps = {
 
 const cluster = {
   status: 'nodes, problems and apps of the cluster',
+  ui: 'open the web UI through ssh, logged in',
   alerts: 'list alerts, silences and receivers',
   silence: 'suppress notifications for a limited time',
   drain: 'empty a node before maintenance',

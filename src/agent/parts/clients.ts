@@ -1,0 +1,33 @@
+import { appsStateOf } from '../../apps/model/state.ts';
+import type { Audit } from '../../http/access/audit.ts';
+import { json, type Route } from '../../http/route.ts';
+import type { AuditLog } from '../../verwalter/log/audit-log.ts';
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+import type { Apps } from '../apps/start.ts';
+import { forwardStream } from '../forward/stream.ts';
+import type { Served } from './served.ts';
+
+function uiRoute(audit: Audit): Route {
+  return {
+    method: 'POST',
+    path: '/v1/ui',
+    access: 'read',
+    summary: 'notes in the audit log that the sender has started "stellwerk ui"',
+    handle({ principal, grant, remoteAddress: address, method, path }) {
+      // The server audits no route that needs only the right to read.
+      audit({ principal, address, method, path, status: 200, error: null, action: null, tookMs: 0 });
+      return json({ name: principal, role: grant?.role ?? 'view' });
+    },
+  };
+}
+
+/** What `stellwerk forward` and `stellwerk ui` need. */
+export function serveClients(verwalter: Verwalter, apps: Apps, log: AuditLog): Served {
+  const audit: Audit = (entry) => log.note(entry);
+  const forward = forwardStream({
+    state: () => appsStateOf(verwalter.schedule()?.data),
+    hasDoors: () => apps.settings() !== null,
+    audit,
+  });
+  return { routes: [uiRoute(audit)], streams: [forward] };
+}
