@@ -2,11 +2,21 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync } fr
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
+import { hasAddon } from '../../native/load.ts';
 import { digestOf } from '../../native/sync.ts';
 import { lockFile } from '../../vagga/store/lock.ts';
+import { lockFolder } from './portable-lock.ts';
 
 const keepMs = 14 * 86_400_000;
 const valueFile = 'value.json';
+
+/** Returns the function that releases the lock. */
+async function lock(folder: string, tell: (text: string) => void): Promise<() => void> {
+  if (!hasAddon('container')) return lockFolder(join(folder, 'holders'), tell);
+  const outcome = await lockFile(join(folder, 'lock'), true, tell);
+  if (outcome.kind === 'failed') throw new Error(outcome.problem);
+  return () => outcome.kind === 'locked' && outcome.release();
+}
 
 /** Results of earlier builds. Each key has a folder with a JSON value, and the files that the value refers to. */
 export class BuildCache {
@@ -44,8 +54,7 @@ export class BuildCache {
 
   /** Computes a value once, also if several commands need it at the same time. `make` gets an empty folder. */
   async once<T>(key: string, tell: (text: string) => void, make: (folder: string) => Promise<T>): Promise<T> {
-    const lock = await lockFile(join(this.#folderOf(key), 'lock'), true, tell);
-    if (lock.kind === 'failed') throw new Error(lock.problem);
+    const release = await lock(this.#folderOf(key), tell);
     try {
       const known = this.read<T>(key);
       if (known !== null) return known;
@@ -56,7 +65,7 @@ export class BuildCache {
       this.write(key, value);
       return value;
     } finally {
-      if (lock.kind === 'locked') lock.release();
+      release();
     }
   }
 

@@ -1,7 +1,7 @@
 // Decides between the Compose files of a folder and its other sources. The code for Compose is loaded on demand.
 
 import { readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join, resolve } from '../../base/local-path.ts';
 import { composeFilesIn } from './compose/load/find.ts';
 import type { ComposeOptions } from './compose/options.ts';
 import type { Stack } from './compose/stack.ts';

@@ -29,6 +29,25 @@ export function gitFiles(folder: string, which: 'tracked' | 'untracked'): readon
   return output.toString('latin1').split('\0').slice(0, -1);
 }
 
+/** The files whose mode the file system of this checkout cannot show. Each path has a leading slash, and is in bytes. */
+export function modesOnlyInGit(folder: string): ReadonlyMap<string, 'executable' | 'link'> {
+  const modes = new Map<string, 'executable' | 'link'>();
+  if (!isInRepository(folder)) return modes;
+  const settings = git(folder, 'config', '--type=bool', '--get-regexp', '^core\\.(filemode|symlinks)$');
+  // The last value of a key counts.
+  const lines = Buffer.isBuffer(settings) ? settings.toString().split(/\r?\n/) : [];
+  const lacks = (key: string): boolean =>
+    process.platform === 'win32' || lines.findLast((line) => line.startsWith(key))?.endsWith(' false') === true;
+  const [lacksBits, lacksLinks] = [lacks('core.filemode'), lacks('core.symlinks')];
+  const output = (lacksBits || lacksLinks) && git(folder, 'ls-files', '-z', '--stage', '--recurse-submodules');
+  for (const entry of Buffer.isBuffer(output) ? output.toString('latin1').split('\0') : []) {
+    const path = `/${entry.slice(entry.indexOf('\t') + 1)}`;
+    if (lacksBits && entry.startsWith('100755')) modes.set(path, 'executable');
+    if (lacksLinks && entry.startsWith('120000')) modes.set(path, 'link');
+  }
+  return modes;
+}
+
 /** What git ignores below a folder, each path with a leading slash. An empty path is the folder itself. */
 export function ignoredPaths(folder: string): readonly string[] {
   if (!isInRepository(folder)) return [];

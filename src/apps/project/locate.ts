@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from '../../base/local-path.ts';
 import { type LoadedConfig, readRegularFile } from '../../config/load.ts';
 import { ManifestError } from './failure.ts';
 import { hasVagga, kindOf, type ProjectKind } from './kind.ts';

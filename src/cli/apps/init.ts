@@ -1,5 +1,4 @@
 import { statSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { composeCandidate } from '../../apps/project/candidates.ts';
 import { ManifestError } from '../../apps/project/failure.ts';
@@ -9,6 +8,7 @@ import { existing, filesIn } from '../../apps/project/starter/files.ts';
 import { procfileManifest } from '../../apps/project/starter/procfile.ts';
 import { type Starter, starterOf } from '../../apps/project/starter/starter.ts';
 import { withNotes } from '../../base/command-notes.ts';
+import { join, resolve } from '../../base/local-path.ts';
 import { attempt, exits, UsageError } from '../../client/exits.ts';
 
 type NewFile = readonly [name: string, text: string];

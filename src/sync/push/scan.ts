@@ -2,6 +2,7 @@ import { constants, mkdirSync, readdirSync, readFileSync, rmSync, statSync } fro
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
+import { hasAddon } from '../../native/load.ts';
 import { digestOf, digestSpans, haveExtendedAttributes, type Listing, listTree } from '../../native/sync.ts';
 import { closing, openFolder } from '../image/files.ts';
 import { type Entry, mostEntries, writeIndex } from '../image/index-text.ts';
@@ -9,6 +10,7 @@ import { type Chunk, sizeOf } from '../image/layout.ts';
 import { type Listed, listedEntries } from '../image/listing.ts';
 import { batchesOf, spansOf } from '../image/spans.ts';
 import { mostIndexBytes } from '../trust/ticket.ts';
+import { listFolder, readSpan } from './portable-files.ts';
 
 export interface ScanOptions {
   readonly owners: 'root' | 'keep';
@@ -48,7 +50,8 @@ const cacheKeepMs = 30 * 86_400_000;
 /** Computes the index of a folder. Files with the same inode, size and times as in the last scan are not read. */
 export function scanFolder(root: string, options: ScanOptions): Scan {
   const settledMs = Date.now() - racyMs;
-  const listing = listTree(root);
+  const list = hasAddon('sync') ? listTree : listFolder;
+  const listing = list(root);
   const cache = options.cacheDir === null ? null : join(options.cacheDir, digestOf(Buffer.from(root)).slice(0, 32));
   const state = `${digestOf(listing.entries)} ${options.owners} ${options.latest}`;
   const build = (): ReturnType<typeof buildIndex> =>
@@ -59,8 +62,7 @@ export function scanFolder(root: string, options: ScanOptions): Scan {
     return { ...unchanged, root, index: () => (built ??= build().text) };
   }
   const { facts, text, contents } = build();
-  if (!listTree(root).entries.equals(listing.entries))
-    throw new Error(`${root} changed while it was read; push it again`);
+  if (!list(root).entries.equals(listing.entries)) throw new Error(`${root} changed while it was read; push it again`);
   writeCache(
     cache,
     'files',
@@ -80,7 +82,9 @@ function buildIndex(
   const contents = new Map<string, Content>();
   const all = listedEntries(listing);
   const unknown = all.filter(({ mode, stamp }) => (mode & constants.S_IFMT) === constants.S_IFREG && !known.has(stamp));
-  const read = closing(openFolder(root), (folder) => readContents(folder, unknown, options));
+  const read = hasAddon('sync')
+    ? closing(openFolder(root), (folder) => readContents(folder, unknown, options))
+    : readWithoutAddon(root, unknown, options);
   const entryOf = (listed: Listed): readonly Entry[] => {
     const { path, size, stamp, target } = listed;
     const type = listed.mode & constants.S_IFMT;
@@ -119,6 +123,20 @@ function readContents(root: number, files: readonly Listed[], { onRead }: ScanOp
       (digest, index) => void contents.get(spans[index]!.file)?.[0].push(digest),
     );
     onRead?.(sizeOf(spans));
+  }
+  return contents;
+}
+
+/** It cannot see extended attributes, which only cause a warning. */
+function readWithoutAddon(
+  root: string,
+  files: readonly Listed[],
+  { onRead }: ScanOptions,
+): ReadonlyMap<Listed, Content> {
+  const contents = new Map<Listed, [string[], boolean]>(files.map((file) => [file, [[], false]]));
+  for (const span of spansOf(files)) {
+    contents.get(span.file)?.[0].push(digestOf(readSpan(root, span)));
+    onRead?.(span.size);
   }
   return contents;
 }

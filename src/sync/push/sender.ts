@@ -1,12 +1,14 @@
 import { promisify } from 'node:util';
 import { deflate, deflateSync } from 'node:zlib';
+import { hasAddon } from '../../native/load.ts';
 import { giveBack } from '../buffers.ts';
 import type { Handlers } from '../channel.ts';
 import { areChunks, closing, openFolder, readChunks } from '../image/files.ts';
 import { readIndex } from '../image/index-text.ts';
-import { chunksOf, type Layout, layoutOf } from '../image/layout.ts';
+import { type Chunk, chunksOf, type Layout, layoutOf } from '../image/layout.ts';
 import type { PieceRef, SourceProtocol } from '../protocols.ts';
 import { PushFailure } from './failure.ts';
+import { readSpan } from './portable-files.ts';
 import type { Scan } from './scan.ts';
 
 export type SenderProtocol = Omit<SourceProtocol, 'offer'>;
@@ -15,6 +17,13 @@ export type SenderProtocol = Omit<SourceProtocol, 'offer'>;
 const deflateRate = 30_000;
 const measureMs = 500;
 const fast = { level: 1 };
+
+function readFromFolder(root: string, chunks: readonly Chunk[]): Buffer {
+  if (hasAddon('sync')) return closing(openFolder(root), (folder) => readChunks(folder, chunks));
+  return Buffer.concat(
+    chunks.map(({ size, places: [{ file, offset }] }) => readSpan(root, { path: file.path, offset, size })),
+  );
+}
 
 /** Answers a node's requests for the index and the pieces of a scanned folder. */
 export class Sender {
@@ -64,7 +73,7 @@ export class Sender {
     const { root } = this.#content();
     const chunks = chunksOf(this.#pieces(), piece, only);
     try {
-      const bytes = this.#content().read?.(chunks) ?? closing(openFolder(root), (folder) => readChunks(folder, chunks));
+      const bytes = this.#content().read?.(chunks) ?? readFromFolder(root, chunks);
       if (!areChunks(bytes, chunks)) throw new Error('a file has other content');
       return bytes;
     } catch (error) {

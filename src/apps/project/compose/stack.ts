@@ -1,5 +1,5 @@
 // A Compose project that is read, but not yet converted.
-import { resolve } from 'node:path';
+import { resolve } from '../../../base/local-path.ts';
 import { nameOfFolder } from '../locate.ts';
 import { Conversion } from './convert/conversion.ts';
 import { isInternal } from './convert/known-images.ts';

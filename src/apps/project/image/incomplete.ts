@@ -1,13 +1,17 @@
 // Finds files that stand for content which a release does not get.
 
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
-import { dirname, join, posix, relative } from 'node:path';
+import { posix } from 'node:path';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
+import { dirname, join, relative, withSlashes } from '../../../base/local-path.ts';
 import { isBelow } from '../../../config/paths.ts';
 
 /** The sizes of a pointer file of Git LFS. */
 const pointerBytes = { least: 126, most: 1023 };
 const pointerText = /^version https:\/\/git-lfs\.github\.com\/spec\/v1\r?\n(?:.*\r?\n)*?oid sha256:[\da-f]{64}\r?\n/;
+
+const scriptName = /\/(?:[^./]+|[^/]+\.sh|manage\.py)$/;
+const mostScriptBytes = 64 * 1024;
 
 /** `a, b, c and 2 more` */
 export function someOf(names: readonly string[]): string {
@@ -15,23 +19,27 @@ export function someOf(names: readonly string[]): string {
 }
 
 /**
- * Warns of submodules without content, pointers of Git LFS, and links whose target is not sent. `paths` are the files,
+ * Warns of submodules without content, pointers of Git LFS, links whose target is not sent, and scripts with CRLF.
+ * `paths` are the files,
  * links and folders that are sent. Each begins with a slash, is relative to `folder`, and has one character per byte.
  */
 export function warnOfIncompleteFiles(folder: string, paths: readonly string[], warn: (text: string) => void): void {
-  const top = realpathSync(folder);
+  const top = withSlashes(realpathSync(folder));
   const submodules = submodulesOf(top);
   const empty: string[] = [];
   const pointers: string[] = [];
   const links: string[] = [];
+  const scripts: string[] = [];
   for (const path of new Set(paths)) {
     const place = Buffer.from(toBytes(top) + path, 'latin1');
     const stats = lstatSync(place, { throwIfNoEntry: false });
     const name = fromBytes(path.slice(1));
+    if (stats?.isFile() && stats.size <= mostScriptBytes && scriptName.test(path) && hasCrlfInterpreter(place))
+      scripts.push(name);
     if (stats?.isDirectory()) {
       if (submodules.has(name) && readdirSync(place).every((each) => each === '.git')) empty.push(name);
     } else if (stats?.isSymbolicLink()) {
-      const target = readlinkSync(place);
+      const target = withSlashes(readlinkSync(place));
       if (leadsOutside(top, name, target, paths)) links.push(`${name} -> ${target}`);
     } else if (stats?.isFile() && stats.size >= pointerBytes.least && stats.size <= pointerBytes.most) {
       if (pointerText.test(readFileSync(place, 'latin1'))) pointers.push(name);
@@ -43,6 +51,14 @@ export function warnOfIncompleteFiles(folder: string, paths: readonly string[], 
     warn(`Pointers of Git LFS instead of the files: ${someOf(pointers)}. Fetch the files:  git lfs pull`);
   if (links.length > 0)
     warn(`Links whose target is not deployed: ${someOf(links)}. Replace each with a copy, or deploy its target, too.`);
+  if (scripts.length > 0)
+    warn(
+      `Scripts with CRLF line ends, which Linux cannot start: ${someOf(scripts)}. Convert them to LF, and give them "text eol=lf" in .gitattributes.`,
+    );
+}
+
+function hasCrlfInterpreter(file: Buffer): boolean {
+  return /^#![^\n]*\r\n/.test(readFileSync(file, 'latin1'));
 }
 
 /** Relative to `top`. Reads `.gitmodules`, so it also works in a downloaded archive of a repository. */

@@ -1,13 +1,14 @@
 // Copies files of the project into an image at the paths that `mounts` names.
 
 import { existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { basename, dirname, join, withSlashes } from '../../../base/local-path.ts';
 import { isBelow } from '../../../config/paths.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import { ofImagePrefix } from '../manifest/values.ts';
 import type { BuildContext } from '../sources/source.ts';
+import { withGitModes } from './git-modes.ts';
 import { readFolder } from './read-folder.ts';
 import { type Items, Tree } from './tree.ts';
 
@@ -17,7 +18,7 @@ export function addMounts({ project, cache, buildOutput }: BuildContext, { keys,
   const read = (source: string): Items => {
     if (source.startsWith(`${ofImagePrefix}/`)) return image.part(source.slice(ofImagePrefix.length));
     const built = buildOutput && join(buildOutput.folder, source);
-    const real = realpathSync(built && existsSync(built) ? built : join(project.folder, source));
+    const real = withSlashes(realpathSync(built && existsSync(built) ? built : join(project.folder, source)));
     const memory = { cache, key: `mount ${real}` };
     const top = toBytes(`/${basename(real)}`);
     const withholds = (path: string): boolean =>
@@ -26,7 +27,11 @@ export function addMounts({ project, cache, buildOutput }: BuildContext, { keys,
       (path === top || path.startsWith(`${top}/`)) && !path.endsWith('/.git') && !withholds(path);
     const items = readFolder(dirname(real), { keepsTimes: false, wants, memory });
     if (items.length === 0) throw new Error('it is neither a file nor a folder');
-    return items.map(([path, item]) => [path.slice(top.length), item]);
+    const below = (all: Items): Items => all.map(([path, item]) => [path.slice(top.length), item]);
+    // The parent of a folder may be outside the repository.
+    return items[0]?.[1].kind === 'folder'
+      ? withGitModes(real, below(items))
+      : below(withGitModes(dirname(real), items));
   };
   // A mount inside another one must come after it.
   for (const [point, source] of [...keys.mounts].sort(([a], [b]) => a.length - b.length)) {

@@ -5,6 +5,7 @@ import { findProject } from '../../../vagga/config/find-project.ts';
 import { gitFiles } from '../git.ts';
 import { type Manifest, manifestFile } from '../manifest/manifest.ts';
 import type { BuildContext, BuildOutput } from '../sources/source.ts';
+import { withGitModes } from './git-modes.ts';
 import { someOf, warnOfIncompleteFiles } from './incomplete.ts';
 import { outputLeftOut } from './left-out.ts';
 import { type ReadOptions, readFolder } from './read-folder.ts';
@@ -45,8 +46,9 @@ export function projectFiles(
     });
   const checked = (items: Items): Items => {
     // The sources of a build command were checked before it ran.
-    if (buildOutput === undefined) warnOfIncompleteFiles(folder, pathsOf(items), context.warn);
-    return items;
+    if (buildOutput !== undefined) return items;
+    warnOfIncompleteFiles(folder, pathsOf(items), context.warn);
+    return withGitModes(folder, items);
   };
   if (included.length === 0) {
     if (buildOutput !== undefined) return read((path) => selects(path) && !buildOutput.withheld.has(path));
@@ -77,7 +79,10 @@ export function buildInputs(context: BuildContext): Pick<BuildOutput, 'withheld'
     ...(only.length > 0 && { only }),
   });
   warnOfIncompleteFiles(folder, pathsOf(items), context.warn);
-  return { items, withheld: new Set(only.length > 0 ? [] : pathsOf(items).filter(isHidden)) };
+  return {
+    items: withGitModes(folder, items),
+    withheld: new Set(only.length > 0 ? [] : pathsOf(items).filter(isHidden)),
+  };
 }
 
 /** `static` and `mounts` send these paths regardless of git. */

@@ -1,5 +1,6 @@
 import { lstatSync, openSync, readdirSync, readlinkSync, type Stats } from 'node:fs';
 import { toBytes } from '../../../base/byte-text.ts';
+import { withSlashes } from '../../../base/local-path.ts';
 import { chunkBytes } from '../../../native/sync.ts';
 import { closing, digestAt } from '../../../sync/image/files.ts';
 import type { BuildCache } from '../cache.ts';
@@ -43,7 +44,8 @@ export function readFolder(folder: string, { keepsTimes, only, wants, onDenied, 
       const stats = lstatSync(place, { throwIfNoEntry: false });
       if (stats === undefined || wants?.(path, stats.isDirectory()) === false) return;
       if (stats.isFile()) items.push([path, fileOf(top + path, stats)]);
-      else if (stats.isSymbolicLink()) items.push([path, { kind: 'link', target: readlinkSync(place, 'latin1') }]);
+      else if (stats.isSymbolicLink())
+        items.push([path, { kind: 'link', target: withSlashes(readlinkSync(place, 'latin1')) }]);
       else if (stats.isDirectory()) {
         items.push([path, { kind: 'folder' }]);
         if (only === undefined) for (const name of readdirSync(place, 'latin1')) visit(`${path}/${name}`);
@@ -58,7 +60,7 @@ export function readFolder(folder: string, { keepsTimes, only, wants, onDenied, 
   return items;
 }
 
-function digestsOf(file: Buffer, size: number): Digests {
+export function digestsOf(file: Buffer, size: number): Digests {
   return closing(openSync(file, 'r'), (fd) =>
     Array.from({ length: Math.ceil(size / chunkBytes) }, (_, index) => digestAt(fd, index * chunkBytes, size)),
   );

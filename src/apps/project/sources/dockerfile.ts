@@ -1,5 +1,6 @@
 // Builds the Dockerfile of a program.
 import { errorText } from '../../../base/error-text.ts';
+import { hasAddon } from '../../../native/load.ts';
 import { machinePlatform } from '../../../oci/platform.ts';
 import { type DockerfileInput, readDockerfile } from '../../../vagga/dockerfile/read.ts';
 import type { BuildRequest, ImageEntry } from '../../../vagga/dockerfile/request.ts';
@@ -62,6 +63,10 @@ function requestOf(
 }
 
 async function byVagga(context: BuildContext, request: DockerfileRequest): Promise<Omit<BuiltDockerfile, 'title'>> {
+  if (!hasAddon('container'))
+    throw new Error(
+      `${request.file}: the included builder needs Linux and the addons of Stellwerk; add: --builder docker`,
+    );
   const [{ buildDockerfile }, { listImage }, { userPolicy }] = await Promise.all([
     import('../../../vagga/dockerfile/build/build.ts'),
     import('../../../vagga/dockerfile/build/list-image.ts'),

@@ -1,6 +1,7 @@
 // Unpacks an OCI image as an ordinary user. Owners and modes are recorded instead of applied.
 import { chmodSync, lstatSync } from 'node:fs';
 import { toBytes } from '../../../base/byte-text.ts';
+import { hasAddon } from '../../../native/load.ts';
 import type { LayerContext } from '../../../oci/layer.ts';
 import type { Image, ImageConfig } from '../../../oci/layout.ts';
 import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
@@ -22,6 +23,8 @@ export async function unpack(
   root: string,
   tell: BuildContext['tell'],
 ): Promise<Unpacked> {
+  const { attributesOf, unpackFlat } = await import('./oci-flat.ts');
+  if (!hasAddon('container')) return { config: found.config, root: await unpackFlat(opened, found, root, tell) };
   const { unpackLayers } = await import('../../../vagga/build/oci/unpack-image.ts');
   // By inode, because hard links share their attributes. A folder that no layer lists has none.
   const ofFiles = new Map<number, Attributes>();
@@ -43,13 +46,9 @@ export async function unpack(
       settle() {},
     },
     count() {},
-    onWritten(path, { type, uid = 0, gid = 0, mode = 0o644, mtime }) {
-      const attributes = {
-        uid,
-        gid,
-        mode: mode & 0o7777,
-        mtime: Math.max(0, Math.floor((mtime?.getTime() ?? 0) / 1000)),
-      };
+    onWritten(path, header) {
+      const attributes = attributesOf(header);
+      const [{ type }, { mode }] = [header, attributes];
       if (type === 'directory') {
         inodes.delete(nameOf(path));
         ofFolders.set(nameOf(path), attributes);

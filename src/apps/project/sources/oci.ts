@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
-import { relative, resolve } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
+import { dirname, relative, resolve } from '../../../base/local-path.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import type { Image } from '../../../oci/layout.ts';
 import { machinePlatform, OtherPlatform } from '../../../oci/platform.ts';
@@ -12,6 +12,7 @@ import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
 import { appId } from '../../model/app-sandbox.ts';
 import { Tree } from '../image/tree.ts';
 import { localImagePrefix } from '../manifest/values.ts';
+import { drivePathOf } from './image-place.ts';
 import { strictGuesses } from './oci-strict.ts';
 import { type Unpacked, unpack, unpackedFormat } from './oci-unpack.ts';
 import { architecturesToTry } from './platform.ts';
@@ -83,12 +84,15 @@ function unpacked(context: BuildContext, image: string): Promise<Unpacked> {
   const architectures = architecturesToTry(context.hostArchitectures, machinePlatform().architecture);
   const reference = parseReference(image);
   const place = 'place' in reference && !isRemote(reference) ? reference.place : null;
-  const path = resolve(project.folder, place ?? '');
+  const onDrive = drivePathOf(place ?? '');
+  const path = onDrive ?? resolve(project.folder, place ?? '');
+  // No relative path leads to another drive.
+  const base = onDrive === null ? project.folder : dirname(path);
   // vagga accepts only paths that are relative to the project.
-  const name = place?.startsWith('/') ? image.replace(place, () => `./${relative(project.folder, path)}`) : image;
+  const name = place?.startsWith('/') ? image.replace(place, () => `./${relative(base, path)}`) : image;
   const open: Open = async (use) => {
     const { withImage } = await import('../../../vagga/build/oci/unpack-image.ts');
-    const places = { project: project.folder, externalVolumes: new Map(), environment: new Map() };
+    const places = { project: base, externalVolumes: new Map(), environment: new Map() };
     const [first, second] = architectures;
     const openFor = (architecture: string | undefined): Promise<Unpacked> =>
       withImage({ ...places, cache: cache.downloads() }, name, architecture ?? null, tell, use);

@@ -1,4 +1,5 @@
 import { ManifestError } from '../failure.ts';
+import { withGitModes } from '../image/git-modes.ts';
 import { isToolFile } from '../image/project-files.ts';
 import { readFolder } from '../image/read-folder.ts';
 import type { Items } from '../image/tree.ts';
@@ -57,7 +58,7 @@ export function openSources(context: BuildContext): (program: Declared) => Promi
       throw manifest.errorAt(program.pathOf('command'), 'there is no vagga.yaml; to name a program, use run');
     if (kind !== 'lithos') throw nothingToDeploy(folder);
     const memory = { cache: context.cache, key: `root ${folder}` };
-    root ??= readFolder(folder, { keepsTimes: true, wants: (path) => !isToolFile(path), memory });
+    root ??= withGitModes(folder, readFolder(folder, { keepsTimes: true, wants: (path) => !isToolFile(path), memory }));
     const names = lithosConfigs(folder);
     const name = [program.name, 'web', ...(names.length === 1 ? names : [])].find((each) => names.includes(each));
     const title = 'the folder as a lithos image';

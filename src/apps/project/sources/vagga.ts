@@ -2,6 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fromBytes } from '../../../base/byte-text.ts';
 import { suggestion } from '../../../config/suggest.ts';
+import { hasAddon } from '../../../native/load.ts';
 import { Refusal } from '../../../vagga/base/refusal.ts';
 import { projectWritesOf } from '../../../vagga/build/project-writes.ts';
 import { containersOf } from '../../../vagga/build/ready.ts';
@@ -34,6 +35,10 @@ interface OpenContainers {
 
 export function openContainers(context: BuildContext): OpenContainers {
   const { folder } = context.project;
+  if (!hasAddon('container'))
+    throw new Error(
+      'vagga.yaml needs Linux and the addons of Stellwerk; deploy from Linux, or use a Dockerfile with --builder docker',
+    );
   const loaded = load(folder);
   if (typeof loaded === 'number') throw new ManifestError('vagga.yaml cannot be used');
   if (ownerProblem(folder, false) !== null) throw new Error(`run this command as the owner of ${folder}`);

@@ -1,8 +1,9 @@
 // The option --image of `stellwerk deploy`.
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import type { Project } from '../../../apps/project/locate.ts';
 import { localImagePrefix } from '../../../apps/project/manifest/values.ts';
+import { placeOf } from '../../../apps/project/sources/image-place.ts';
+import { resolve } from '../../../base/local-path.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { parseReference } from '../../../oci/reference.ts';
 
@@ -22,7 +23,7 @@ export async function withImage(project: Project, given: string): Promise<Projec
 
 async function imageOf(given: string): Promise<string> {
   if (given.startsWith(localImagePrefix)) return given;
-  const image = existsSync(given) || /^\.|\.t(?:ar|gz)(?:\.\w+)?$/.test(given) ? resolve(given) : given;
+  const image = existsSync(given) || /^\.|\.t(?:ar|gz)(?:\.\w+)?$/.test(given) ? placeOf(resolve(given)) : given;
   const reference = parseReference(image);
   if ('problem' in reference) throw new UsageError(`--image: ${reference.problem}`);
   if (reference.kind !== 'registry' || image.includes('://')) return image;

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { once } from 'node:events';
-import { createReadStream, fstatSync, readdirSync, readlinkSync } from 'node:fs';
+import { createReadStream, existsSync, fstatSync, readdirSync, readlinkSync } from 'node:fs';
 import type { Readable } from 'node:stream';
 import { secretNamePattern } from '../../../apps/model/names.ts';
 import { decodeText } from '../../../base/text-file.ts';
@@ -93,7 +93,7 @@ async function hasInput(): Promise<boolean> {
 
 /** The earlier command of a pipeline may take any time, for example to ask for a passphrase. */
 function isOutputOfProcess(pipe: string): boolean {
-  return readdirSync('/proc').some((pid) => {
+  return (existsSync('/proc') ? readdirSync('/proc') : []).some((pid) => {
     try {
       return /^\d+$/.test(pid) && readlinkSync(`/proc/${pid}/fd/1`) === pipe;
     } catch {

@@ -1,8 +1,8 @@
 // Converts bind mounts: data becomes a volume, and files of the project are sent with the release.
 import { readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { basename, join, relative } from 'node:path';
 import { groupBy } from '../../../../base/group-by.ts';
+import { basename, join, relative, withSlashes } from '../../../../base/local-path.ts';
 import { isBelow, normalPath } from '../../../../config/paths.ts';
 import { ignoredPaths } from '../../git.ts';
 import { inspectPath, isDataFile } from './bound-paths.ts';
@@ -85,7 +85,11 @@ function boundOf(source: string, uses: readonly MountUse[], { existing }: BindIn
   const isOfProject =
     isBelow(source, loaded.folder) || uses.some(({ path }) => loaded.isRelativeAt([...path, 'source']));
   const inProject = relative(loaded.folder, source).replace(/^(?!\.\.(?:\/|$))/, './');
-  const title = isOfProject ? inProject : isBelow(source, homedir()) ? join('~', relative(homedir(), source)) : source;
+  const title = isOfProject
+    ? inProject
+    : isBelow(source, withSlashes(homedir()))
+      ? join('~', relative(homedir(), source))
+      : source;
   const binding: Binding = {
     ...{ source, found: inspectPath(source), isOfProject, hasProject: isOfProject && isBelow(loaded.folder, source) },
     writable: uses.flatMap(({ readOnly, target }) => (readOnly || isConfigPlace(target) ? [] : target)),

@@ -1,6 +1,6 @@
 // Looks at what a bind mount refers to on this machine.
 import { lstatSync, readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { join } from '../../../../base/local-path.ts';
 import { ignoredPaths } from '../../git.ts';
 
 export interface BoundPath {

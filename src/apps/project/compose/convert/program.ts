@@ -1,7 +1,8 @@
 // Converts the keys that say what a service runs, and with which variables.
 import { existsSync } from 'node:fs';
-import { relative, resolve } from 'node:path';
+import { posix } from 'node:path';
 import type { Json } from '../../../../base/json.ts';
+import { relative, resolve } from '../../../../base/local-path.ts';
 import { dockerfileIn } from '../../../../vagga/dockerfile/read.ts';
 import { localImagePrefix } from '../../manifest/values.ts';
 import type { ComposeBuild, ComposePath } from '../load/model.ts';
@@ -99,7 +100,7 @@ export function convertUser(service: Service): void {
   // `${UID}:${GID}` without these variables leaves only the colon.
   service.set('user', user?.replace(/:$/, '').replace(/^:/, '0:') || undefined, ['user']);
   service.set('groups', group_add, ['group_add']);
-  service.set('work-dir', working_dir && resolve('/', working_dir), ['working_dir']);
+  service.set('work-dir', working_dir && posix.resolve('/', working_dir), ['working_dir']);
   service.set('init', init, ['init']);
 }
 

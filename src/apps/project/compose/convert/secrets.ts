@@ -1,5 +1,6 @@
 // Converts `secrets` and `configs` of a service.
-import { relative, resolve } from 'node:path';
+import { posix } from 'node:path';
+import { relative } from '../../../../base/local-path.ts';
 import { readRegularFile } from '../../../../config/load.ts';
 import type { ComposeFileReference, ComposePath } from '../load/model.ts';
 import type { Service } from './conversion.ts';
@@ -45,7 +46,7 @@ export function convertSecrets(service: Service, folder: string): void {
       const found = service.conversion.loaded.model[kind]?.[reference.source];
       if (found === undefined) continue;
       const { file, content, environment, external } = found;
-      const [target, from] = [resolve(top, reference.target ?? reference.source), [kind, index]];
+      const [target, from] = [posix.resolve(top, reference.target ?? reference.source), [kind, index]];
       const add = (its: string | Uint8Array | null): void =>
         addSecretFile(service, { ...reference, target }, its, from);
       if (external) add(null);

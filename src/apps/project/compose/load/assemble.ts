@@ -1,5 +1,5 @@
 // Combines files into one project: several files and documents, `include` and `extends`.
-import { dirname, join } from 'node:path';
+import { dirname, join } from '../../../../base/local-path.ts';
 import { suggestion } from '../../../../config/suggest.ts';
 import type { Files } from './files.ts';
 import { interpolate } from './interpolate.ts';

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { relative } from 'node:path';
+import { relative } from '../../../../base/local-path.ts';
 import { decodeText } from '../../../../base/text-file.ts';
 import { readDocuments } from './documents.ts';
 import { type EnvValues, readEnvFile } from './env-file.ts';

@@ -1,5 +1,5 @@
-import { join } from 'node:path';
 import { isFile } from '../../../../base/is-file.ts';
+import { join } from '../../../../base/local-path.ts';
 
 /** In the order in which Compose tries them. */
 export const composeFileNames: readonly string[] = [

@@ -1,5 +1,5 @@
 import { homedir } from 'node:os';
-import { basename, resolve } from 'node:path';
+import { basename, resolve } from '../../../../base/local-path.ts';
 import { sortProblems } from '../../../../config/problem.ts';
 import { suggestion } from '../../../../config/suggest.ts';
 import { assemble } from './assemble.ts';

@@ -1,5 +1,5 @@
 // Brings one file into the long form with absolute paths, so that merging knows only one form and no folders.
-import { join, resolve } from 'node:path';
+import { join, resolve, withSlashes } from '../../../../base/local-path.ts';
 import type { Lookup } from './interpolate.ts';
 import { longMount } from './mounts.ts';
 import {
@@ -99,7 +99,10 @@ function part(node: Tree, value: Text | Scalar['value']): Scalar {
 
 export function absolute(node: Tree, { folder, home }: Scope): Scalar {
   const text = textOf(node);
-  if (/^(?:$|\/|[a-z]:[\\/]|\\\\)/i.test(text.value)) return scalar(node, text);
+  if (/^(?:$|\/|[a-z]:[\\/]|\\\\)/i.test(text.value)) {
+    const path = withSlashes(text.value);
+    return scalar(node, path === text.value ? text : rewriteText(text, path));
+  }
   const path = text.value.startsWith('~') ? resolve(join(home, text.value.slice(1))) : resolve(folder, text.value);
   return { ...scalar(node, rewriteText(text, path)), ...(!text.value.startsWith('~') && { wasRelative: true }) };
 }

@@ -1,4 +1,4 @@
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve } from '../../../../base/local-path.ts';
 import type { EnvValues } from './env-file.ts';
 import type { Files } from './files.ts';
 import { composeFileNames, composeFilesIn } from './find.ts';
