@@ -1,4 +1,5 @@
 // Has lego 4.9 or newer set the record of a DNS-01 challenge. Credentials reach it only through its environment.
+
 import { execFile } from 'node:child_process';
 import { getServers } from 'node:dns';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,6 +9,7 @@ import { joinAddr, splitAddr } from '../../base/address.ts';
 import { redactCredentials } from '../../base/credentials.ts';
 import { formatDuration } from '../../base/quantities.ts';
 import { findProgram } from '../setup/find-program.ts';
+import { withoutCapabilities } from '../setup/without-capabilities.ts';
 import type { Account } from './account.ts';
 import { secretsIn, type Variables } from './credentials.ts';
 import { type Relay, startRelay } from './relay.ts';
@@ -98,9 +100,7 @@ function argumentsOf(
 
 /** Returns the output. The exit code says nothing, because the relay always lets lego fail. */
 function run(program: string, words: readonly string[], variables: Variables, { workDir, signal }: DnsChallenge) {
-  // The agent's capabilities would let lego read every file of the host.
-  const setpriv = findProgram('setpriv');
-  const [first = program, ...rest] = [...(setpriv ? [setpriv, '--ambient-caps=-all', '--inh-caps=-all'] : []), program];
+  const [first, ...rest] = withoutCapabilities(program);
   // An empty PATH keeps the libraries of providers from starting helpers.
   const env = { ...variables, PATH: workDir, HOME: workDir, TMPDIR: workDir, NO_COLOR: '1' };
   const options = { cwd: workDir, env, signal, timeout: longestRunMs, killSignal: 'SIGKILL' } as const;

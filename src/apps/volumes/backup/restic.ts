@@ -1,4 +1,5 @@
 // Runs restic 0.14 or newer. Credentials reach it through its environment and private files, never as arguments.
+
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
@@ -7,6 +8,7 @@ import { redactCredentials } from '../../../base/credentials.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import type { Owner } from '../../setup/files.ts';
 import { findProgram } from '../../setup/find-program.ts';
+import { withoutCapabilities } from '../../setup/without-capabilities.ts';
 import { type Access, locationOf } from './access.ts';
 
 export interface ResticOptions {
@@ -81,12 +83,7 @@ export async function withRestic<T>(
     }
     if (user) chownSync(dir, user.uid, user.gid);
     const cache = user ? ['--no-cache'] : ['--cache-dir', join(workDir, 'cache'), '--cleanup-cache'];
-    // The agent's capabilities would let restic and ssh read every file of the host.
-    const setpriv = findProgram('setpriv');
-    const [first = program, ...before] = [
-      ...(setpriv === null ? [] : [setpriv, '--ambient-caps=-all', '--inh-caps=-all']),
-      ...[program, ...cache, ...optionsOf(access)],
-    ];
+    const [first, ...before] = [...withoutCapabilities(program), ...cache, ...optionsOf(access)];
     const env = { ...environmentOf(access), PATH: process.env.PATH, HOME: dir, TMPDIR: dir };
     const secrets = [access.password, access.secret ?? '', encodeURIComponent(access.secret ?? '')];
     const stream: Restic['stream'] = (words, input) =>
