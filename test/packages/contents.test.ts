@@ -26,14 +26,17 @@ function isCompiled(file: string): boolean {
   return magic.toString('latin1') === '\x7fELF';
 }
 
-/** Versions in Debian 12: glibc 2.36, libstdc++ of GCC 12. */
-const newest = { GLIBC: '2.36', GLIBCXX: '3.4.30', CXXABI: '1.3.13', GCC: '12.0.0' } as const;
+/** Versions in RHEL 9: glibc 2.34, libstdc++ of GCC 11. */
+const required = { GLIBC: '2.34', GLIBCXX: '3.4.29', CXXABI: '1.3.13', GCC: '11.0.0' } as const;
+/** uWebSockets.js is optional, and must load on Debian 12. */
+const optional = { ...required, GLIBC: '2.36' } as const;
 
-it('no compiled file needs newer libraries than Debian 12 has', () => {
+it('no compiled file needs newer libraries than the oldest supported systems have', () => {
   const compiled = files().filter(isCompiled);
   expect(compiled.length).toBeGreaterThan(8);
   const tooNew = compiled.flatMap((file) => {
     const text = execFileSync('readelf', ['--version-info', '--wide', file], { encoding: 'utf8', maxBuffer: 2 ** 26 });
+    const newest = file.includes('/uws_') ? optional : required;
     const needs = text.slice(text.indexOf('Version needs section') >>> 0);
     return [...needs.matchAll(/Name: ([A-Z]+)_([\d.]+)/g)]
       .filter(([, family = '', version = '']) => {
