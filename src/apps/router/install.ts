@@ -1,9 +1,9 @@
 // The sandbox and the image in which lithos runs the host's nginx. Both belong to root.
-import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, lstatSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
-import { isBelow } from '../../config/paths.ts';
 import type { MasterConfig } from '../../lithos/config/master-config.ts';
+import { makeHostImage } from '../../lithos/instance/host-image.ts';
 import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import { inContainer, routerSandbox } from './layout.ts';
 
@@ -15,7 +15,7 @@ export interface RouterInstallation {
   readonly agent: { readonly uid: number; readonly gid: number };
 }
 
-const systemFolders = ['/usr', '/bin', '/sbin', '/lib', '/lib64'];
+const defaultErrorLog = '/var/log/nginx/error.log';
 
 /** Can be repeated while nginx runs. Without `settings.router` it removes the sandbox. */
 export function installRouter(installation: RouterInstallation): void {
@@ -26,19 +26,11 @@ export function installRouter(installation: RouterInstallation): void {
     return;
   }
   const router = { ...settings.router, nginx: realpathSync(settings.router.nginx) };
-  const present = systemFolders.filter((path) => existsSync(path));
-  const links = present.filter((path) => lstatSync(path).isSymbolicLink());
-  const programs = present.filter((path) => !links.includes(path));
-  if (!programs.some((path) => isBelow(router.nginx, path))) programs.push(dirname(router.nginx));
-
   const image = join(imageDir, 'nginx');
-  for (const path of ['config', 'dev', 'etc', 'proc', 'sys', ...Object.values(inContainer), ...programs]) {
-    makePublicFolder(join(image, path));
-  }
-  for (const path of links) {
-    const link = join(image, path);
-    if (lstatSync(link, { throwIfNoEntry: false }) === undefined) symlinkSync(readlinkSync(path), link);
-  }
+  const programs = makeHostImage(image, router.nginx, [...Object.values(inContainer), dirname(defaultErrorLog)]);
+  // nginx 1.18 opens this file before it reads its configuration. It prints errors of that phase to stderr as well.
+  const errorLog = join(image, defaultErrorLog);
+  if (lstatSync(errorLog, { throwIfNoEntry: false }) === undefined) symlinkSync('/dev/null', errorLog);
   write(join(image, 'config', 'nginx.yaml'), containerText(router, programs, true));
   write(join(image, 'config', 'nginx-ipv4.yaml'), containerText(router, programs, false));
   // A sandbox without a process config is an error. The agent replaces this one.
@@ -73,7 +65,9 @@ function containerText({ nginx, http, https }: RouterSettings, programs: readonl
   // A port can be a key only once, so the second address family names it by a variable.
   const ports = [http, https, ...(ipv6 ? ['@{http}', '@{https}'] : [])];
   const sockets = ports.map((port, index) => ({ port, fd: 3 + index, host: index < 2 ? '0.0.0.0' : '::' }));
-  const start = `cp nginx.conf loaded.conf; exec "$0" -e stderr -p ${inContainer.router}/ -c nginx.conf`;
+  // nginx 1.18 has no option -e. The start decides, because the program may be upgraded at any time.
+  const errorLog = 'case $("$0" -h 2>&1) in *"-e filename"*) set -- -e stderr;; esac';
+  const start = `cp nginx.conf loaded.conf; ${errorLog}; exec "$0" "$@" -p ${inContainer.router}/ -c nginx.conf`;
   return `variables: { http: !TcpPort {}, https: !TcpPort {} }
 executable: /bin/sh
 arguments: ${JSON.stringify(['-c', start, nginx])}
@@ -92,14 +86,6 @@ ${[...programs, inContainer.images].map((path) => `  ${path}: !Readonly ${path}`
   ${inContainer.router}: !Persistent /state/router
   ${inContainer.router}/run: !Tmpfs { size: 1Mi }
 `;
-}
-
-/** Ignores the umask. */
-function makePublicFolder(path: string): void {
-  if (existsSync(path)) return;
-  makePublicFolder(dirname(path));
-  mkdirSync(path);
-  chmodSync(path, 0o755);
 }
 
 function write(path: string, text: string): void {

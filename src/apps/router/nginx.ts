@@ -8,13 +8,15 @@ export type NginxFeatures = {
   /** How HTTP/2 is enabled. */
   readonly http2: 'directive' | 'listen' | 'none';
   readonly keepalive_min_timeout: boolean;
+  /** It lacks `ssl_reject_handshake` and `keepalive_time`, and limits the headers of HTTP/2 separately. */
+  readonly before_1_20?: true;
   /** The processes of the sandbox. There are several while a new program takes over. */
   readonly processes: readonly string[];
 };
 
 type ProgramFeatures = Omit<NginxFeatures, 'processes'>;
 
-const leastVersion = '1.20.0';
+const leastVersion = '1.18.0';
 
 /** Why this program cannot be the router; null if it can. */
 export function nginxProblem(program: string): string | null {
@@ -23,7 +25,9 @@ export function nginxProblem(program: string): string | null {
   if (loaderError !== undefined) return `${program} does not start: ${loaderError}`;
   if (!build.includes('nginx version')) return `${program} is missing or is not nginx (apt-get install nginx)`;
   if (!isAtLeast(build, leastVersion)) return `${program} is too old: the router needs nginx ${leastVersion} or newer`;
-  return build.includes('--with-http_ssl_module') ? null : `${program} was built without http_ssl_module`;
+  if (!build.includes('--with-http_ssl_module')) return `${program} was built without http_ssl_module`;
+  const [, missing] = /--without-(http_(?:geo|limit_req)_module)/.exec(build) ?? [];
+  return missing === undefined ? null : `${program} was built without ${missing} (apt-get install nginx-core)`;
 }
 
 /** Asks the program again when its file has changed. The last answer holds while the program does not run. */
@@ -43,6 +47,7 @@ function featuresOf(build: string): ProgramFeatures {
     ipv6: existsSync('/proc/net/if_inet6'),
     http2: build.includes('--with-http_v2_module') ? http2 : 'none',
     keepalive_min_timeout: isAtLeast(build, '1.27.4'),
+    ...(build !== '' && !isAtLeast(build, '1.20.0') && { before_1_20: true }),
   };
 }
 
