@@ -23,14 +23,32 @@ function isElf(file) {
 
 /** The highest required version of a family of symbols, such as "2.34" for GLIBC; undefined: none. */
 export function neededVersion(file, family) {
-  const { stdout, status, error } = spawnSync('readelf', ['--version-info', '--wide', file], {
-    encoding: 'utf8',
-    maxBuffer: 64 * 2 ** 20,
-  });
-  if (status !== 0) fail(`readelf cannot read ${file}: ${error?.message ?? `exit code ${status}`}`);
+  const stdout = readElf(file, '--version-info');
   const needs = stdout.slice(Math.max(0, stdout.indexOf('Version needs section')));
   const versions = [...needs.matchAll(/Name: (\w+)_([\d.]+)\b/g)].filter(([, name]) => name === family);
   return newest(versions.map(([, , version]) => version));
+}
+
+/**
+ * The smallest alignment of the loaded segments. The file loads only where pages are not larger.
+ * @param {string} file
+ * @returns {{ isArm: boolean, bytes: number }}
+ */
+export function segmentAlignment(file) {
+  const text = readElf(file, '--file-header', '--segments');
+  const alignments = [...text.matchAll(/^ +LOAD .* (0x[0-9a-f]+)$/gm)].map(([, bytes]) => Number(bytes));
+  return { isArm: /Machine: +AArch64/.test(text), bytes: Math.min(...alignments) };
+}
+
+/** @type {(file: string, ...options: string[]) => string} */
+function readElf(file, ...options) {
+  const { stdout, status, error } = spawnSync('readelf', [...options, '--wide', file], {
+    encoding: 'utf8',
+    maxBuffer: 64 * 2 ** 20,
+    env: { ...process.env, LC_ALL: 'C' },
+  });
+  if (status !== 0) fail(`readelf cannot read ${file}: ${error?.message ?? `exit code ${status}`}`);
+  return stdout;
 }
 
 export function newest(versions) {

@@ -1,11 +1,11 @@
-// npm run package: Debian packages, portable archives and the npm package.
+// npm run package: Debian and RPM packages, portable archives and the npm package.
 import { mkdirSync, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildAll } from '../build.mjs';
 import { buildNative } from '../build-native.mjs';
 import { lockCheckout } from '../lock.mjs';
-import { root } from '../run.mjs';
+import { fail, root } from '../run.mjs';
 import { makeUws, uwsTargets } from '../uws.mjs';
 import { architectures, ownArchitecture } from './architectures.mjs';
 import { makeArchive } from './archive.mjs';
@@ -14,9 +14,11 @@ import { bundledNode, bundledNodeVersion } from './node.mjs';
 import { makeNpm } from './npm.mjs';
 import { checkPackagingTools } from './prerequisites.mjs';
 import { writeProgram } from './program.mjs';
+import { makeRpm } from './rpm.mjs';
 import { sourceDate } from './source-date.mjs';
+import { readUpstreamUws } from './upstream-uws.mjs';
 
-const formats = ['deb', 'archive', 'npm'];
+const formats = ['deb', 'rpm', 'archive', 'npm'];
 const names = Object.keys(architectures);
 
 const usage = `usage: npm run package -- [OPTION]...
@@ -26,6 +28,8 @@ Builds packages that need no compiler and (but for the npm package) no Node.js w
   --arch ARCH    ${names.join(' or ')}; may be given again (default: both)
   --only FORMAT  ${formats.join(', ')}; may be given again (default: all)
   --out DIR      where the packages go (default: dist-packages)
+  --uws PATH     take uWebSockets.js from this release of its authors, a folder or a tar archive
+                 (default: a third party's copy from npm; see docs/dependencies.md)
   --fast         compress little: for tests
   --help         print this text
 `;
@@ -38,6 +42,7 @@ function readOptions(args) {
         arch: { type: 'string', multiple: true, default: names },
         only: { type: 'string', multiple: true, default: formats },
         out: { type: 'string', default: join(root, 'dist-packages') },
+        uws: { type: 'string' },
         fast: { type: 'boolean', default: false },
         help: { type: 'boolean', short: 'h', default: false },
       },
@@ -60,7 +65,9 @@ function readOptions(args) {
 async function step(what, make) {
   const start = performance.now();
   process.stdout.write(`${what} …\n`);
-  const file = await make();
+  const file = await Promise.resolve()
+    .then(make)
+    .catch((error) => fail(error.message));
   const took = `${((performance.now() - start) / 1000).toFixed(1)} s`;
   const size = file === undefined ? '' : `: ${relative(process.cwd(), file)}, ${mebibytes(statSync(file).size)}`;
   process.stdout.write(`${what}${size} (${took})\n`);
@@ -70,6 +77,16 @@ async function crossCompile(architecture) {
   const lock = await lockCheckout();
   await buildNative({ arch: architectures[architecture].node, lock });
   lock.release();
+}
+
+/** Reads the release for all wanted packages, so that a mistake shows before anything is built. */
+function upstreamUws(path, debianNames, wantedFormats) {
+  const bundled = (name) => ({ arch: architectures[name].node, abi: bundledNode(name).abi });
+  try {
+    return readUpstreamUws(resolve(path), wantedFormats.includes('npm') ? uwsTargets : debianNames.map(bundled));
+  } catch (error) {
+    return fail(`--uws ${path}: ${error.message}`);
+  }
 }
 
 function mebibytes(bytes) {
@@ -89,6 +106,7 @@ const seconds = sourceDate();
 // dpkg-deb and the generation of manual pages use this variable.
 process.env.SOURCE_DATE_EPOCH = String(seconds);
 
+const uws = options.uws === undefined ? undefined : upstreamUws(options.uws, wanted, options.only);
 await step('Building for this machine', buildAll);
 const withNode = options.only.some((format) => format !== 'npm');
 for (const architecture of withNode ? wanted : []) {
@@ -97,12 +115,13 @@ for (const architecture of withNode ? wanted : []) {
   await step(`Node.js ${bundledNodeVersion()} for ${architecture}`, () => {
     node = bundledNode(architecture);
     const cpu = architectures[architecture].node;
-    makeUws(uwsTargets.filter(({ arch, abi }) => arch === cpu && abi === node.abi));
+    if (uws === undefined) makeUws(uwsTargets.filter(({ arch, abi }) => arch === cpu && abi === node.abi));
   });
   const program = join(root, 'build', 'package', `program-${architecture}`);
-  await step(`Program for ${architecture}`, () => writeProgram(program, architecture, node));
+  await step(`Program for ${architecture}`, () => writeProgram(program, architecture, node, uws));
   const how = { architecture, program, node: node.folder, out, seconds, fast: options.fast };
   if (options.only.includes('deb')) await step(`Debian package for ${architecture}`, () => makeDeb(how));
+  if (options.only.includes('rpm')) await step(`RPM package for ${architecture}`, () => makeRpm(how));
   if (options.only.includes('archive')) await step(`Archive for ${architecture}`, () => makeArchive(how));
 }
-if (options.only.includes('npm')) await step('npm package for both architectures', () => makeNpm(out));
+if (options.only.includes('npm')) await step('npm package for both architectures', () => makeNpm(out, uws));

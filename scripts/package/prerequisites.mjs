@@ -5,6 +5,7 @@ import { architectures, ownArchitecture } from './architectures.mjs';
 export function checkPackagingTools(wanted, formats) {
   const tools = [['readelf', 'binutils']];
   if (formats.includes('deb')) tools.push(['dpkg-deb', 'dpkg']);
+  if (formats.includes('rpm')) tools.push(['rpmbuild', 'rpm']);
   if (formats.includes('archive')) tools.push(['tar', 'tar'], ['gzip', 'gzip']);
   for (const architecture of wanted.filter((each) => each !== ownArchitecture())) {
     const { triplet } = architectures[architecture];

@@ -6,9 +6,11 @@ import { basename, dirname, join } from 'node:path';
 import { fail, root, run } from '../run.mjs';
 import { architectures, binutil } from './architectures.mjs';
 import { compileProgram } from './compiled.mjs';
+import { checkPortability } from './portability.mjs';
+import { installUpstreamUws } from './upstream-uws.mjs';
 
-/** Replaces `folder`. `node`: the result of bundledNode(). */
-export async function writeProgram(folder, architecture, { folder: node, abi }) {
+/** Replaces `folder`. `node`: the result of bundledNode(). `uws`: that of readUpstreamUws(), if any. */
+export async function writeProgram(folder, architecture, { folder: node, abi }, uws) {
   rmSync(folder, { recursive: true, force: true });
   const natives = join('prebuilds', `linux-${architectures[architecture].node}`);
   for (const path of npmFiles()) {
@@ -16,7 +18,7 @@ export async function writeProgram(folder, architecture, { folder: node, abi }) 
     // Each package has its documentation in another place.
     const unwanted = dirname(path) === '.' || (path.startsWith('prebuilds') && dirname(path) !== natives);
     // uWebSockets.js has a binary for each version of Node.js.
-    if (unwanted || (isUws(path) && basename(path) !== `uws_${abi}.node`)) continue;
+    if (unwanted || (isUws(path) && (uws !== undefined || basename(path) !== `uws_${abi}.node`))) continue;
     mkdirSync(dirname(target), { recursive: true });
     // uWebSockets.js must stay unchanged, because its SHA-256 is checked before it is loaded.
     if (dirname(path) === natives && !isUws(path)) {
@@ -26,6 +28,9 @@ export async function writeProgram(folder, architecture, { folder: node, abi }) 
   }
   writeFileSync(join(folder, 'package.json'), packageJson());
   copyFileSync(join(node, 'node'), join(folder, 'bin', 'node'));
+  copyFileSync(join(root, 'packaging', 'apparmor', 'stellwerk-userns'), join(folder, 'bin', 'stellwerk-userns'));
+  if (uws !== undefined) installUpstreamUws(uws, [{ arch: architectures[architecture].node, abi }], folder);
+  checkPortability(folder);
   await compileProgram(folder, architecture);
 }
 

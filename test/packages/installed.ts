@@ -32,6 +32,7 @@ function layDown(folder: string): void {
   }
   copyFileSync(process.execPath, join(program, 'bin', 'node'));
   for (const name of names) symlinkSync('../lib/stellwerk/bin/stellwerk', join(bin, name));
+  cpSync(join(repository, 'packaging', 'apparmor', 'stellwerk-userns'), join(program, 'bin', 'stellwerk-userns'));
   layPackaging(folder);
 }
 

@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -16,3 +17,4 @@ const find = (what: string, matches: (name: string) => boolean): string => {
 
 export const debianPackage = (): string => find('Debian package', (name) => name.endsWith(`_${architecture}.deb`));
 export const archive = (): string => find('archive', (name) => name.endsWith(`-linux-${process.arch}.tar.gz`));
+export const rpmPackage = (): string => find('RPM package', (name) => name.endsWith(`.${machine()}.rpm`));

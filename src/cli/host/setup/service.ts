@@ -1,4 +1,13 @@
-import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Owner } from '../../../apps/setup/files.ts';
@@ -55,7 +64,12 @@ function installService(root: string, packaging: string): void {
     for (const file of readdirSync(join(packaging, from))) copyFileSync(join(packaging, from, file), join(to, file));
   }
   must('systemd-sysusers', '/etc/sysusers.d/stellwerk.conf');
-  must('systemd-tmpfiles', '--create', '/etc/tmpfiles.d/stellwerk.conf');
+  const folders = '/etc/tmpfiles.d/stellwerk.conf';
+  // systemd before version 252 refuses the prefix ":", which applies a mode or an owner only to new files.
+  if (Number(/\d+/.exec(must('systemctl', '--version'))?.[0]) < 252) {
+    writeFileSync(folders, readFileSync(folders, 'utf8').replaceAll(' :', ' '));
+  }
+  must('systemd-tmpfiles', '--create', folders);
   must('systemctl', 'daemon-reload');
 }
 

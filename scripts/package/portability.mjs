@@ -1,0 +1,45 @@
+// Checks that compiled files run on the oldest supported systems: Ubuntu 22.04, RHEL 9 and Amazon Linux 2023.
+import { basename, relative } from 'node:path';
+import { elfFiles, neededVersion, newest, segmentAlignment } from './elf.mjs';
+
+/** The newest symbol versions of glibc 2.34 and of the libraries of GCC 11. */
+const limits = { GLIBC: '2.34', GLIBCXX: '3.4.29', CXXABI: '1.3.13', GCC: '11.0' };
+/** Kernels for arm64 have pages of 4, 16 or 64 KiB. */
+const largestArmPage = 65_536;
+
+/**
+ * The compiled files without which the product cannot run. The agent uses node:http if uWebSockets.js does not load.
+ * @param {string} folder
+ * @returns {string[]}
+ */
+export function requiredElfFiles(folder) {
+  return elfFiles(folder).filter((file) => !basename(file).startsWith('uws_'));
+}
+
+/**
+ * @param {string} folder
+ * @returns {string[]} one line for each reason why a file would not load
+ */
+export function portabilityProblems(folder) {
+  return requiredElfFiles(folder).flatMap((file) => {
+    const problems = Object.entries(limits).flatMap(([family, limit]) => {
+      const needed = neededVersion(file, family);
+      return newest([needed, limit]) === limit ? [] : [`needs ${family}_${needed}, but the limit is ${limit}`];
+    });
+    const { isArm, bytes } = segmentAlignment(file);
+    if (isArm && bytes < largestArmPage) problems.push(`does not load with pages larger than ${bytes} bytes`);
+    return problems.map((problem) => `${relative(folder, file)} ${problem}`);
+  });
+}
+
+/**
+ * Throws if a file below `folder` is not portable.
+ * @param {string} folder
+ */
+export function checkPortability(folder) {
+  const problems = portabilityProblems(folder);
+  if (problems.length === 0) return;
+  throw new Error(`the package would not run on all supported systems:
+  ${problems.join('\n  ')}
+Build on Debian 12, or avoid the symbols that "objdump -TC FILE" lists with these versions.`);
+}
