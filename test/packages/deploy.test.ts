@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { writeSample } from '../support/sample.ts';
@@ -7,6 +8,7 @@ import { installedCheckout } from './installed.ts';
 import { connectMachines } from './network.ts';
 
 const reason = cannotBoot() ?? missingPrograms('ip');
+const noNft = skipped(missingPrograms('nft') === null, 'doctor behind a firewall', missingPrograms('nft') ?? '');
 const timeoutMs = 240_000;
 
 describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''))(
@@ -65,6 +67,21 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       expect((await web2.run('stellwerk doctor')).output).toMatch(/^yes +doors.*\nno +router .*port 80/m);
       expect(await on(web2, 'stellwerk setup --http 8080')).toContain('answers on ports 8080 and 443');
       await web1.until(`[ "$(${curl('10.78.0.2:8080')})" = v1 ]`, 90_000);
+    });
+
+    it.skipIf(noNft)('doctor and status report a firewall that separates containers, until it is gone', async () => {
+      const nft = (commands: string) => execFileSync('nsenter', [`--target=${web1.pid}`, '--net', 'nft', commands]);
+      nft('add table ip wall; add chain ip wall forward { type filter hook forward priority 0; }');
+      nft('add rule ip wall forward reject');
+      expect(await web1.run('stellwerk doctor')).toEqual({
+        code: 1,
+        output: expect.stringMatching(/^no +connection +containers cannot connect to each other/m),
+      });
+      await web2.until('stellwerk status | grep "web1.*containers cannot connect to each other"');
+      nft('delete table ip wall');
+      expect(await on(web1, 'stellwerk doctor')).toMatch(/^yes +connection .*through a door/m);
+      await web1.until('! curl -sSf http://127.0.0.1:8379/v1/problems | grep host-fault');
+      expect(await on(web2, curl('10.78.0.1'))).toBe('v1');
     });
 
     it('a host of an existing cluster takes the keys of the others', async () => {

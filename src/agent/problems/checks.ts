@@ -3,6 +3,7 @@ import { backupFindings } from './backups.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
 import { datacenterFindings } from './datacenters.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
+import { hostFaultFindings } from './host-faults.ts';
 import { missingImageFindings } from './images.ts';
 import type { Finding } from './problem.ts';
 import { receiverFindings } from './receivers.ts';
@@ -19,6 +20,7 @@ import { treeFindings } from './tree.ts';
 /** Checks of the node itself. */
 const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   treeFindings,
+  hostFaultFindings,
   renderFindings,
   heldFindings,
   errorFindings,

@@ -6,7 +6,7 @@ import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
-import type { ContainerStatus, Kill, VolumeDisk } from '../../lithos/tree/status.ts';
+import type { ContainerStatus, HostFault, Kill, VolumeDisk } from '../../lithos/tree/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import type { VerwalterStatus } from '../../verwalter/verwalter.ts';
@@ -45,6 +45,7 @@ export type TreeFacts =
       readonly problems: readonly ConfigProblem[];
       readonly kills?: readonly Kill[];
       readonly disks?: readonly VolumeDisk[];
+      readonly faults?: readonly HostFault[];
     }
   | { readonly kind: 'silent'; readonly reason: string }
   /** lithos is not set up on this host. */

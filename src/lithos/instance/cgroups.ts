@@ -77,6 +77,8 @@ export interface Made {
 export interface Cgroups {
   /** Creates the cgroup and sets its limits. Returns the folders that a knot must join, if any could be created. */
   create(leaf: string, limits: InstanceLimits): Made;
+  /** Whether memory limits can be set. */
+  limitsMemory(): boolean;
   /** Returns one folder of the cgroup for display, or null if cgroups are unavailable. */
   folderOf(leaf: string): string | null;
   /**
@@ -170,6 +172,7 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
       const held = usable.flatMap(({ controllers: each }) => each);
       return { folders, missing: [...missing, ...withoutController(held, limits)] };
     },
+    limitsMemory: () => usable.some(({ controllers: each }) => each.includes('memory')),
     folderOf(leaf) {
       // Prefer the memory controller, whose accounting is read most often.
       const shown = usable.find(({ controllers: each }) => each.includes('memory')) ?? usable[0];

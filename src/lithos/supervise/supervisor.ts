@@ -7,7 +7,8 @@ import { findKnots } from '../instance/state-dirs.ts';
 import { BadRequest } from '../tree/bad-request.ts';
 import { logCheck } from '../tree/check-log.ts';
 import type { ReloadAnswer } from '../tree/client.ts';
-import type { RestartAnswer, TreeStatus } from '../tree/status.ts';
+import { memoryFault, readKernelCgroups } from '../tree/host-faults.ts';
+import type { HostFault, RestartAnswer, TreeStatus } from '../tree/status.ts';
 import { diskMeter, volumePlaces } from '../volumes/disks.ts';
 import { busyTickMs, type Chores, type ChoresOptions, treeChores } from './chores.ts';
 import { containerStatus, containerStatuses } from './container-status.ts';
@@ -31,6 +32,8 @@ export interface Supervisor
   restart(name: string, by: string): RestartAnswer | null;
   /** Adds the problem of a check to the log of an instance. */
   logCheck(name: string, problem: string): void;
+  /** Keeps what `stellwerk doctor` has found. */
+  putFaults(faults: readonly HostFault[]): void;
   /** Returns the target for running an additional program in a container. */
   entranceOf(name: string): ExecTarget | { readonly refusal: string };
   /** Stops all containers. `stopped` is called when they have exited. Returns the longest kill-timeout. */
@@ -52,6 +55,8 @@ export function supervisor(options: ChoresOptions): Supervisor {
   const { master, log, nowMs } = options;
   const startTimeMs = nowMs();
   let reloads = 0;
+  let toldFaults: readonly HostFault[] = [];
+  let noMemoryLimits: HostFault | null = null;
   const timer = earliestTimer(tick);
   const shell: Shell = startShell(options, planTick);
   const { state, configs, knots, leaves, network } = shell;
@@ -66,6 +71,13 @@ export function supervisor(options: ChoresOptions): Supervisor {
   function tick(): void {
     chores.tick();
     planTick();
+  }
+
+  function faults(): readonly HostFault[] {
+    const own = noMemoryLimits;
+    const isNeeded = [...configs.loaded().patterns.values()].some(({ requireMemoryLimit }) => requireMemoryLimit);
+    if (own === null || !isNeeded) return toldFaults;
+    return [own, ...toldFaults.filter(({ feature }) => feature !== own.feature)];
   }
 
   return {
@@ -83,9 +95,15 @@ export function supervisor(options: ChoresOptions): Supervisor {
       if (!state().instances.has(name)) throw new BadRequest(`there is no ${name}`, 404);
       logCheck(master.stdioLogDir, name, problem, nowMs());
     },
+    putFaults(found) {
+      toldFaults = found;
+    },
     entranceOf: (name) => entranceOf(state(), master.stateDir, name),
     start() {
       leaves.open();
+      if (master.limitsRequired && leaves.cgroups()?.limitsMemory() === false) {
+        noMemoryLimits = memoryFault(master, readKernelCgroups());
+      }
       let found = findKnots(master.stateDir);
       blockWhile(
         () => found.unclear.length > 0,
@@ -112,6 +130,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
       strictPatterns: [...configs.loaded().patterns].flatMap(([name, sandbox]) => (sandbox.allowImageMode ? [] : name)),
       refused: refusalTexts(configs.loaded()),
       checksVolumes: true,
+      faults: faults(),
       ...network.status(),
     }),
     config: () => ({ master, ...configs.desired() }),

@@ -5,7 +5,7 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
 import type { LeaseEnds } from './leases.ts';
-import type { RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
+import type { HostFault, RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
 
 export interface ReloadAnswer {
   /** Instances that were started, stopped or replaced. */
@@ -39,6 +39,8 @@ export interface TreeClient {
   /** Rejects while the sandbox has containers, and unless it has `allow-remove-volumes`. */
   removeVolumes(sandbox: string): Promise<void>;
   extendLeases(ends: LeaseEnds): Promise<void>;
+  /** Replaces the faults of the last such request. They last as long as the tree. */
+  putFaults(faults: readonly HostFault[]): Promise<void>;
   /** Requests that all containers and the tree stop. Does not wait. */
   shutdown(): Promise<void>;
 }
@@ -115,6 +117,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     claimVolume: async (sandbox, volume, claim) => void (await ask('PUT', `/v1/volumes/${sandbox}/${volume}`, claim)),
     removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
     extendLeases: async (ends) => void (await ask('PUT', '/v1/leases', ends)),
+    putFaults: async (faults) => void (await ask('PUT', '/v1/faults', faults)),
     shutdown: async () => {
       await ask('POST', '/v1/shutdown');
     },

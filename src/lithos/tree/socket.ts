@@ -9,7 +9,9 @@ import type { ExecRefusal } from '../instance/exec.ts';
 import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
 import { BadRequest } from './bad-request.ts';
 import { parseCheckProblem } from './check-log.ts';
+import { parseFaults } from './host-faults.ts';
 import { type LeaseEnds, parseLeaseEnds } from './leases.ts';
+import type { HostFault } from './status.ts';
 
 export interface SocketHandlers {
   status(): unknown;
@@ -24,6 +26,7 @@ export interface SocketHandlers {
   claimVolume(name: string, claim: VolumeClaim): void;
   removeVolumes(sandbox: string): void;
   extendLeases(ends: LeaseEnds): void;
+  putFaults(faults: readonly HostFault[]): void;
   shutdown(): unknown;
   /** Null: there is no such instance. */
   restart(name: string, by: string): unknown;
@@ -112,6 +115,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
       DELETE: () => handlers.removeVolumes(name),
     },
     '/v1/leases': { PUT: (body) => handlers.extendLeases(parseLeaseEnds(jsonOf(body))) },
+    '/v1/faults': { PUT: (body) => handlers.putFaults(parseFaults(jsonOf(body))) },
     '/v1/copies': { GET: handlers.copies },
   };
   return routes[name === '' ? route : `${route}NAME`];

@@ -27,6 +27,16 @@ export interface TreeStatus {
   readonly refused?: Readonly<Record<string, string>>;
   /** It knows the identities of volumes. Older trees omit the field. */
   readonly checksVolumes?: true;
+  /** Version 0.2.0 omits the field. */
+  readonly faults?: readonly HostFault[];
+}
+
+/** Why containers do not work on this host. The texts are those of a line of `stellwerk doctor`. */
+export interface HostFault {
+  readonly feature: string;
+  readonly detail: string;
+  readonly fix: string;
+  readonly stopsApps: boolean;
 }
 
 /** GET /v1/volumes of tree.sock: bytes on disk by sandbox and volume. */

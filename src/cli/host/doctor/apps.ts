@@ -45,6 +45,17 @@ export async function appFindings({ configDir, lithosMaster, host }: AgentOption
   ];
 }
 
+/** What the tree knows without a trial, such as a missing memory controller. */
+export async function treeFaults({ lithosMaster }: AgentOptions): Promise<readonly Finding[]> {
+  try {
+    const { faults = [] } = await treeAt(lithosMaster).status();
+    return faults.map(({ feature, detail, fix }) => ({ feature, available: false, detail, fix }));
+  } catch {
+    // `appFindings` reports a tree that does not answer.
+    return [];
+  }
+}
+
 export function treeAt(lithosMaster: string): TreeClient {
   return treeClient(join(masterOf(lithosMaster).runtimeDir, 'tree.sock'), 30_000);
 }
@@ -56,6 +67,7 @@ export function doorsFinding(tree: Pick<TreeStatus, 'doors'> | null): Finding {
     available: false,
     detail: `this host gets no apps: ${reason}`,
     fix,
+    required: true,
   });
   if (tree === null) return missing('the tree does not answer', 'systemctl restart lithos-tree');
   if (tree.doors === undefined)

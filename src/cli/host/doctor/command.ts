@@ -14,10 +14,11 @@ export function doctorCommand(): Command {
   return withNotes(command, {
     text: [
       'Kernel features are tested by use, with the rights of the current user. Lines with "no" and no entry "required" in the JSON output limit the product, but do not stop it.',
+      'It starts a container as vagga does. For root, it also starts one through the running tree, and tries its volume, its connections and its memory limit. "stellwerk status" shows what fails there until the next run.',
     ],
     exitStatus: [
       ['0', 'Stellwerk can run'],
-      ['1', 'something that it requires is missing or damaged'],
+      ['1', 'apps or vagga cannot work, or the installation is damaged'],
       ['2', 'wrong options'],
     ],
   });
@@ -28,7 +29,11 @@ async function examine(): Promise<readonly Finding[]> {
   const { host } = await import('./host.ts');
   const { shares } = await import('./shares.ts');
   const { apps } = await import('./apps.ts');
-  return [...kernel(), ...installation(), ...(await host()), ...(await shares()), ...(await apps())];
+  const { containers } = await import('./containers.ts');
+  const ofKernel = kernel();
+  const others = [...installation(), ...(await host()), ...(await shares()), ...(await apps())];
+  // Without the addon, which `installation` reports, no container can start.
+  return [...ofKernel, ...others, ...(ofKernel.length === 0 ? [] : await containers())];
 }
 
 const width = 22;

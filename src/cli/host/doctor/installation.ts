@@ -13,7 +13,7 @@ const reinstall = 'install the package again (Debian: apt-get install --reinstal
 const requiredOfKernel = new Set(['pidfd']);
 const fixes: Readonly<Record<string, string>> = {
   userNamespaces:
-    'run as root, or allow them: sysctl -w kernel.unprivileged_userns_clone=1 (Debian), kernel.apparmor_restrict_unprivileged_userns=0 (Ubuntu) or user.max_user_namespaces=10000',
+    'run as root, or allow them: sysctl -w kernel.unprivileged_userns_clone=1 (Debian) or user.max_user_namespaces=10000',
   pidfd: 'use Linux 5.3 or newer',
 };
 

@@ -15,7 +15,7 @@ import { type AgentClient, accepted, agentClient } from '../../../client/agent.t
 import { exits } from '../../../client/exits.ts';
 import { secretFor } from '../../../client/tokens.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
-import { appFindings } from '../doctor/apps.ts';
+import { appFindings, treeFaults } from '../doctor/apps.ts';
 import { candidates, isWildcard } from './addresses.ts';
 import { type AgentConfig, localAddr, readAgentConfig } from './agent-config.ts';
 import type { PeerOffer } from './app-keys.ts';
@@ -77,7 +77,7 @@ export async function runSetup({ address, join: host, domain, ...rest }: SetupOp
   const outcome = {
     hasJoined: joined !== null,
     router: readHostSettings(options.configDir)?.router,
-    problems: (await appFindings(options)).filter(({ available }) => !available),
+    problems: [...(await appFindings(options)).filter(({ available }) => !available), ...(await treeFaults(options))],
   };
   if (!changes.includes(true)) process.stdout.write('Nothing had to be changed.\n');
   process.stdout.write(nextSteps(state, { address: place, port: options.port }, outcome));
