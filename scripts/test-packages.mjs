@@ -16,6 +16,7 @@ async function buildPackages() {
   rmSync(out, { recursive: true, force: true });
   process.env.STELLWERK_PACKAGES = out;
   const words = ['--fast', '--arch', ownArchitecture(), '--only', 'deb', '--only', 'archive', '--out', out];
+  if (process.env.STELLWERK_THOROUGH) words.push('--only', 'rpm');
   return runInBackground(process.execPath, [join(root, 'scripts', 'package', 'main.mjs'), ...words]);
 }
 
