@@ -245,7 +245,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
       return existsSync(`${log}.1`) && Boolean(statSync(log, { throwIfNoEntry: false })?.size);
     });
     await until(() => counts()?.requests === requests, counts);
-    expect(counts()).toEqual({ requests, errors: 1 });
+    expect(counts()).toMatchObject({ requests, errors: 1, accepted: requests - 1 });
     expect(host.router.metrics()).toContainEqual(
       expect.objectContaining({ name: 'http.requests', labels: { app: 'counted', process: 'web' }, value: requests }),
     );
