@@ -14,6 +14,7 @@ import type {
   OneOffState,
   ProcessState,
   Taking,
+  TunnelState,
   UpdateState,
   VolumeState,
 } from '../../src/apps/model/state.ts';
@@ -329,6 +330,14 @@ const host = record<HostState>({
   stopped: flag,
   pool: flag,
   lost: optional(number),
+  tunnel: optional(
+    record<TunnelState>({
+      address: text,
+      key: optional(text),
+      stage: oneOf('trying', 'carrying', 'only'),
+      mark: optional(mark),
+    }),
+  ),
 });
 
 export const validateAppsState = validator(

@@ -38,6 +38,24 @@ export interface HostState {
   readonly pool?: true;
   /** Since when a host with a pool is lost. */
   readonly lost?: number;
+  /** Absent: it is set up without a tunnel. */
+  readonly tunnel?: TunnelState;
+}
+
+export interface TunnelState {
+  /** Within the tunnel. */
+  readonly address: string;
+  /** The public key. Absent until its tree has reported one. */
+  readonly key?: string;
+  /**
+   * Two hosts use the lower of their stages.
+   * - `trying`: they exchange keys, and send connections in clear text.
+   * - `carrying`: they send new connections through the tunnel, and accept both kinds.
+   * - `only`: they refuse new connections in clear text.
+   */
+  readonly stage: 'trying' | 'carrying' | 'only';
+  /** The schedule that began the stage `carrying`. */
+  readonly mark?: Mark;
 }
 
 /** A schedule that the hosts must apply before the scheduler continues. They report the newest `serial` in effect. */
