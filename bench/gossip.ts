@@ -1,5 +1,6 @@
 import { seeded } from '../src/base/random.ts';
 import { type GossipConfig, lan } from '../src/cluster/gossip/config.ts';
+import { sealBytes } from '../src/cluster/wire/authenticate.ts';
 import { encode } from '../src/cluster/wire/encode.ts';
 import { acquaint } from '../src/sim/acquainted.ts';
 import { gossipOnly } from '../src/sim/gossip-only.ts';
@@ -24,8 +25,6 @@ type Weather = (typeof weathers)[number];
 const slowMs = 22 * second;
 /** One of this many packets of each kind is encoded to determine its size. */
 const sampleEvery = 64;
-/** "SWK", format, cluster, MAC: src/cluster/wire/authenticate.ts. */
-const sealBytes = 28;
 
 /**
  * Our state machine with the values of memberlist's DefaultLANConfig (config.go): one probe a second, no reports about

@@ -1,11 +1,14 @@
 import { splitAddr } from '../base/address.ts';
 import type { Env } from '../base/env.ts';
+import { errorText } from '../base/error-text.ts';
 import { version } from '../base/version.ts';
+import { createClearText, lacksEncryption } from './clear-text.ts';
 import { type ElectionConfig, election } from './election/config.ts';
 import { stillRemembered } from './election/quorum.ts';
 import type { Forgotten } from './forgotten.ts';
 import { addressesOf } from './gossip/addresses.ts';
 import { type GossipConfig, lan } from './gossip/config.ts';
+import { isLive } from './gossip/edit.ts';
 import { type Leadership, leadershipOf } from './leadership.ts';
 import type { ScheduleStamp } from './member.ts';
 import { openMemory } from './memory.ts';
@@ -19,7 +22,9 @@ import { createTwins, type Twin } from './twins.ts';
 import { openUdp } from './udp.ts';
 import {
   type ElectionView,
+  type EncryptionView,
   electionView,
+  encryptionView,
   type GossipView,
   gossipView,
   type Member,
@@ -62,8 +67,10 @@ export interface ClusterOptions {
   readonly clusterName: string;
   /** The initial name for setDatacenter(). */
   readonly datacenter?: string | undefined;
-  /** The first key signs, all keys are accepted. Without a key, damaged packets are detected, but anybody can join. */
+  /** The first key encrypts, all keys are accepted. Without a key, anybody can read the packets and join. */
   readonly keys: readonly Uint8Array[];
+  /** As in clear-text.ts. Absent: a node with a key sends no clear text. */
+  readonly isOld?: ((addr: string) => Promise<boolean>) | undefined;
   /** "ip:port" of nodes through which to join. */
   readonly join: readonly string[];
   readonly allowMinority: boolean;
@@ -115,6 +122,8 @@ export interface Cluster {
    * that came back. It is called for each of its packets.
    */
   onOutdated(listener: (addr: string) => void): void;
+  /** For /status. Other nodes conclude from its presence that this one reads encrypted packets. */
+  encryption(): EncryptionView;
   peerViews(): readonly PeerView[];
   gossipView(): GossipView & { readonly packets: PacketCounts };
   /** The same counts as in gossipView(), without building the whole view. */
@@ -190,6 +199,21 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       say(`socket ${code}`, `UDP ${options.host}:${options.port}: ${code}`);
     },
   });
+  const { isOld } = options;
+  const clearText =
+    isOld === undefined
+      ? null
+      : createClearText({
+          isOld,
+          resend: (addr, body) => transmit(addr, seal.sign(body)),
+          failed(addr, error) {
+            if (stopped || !oldAddrs.has(addr)) return;
+            say(`old ${addr}`, `${addr} needs gossip in clear text, but does not confirm that: ${errorText(error)}`);
+          },
+          nowMs: clock.nowMs,
+        });
+  /** The addresses of living nodes that are old according to their records. */
+  let oldAddrs: ReadonlySet<string> = new Set();
   const interfaces = options.interfaces ?? systemAddresses;
   const whereWeAre = () => ownAddresses(udp.addr, interfaces(), roomForAddrs(hostname, name));
   const env = (): Env => ({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), random: clock.random });
@@ -249,7 +273,13 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       for (const part of parts) send(addr, part);
       return;
     }
-    const datagram = seal.seal(encoded.body);
+    // An old node ignores the first attempt to join it, as it is encrypted.
+    if (oldAddrs.has(addr) || (state.gossip.joins.get(addr)?.attempts ?? 0) > 1) clearText?.suspect(addr);
+    const { body } = encoded;
+    transmit(addr, clearText?.isNeeded(addr, body) ? seal.sign(body) : seal.seal(body));
+  }
+
+  function transmit(addr: string, datagram: Uint8Array): void {
     counter.sent(datagram.length);
     udp.send(addr, datagram, (code) => {
       counter.sendFailed(code);
@@ -291,6 +321,8 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       refuse(verdict, addr, sender);
       return;
     }
+    if (opened.isEncrypted) clearText?.encrypts(addr);
+    else clearText?.suspect(addr);
     step({ kind: 'packet', from: sender, addr, packet });
     const skewMs = state.gossip.peers.get(sender)?.skewMs ?? 0;
     if (Math.abs(skewMs) > mostSkewMs) {
@@ -313,6 +345,10 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     queueMicrotask(() => {
       notifying = false;
       if (stopped) return;
+      const old = [...state.gossip.peers.values()].filter(
+        (peer) => isLive(peer) && lacksEncryption(peer.record.version),
+      );
+      oldAddrs = new Set(old.map(({ addr }) => addr));
       for (const listener of [...listeners]) listener();
     });
   }
@@ -377,6 +413,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     },
     forget: (forgotten) => step({ kind: 'forgotten', forgotten }),
     onOutdated: (listener) => void outdatedListeners.add(listener),
+    encryption: () => encryptionView(state.gossip, options.keys.length > 0, clearText?.addresses() ?? []),
     peerViews() {
       const nowMs = clock.nowMs();
       return [...state.gossip.peers.values()].map((peer) => peerView(peer, state.gossip, nowMs, epoch()));

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { createHmac, randomBytes } from 'node:crypto';
+import { createDecipheriv, createHmac, hkdfSync, randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -7,6 +7,7 @@ import type { NodeRecord, Rumour } from '../../src/cluster/member.ts';
 import type { Packet } from '../../src/cluster/packet.ts';
 import { createSeal, mostBodyBytes } from '../../src/cluster/wire/authenticate.ts';
 import { mostDatagramBytes, mostTextBytes, roomForAddrs } from '../../src/cluster/wire/bounds.ts';
+import { createCipher } from '../../src/cluster/wire/cipher.ts';
 import { decode } from '../../src/cluster/wire/decode.ts';
 import { encode } from '../../src/cluster/wire/encode.ts';
 import type { Envelope } from '../../src/cluster/wire/envelope.ts';
@@ -74,6 +75,8 @@ describe('encode and decode', () => {
         liveness: 'alive',
         schedule,
         errors: 0xffff_ffff,
+        hasRemote: true,
+        sync: 'f'.repeat(16),
       };
       const rumour: Rumour = {
         ...me,
@@ -195,12 +198,17 @@ describe('seal', () => {
 
   test('a bit flipped anywhere is never accepted', () => {
     fc.assert(
-      fc.property(fc.uint8Array({ minLength: 1, maxLength: mostBodyBytes }), fc.nat(), (bytes, flip) => {
-        const datagram = Buffer.from(seal.seal(bytes));
-        const bit = flip % (datagram.length * 8);
-        datagram[bit >> 3] = (datagram[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-        expect(seal.open(datagram).kind).toBe('refused');
-      }),
+      fc.property(
+        fc.uint8Array({ minLength: 1, maxLength: mostBodyBytes }),
+        fc.nat(),
+        fc.boolean(),
+        (bytes, flip, isClear) => {
+          const datagram = Buffer.from(isClear ? seal.sign(bytes) : seal.seal(bytes));
+          const bit = flip % (datagram.length * 8);
+          datagram[bit >> 3] = (datagram[bit >> 3] ?? 0) ^ (1 << (bit & 7));
+          expect(seal.open(datagram).kind).toBe('refused');
+        },
+      ),
       { numRuns: 1_000 },
     );
   });
@@ -221,8 +229,9 @@ describe('seal', () => {
       copy[at] = (copy[at] ?? 0) + 1;
       return seal.open(copy);
     };
-    expect(seal.open(good)).toEqual({ kind: 'authentic', body });
+    expect(seal.open(good)).toEqual({ kind: 'authentic', body, isEncrypted: true });
     expect(changed(0)).toEqual({ kind: 'refused', reason: 'not-ours' });
+    expect(seal.open(good.subarray(0, 40))).toEqual({ kind: 'refused', reason: 'too-short' });
     expect(changed(3)).toEqual({ kind: 'refused', reason: 'unknown-format' });
     expect(changed(4)).toEqual({ kind: 'refused', reason: 'other-cluster' });
     expect(changed(12)).toEqual({ kind: 'refused', reason: 'mac' });
@@ -250,8 +259,28 @@ describe('seal', () => {
     expect(open.open(datagram)).toEqual({ kind: 'refused', reason: 'mac' });
   });
 
-  test('the MAC is HMAC-SHA256 of header and body with a derived key, truncated to 16 bytes', () => {
+  test('the body is encrypted with AES-256-GCM, under a key from the cluster key and the salt of the sender', () => {
     const datagram = Buffer.from(seal.seal(body));
+    const salt = Buffer.concat([datagram.subarray(12, 20), Buffer.from('test')]);
+    const derived = Buffer.from(hkdfSync('sha256', key, salt, 'stellwerk packets 2', 32));
+    const decipher = createDecipheriv('aes-256-gcm', derived, datagram.subarray(20, 32));
+    decipher.setAAD(datagram.subarray(0, 12)).setAuthTag(datagram.subarray(-16));
+    expect(Buffer.concat([decipher.update(datagram.subarray(32, -16)), decipher.final()])).toEqual(body);
+    expect(createSeal('test', []).open(datagram)).toEqual({ kind: 'refused', reason: 'mac' });
+  });
+
+  test('each datagram has its own nonce, and a sender renews its salt', () => {
+    const cipher = createCipher(Buffer.of(0), 'test', [key], 10);
+    const datagrams = Array.from({ length: 30 }, () => Buffer.from(cipher.encrypt(body)));
+    const distinct = (from: number, to: number) =>
+      new Set(datagrams.map((each) => each.toString('hex', from, to))).size;
+    expect([distinct(1, 9), distinct(9, 21)]).toEqual([3, 30]);
+    for (const datagram of datagrams) expect(cipher.decrypt(datagram)).toEqual(body);
+  });
+
+  test('the MAC of clear text is HMAC-SHA256 of header and body with a derived key, truncated to 16 bytes', () => {
+    const datagram = Buffer.from(seal.sign(body));
+    expect(seal.open(datagram)).toEqual({ kind: 'authentic', body, isEncrypted: false });
     const derived = createHmac('sha256', key).update('stellwerk packets 1\ntest').digest();
     const mac = createHmac('sha256', derived).update(datagram.subarray(0, 12)).update(body).digest();
     expect(datagram.subarray(12, 28)).toEqual(mac.subarray(0, 16));

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { EncryptionView } from '../../src/cluster/views.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import type { Installation } from '../support/cluster/app-host.ts';
 import { Cluster } from '../support/cluster/cluster.ts';
@@ -244,6 +245,24 @@ end }
       await letLead(cluster, cluster.host(3));
       await expectReleased(cluster, false, false, true);
       await runOnEach(2);
+    });
+
+    /** For each host of the new version, the hosts to which it sends gossip in clear text. */
+    const expectClearText = (...expected: readonly (readonly string[])[]) =>
+      cluster.untilPasses('the receivers of clear text', async () => {
+        for (const [index, names] of expected.entries()) {
+          const { gossip } = await cluster.host(index + 1).get<{ gossip: EncryptionView }>('/status');
+          expect(gossip.unencrypted.map(({ hostname }) => hostname)).toEqual(names);
+        }
+      });
+
+    it('send gossip in clear text to the released version only, also after a downgrade', async () => {
+      await expectClearText(['n3'], ['n3']);
+      await cluster.host(3).installVersion(current);
+      await expectClearText([], [], []);
+      await cluster.host(3).installVersion(released);
+      await expectClearText(['n3'], ['n3']);
+      await runOnEach(1);
     });
   });
 });

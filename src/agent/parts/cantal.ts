@@ -40,6 +40,7 @@ import { frontMetrics } from '../http-threads/metrics.ts';
 import { type ReaderFacts, readerPaths } from '../http-threads/reader-facts.ts';
 import { agentMetrics, exportOwn, scannerMetrics } from '../metrics/own.ts';
 import type { HostLabels, ProcessMetrics } from '../options/values.ts';
+import { gossipStatusClient } from '../peers/gossip-status.ts';
 import { type PeerLink, peerLink } from '../peers/link.ts';
 
 export interface CantalPartOptions {
@@ -123,7 +124,7 @@ export async function startCantalPart(
   { id, hostname, name, keys, tokenFile, tokens }: Identity,
   { stops, warn, fatal }: Stops,
 ): Promise<CantalPart> {
-  const { host, port, interval, keepHistory, procRoot, sysRoot } = options;
+  const { host, port, peerTls, interval, keepHistory, procRoot, sysRoot } = options;
   const scanner = createScanner({
     intervalMs: interval,
     keepHistoryMs: keepHistory,
@@ -158,7 +159,7 @@ export async function startCantalPart(
   const cluster =
     options.cluster === null
       ? null
-      : await joinCluster(options.cluster, { host, port, id, hostname, name, keys }, { stops, warn });
+      : await joinCluster(options.cluster, { host, port, peerTls, id, hostname, name, keys }, { stops, warn });
 
   const bulk = {
     program: threadProgram(new URL('./bulk-worker.cjs', import.meta.url)),
@@ -284,11 +285,12 @@ export async function startCantalPart(
       const instead = [...more.routes, ...(more.routes.some((route) => isSame(route, ready)) ? [] : [ready])];
       const all = [...own.filter((route) => !instead.some((other) => isSame(route, other))), ...instead];
       const holders = tokenHolders(tokenFile, tokens, more.people, warn);
+      const status = (): object => ({ gossip: cluster?.encryption() ?? null, ...more.status?.() });
       const server: Front = await startFront({
         host,
         port,
         alsoLocalhost: options.bindLocalhost,
-        routes: all.map((route) => (route.path === '/status' ? withCounts(route, () => server, link, more) : route)),
+        routes: all.map((route) => (route.path === '/status' ? withCounts(route, () => server, link, status) : route)),
         streams: [queryStream(cantal, cost), graphqlStream(graphql), ...more.streams],
         peerStreams: [...(remote === null ? [] : [remote.stream]), ...(more.peerStreams ?? [])],
         staticDir: join(packageRoot(), 'dist', 'web'),
@@ -356,7 +358,7 @@ export async function startCantalPart(
 }
 
 /** Adds the HTTP counters and the state of TLS to the agent's status. */
-function withCounts(route: Route, front: () => Front, link: PeerLink, more: MoreToServe): Route {
+function withCounts(route: Route, front: () => Front, link: PeerLink, more: () => object): Route {
   return {
     ...route,
     async handle(request) {
@@ -364,18 +366,20 @@ function withCounts(route: Route, front: () => Front, link: PeerLink, more: More
       if (!('json' in reply)) return reply;
       const peerTls = link.status(front().peerTls());
       const added = { http: front().counts(), ...(peerTls === null ? {} : { peer_tls: peerTls }) };
-      return { ...reply, json: { ...(reply.json as object), ...added, ...more.status?.() } };
+      return { ...reply, json: { ...(reply.json as object), ...added, ...more() } };
     },
   };
 }
 
 async function joinCluster(
   { name: clusterName, datacenter, join: targets, network, storageDir, allowMinority, election }: ClusterPartOptions,
-  own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> & { readonly host: string; readonly port: number },
+  own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> & Pick<CantalPartOptions, 'host' | 'port' | 'peerTls'>,
   { stops, warn }: Pick<Stops, 'stops' | 'warn'>,
 ): Promise<Cluster> {
   const { id: machineId, host, port, hostname, name, keys } = own;
   const timing = timingOf(network);
+  const statuses = gossipStatusClient(own.peerTls, keys);
+  if (statuses !== null) stops.push(statuses.stop);
   const cluster = await startCluster({
     host,
     port,
@@ -383,6 +387,7 @@ async function joinCluster(
     hostname,
     name,
     keys,
+    isOld: statuses?.isOld,
     clusterName,
     datacenter,
     storageDir,

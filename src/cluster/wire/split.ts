@@ -5,7 +5,7 @@ import type { Packet } from '../packet.ts';
  * divided, which the limits in bounds.ts prevent. The news comes first, so that an accused node learns of the
  * accusation before it answers the ping.
  */
-export function split(packet: Packet): readonly [Packet, Packet] | null {
+export function split(packet: Packet): readonly Packet[] | null {
   if (packet.channel === 'election') return null;
   const { message } = packet;
   switch (message.kind) {
@@ -18,6 +18,11 @@ export function split(packet: Packet): readonly [Packet, Packet] | null {
         { ...packet, message: { ...message, news: [] } },
       ];
     case 'news': {
+      const [only] = message.news;
+      // Two records with the longest texts leave no room for this address, which is only a hint.
+      if (message.news.length === 1 && only !== undefined && only.seenAt !== null) {
+        return [{ ...packet, message: { kind: 'news', news: [{ ...only, seenAt: null }] } }];
+      }
       const [first, second] = halves(message.news);
       if (first.length === 0) return null;
       return [
