@@ -49,7 +49,7 @@ function sshCommand(words: readonly string[], platform: NodeJS.Platform): readon
   return ['/bin/sh', ['-c', 'command -v ssh >/dev/null || exit 126; trap "" INT; exec ssh "$@"', 'sh', ...words]];
 }
 
-function noSsh(): UsageError {
+export function noSsh(): UsageError {
   const what = process.platform === 'linux' ? 'the package openssh-client' : 'the OpenSSH client';
   return new UsageError(`ssh cannot be started; install ${what}`);
 }

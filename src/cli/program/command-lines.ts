@@ -78,6 +78,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../../agent/commands.ts')).agentCommand();
     case 'setup':
       return (await import('../host/setup/command.ts')).setupCommand();
+    case 'upgrade':
+      return (await import('../install/upgrade-command.ts')).upgradeCommand();
     case 'invite':
       return (await import('../cluster/access/invite.ts')).inviteCommand();
     case 'allow':

@@ -1,7 +1,7 @@
 import { commandGroups } from './names.ts';
 
-/** These run on any system. */
-const exceptions = ['completion'];
+/** These run on any system. `setup` needs Linux only without hosts, and says so itself. */
+const exceptions = ['completion', 'setup'];
 const ofParts = ['vagga', 'lithos'];
 const subcommands = [
   ...['sync check', 'sync place', 'backups recover', 'backups export-image'],

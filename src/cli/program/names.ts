@@ -28,6 +28,7 @@ const cluster = {
   drain: 'empty a node before maintenance',
   undrain: 'give a drained node work again',
   forget: 'remove a node from the cluster',
+  upgrade: 'install a newer version through ssh, one host after the other',
   invite: 'print an invitation for new hosts',
   allow: 'let people use the cluster; list and remove them',
   backups: 'back up volumes and state to a restic repository; restore them',
@@ -36,7 +37,7 @@ const cluster = {
 } as const;
 
 const host = {
-  setup: 'make this host the first one of a cluster, or let it join one',
+  setup: 'form or extend a cluster: with hosts that ssh reaches, or with this one',
   doctor: 'check this host and the installation',
   pool: 'convert the volumes of this host to btrfs; mount and grow their pool',
   backup: 'save configuration, keys, schedules and state of this host in one file',

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import type { RouterSettings } from '../../../apps/model/host-settings.ts';
 import { joinAddr } from '../../../base/address.ts';
 import type { Finding } from '../doctor/finding.ts';
@@ -62,4 +63,37 @@ function firstSteps({ address, port }: Place): readonly string[] {
     '  who may deploy    stellwerk allow anna anna.pub',
     `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3}, and TCP and UDP 20000-24999`,
   ];
+}
+
+/** Whether a line of `nextSteps` is only for a user who sets up each host by hand. */
+export function isLocalAdvice(line: string): boolean {
+  return /^( {2}next host | {2}who may deploy |The cluster has \d+ hosts: )/.test(line) || line === twoHosts;
+}
+
+export interface DeployLogin {
+  /** As the user has named the host to ssh. */
+  readonly target: string;
+  readonly user: string;
+}
+
+/** The end of a setup through ssh. `login` is null if the user may not deploy. */
+export function remoteNextSteps(
+  { hosts, leader }: Omit<ClusterState, 'self'>,
+  login: DeployLogin | null,
+  domain: string | undefined,
+): readonly string[] {
+  const dns = `Point the DNS name *.${domain} to the hosts.`;
+  return [
+    hosts.length === 1
+      ? `The cluster has one host: ${hosts[0]}.`
+      : `The cluster has ${hosts.length} hosts: ${hosts.join(', ')}. The leader is ${leader}.`,
+    ...(hosts.length === 2 ? [twoHosts] : []),
+    ...(domain === undefined ? [] : [dns]),
+    ...(login === null ? [] : ['Next, in the folder of a project:', `  stellwerk deploy --to ${deployUrl(login)}`]),
+  ];
+}
+
+function deployUrl({ target, user }: DeployLogin): string {
+  const host = target.replace(/^ssh:\/\//, '').replace(/^.*@/, '');
+  return `ssh://${user}@${isIP(host) === 6 ? `[${host}]` : host}`;
 }

@@ -1,0 +1,80 @@
+// Allows the key of the person who runs the setup.
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { errorText } from '../../base/error-text.ts';
+import { readTextFile } from '../../base/text-file.ts';
+import { UsageError } from '../../client/exits.ts';
+import { isValidName } from '../../http/access/token.ts';
+import { blobOf, fingerprintOf } from '../../ssh/public-key.ts';
+import { parseSigningKey, type SigningKey } from '../../ssh/signing-key.ts';
+import { loginKeys } from '../../sync/push/login-key.ts';
+import type { Host } from './login.ts';
+import { quoted } from './shell.ts';
+import { jsonIn } from './status.ts';
+
+export function readAdminKey(file: string): SigningKey {
+  let parsed: ReturnType<typeof parseSigningKey>;
+  try {
+    parsed = parseSigningKey(readTextFile(file));
+  } catch (error) {
+    parsed = { problem: errorText(error) };
+  }
+  if ('problem' in parsed) throw new UsageError(`--admin-key ${file}: ${parsed.problem}`);
+  return parsed;
+}
+
+/** Null: ssh has no key for this target that can sign releases. */
+export function loginKey(target: string): SigningKey | null {
+  const [key] = loginKeys(target, undefined, process.env);
+  if (key === undefined) return null;
+  const matching = (line: string): SigningKey | null => {
+    const parsed = parseSigningKey(line);
+    return 'text' in parsed && fingerprintOf(parsed.text) === key.fingerprint ? parsed : null;
+  };
+  if (key.kind === 'agent') return matching(key.line);
+  const inFile = (file: string): SigningKey | null => (existsSync(file) ? matching(readTextFile(file)) : null);
+  // This comes last, because it may ask for the passphrase.
+  const derived = (): string =>
+    spawnSync('ssh-keygen', ['-y', '-f', key.file], { encoding: 'utf8', stdio: ['inherit', 'pipe', 'inherit'] }).stdout;
+  return inFile(`${key.file}.pub`) ?? inFile(key.file) ?? matching(derived() ?? '');
+}
+
+function ownName(): string {
+  try {
+    const name = userInfo().username.replace(/[^\w.@-]/g, '-');
+    return isValidName(name) ? name : 'admin';
+  } catch {
+    // The account has no entry in /etc/passwd, as in some containers.
+    return 'admin';
+  }
+}
+
+export interface Allowed {
+  readonly mayDeploy: boolean;
+  readonly text: string;
+}
+
+/** Each `allow` replaces the token and the key of a person, so it runs only for a new key. `named` is that of --admin. */
+export async function allowAdmin({ shell }: Host, key: SigningKey | null, named?: string): Promise<Allowed> {
+  if (key === null) {
+    const text =
+      'warning: ssh has logged in without a key that can sign releases. To deploy, add --admin-key FILE.pub.';
+    return { mayDeploy: false, text };
+  }
+  const line = `${key.type} ${blobOf(key.text).toString('base64')}`;
+  const subject = `The key ${fingerprintOf(key.text)}`;
+  const known = (await shell.must('stellwerk _ssh-keys')).split('\n').find((each) => each.endsWith(` ${line}`));
+  if (known !== undefined)
+    return { mayDeploy: true, text: `${subject} is allowed already, as ${/ (\S+)" /.exec(known)?.[1]}.` };
+  const name = named ?? ownName();
+  const people = jsonIn(await shell.must('stellwerk allow --json'))?.people as readonly { readonly name: string }[];
+  if (named === undefined && people.some((person) => person.name === name)) {
+    const text = `warning: your key is not allowed, because the cluster has a person ${name} without it. Add --admin NAME. With the name ${name}, this replaces the key and the token of that person.`;
+    return { mayDeploy: false, text };
+  }
+  const file = await shell.upload('admin.pub', Buffer.from(`${line}\n`));
+  // The token stays on the host. With the key, no command needs it.
+  await shell.must(`stellwerk allow ${quoted(name)} ${quoted(file)} --role admin > /dev/null`);
+  return { mayDeploy: true, text: `${subject} may now deploy and administrate, as ${name}.` };
+}

@@ -1,0 +1,42 @@
+// The packages of the distribution that a host needs beside Stellwerk.
+import type { Facts, PackageFormat } from './facts.ts';
+
+export interface Dependency {
+  readonly name: string;
+  /** What the host lacks without it. Null: setup fails without it. */
+  readonly without: string | null;
+}
+
+interface Entry extends Pick<Dependency, 'without'>, Readonly<Record<PackageFormat, string>> {
+  /** The package counts as installed if the host has this program. */
+  readonly program: string;
+}
+
+const entry = (program: string, deb: string, without: string | null, rpm = deb): Entry => ({
+  program,
+  deb,
+  rpm,
+  without,
+});
+
+const entries: readonly Entry[] = [
+  entry('nginx', 'nginx', null),
+  entry('mkfs.btrfs', 'btrfs-progs', 'volumes have no snapshots and no copies'),
+  entry('zstd', 'zstd', 'volumes have no copies on other hosts'),
+  entry('restic', 'restic', 'scheduled backups do not work'),
+  entry('nft', 'nftables', '"stellwerk doctor" cannot read the rules of firewalls'),
+  entry('wg', 'wireguard-tools', 'the tunnel between hosts does not work'),
+  entry('wireguard-go', 'wireguard-go', 'the tunnel between hosts does not work, because the kernel has no WireGuard'),
+];
+
+export const dependencyPrograms: readonly string[] = entries.map(({ program }) => program);
+
+/** `router` is the option of the command, if it was given. */
+export function missingDependencies(facts: Facts, router: boolean | undefined): readonly Dependency[] {
+  const { format, programs, hasWireguardModule, wantsRouter } = facts;
+  if (format === null) return [];
+  const needless = [...((router ?? wantsRouter) ? [] : ['nginx']), ...(hasWireguardModule ? ['wireguard-go'] : [])];
+  return entries
+    .filter(({ program }) => !programs.includes(program) && !needless.includes(program))
+    .map((each) => ({ name: each[format], without: each.without }));
+}

@@ -1,0 +1,75 @@
+// Decides whether a cluster is as healthy as before an upgrade.
+import type { ClusterStatus } from './status.ts';
+
+export interface Fault {
+  /** Stays the same while the fault lasts. */
+  readonly key: string;
+  readonly text: string;
+  readonly isWarning: boolean;
+}
+
+const error = (key: string, text: string): Fault => ({ key, text, isWarning: false });
+
+/**
+ * `status` is the view of the host `asked`, or why it has none. Agents report a missing leader, host or instance as a
+ * problem only after some seconds, so these are also read from the state itself.
+ */
+export function faultsOf(asked: string, status: ClusterStatus | string): readonly Fault[] {
+  if (typeof status === 'string') return [error(`host ${asked}`, `${asked}: ${status}`)];
+  const { leader, nodes, apps, problems } = status;
+  return [
+    ...(leader === null ? [error('leader', 'the cluster has no leader')] : []),
+    ...nodes
+      .filter(({ liveness, reachable }) => liveness !== 'alive' || !reachable)
+      .map(({ hostname }) => error(`host ${hostname}`, `${hostname} does not answer ${asked}`)),
+    ...apps
+      .filter(({ removing }) => !removing)
+      .flatMap(({ name, processes }) => processes.map((each) => ({ ...each, name: `${name}/${each.name}` })))
+      .filter(({ ready, wanted }) => ready < wanted)
+      .map(({ name, ready, wanted }) => error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`)),
+    ...problems
+      .filter(({ kind }) => kind !== 'version-difference')
+      .map(({ kind, severity, message, host, sandbox, role }) => ({
+        key: [kind, severity, host, sandbox, role].join(' '),
+        text: `${host === null ? '' : `${host}: `}${message} (${kind})`,
+        isWarning: severity === 'warning',
+      })),
+  ];
+}
+
+/** Returns each fault once, without those of `known`. */
+export function newFaults(faults: readonly Fault[], known: readonly Fault[]): readonly Fault[] {
+  const byKey = new Map(faults.map((fault) => [fault.key, fault]));
+  for (const { key } of known) byKey.delete(key);
+  return [...byKey.values()];
+}
+
+export interface Clock {
+  now(): number;
+  /** Waits between two looks. */
+  pause(): Promise<void>;
+}
+
+export interface Patience {
+  /** For how long there must be no fault. */
+  readonly watchMs: number;
+  /** From then on, a fault is final. */
+  readonly deadlineMs: number;
+}
+
+/** Returns the faults that are there after the deadline, or none as soon as the watch has passed without any. */
+export async function lastingFaults(
+  look: () => Promise<readonly Fault[]>,
+  { watchMs, deadlineMs }: Patience,
+  clock: Clock,
+): Promise<readonly Fault[]> {
+  const start = clock.now();
+  let fineSince: number | null = null;
+  for (;;) {
+    const faults = await look();
+    const now = clock.now();
+    fineSince = faults.length === 0 ? (fineSince ?? now) : null;
+    if (fineSince === null ? now - start >= deadlineMs : now - fineSince >= watchMs) return faults;
+    await clock.pause();
+  }
+}

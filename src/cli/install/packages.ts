@@ -1,0 +1,76 @@
+// Finds package files on this computer, and chooses one for a host.
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+import { UsageError } from '../../client/exits.ts';
+import { packageRoot } from '../../native/load.ts';
+import type { Facts, PackageFormat } from './facts.ts';
+
+export interface PackageFile {
+  readonly path: string;
+  readonly version: string;
+  readonly format: PackageFormat;
+  readonly architecture: string;
+}
+
+export interface Packages {
+  readonly files: readonly PackageFile[];
+  /** Where they were looked for. */
+  readonly places: readonly string[];
+}
+
+const rpmArchitectures: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' };
+
+export function isSupported(architecture: string): boolean {
+  return Object.entries(rpmArchitectures).flat().includes(architecture);
+}
+
+/** Null: the file is not named like a package of Stellwerk. */
+export function packageAt(path: string): PackageFile | null {
+  const name = basename(path);
+  const deb = /^stellwerk_(\d[\w.~+-]*)-\d+_(amd64|arm64)\.deb$/.exec(name);
+  const [, version, architecture] = deb ?? /^stellwerk-(\d[\w.~+]*)-\d+\.(x86_64|aarch64)\.rpm$/.exec(name) ?? [];
+  if (version === undefined || architecture === undefined) return null;
+  return { path, version, architecture, format: deb === null ? 'rpm' : 'deb' };
+}
+
+/** `named` are the files and folders of --package. */
+export function findPackages(named: readonly string[] = []): Packages {
+  const usual = ['.', 'dist-packages', join(packageRoot(), 'dist-packages')];
+  const places = [...new Set((named.length > 0 ? named : usual.filter(existsSync)).map((each) => resolve(each)))];
+  return { places, files: places.flatMap(packagesIn) };
+}
+
+function packagesIn(place: string): readonly PackageFile[] {
+  if (!existsSync(place)) throw new UsageError(`--package ${place}: there is no such file or folder`);
+  if (statSync(place).isDirectory()) return readdirSync(place).flatMap((name) => packageAt(join(place, name)) ?? []);
+  const file = packageAt(place);
+  if (file !== null) return [file];
+  throw new UsageError(
+    `--package ${place}: expected a file with its original name, stellwerk_VERSION-1_ARCH.deb or stellwerk-VERSION-1.ARCH.rpm`,
+  );
+}
+
+/** Negative if `a` is older. A pre-release such as 1.0.0~rc1 is older than its release. */
+export function compareVersions(a: string, b: string): number {
+  const [[first = '', firstTag = 'z'], [second = '', secondTag = 'z']] = [a.split(/[~-]/), b.split(/[~-]/)];
+  const compare = (one: string, other: string): number => one.localeCompare(other, 'en', { numeric: true });
+  return compare(first, second) || compare(firstTag, secondTag);
+}
+
+export function newest(versions: readonly string[]): string | undefined {
+  return [...versions].sort(compareVersions).at(-1);
+}
+
+type System = Pick<Facts, 'format' | 'architecture'>;
+
+export function packageFor({ format, architecture }: System, version: string, all: Packages): PackageFile | undefined {
+  return all.files.find(
+    (file) => file.version === version && file.format === format && file.architecture === architecture,
+  );
+}
+
+export function missingPackageText({ format, architecture }: System, version: string, { places }: Packages): string {
+  const name =
+    format === 'rpm' ? `stellwerk-${version}-1.${architecture}.rpm` : `stellwerk_${version}-1_${architecture}.deb`;
+  return `it needs ${name}, which is not in ${places.join(' or ')}. Name the file or its folder with --package; "npm run package" in a checkout builds it`;
+}

@@ -1,0 +1,121 @@
+// Decides what `stellwerk setup HOST…` does on each host.
+import { splitAddr } from '../../base/address.ts';
+import { firstAddress, joinAddress, type Paths } from './addresses.ts';
+import { type Dependency, missingDependencies } from './dependencies.ts';
+import {
+  compareVersions,
+  missingPackageText,
+  newest,
+  type PackageFile,
+  type Packages,
+  packageFor,
+} from './packages.ts';
+import { isMember, type NamedHost, Refusal, refuseIfAny } from './refusals.ts';
+import type { ClusterStatus } from './status.ts';
+
+export interface Installation<Host> {
+  readonly host: Host;
+  /** Null: the host has Stellwerk. */
+  readonly file: PackageFile | null;
+  readonly dependencies: readonly Dependency[];
+}
+
+export interface InstallationPlan<Host> {
+  readonly installations: readonly Installation<Host>[];
+  readonly notes: readonly string[];
+}
+
+/** Setup never changes the version of a host. New hosts get that of the cluster. Throws a Refusal. */
+export function planInstallations<Host extends NamedHost>(
+  hosts: readonly Host[],
+  packages: Packages,
+  router: boolean | undefined,
+): InstallationPlan<Host> {
+  const versionsOf = (some: readonly Host[]) => some.flatMap(({ installed }) => installed?.version ?? []);
+  const offered = newest(packages.files.map(({ version }) => version));
+  const present = newest(versionsOf(hosts.filter(isMember))) ?? newest(versionsOf(hosts));
+  const version = present ?? offered ?? 'VERSION';
+  const problems: string[] = [];
+  const installations = hosts.map((host): Installation<Host> => {
+    const { target, installed } = host;
+    const needsFile = installed === null || installed.kind === 'unfinished';
+    const file = needsFile ? packageFor(host, version, packages) : null;
+    if (installed !== null && installed.version !== version && (needsFile || !isMember(host))) {
+      problems.push(
+        `${target} has Stellwerk ${installed.version}, but other hosts have ${version}. Change it first: stellwerk upgrade ${target}`,
+      );
+    } else if (file === undefined) {
+      const why = present === undefined ? '' : `. New hosts get the version that the others have`;
+      problems.push(`${target}: ${missingPackageText(host, version, packages)}${why}`);
+    }
+    return { host, file: file ?? null, dependencies: missingDependencies(host, router) };
+  });
+  refuseIfAny(problems);
+  const hasNewer = offered !== undefined && compareVersions(offered, version) > 0;
+  const note = `The hosts keep version ${version}. To install ${offered}, run "stellwerk upgrade" with all hosts.`;
+  return { installations, notes: hasNewer ? [note] : [] };
+}
+
+export interface Seen<Host> {
+  readonly host: Host;
+  /** Null: the host is in no cluster, or its agent does not answer. */
+  readonly status: ClusterStatus | null;
+}
+
+/** The host through which the others join: the member that sees most hosts, or else the one that is named first. */
+export function chooseFirst<Host extends NamedHost>(all: readonly Seen<Host>[]): Seen<Host> {
+  const rank = ({ host, status }: Seen<Host>): number =>
+    Number(isMember(host)) + (status?.nodes.filter(({ liveness }) => liveness === 'alive').length ?? 0);
+  return all.reduce((best, each) => (rank(each) > rank(best) ? each : best));
+}
+
+/** `IP:PORT` of a host that is alive in this cluster. */
+export function addrIn(status: ClusterStatus | null, { hostname }: NamedHost): string | undefined {
+  return status?.nodes.find((node) => node.hostname === hostname && node.liveness === 'alive')?.addr;
+}
+
+/** The problems of hosts whose names belong to living members that the command does not name. */
+export function takenNames(hosts: readonly NamedHost[], status: ClusterStatus | null): readonly string[] {
+  return hosts
+    .filter((host) => !isMember(host) && addrIn(status, host) !== undefined)
+    .map(
+      ({ target, hostname }) =>
+        `${target}: the cluster already has a host with the name ${hostname}. Give this one another: hostnamectl set-hostname NAME`,
+    );
+}
+
+/**
+ * Returns the value of --address by the target of each host that needs one. Hosts that have an address keep it. Throws a
+ * Refusal.
+ */
+export function planAddresses(
+  { host: first, status }: Seen<NamedHost>,
+  others: readonly (NamedHost & Paths)[],
+): ReadonlyMap<string, string> {
+  const chosen = new Map<string, string>();
+  const newcomers = others.filter(({ hasAddress }) => !hasAddress);
+  const listed = (host: NamedHost): string =>
+    `${host.target} (${[...new Set([...host.ips, ...host.sshIps])].join(', ')})`;
+  const advice = 'Connect the hosts, or list their addresses in the order of the hosts: --address IP,IP,…';
+  if (!first.hasAddress) {
+    const ip = firstAddress(first, newcomers);
+    if (ip === null)
+      throw new Refusal([`these hosts share no network: ${[first, ...newcomers].map(listed).join(', ')}. ${advice}`]);
+    chosen.set(first.target, ip);
+  }
+  const clusterIp = chosen.get(first.target) ?? splitAddr(addrIn(status, first) ?? '')?.host;
+  if (clusterIp === undefined) {
+    const silent = `${first.target}: its agent does not answer, so no host can join. Run first: stellwerk setup ${first.target}`;
+    refuseIfAny(newcomers.length > 0 ? [silent] : []);
+    return chosen;
+  }
+  const problems: string[] = [];
+  for (const host of newcomers) {
+    const address = joinAddress(host, clusterIp);
+    if (address.kind === 'given') chosen.set(host.target, address.ip);
+    if (address.kind === 'none')
+      problems.push(`${listed(host)} shares no network with ${first.target} (${clusterIp}). ${advice}`);
+  }
+  refuseIfAny(problems);
+  return chosen;
+}

@@ -1,0 +1,37 @@
+import type { OverviewNode } from '../../agent/overview/api.ts';
+import type { Problem } from '../../agent/problems/problem.ts';
+import type { AppView, ProcessView } from '../../apps/model/api.ts';
+import { isObject } from '../../base/json.ts';
+
+/** The fields of `stellwerk status --json` that all versions since 0.2.0 print. */
+export interface ClusterStatus {
+  /** Of the agent that was asked. */
+  readonly version: string;
+  readonly leader: string | null;
+  readonly nodes: readonly Pick<OverviewNode, 'hostname' | 'addr' | 'liveness' | 'reachable' | 'version'>[];
+  readonly problems: readonly Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'sandbox' | 'role'>[];
+  readonly apps: readonly (Pick<AppView, 'name' | 'removing'> & {
+    readonly processes: readonly Pick<ProcessView, 'name' | 'wanted' | 'ready'>[];
+  })[];
+}
+
+/** Returns the JSON object in the output of a command, which may also have notes. */
+export function jsonIn(output: string): Readonly<Record<string, unknown>> | null {
+  try {
+    const value: unknown = JSON.parse(output.split('\n').find((line) => line.startsWith('{')) ?? '');
+    return isObject(value) ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+export function readStatus(output: string): ClusterStatus | null {
+  const value = jsonIn(output);
+  const isComplete = value !== null && [value.nodes, value.problems, value.apps].every(Array.isArray);
+  return isComplete ? (value as unknown as ClusterStatus) : null;
+}
+
+/** The hosts of the cluster that the command line does not name. */
+export function otherMembers({ nodes }: ClusterStatus, named: readonly string[]): ClusterStatus['nodes'] {
+  return nodes.filter(({ hostname }) => !named.includes(hostname));
+}
