@@ -11,7 +11,6 @@ import { parseSigningKey, type SigningKey } from '../../ssh/signing-key.ts';
 import { loginKeys } from '../../sync/push/login-key.ts';
 import type { Host } from './login.ts';
 import { quoted } from './shell.ts';
-import { jsonIn } from './status.ts';
 
 export function readAdminKey(file: string): SigningKey {
   let parsed: ReturnType<typeof parseSigningKey>;
@@ -68,8 +67,9 @@ export async function allowAdmin({ shell }: Host, key: SigningKey | null, named?
   if (known !== undefined)
     return { mayDeploy: true, text: `${subject} is allowed already, as ${/ (\S+)" /.exec(known)?.[1]}.` };
   const name = named ?? ownName();
-  const people = jsonIn(await shell.must('stellwerk allow --json'))?.people as readonly { readonly name: string }[];
-  if (named === undefined && people.some((person) => person.name === name)) {
+  // Version 0.2.0 has no --json.
+  const people = (await shell.must('stellwerk allow')).split('\n').map((each) => /^(\S+) +since /.exec(each)?.[1]);
+  if (named === undefined && people.includes(name)) {
     const text = `warning: your key is not allowed, because the cluster has a person ${name} without it. Add --admin NAME. With the name ${name}, this replaces the key and the token of that person.`;
     return { mayDeploy: false, text };
   }

@@ -1,5 +1,6 @@
 // `stellwerk setup HOST…`: installs Stellwerk through ssh, and runs the setup of each host there.
 import { isIP } from 'node:net';
+import { parseInvitation } from '../../agent/invitations/text.ts';
 import { errorText } from '../../base/error-text.ts';
 import { exits, PartlyDone, UsageError } from '../../client/exits.ts';
 import { isValidName } from '../../http/access/token.ts';
@@ -25,7 +26,7 @@ import {
   takenNames,
 } from './setup-plan.ts';
 import { quoted } from './shell.ts';
-import { type ClusterStatus, jsonIn } from './status.ts';
+import type { ClusterStatus } from './status.ts';
 
 export interface RemoteSetupOptions extends SetupOptions, PackageOption {
   readonly admin?: string;
@@ -156,8 +157,9 @@ async function join(host: Host, first: Host, words: readonly string[], say: Say)
   const status = await mustSee(first);
   if (addrIn(status, host) !== undefined) return setUp(host, words, say);
   // A host that has the cluster key from an interrupted run needs no invitation.
-  const invitation = isMember(host) ? '' : jsonIn(await first.shell.must('stellwerk invite --json'))?.invitation;
-  return setUp(host, [...words, `--join=${addrIn(status, first)}`], say, String(invitation));
+  const said = isMember(host) ? '' : await first.shell.must('stellwerk invite');
+  const invitation = said.split('\n').find((line) => parseInvitation(line) !== null);
+  return setUp(host, [...words, `--join=${addrIn(status, first)}`], say, invitation);
 }
 
 async function setUp({ shell }: Host, words: readonly string[], say: Say, input = ''): Promise<void> {

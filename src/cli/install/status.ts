@@ -16,7 +16,7 @@ export interface ClusterStatus {
 }
 
 /** Returns the JSON object in the output of a command, which may also have notes. */
-export function jsonIn(output: string): Readonly<Record<string, unknown>> | null {
+function jsonIn(output: string): Readonly<Record<string, unknown>> | null {
   try {
     const value: unknown = JSON.parse(output.split('\n').find((line) => line.startsWith('{')) ?? '');
     return isObject(value) ? value : null;
