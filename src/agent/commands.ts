@@ -8,6 +8,7 @@ import { defaultLogKeep } from '../verwalter/log/retention.ts';
 import { defaultRecordKeep } from '../verwalter/recording/record-keep.ts';
 import type { AgentOptions } from './options/agent.ts';
 import {
+  advertisedIp,
   collectLabels,
   collectTargets,
   datacenterName,
@@ -66,6 +67,7 @@ export function agentCommand(): Command {
       'address for HTTP (TCP) and for the cluster (UDP); 0.0.0.0 or :: for all addresses of the host',
       '127.0.0.1',
     )
+    .option('--advertise <ip>', 'address at which other nodes reach --host through a 1:1 NAT', advertisedIp)
     .option('-p, --port <n>', 'port for both; the same on every node', number('port', 1, 65_535), 8379)
     .option('--bind-localhost', 'HTTP also on 127.0.0.1, for programs and tunnels on this host', false)
     .option('--hostname <name>', 'short name, the key of this node in schedules (default: host name)')

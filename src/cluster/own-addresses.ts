@@ -33,8 +33,8 @@ export function ownAddresses(bound: string, interfaces: readonly InterfaceAddres
   const port = splitAddr(bound)?.port ?? 0;
   const both = bound.startsWith('[');
   const ranked = interfaces
-    // They lead only to the sandboxes of this host.
-    .filter(({ interface: name }) => !/^lithos(0|-\d+)$/.test(name))
+    // They lead only to the sandboxes of this host, or into the tunnel, on which agents must not depend.
+    .filter(({ interface: name }) => !/^(lithos(0|-\d+)|stellwerk0)$/.test(name))
     .filter(({ ip }) => !isLoopback(ip) && !isLinkLocal(ip) && (both || !ip.includes(':')))
     .map((address, index) => ({ ...address, rank: rank(address), index }))
     .sort((a, b) => a.rank - b.rank || a.index - b.index)
@@ -42,6 +42,20 @@ export function ownAddresses(bound: string, interfaces: readonly InterfaceAddres
   const [addr, ...others] = [...new Set(ranked)];
   // Without a network there is no address to report yet. The addresses are checked again later.
   if (addr === undefined) return { addr: joinAddr('127.0.0.1', port), otherAddrs: [] };
+  return withOthers(addr, others, most);
+}
+
+/**
+ * Puts the outside address of a NAT first. The others stay, because hosts behind the same NAT may be unable to reach each
+ * other's outside addresses.
+ */
+export function advertising(ip: string, { addr, otherAddrs }: OwnAddresses, most: number): OwnAddresses {
+  const first = joinAddr(plainIp(ip), splitAddr(addr)?.port ?? 0);
+  const others = [addr, ...otherAddrs].filter((other) => other !== first);
+  return withOthers(first, others, most);
+}
+
+function withOthers(addr: string, others: readonly string[], most: number): OwnAddresses {
   const kept = others.slice(0, most);
   const isIp4 = (other: string): boolean => !other.startsWith('[');
   return { addr, otherAddrs: [...kept.filter(isIp4), ...kept.filter((other) => !isIp4(other))] };

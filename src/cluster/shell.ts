@@ -13,7 +13,14 @@ import { type Leadership, leadershipOf } from './leadership.ts';
 import type { ScheduleStamp } from './member.ts';
 import { openMemory } from './memory.ts';
 import { type NodeEvent, nodeWakeMs, startNode, stepNode } from './node.ts';
-import { type InterfaceAddress, isWildcardAddr, ownAddresses, systemAddresses } from './own-addresses.ts';
+import {
+  advertising,
+  type InterfaceAddress,
+  isWildcardAddr,
+  type OwnAddresses,
+  ownAddresses,
+  systemAddresses,
+} from './own-addresses.ts';
 import type { Packet } from './packet.ts';
 import { type PacketCounts, packetCounter, type Refusal } from './packet-counts.ts';
 import { createReplayGuard } from './replay.ts';
@@ -52,6 +59,8 @@ export interface Clock {
 export interface ClusterOptions {
   /** The address on which this node listens; 0.0.0.0 and `::` mean all addresses of the host. */
   readonly host: string;
+  /** The IP address at which other nodes reach this one through a 1:1 NAT. */
+  readonly advertise?: string | undefined;
   /** Returns all addresses of this host; called regularly. Default: node:os. */
   readonly interfaces?: () => readonly InterfaceAddress[];
   /** How often the host's addresses are checked; default 10 s. */
@@ -215,7 +224,11 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   /** The addresses of living nodes that are old according to their records. */
   let oldAddrs: ReadonlySet<string> = new Set();
   const interfaces = options.interfaces ?? systemAddresses;
-  const whereWeAre = () => ownAddresses(udp.addr, interfaces(), roomForAddrs(hostname, name));
+  const whereWeAre = (): OwnAddresses => {
+    const most = roomForAddrs(hostname, name);
+    const own = ownAddresses(udp.addr, interfaces(), most);
+    return options.advertise === undefined ? own : advertising(options.advertise, own, most);
+  };
   const env = (): Env => ({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), random: clock.random });
   let state = startNode(
     {

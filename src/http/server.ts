@@ -28,6 +28,8 @@ import { router } from './router.ts';
 export interface HttpOptions {
   /** An IP address, or localhost. */
   readonly host: string;
+  /** The address at which peers reach `host` through a NAT. */
+  readonly advertise?: string | undefined;
   /** 0: any free port. */
   readonly port: number;
   /** Also listens on 127.0.0.1 at the same port if `host` does not include it; default false. */
@@ -116,9 +118,10 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
   const peerStreams = options.peerStreams ?? [];
   const clusterKeys = options.clusterKeys ?? [];
   let port = options.port;
+  const ownIps = options.advertise === undefined ? [options.host] : [options.advertise, options.host];
   const access = accessControl({
     host: options.host,
-    ownAuthority: () => (isWildcard(options.host) ? null : joinAddr(options.host, port)),
+    ownAuthorities: () => (isWildcard(options.host) ? null : ownIps.map((ip) => joinAddr(ip, port))),
     tokens: keptTokens(options.tokens ?? []),
     clusterKeys,
     peersNeedTls: options.peerTls === 'required',

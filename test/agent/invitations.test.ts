@@ -160,7 +160,7 @@ function cluster(leader: number | null, names = ['web1', 'web2', 'web3']) {
       errors: 0,
     }),
   );
-  const http: InvitationOptions['http'] = {
+  const http: Pick<InvitationOptions['http'], 'postJson'> = {
     async postJson(addr, path, body) {
       const index = members.findIndex((member) => member.addr === addr);
       if (away.has(index)) throw new PeerError(addr, path, 'connection refused');
@@ -192,7 +192,8 @@ function cluster(leader: number | null, names = ['web1', 'web2', 'web3']) {
         members: () => members.filter((_member, index) => index !== own),
         leadership: () => leadership,
       },
-      http,
+      http: { ...http, getJson: () => Promise.reject(new Error('no answer')) },
+      place: () => ({ addresses: [members[own]!.addr], isBehindNat: false }),
       options: { port: 8380 },
       configDir: '/nonexistent',
       nowMs: () => nowMs,
@@ -233,6 +234,9 @@ describe('the routes', () => {
     expect(await join(2, text, 'a')).toEqual([
       200,
       {
+        addresses: ['10.0.0.2:8379'],
+        isBehindNat: false,
+        seenAs: '10.0.0.a',
         keys: [clusterKey.toString('hex')],
         options: { port: 8380 },
         join: ['10.0.0.2:8379', '10.0.0.0:8379', '10.0.0.1:8379'],

@@ -20,7 +20,7 @@ const ask = async (more: Partial<Incoming>) => {
   const audited: AuditEntry[] = [];
   const access = accessControl({
     host: '10.0.0.1',
-    ownAuthority: () => '10.0.0.1:8379',
+    ownAuthorities: () => ['10.0.0.1:8379'],
     tokens: [keptToken('secret')],
     hostNames: [],
     clusterKeys: [Buffer.alloc(32, 1)],

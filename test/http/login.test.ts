@@ -184,7 +184,7 @@ describe('a session', () => {
   it('is renewed while it is used, for half a day', () => {
     const control = accessControl({
       host: '127.0.0.1',
-      ownAuthority: () => null,
+      ownAuthorities: () => null,
       tokens: keptTokens([ann]),
       clusterKeys: [key],
       openTo: 'nobody',
@@ -278,7 +278,7 @@ describe('attempts', () => {
   it('with many wrong tokens have to wait, while valid ones that were used before go on', () => {
     const control = accessControl({
       host: '127.0.0.1',
-      ownAuthority: () => null,
+      ownAuthorities: () => null,
       tokens: keptTokens([ann, bob]),
       clusterKeys: [key],
       openTo: 'nobody',

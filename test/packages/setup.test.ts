@@ -148,7 +148,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       expect(await four().must(`${setup} --address 10.78.1.4 --acme off`, { timeoutMs })).toContain('--join 10.78.1.4');
       expect(await four().must('systemctl is-enabled stellwerk-agent lithos-tree')).toBe('enabled\nenabled\n');
       expect(await four().must('stellwerk setup', { timeoutMs })).toContain('Nothing had to be changed.');
-      expect(await four().run(`${setup} --address 192.0.2.1`)).toMatchObject({ code: 1 });
+      expect(await four().run(`${setup} --address 10.78.1.5`)).toMatchObject({ code: 1 });
       // Setup refuses this. The agent only warns about it, because it must still start after an upgrade.
       await four().must('chmod 644 /etc/verwalter/cluster.key; systemctl restart stellwerk-agent');
       expect((await four().run(setup)).output).toContain('chmod o= /etc/verwalter/cluster.key');

@@ -10,6 +10,8 @@ export interface NetworkOptions {
   readonly beside?: Network;
   /** Makes host 0 the default gateway of the others. Otherwise no host has a route out of the network. */
   readonly hasGateway?: boolean;
+  /** The hosts get IPv6 addresses instead. Only `putBehindNat` and `deafen` need IPv4. */
+  readonly isIpv6?: boolean;
 }
 
 const slots = 256;
@@ -27,12 +29,15 @@ export class Network {
   readonly #hosts: readonly number[];
   readonly #beside: Network | undefined;
   readonly #device: string;
+  readonly #isIpv6: boolean;
+  readonly #nats: string[] = [];
 
   constructor(hosts: number, options: NetworkOptions = {}) {
     this.#hosts = Array.from({ length: hosts + 1 }, (_, host) => host);
     // From the range for benchmarks (RFC 2544).
     this.prefix = options.fixedPrefix ?? `198.19.${this.#slot}`;
     this.#beside = options.beside;
+    this.#isIpv6 = options.isIpv6 ?? false;
     this.#device = options.beside === undefined ? 'eth0' : 'eth1';
     try {
       this.#create(options);
@@ -44,6 +49,7 @@ export class Network {
 
   #create({ mbit, fixedPrefix, beside, hasGateway }: NetworkOptions): void {
     const device = this.#device;
+    const suffix = this.#isIpv6 ? '/64 nodad' : '/24';
     if (beside === undefined) ip(null, ...this.#hosts.map((host) => `netns add ${this.namespaceOf(host)}`));
     ip(
       this.#name,
@@ -56,11 +62,11 @@ export class Network {
     for (const host of this.#hosts) {
       this.ip(
         host,
-        `address add ${this.ipOf(host)}/24 dev ${device}`,
+        `address add ${this.ipOf(host)}${suffix} dev ${device}`,
         `link set ${device} up`,
         'link set lo up',
         // The default of Debian's kernel, whatever this one has.
-        `route change ${this.prefix}.0/24 dev ${device} congctl cubic`,
+        ...(this.#isIpv6 ? [] : [`route change ${this.prefix}.0/24 dev ${device} congctl cubic`]),
         ...(hasGateway && host > 0 ? [`route add default via ${this.ipOf(0)}`] : []),
       );
       if (mbit !== undefined) this.limit(host, mbit);
@@ -69,7 +75,7 @@ export class Network {
     ip(
       null,
       `link add ${this.#name} type veth peer name outside netns ${this.#name}`,
-      `address add ${this.prefix}.254/24 dev ${this.#name}`,
+      `address add ${this.ipOf(154)}${suffix} dev ${this.#name}`,
       `link set ${this.#name} up`,
     );
     ip(this.#name, 'link set outside master lan up');
@@ -81,7 +87,28 @@ export class Network {
 
   /** All addresses have the same length, so none is the beginning of another. */
   ipOf(host: number): string {
-    return `${this.prefix}.${host + 100}`;
+    return this.#isIpv6 ? `fd19:${this.#slot + 1}::${host + 100}` : `${this.prefix}.${host + 100}`;
+  }
+
+  /**
+   * Gives the host's address to a router with a 1:1 NAT and no hairpin, and returns the private address of the host. It
+   * is the same for all hosts. Needs nft(8).
+   */
+  putBehindNat(host: number): string {
+    const [nat, outside, inside] = [`${this.namespaceOf(host)}-nat`, this.ipOf(host), '172.31.0.5'];
+    ip(null, `netns add ${nat}`);
+    this.#nats.push(nat);
+    this.ip(host, `link set eth0 netns ${nat}`);
+    ip(nat, `link add inside type veth peer name eth0 netns ${this.namespaceOf(host)}`, 'link set inside up');
+    ip(nat, `address add ${outside}/24 dev eth0`, 'link set eth0 up', 'address add 172.31.0.1/24 dev inside');
+    this.ip(host, `address add ${inside}/24 dev eth0`, 'link set eth0 up', 'route add default via 172.31.0.1');
+    const rules = `table ip nat {
+      chain pre { type nat hook prerouting priority dstnat; iifname eth0 dnat to ${inside}; }
+      chain post { type nat hook postrouting priority srcnat; oifname eth0 snat to ${outside}; }
+      chain own { type filter hook input priority 0; ip daddr ${outside} drop; }
+    }`;
+    run(['ip', 'netns', 'exec', nat, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward && nft -f -'], rules);
+    return inside;
   }
 
   /** The words that run a program on this host. */
@@ -134,7 +161,12 @@ export class Network {
   /** The slot is released last, because another process may take it at once. */
   remove(): void {
     const own = this.#beside === undefined ? this.#hosts.map((host) => `netns delete ${this.namespaceOf(host)}`) : [];
-    const input = [`link delete ${this.#name}`, ...own, `netns delete ${this.#name}`].join('\n');
+    const input = [
+      `link delete ${this.#name}`,
+      ...own,
+      ...this.#nats.map((nat) => `netns delete ${nat}`),
+      `netns delete ${this.#name}`,
+    ].join('\n');
     spawnSync('ip', ['-force', '-batch', '-'], { input });
   }
 }

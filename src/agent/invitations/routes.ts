@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit from 'p-limit';
+import { errorText } from '../../base/error-text.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import { isOwnAddress } from '../../base/own-address.ts';
 import { attempts } from '../../http/access/attempts.ts';
@@ -21,7 +22,7 @@ import {
   validMs,
 } from './admit.ts';
 import { answerJoin, type JoinRequest, knowsSecret, readJoinRequest } from './exchange.ts';
-import { invitePath, joinPath } from './paths.ts';
+import { callBackPath, invitePath, joinPath } from './paths.ts';
 import { invitationText, memberInvitation, secretOf } from './text.ts';
 import { configWelcome, type Welcome } from './welcome.ts';
 
@@ -32,7 +33,9 @@ export interface InvitationOptions {
   readonly records: Pick<RecordStore, 'get' | 'all' | 'setWithoutMajority'>;
   readonly keys: readonly Uint8Array[];
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
-  readonly http: Pick<PeerClient, 'postJson'>;
+  readonly http: Pick<PeerClient, 'getJson' | 'postJson'>;
+  /** What a new host learns of the addresses of this one. */
+  readonly place: () => Pick<Welcome, 'addresses' | 'isBehindNat'>;
   readonly options: JsonObject;
   readonly configDir: string;
   readonly nowMs: () => number;
@@ -148,13 +151,35 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       keys: keys.map((key) => Buffer.from(key).toString('hex')),
       options: options.options,
       join: [peers.self, ...others].slice(0, mostJoin).map(({ addr }) => addr),
+      ...options.place(),
+      seenAs: remoteAddress,
       hosts: [peers.self, ...others].map((each) => each.hostname),
       ...configWelcome(options.configDir),
     };
     return json(answerJoin(secret, request, { ...welcome }));
   };
 
+  /** Gossip also works through a NAT that only lets answers in, so it does not show that a host can be reached. */
+  const callBack = async ({ body }: HttpRequest): Promise<HttpReply> => {
+    const member = peers.members().find(({ id }) => isObject(body) && id === body.id);
+    if (member === undefined) return json({ error: 'no packet of it has arrived' });
+    const error = await http
+      .getJson(member.addr, '/status', timeoutMs, 256 * 1024)
+      .then(
+        (status) => (isObject(status) && status.id === member.id ? null : `another host answers at ${member.addr}`),
+        errorText,
+      );
+    return json({ error });
+  };
+
   return [
+    {
+      method: 'POST',
+      path: callBackPath,
+      access: 'cluster',
+      summary: '{"id": ID} → whether this host can connect to that one',
+      handle: failable(callBack),
+    },
     {
       method: 'POST',
       path: invitePath,

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { type Choices, choicesIn, readChoices } from '../../apps/setup/choices.ts';
 import { type AppKeys, keyNames, readAppKeys } from '../../apps/setup/keys.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
@@ -11,6 +12,12 @@ export interface Welcome {
   readonly options: JsonObject;
   /** "ip:port" of cluster hosts, starting with the responding host. */
   readonly join: readonly string[];
+  /** Each "ip:port" of the responding host. Null, like `seenAs`: its version does not tell. */
+  readonly addresses: readonly string[] | null;
+  /** The first of these addresses belongs to a NAT. */
+  readonly isBehindNat: boolean;
+  /** The IP address from which the request came. */
+  readonly seenAs: string | null;
   /** Host names of the cluster, without the new one. */
   readonly hosts: readonly string[];
   /** The responding host does not use the included scheduler, so the new one needs a copy of its files. */
@@ -38,7 +45,12 @@ export function readWelcome(value: Json): Welcome | null {
   if (!isTexts(keys) || !isTexts(join) || !isTexts(hosts) || !isObject(options) || keys.length === 0) return null;
   // Earlier versions send `firstScheduler`.
   const ownScheduler = value.ownScheduler === true || value.firstScheduler === false;
-  return { keys, options, join, hosts, ownScheduler, apps: isObject(apps) ? readOffer(apps) : null };
+  const seen = {
+    addresses: isTexts(value.addresses) ? value.addresses : null,
+    isBehindNat: value.isBehindNat === true,
+    seenAs: typeof value.seenAs === 'string' && isIP(value.seenAs) !== 0 ? value.seenAs : null,
+  };
+  return { keys, options, join, ...seen, hosts, ownScheduler, apps: isObject(apps) ? readOffer(apps) : null };
 }
 
 function readOffer({ keys, choices }: JsonObject): AppsOffer {

@@ -8,6 +8,7 @@ import type { HostLabels, ProcessMetrics } from './values.ts';
 /** The options of `stellwerk agent`, with the names of the original cantal and verwalter. */
 export interface AgentOptions {
   readonly host: string;
+  readonly advertise?: string;
   readonly port: number;
   readonly bindLocalhost: boolean;
   readonly hostname?: string;

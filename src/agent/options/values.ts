@@ -1,7 +1,9 @@
+import { isIP } from 'node:net';
 import { InvalidArgumentError, Option } from 'commander';
 import { mostLabels, parseLabel } from '../../cantal/remote/select.ts';
 import { type JoinTarget, parseJoin } from '../../cluster/discovery.ts';
 import { networks } from '../../cluster/network-timing.ts';
+import { plainIp } from '../../cluster/wire/ips.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { parseInteger } from '../../config/number-text.ts';
 import { siteNamePattern, siteNameRule } from '../../datacenters/report.ts';
@@ -55,6 +57,12 @@ export function recordKeep(text: string): RecordKeep {
   const keep = parseRecordKeep(text);
   if ('problem' in keep) throw new InvalidArgumentError(keep.problem);
   return keep;
+}
+
+export function advertisedIp(text: string): string {
+  const ip = isIP(text) === 0 || text.includes('%') ? null : plainIp(text);
+  if (ip !== null && ip !== '0.0.0.0' && ip !== '::') return ip;
+  throw new InvalidArgumentError('Expected one IP address, without a port.');
 }
 
 export function machineId(text: string): string {

@@ -45,6 +45,8 @@ import { type PeerLink, peerLink } from '../peers/link.ts';
 
 export interface CantalPartOptions {
   readonly host: string;
+  /** The outside address of a NAT. */
+  readonly advertise?: string | undefined;
   readonly port: number;
   readonly peerTls: PeerTlsMode;
   /** HTTP on 127.0.0.1 too. */
@@ -124,7 +126,7 @@ export async function startCantalPart(
   { id, hostname, name, keys, tokenFile, tokens }: Identity,
   { stops, warn, fatal }: Stops,
 ): Promise<CantalPart> {
-  const { host, port, peerTls, interval, keepHistory, procRoot, sysRoot } = options;
+  const { host, advertise, port, peerTls, interval, keepHistory, procRoot, sysRoot } = options;
   const scanner = createScanner({
     intervalMs: interval,
     keepHistoryMs: keepHistory,
@@ -159,7 +161,11 @@ export async function startCantalPart(
   const cluster =
     options.cluster === null
       ? null
-      : await joinCluster(options.cluster, { host, port, peerTls, id, hostname, name, keys }, { stops, warn });
+      : await joinCluster(
+          options.cluster,
+          { host, advertise, port, peerTls, id, hostname, name, keys },
+          { stops, warn },
+        );
 
   const bulk = {
     program: threadProgram(new URL('./bulk-worker.cjs', import.meta.url)),
@@ -288,6 +294,7 @@ export async function startCantalPart(
       const status = (): object => ({ gossip: cluster?.encryption() ?? null, ...more.status?.() });
       const server: Front = await startFront({
         host,
+        advertise,
         port,
         alsoLocalhost: options.bindLocalhost,
         routes: all.map((route) => (route.path === '/status' ? withCounts(route, () => server, link, status) : route)),
@@ -373,7 +380,8 @@ function withCounts(route: Route, front: () => Front, link: PeerLink, more: () =
 
 async function joinCluster(
   { name: clusterName, datacenter, join: targets, network, storageDir, allowMinority, election }: ClusterPartOptions,
-  own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> & Pick<CantalPartOptions, 'host' | 'port' | 'peerTls'>,
+  own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> &
+    Pick<CantalPartOptions, 'host' | 'advertise' | 'port' | 'peerTls'>,
   { stops, warn }: Pick<Stops, 'stops' | 'warn'>,
 ): Promise<Cluster> {
   const { id: machineId, host, port, hostname, name, keys } = own;
@@ -382,6 +390,7 @@ async function joinCluster(
   if (statuses !== null) stops.push(statuses.stop);
   const cluster = await startCluster({
     host,
+    advertise: own.advertise,
     port,
     machineId,
     hostname,

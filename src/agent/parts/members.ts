@@ -15,10 +15,23 @@ export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswer
   const { configDir, lithosMaster } = options;
   const nowMs = Date.now;
   const lastWork = lastWorkOf({ lastAnswers, scheduleData: () => verwalter.schedule()?.data ?? null, lithosMaster });
+  const place = () => {
+    const { addr, otherAddrs } = cluster.gossipView().self;
+    return { addresses: [addr, ...otherAddrs], isBehindNat: options.advertise !== undefined };
+  };
   return {
     routes: [
       records.route,
-      ...invitationRoutes({ records, keys, peers: cluster, http, options: commonOptionsOf(options), configDir, nowMs }),
+      ...invitationRoutes({
+        records,
+        keys,
+        peers: cluster,
+        http,
+        place,
+        options: commonOptionsOf(options),
+        configDir,
+        nowMs,
+      }),
       ...peopleRoutes({ records, hasKey: keys.length > 0, nowMs }),
       ...drainRoutes({ records, peers: cluster, nowMs }),
       ...removalRoutes({ records, cluster, lastWork, nowMs }),

@@ -23,8 +23,8 @@ export type OpenReaders = (typeof openReaders)[number];
 export interface AccessOptions {
   /** The address on which the server listens. */
   readonly host: string;
-  /** "ip:port" at which peers reach the server; null if it listens on all addresses. */
-  readonly ownAuthority: () => string | null;
+  /** Each "ip:port" at which peers reach the server; null if it listens on all addresses. */
+  readonly ownAuthorities: () => readonly string[] | null;
   readonly tokens: readonly KeptToken[];
   readonly clusterKeys: readonly Uint8Array[];
   readonly openTo: OpenReaders;
@@ -169,9 +169,9 @@ export function accessControl(options: AccessOptions): AccessControl {
     if (options.peersNeedTls === true && asked.encrypted !== true) {
       return refused(403, 'this agent answers other agents over TLS only (--peer-tls required)');
     }
-    const own = options.ownAuthority();
-    if (own !== null && asked.host !== own) {
-      return refused(403, `a request of a peer to ${asked.host} came to ${own}`);
+    const own = options.ownAuthorities();
+    if (own !== null && !own.includes(asked.host)) {
+      return refused(403, `a request of a peer to ${asked.host} came to ${own[0]}`);
     }
     if (asked.proof === null) return refused(401, 'for peers only: sign with the cluster key');
     const verdict = gate.check(asked.signed, asked.proof, nowMs);

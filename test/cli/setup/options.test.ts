@@ -6,7 +6,7 @@ import { candidates } from '../../../src/cli/host/setup/addresses.ts';
 import { type AgentConfig, readAgentConfig, serviceWords } from '../../../src/cli/host/setup/agent-config.ts';
 import { nextSteps } from '../../../src/cli/host/setup/next-steps.ts';
 import { withOptions } from '../../../src/cli/host/setup/options-text.ts';
-import { configuredAddress, missingOptions } from '../../../src/cli/host/setup/wanted-options.ts';
+import { configuredPlacement, missingOptions } from '../../../src/cli/host/setup/wanted-options.ts';
 import { writtenOptions } from '../../../src/cli/host/setup/written-options.ts';
 
 let folder = '';
@@ -62,8 +62,13 @@ describe('the options of a host', () => {
   });
 
   it('change if other hosts could not reach this one', () => {
-    expect(configuredAddress(configOf(''))).toBeNull();
-    expect(configuredAddress(configOf('host: 10.0.0.2\n'))).toBe('10.0.0.2');
+    expect(configuredPlacement(configOf(''))).toBeNull();
+    expect(configuredPlacement(configOf('host: 10.0.0.2\n'))).toEqual({ host: '10.0.0.2', advertise: null });
+    const behindNat = withOptions('', missingOptions(configOf(''), { address, advertise: '192.0.2.2', welcome: null }));
+    expect(configuredPlacement(configOf(behindNat))).toEqual({ host: address, advertise: '192.0.2.2' });
+    expect(withOptions(behindNat, missingOptions(configOf(behindNat), { address, welcome: null }))).not.toContain(
+      'advertise',
+    );
     const missing = missingOptions(configOf('host: 127.0.0.1\n'), { address, welcome: null });
     expect(withOptions('host: 127.0.0.1 # only here\n', missing)).toMatch(/^host: 10\.0\.0\.2/);
   });

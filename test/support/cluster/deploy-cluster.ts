@@ -6,6 +6,7 @@ import { findProgram } from '../../../src/apps/setup/find-program.ts';
 import { writeHostFiles } from '../../../src/apps/setup/host-files.ts';
 import { newAppKeys } from '../../../src/apps/setup/keys.ts';
 import type { ClientReply } from '../../../src/client/agent.ts';
+import type { NetworkOptions } from '../network.ts';
 import type { Running } from '../running.ts';
 import { type SampleOptions, writeSample } from '../sample.ts';
 import { AppHost, type Installation } from './app-host.ts';
@@ -49,8 +50,8 @@ export class DeployCluster extends Cluster<AppHost> {
   readonly #loads: Load[] = [];
 
   /** Creates the network. Call `stop` even if `start` fails. */
-  constructor(hosts = 3, storage: 'disk' | 'memory' = 'disk') {
-    super(hosts, { names: 'web', storage });
+  constructor(hosts = 3, storage: 'disk' | 'memory' = 'disk', network: NetworkOptions = {}) {
+    super(hosts, { names: 'web', storage, network });
   }
 
   protected override newHost(number: number, name: string): AppHost {

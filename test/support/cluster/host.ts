@@ -6,6 +6,7 @@ import { basename, join } from 'node:path';
 import { stringify } from 'yaml';
 import type { Overview } from '../../../src/agent/overview/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
+import { joinAddr } from '../../../src/base/address.ts';
 import { type AgentClient, agentClient, errorOf } from '../../../src/client/agent.ts';
 import { type TreeClient, treeClient } from '../../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../../src/native/load.ts';
@@ -68,7 +69,7 @@ export class Host {
     const stem = createHash('sha256').update(name.replace(/\d+$/, '')).digest('hex');
     this.id = stem.slice(0, 28) + String(number).padStart(4, '0');
     this.ip = cluster.network.ipOf(number);
-    this.addr = `${this.ip}:${agentPort}`;
+    this.addr = joinAddr(this.ip, agentPort);
     this.cgroupName = `${basename(cluster.dir)}-${name}.slice`;
     this.api = agentClient(`http://${this.addr}`, cluster.token);
     this.tree = treeClient(this.path('run/tree.sock'));
@@ -115,7 +116,7 @@ export class Host {
 
   /** The agent that all others join. */
   protected get seed(): string {
-    return `${this.cluster.network.ipOf(1)}:${agentPort}`;
+    return joinAddr(this.cluster.network.ipOf(1), agentPort);
   }
 
   protected agentCommand(): readonly string[] {

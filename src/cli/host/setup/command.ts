@@ -11,7 +11,10 @@ export function setupCommand(): Command {
     .description('Form a cluster or add hosts to it, and prepare them for apps: the named hosts, or else this one')
     .argument('[host...]', 'USER@HOST, ssh://USER@HOST:PORT or a name from ~/.ssh/config; USER is root or may use sudo')
     .option('--join <host>', 'join the cluster of this host: HOST or HOST:PORT; asks for an invitation')
-    .option('--address <ip>', 'address at which the other hosts reach this one, if it has several')
+    .option(
+      '--address <ip>',
+      'address at which the other hosts reach this one, if it has several or is behind a 1:1 NAT',
+    )
     .option('--pool-device <device>', 'format this empty device for the volumes, instead of creating a pool file')
     .option('--pool', 'undo --no-pool')
     .option('--no-pool', 'keep volumes in plain folders, without snapshots and copies');

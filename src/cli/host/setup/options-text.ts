@@ -1,6 +1,7 @@
 import { type Document, isMap, isScalar, parseDocument, YAMLMap } from 'yaml';
 
-export type OptionValue = string | readonly string[];
+/** Null removes the option. */
+export type OptionValue = string | readonly string[] | null;
 
 /**
  * The text of verwalter.yaml with these options. Keeps all other lines and comments. The text must be a valid options
@@ -16,7 +17,8 @@ export function withOptions(text: string, options: Readonly<Record<string, Optio
   for (const [name, value] of entries) {
     const node = document.createNode(value);
     const pair = map.items.find(({ key }) => isScalar(key) && String(key.value).replaceAll('_', '-') === name);
-    if (pair === undefined) map.add(document.createPair(name, node));
+    if (value === null) map.items = map.items.filter((each) => each !== pair);
+    else if (pair === undefined) map.add(document.createPair(name, node));
     else pair.value = node;
   }
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });

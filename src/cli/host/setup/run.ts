@@ -8,7 +8,6 @@ import { memberInvitation } from '../../../agent/invitations/text.ts';
 import type { Welcome } from '../../../agent/invitations/welcome.ts';
 import { type Choices, choicesIn, readChoices } from '../../../apps/setup/choices.ts';
 import { readHostSettings } from '../../../apps/setup/host-files.ts';
-import { isLoopback } from '../../../base/address.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { type AgentClient, accepted, agentClient } from '../../../client/agent.ts';
@@ -20,14 +19,17 @@ import { candidates, isWildcard } from './addresses.ts';
 import { type AgentConfig, localAddr, readAgentConfig } from './agent-config.ts';
 import type { PeerOffer } from './app-keys.ts';
 import { mergeChoices, setDomain, setUpApps } from './apps.ts';
-import { askAddress, askInvitation } from './ask.ts';
+import { askInvitation } from './ask.ts';
+import { callBackProblem, type Joined, joinedBy } from './join-path.ts';
 import { type ClusterState, nextSteps, portsText } from './next-steps.ts';
 import { withOptions } from './options-text.ts';
+import { checkedAddress, findPlacement } from './own-place.ts';
+import { type Placement, placementText } from './placement.ts';
 import { checkPoolChoices, type PoolChoices } from './pool.ts';
-import { type Reached, reach, requestWelcome } from './reach.ts';
+import { reach, requestWelcome } from './reach.ts';
 import { ensureAdminToken, existingKeys, letAgentRead, newKey, writeKeys } from './secrets.ts';
 import { agentOwner, ensureService, isCurrent, restart } from './service.ts';
-import { configuredAddress, missingOptions } from './wanted-options.ts';
+import { configuredPlacement, missingOptions } from './wanted-options.ts';
 import { writtenOptions } from './written-options.ts';
 
 export interface SetupOptions extends Partial<Choices>, PoolChoices {
@@ -42,11 +44,11 @@ const say = (line: string): void => void process.stderr.write(`${line}\n`);
  * Creates a cluster or joins one. Each step checks the current state, so a second run completes an interrupted one. All
  * possible checks run before anything is written.
  */
-export async function runSetup({ address, join: host, domain, ...rest }: SetupOptions): Promise<number> {
+export async function runSetup({ address: addressText, join: host, domain, ...rest }: SetupOptions): Promise<number> {
   if (process.getuid?.() !== 0) throw new Error('this needs root: run it with sudo');
   // The agent must be able to read the new folders, whatever umask root has.
   process.umask(0o022);
-  checkAddress(address);
+  const address = checkedAddress(addressText);
   checkPoolChoices(rest);
   const installed = ensureService();
   if (installed !== null) say(installed);
@@ -57,9 +59,10 @@ export async function runSetup({ address, join: host, domain, ...rest }: SetupOp
   const keyFile = config.options.clusterKeyFile ?? writtenOptions['cluster-key-file'];
   const keys = existingKeys(keyFile);
   const joined = host === undefined ? null : await joinCluster(host, config, keys, keyFile);
-  const chosen = address ?? configuredAddress(config) ?? joined?.ownIp ?? (await chooseAddress());
-  if (config.options.host !== chosen) say(`The address of this host in the cluster is ${chosen}.`);
-  const isNew = await write(config, keyFile, keys === null, chosen, joined?.welcome ?? null);
+  const placement = await findPlacement(address, configuredPlacement(config), joined?.path ?? null);
+  announce(placement, config, joined);
+  const chosen = placement.advertise ?? placement.host;
+  const isNew = await write(config, keyFile, keys === null, placement, joined?.welcome ?? null);
   const { options } = readAgentConfig();
   const agent = agentClient(`http://${localAddr(options)}`, secretFor(options));
   const state = await waitForCluster(agent, options, joined !== null);
@@ -73,6 +76,7 @@ export async function runSetup({ address, join: host, domain, ...rest }: SetupOp
     }),
     domain !== undefined && (await setDomain(agent, domain)),
   ];
+  if (joined !== null && placement.advertise !== null) await checkNat(joined, placement, options, keyFile);
   const place = isWildcard(chosen) ? (candidates(systemAddresses())[0]?.ip ?? chosen) : chosen;
   const outcome = {
     hasJoined: joined !== null,
@@ -113,25 +117,28 @@ function joiningAs({ hostname = shortHostname(), machineId = readMachineId().id 
   return { hostname, machineId, date: Date.now() };
 }
 
-function checkAddress(address: string | undefined): void {
-  if (address === undefined || isWildcard(address)) return;
-  const own = systemAddresses().map(({ ip }) => ip);
-  if (own.includes(address) && !isLoopback(address)) return;
-  const usable = candidates(systemAddresses()).map(({ ip }) => ip);
-  throw new Error(`--address ${address}: other hosts cannot reach this one there. Its addresses: ${usable.join(', ')}`);
-}
-
-async function chooseAddress(): Promise<string> {
-  const all = candidates(systemAddresses());
-  const [only] = all;
-  if (only === undefined) {
-    throw new Error('this host has no address in a network. Connect it, then run the same command again');
+function announce(placement: Placement, { options }: AgentConfig, joined: Joined | null): void {
+  const { host, advertise } = placement;
+  if (options.host === host && (options.advertise ?? null) === advertise) return;
+  say(placementText(placement, advertise === joined?.path.seenAs));
+  if (joined?.isInside && advertise === null) {
+    say(
+      `${joined.path.name} is behind a NAT. If hosts outside it must reach this one, run: stellwerk setup --address OUTSIDE_IP`,
+    );
   }
-  return all.length > 1 ? askAddress(all) : only.ip;
 }
 
-interface Joined extends Pick<Reached, 'ownIp'> {
-  readonly welcome: Welcome;
+async function checkNat(
+  joined: Joined,
+  { host, advertise }: Placement,
+  options: AgentConfig['options'],
+  keyFile: string,
+): Promise<void> {
+  const problem = await callBackProblem(joined, joiningAs(options).machineId, options.peerTls, readKeys(keyFile));
+  if (problem === null) return;
+  throw new Error(
+    `this host has joined, but ${joined.path.name} cannot connect to it: ${problem}\nThe NAT must forward all of ${advertise} to ${host}, and the firewalls must allow ${portsText(options.port)}. Then run the same command again; it needs no invitation any more`,
+  );
 }
 
 /** Gets the cluster key. A host that has it already needs no invitation. */
@@ -141,14 +148,14 @@ async function joinCluster(
   keys: readonly Buffer[] | null,
   keyFile: string,
 ): Promise<Joined> {
-  const { addr, ownIp } = await reach(host);
+  const reached = await reach(host);
   if (readMachineId().random && options.machineId === undefined) {
     throw new Error('/etc/machine-id is missing or empty, so this host has no identity: run systemd-machine-id-setup');
   }
   const [key] = keys ?? [];
   const invitation = key === undefined ? await askInvitation() : memberInvitation(key);
-  const reply = await requestWelcome(addr, invitation, joiningAs(options));
-  if (reply.kind === 'welcome') return { ownIp, welcome: reply.welcome };
+  const reply = await requestWelcome(reached.addr, invitation, joiningAs(options));
+  if (reply.kind === 'welcome') return joinedBy(reached, reply.welcome);
   if (key !== undefined && reply.status === 403) {
     throw new Error(
       `this host is already in another cluster than ${host}. To move it, put its key aside and run the same command again: mv ${keyFile} ${keyFile}.old`,
@@ -162,13 +169,13 @@ async function write(
   config: AgentConfig,
   keyFile: string,
   needsKey: boolean,
-  address: string,
+  { host: address, advertise }: Placement,
   welcome: Welcome | null,
 ): Promise<boolean> {
   const { options, file } = config;
   const group = agentOwner().gid;
   const tokenFile = options.tokenFile ?? writtenOptions['token-file'];
-  const missing = missingOptions(config, { address, welcome });
+  const missing = missingOptions(config, { address, advertise, welcome });
   for (const folder of new Set([keyFile, tokenFile, file].map((each) => dirname(each)))) {
     mkdirSync(folder, { recursive: true, mode: 0o755 });
   }

@@ -4,11 +4,14 @@ import { isLoopback } from '../../../base/address.ts';
 import type { JoinTarget } from '../../../cluster/discovery.ts';
 import type { AgentConfig } from './agent-config.ts';
 import type { OptionValue } from './options-text.ts';
+import type { Placement } from './placement.ts';
 import { writtenOptions } from './written-options.ts';
 
 export interface Wanted {
-  /** The address of this host in the cluster. */
+  /** The address on which the agent listens. */
   readonly address: string;
+  /** The outside address of a NAT. Default: there is none. */
+  readonly advertise?: string | null;
   /** Null: a new cluster. */
   readonly welcome: Pick<Welcome, 'options' | 'join'> | null;
 }
@@ -19,7 +22,7 @@ export interface Wanted {
  */
 export function missingOptions(
   { options, sourceOf }: Pick<AgentConfig, 'options' | 'sourceOf'>,
-  { address, welcome }: Wanted,
+  { address, advertise = null, welcome }: Wanted,
 ): Readonly<Record<string, OptionValue>> {
   const missing: Record<string, OptionValue> = {};
   const want = (name: string, value: OptionValue): void => {
@@ -31,6 +34,7 @@ export function missingOptions(
     missing[name] = value;
   };
   if (options.host !== address) want('host', address);
+  if ((options.advertise ?? null) !== advertise) want('advertise', advertise);
   for (const [name, value] of Object.entries(welcome?.options ?? {})) {
     const attribute = (commonOptions as Readonly<Record<string, keyof typeof options | undefined>>)[name];
     if (attribute !== undefined && String(options[attribute]) !== String(value)) want(name, String(value));
@@ -44,8 +48,9 @@ export function missingOptions(
 }
 
 /** The address that is configured, if other hosts can reach it. */
-export function configuredAddress({ options }: Pick<AgentConfig, 'options'>): string | null {
-  return options.host === 'localhost' || isLoopback(options.host) ? null : options.host;
+export function configuredPlacement({ options }: Pick<AgentConfig, 'options'>): Placement | null {
+  const { host, advertise = null } = options;
+  return host === 'localhost' || isLoopback(host) ? null : { host, advertise };
 }
 
 function attributeOf(name: string): string {
