@@ -1,9 +1,12 @@
 // Where the time of `npm test` goes: a reporter for Vitest that records each test file, and the summary of the records.
 import { appendFileSync } from 'node:fs';
 import { relative } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { root } from './run.mjs';
 
 const slowestCount = 20;
+/** CI systems keep only the end of a long output, so the summary repeats the beginning of each file's first failure. */
+const failureLines = 12;
 
 /** Appends one line of JSON for each file to STELLWERK_TIMES. */
 // biome-ignore lint/style/noDefaultExport: Vitest loads the default export.
@@ -23,9 +26,24 @@ export default class TestTimes {
       startMs: this.#starts.get(module.id) ?? endMs,
       endMs,
       failed: module.state() === 'failed',
+      failure: firstFailure(module),
     };
     appendFileSync(process.env.STELLWERK_TIMES, `${JSON.stringify(record)}\n`);
   }
+}
+
+function firstFailure(module) {
+  const [test] = module.children.allTests('failed');
+  const [error] = test?.result().errors ?? [module, ...module.children.allSuites()].flatMap((each) => each.errors());
+  if (error === undefined) return [];
+  const place = error.stacks?.find(({ file }) => file === module.moduleId);
+  const lines = stripVTControlCharacters(`${error.message}\n${error.diff ?? ''}`)
+    .split('\n')
+    .filter(Boolean);
+  return [
+    `${test?.name ?? 'outside of a test'}${place ? ` (line ${place.line})` : ''}`,
+    ...lines.slice(0, failureLines).map((line) => `  ${line.slice(0, 300)}`),
+  ];
 }
 
 /** @param {string} text The lines that the reporter wrote. */
@@ -47,7 +65,9 @@ export function timesSummary(text) {
     ),
     section(
       'Failed files',
-      records.filter(({ failed }) => failed).map(({ file }) => `  ${file}`),
+      records
+        .filter(({ failed }) => failed)
+        .flatMap(({ file, failure = [] }) => [`  ${file}`, ...failure.map((line) => `    ${line}`)]),
     ),
   ].join('');
 }
