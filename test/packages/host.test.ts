@@ -35,9 +35,12 @@ describe.skipIf(skipped(reason === null, 'an installed host', reason ?? ''))('an
     const traces = 'find /etc/lithos /run/lithos /var/log/lithos -name "*doctor*" ! -name doctor.lock';
 
     it('runs a container through the tree, also twice at once, and leaves nothing behind', async () => {
+      const kills = await on('grep oom_kill /proc/vmstat');
       const output = await on('umask 077; stellwerk doctor > /tmp/other & stellwerk doctor; wait $!');
       expect(output).toMatch(/^yes +vagga .*\nyes +container .*\nyes +connection .*\nyes +memoryLimit .*64 MiB/m);
       expect(await on(traces)).toBe('');
+      // The alert oom-kills would follow.
+      expect(await on('grep oom_kill /proc/vmstat')).toBe(kills);
     });
 
     it('cleans up when it is interrupted, and after a run that was killed', async () => {

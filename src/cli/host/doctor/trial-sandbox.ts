@@ -9,6 +9,7 @@ import { makeHostImage } from '../../../lithos/instance/host-image.ts';
 export const trialSandbox = 'stellwerk-doctor';
 export const trialInstance = `${trialSandbox}/trial.0`;
 export const trialLimitMiB = 64;
+export const trialUseMiB = 16;
 
 const nobody = 65_534;
 
@@ -22,7 +23,8 @@ const server = http.createServer((asked, reply) => {
     const call = http.get(door, { timeout: 4000 }, (answer) => answer.pipe(reply));
     call.on('timeout', () => call.destroy(new Error('no answer'))).on('error', (error) => reply.end(error.message));
   } else if (asked.url === '/grow') {
-    reply.end(Buffer.alloc(${2 * trialLimitMiB} << 20, 1).length + ' bytes');
+    globalThis.kept = Buffer.alloc(${trialUseMiB} << 20, 1);
+    reply.end();
   } else reply.end(fs.readFileSync('/data/word'));
 });
 server.listen(Number(port), host, () => fs.writeFileSync('/data/port', String(server.address().port)));

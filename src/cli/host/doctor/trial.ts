@@ -20,6 +20,7 @@ import {
   trialInstance,
   trialLimitMiB,
   trialSandbox,
+  trialUseMiB,
   trialVolume,
   writeTrial,
 } from './trial-sandbox.ts';
@@ -67,16 +68,22 @@ async function steps(master: MasterConfig, tree: TreeClient, stop: AbortSignal):
   if (direct !== word) return [started, noConnection(`this host cannot connect to a container (${direct})`)];
   const connection =
     door === null ? working('connection', 'from this host to a container') : doorFinding(await ask('/door'), word);
-  const hasGrown = / bytes$/.test(await ask('/grow', stepMs));
-  // Such a tree starts containers without limits by its administrator's choice, so apps work.
-  if (hasGrown) return [started, connection, noMemoryLimit(master, false)];
-  const end = await waitFor(
-    'it does not end at its memory limit',
-    async () => (await find(tree))?.lastEnd ?? null,
-    stop,
+  await ask('/grow', stepMs);
+  // A tree without limits starts containers only by its administrator's choice, so apps work.
+  if (!isLimited((await find(tree))?.cgroup ?? null)) return [started, connection, noMemoryLimit(master, false)];
+  const detail = `the kernel counts the memory of a container against its limit of ${trialLimitMiB} MiB`;
+  return [started, connection, working('memoryLimit', detail)];
+}
+
+/** The container stays below its limit, because an OOM kill would raise an alert on this host. */
+function isLimited(cgroup: string | null): boolean {
+  if (cgroup === null) return false;
+  const mebibytes = (v2: string, v1: string): number =>
+    Number(readIfThere(join(cgroup, v2)) ?? readIfThere(join(cgroup, v1))) / 2 ** 20;
+  return (
+    mebibytes('memory.max', 'memory.limit_in_bytes') === trialLimitMiB &&
+    mebibytes('memory.current', 'memory.usage_in_bytes') >= trialUseMiB
   );
-  if (!end.oomKilled) throw new Error(`it has ended with ${end.signal ?? end.exitCode}, but not at its memory limit`);
-  return [started, connection, working('memoryLimit', `the kernel has stopped a container at ${trialLimitMiB} MiB`)];
 }
 
 /** The status of the container once it accepts connections or has ended. */
