@@ -53,6 +53,7 @@ test('setup.json keeps unknown keys, and an invalid value is not replaced', () =
     acme: 'off',
     acmeRoots: '',
     imageMode: true,
+    tunnel: true,
     publishPorts: [],
     sshUser: 'deploy',
   };

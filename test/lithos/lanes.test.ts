@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { halfAddresses, repeatSource } from '../../src/lithos/doors/api.ts';
 import { laneRules } from '../../src/lithos/doors/lanes.ts';
 import { type Lease, noRun } from '../../src/lithos/doors/lease.ts';
+import { hostWays } from '../../src/lithos/doors/tunnel-rules.ts';
 import type { Rule } from '../../src/lithos/netlink/nft-terms.ts';
 
 const door = { port: 20_000, sandbox: 'app@shop', name: 'web', remote: {} };
@@ -15,7 +16,10 @@ function lease(index: number, isOpen = true): Lease {
 function rulesOf(leases: readonly Lease[], weights: readonly number[] = []) {
   const local = leases.filter(({ isOpen }) => isOpen).map(({ address }) => ({ address, port: 80, weight: 1 }));
   const remote = weights.map((weight, index) => ({ address: `192.0.2.${index}`, port: door.port, weight }));
-  return laneRules({ door, leases, local, remote }, '192.0.2.9');
+  return laneRules(
+    { door, leases, local, remote },
+    hostWays({ version: '', address: '192.0.2.9', hosts: [], doors: [] }),
+  );
 }
 
 function targetsAt(address: string, rules: readonly Rule[]): readonly string[] {

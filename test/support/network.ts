@@ -133,6 +133,14 @@ export class Network {
     run(`tc -n ${this.namespaceOf(host)} qdisc replace dev ${this.#device} ${shape}`.split(' '));
   }
 
+  /** The switch then drops larger frames for the host without an error, as the network of a provider may. */
+  setMtu(host: number, mtu: number): void {
+    this.ip(host, `link set ${this.#device} mtu ${mtu}`);
+    ip(this.#name, `link set host${host} mtu ${mtu}`);
+    // Otherwise the others pass their segments on in large bundles, which no link checks.
+    for (const each of this.#hosts) this.ip(each, `link set ${this.#device} gso_max_segs 1`);
+  }
+
   /** Packets of a disconnected host are lost without an error, also those of this process. */
   connect(host: number, isConnected: boolean): void {
     ip(this.#name, `link set host${host} ${isConnected ? 'master lan' : 'nomaster'}`);

@@ -42,10 +42,13 @@ const packages = {
   'ssh-keygen': 'openssh-client',
   sshd: 'openssh-server',
   'systemd-analyze': 'systemd',
+  tcpdump: 'tcpdump',
   umoci: 'umoci',
   unshare: 'util-linux',
   vde_plug: 'vdeplug',
+  wg: 'wireguard-tools',
   wirefilter: 'vde-wirefilter',
+  'wireguard-go': 'wireguard-go',
 } as const;
 
 export type Program = keyof typeof packages;

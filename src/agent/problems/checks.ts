@@ -13,6 +13,7 @@ import { spaceFindings } from './space.ts';
 import { storageFindings } from './storage.ts';
 import { syncFindings } from './sync.ts';
 import { treeFindings } from './tree.ts';
+import { tunnelFindings } from './tunnels.ts';
 
 // To add a kind of problem, write a function from facts to findings with a test, and list it here and in
 // docs/verwalter-api.md.
@@ -30,6 +31,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   alertFindings,
   syncFindings,
   appFindings,
+  tunnelFindings,
   missingImageFindings,
   backupFindings,
   datacenterFindings,

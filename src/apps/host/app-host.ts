@@ -21,6 +21,7 @@ import { imageFacts, keepLists } from './images.ts';
 import type { KeepFileWriter } from './keep-files.ts';
 import { publishingFacts, readinessChanges, withPorts } from './port-facts.ts';
 import { probe } from './probe.ts';
+import { tunnelFacts } from './tunnel.ts';
 import { HostVolumes } from './volumes.ts';
 
 export interface AppHostOptions {
@@ -97,7 +98,7 @@ export class AppHost {
       withPorts(containerFacts(this.#locals, status, this.#checker, renderErrors, nowMs), this.#locals, status);
     const untold = instances && (await this.#tellReadiness(instances, status).catch((error: Error) => error.message));
     this.problems = [
-      ...[status && problem, failure, untold],
+      ...[status && problem, failure, untold, status?.tunnel?.problem],
       ...(volumes?.problems ?? []),
       ...(status?.publishing?.problems ?? []),
     ].filter((text) => typeof text === 'string');
@@ -113,6 +114,7 @@ export class AppHost {
       level: status === null || status.kills !== undefined ? 2 : undefined,
       strict: this.#isStrict || undefined,
       publishing: publishingFacts(status, settings.router),
+      tunnel: settings.tunnel && tunnelFacts(hasDoors ? this.table : null, status?.tunnel),
       problem,
       applied: this.#applied,
       instances: instances === null || lacksVolumes ? undefined : instances,
@@ -205,7 +207,8 @@ export class AppHost {
   }
 
   #pauseMs(state: AppsState | null, { applied, instances }: AppFacts, nowMs: number): number {
-    if (state === null || appsOf(state).length === 0) return pauses.idle;
+    const isSwitching = Object.values(state?.hosts ?? {}).some(({ tunnel }) => tunnel && (!tunnel.key || tunnel.mark));
+    if (state === null || appsOf(state).length === 0) return isSwitching ? pauses.running : pauses.idle;
     const isChanging = this.#locals.some(
       ({ app, name, instance }) => instance.stopping || instance.kind || !instances?.[`${app.name}/${name}`]?.ready,
     );

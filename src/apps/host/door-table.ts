@@ -4,6 +4,8 @@ import type { Door, DoorTable } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, appsOf, containerName, type InstanceState } from '../model/state.ts';
 import { namedProcesses, publications } from './name-table.ts';
+import { tunnelTable } from './tunnel.ts';
+import { isClosed, wayTo } from './ways.ts';
 
 /** Only the agent of a lost host may have ended. Requests that are under way there get this long. */
 const resetAfterMs = 1_500;
@@ -15,9 +17,8 @@ export function doorTable(
   dead: ReadonlyMap<string, number>,
   nowMs: number,
 ): DoorTable {
-  const others = new Map(
-    Object.entries(state.hosts).filter(([name, { address }]) => name !== hostname && isIPv4(address)),
-  );
+  const otherNames = Object.keys(state.hosts).filter((name) => name !== hostname);
+  const others = new Map(otherNames.map((name) => [name, wayTo(state, hostname, name)]));
   function remote(instances: readonly InstanceState[]): Door['remote'] {
     const counts: Record<string, number> = {};
     for (const { host } of instances) {
@@ -59,17 +60,35 @@ export function doorTable(
   });
   const used = new Set([...doors, ...names.flatMap(({ ports }) => ports)].flatMap((each) => Object.keys(each.remote)));
   const own = state.hosts[hostname]?.address ?? '';
+  const tunnel = tunnelTable(state, hostname);
+  const addresses = otherNames.map((name) => ({ name, ...addressesOf(state, hostname, name) }));
+  const closed = addresses.flatMap((each) => each.closed);
   const table = {
     ...(isIPv4(own) ? { address: own } : {}),
-    hosts: [...others.values()].map(({ address }) => address),
-    lost: [...others].flatMap(([name, { address }]) =>
-      nowMs - (dead.get(name) ?? nowMs) >= resetAfterMs && !used.has(address) ? [address] : [],
-    ),
+    hosts: addresses.flatMap(({ open }) => open),
+    ...(closed.length > 0 && { closed }),
+    ...(tunnel && { tunnel }),
+    lost: addresses.flatMap(({ name, open, closed }) => {
+      const isLost = nowMs - (dead.get(name) ?? nowMs) >= resetAfterMs && !open.some((each) => used.has(each));
+      return isLost ? [...open, ...closed] : [];
+    }),
     doors,
     names,
     published: state.hosts[hostname]?.router === undefined ? [] : publications(apps),
   };
   return { version: hashText(JSON.stringify(table)), ...table };
+}
+
+/** The addresses of another host from which this one accepts new connections, and those from which it does not. */
+function addressesOf(
+  { hosts }: AppsState,
+  hostname: string,
+  name: string,
+): Record<'open' | 'closed', readonly string[]> {
+  const [own, other] = [hosts[hostname], hosts[name]!];
+  const plain = isIPv4(other.address) ? [other.address] : [];
+  const inTunnel = own?.tunnel && other.tunnel ? [other.tunnel.address] : [];
+  return isClosed(own, other) ? { open: inTunnel, closed: plain } : { open: [...plain, ...inTunnel], closed: [] };
 }
 
 function serving(

@@ -31,6 +31,8 @@ export interface AppFacts {
   readonly strict?: true | undefined;
   /** The ports that apps may publish, and those in use. Absent without a router, or while the tree does not answer. */
   readonly publishing?: Pick<PublishingStatus, 'allowed' | 'used'> | undefined;
+  /** Absent: it is set up without a tunnel. */
+  readonly tunnel?: TunnelFacts | undefined;
   /** Why it cannot start apps. */
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */
@@ -53,6 +55,13 @@ export interface AppFacts {
   readonly wiped: Table<number>;
   /** Sandboxes that are not apps. */
   readonly sandboxes: Table<true>;
+}
+
+export interface TunnelFacts {
+  /** The public key. Absent while the tree has no tunnel. */
+  readonly key?: string | undefined;
+  /** Its address in the tunnel, if it has had a handshake with all living hosts that have one. */
+  readonly ready?: string | undefined;
 }
 
 export interface KeeperFacts {

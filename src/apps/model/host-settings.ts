@@ -12,6 +12,8 @@ export interface HostSettings {
   readonly secrets_key: string;
   /** Absent: this host has no router. */
   readonly router?: RouterSettings;
+  /** Its connections to other hosts use WireGuard. */
+  readonly tunnel?: true;
   readonly acme?: { readonly url?: string; readonly roots?: string };
 }
 

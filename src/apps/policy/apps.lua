@@ -11,6 +11,7 @@ local replace = require 'stellwerk/apps/replace'
 local roles = require 'stellwerk/apps/roles'
 local rounds = require 'stellwerk/apps/round'
 local transfer = require 'stellwerk/apps/transfer'
+local tunnels = require 'stellwerk/apps/tunnels'
 local update = require 'stellwerk/apps/update'
 local volumes = require 'stellwerk/apps/volumes'
 local apps = {}
@@ -37,6 +38,7 @@ function apps.schedule(input)
   end
   domains.settle(round)
   doors.assign(round)
+  tunnels.step(round)
   return { schedule = roles.schedule(round), actions = answers }
 end
 

@@ -16,6 +16,7 @@ export type Choices = {
   /** Certificates in PEM. Empty: the usual roots. */
   readonly acmeRoots: string;
   readonly sshUser: string;
+  readonly tunnel: boolean;
   readonly imageMode: boolean;
   /** Ports and ranges such as `1024-19999`. */
   readonly publishPorts: readonly string[];
@@ -31,6 +32,7 @@ export const isChoice: Readonly<Record<keyof Choices, (value: unknown) => boolea
     value === 'off' || (typeof value === 'string' && value.startsWith('https://') && URL.canParse(value)),
   acmeRoots: (value) => typeof value === 'string',
   sshUser: (value) => typeof value === 'string' && /^[a-z][a-z0-9_-]{0,30}$/.test(value),
+  tunnel: (value) => typeof value === 'boolean',
   imageMode: (value) => typeof value === 'boolean',
   publishPorts: (value) => Array.isArray(value) && value.every(isPortRange),
 };

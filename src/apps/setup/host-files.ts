@@ -22,7 +22,7 @@ export interface HostFolders {
   readonly dataDir: string;
 }
 
-export interface HostSetup extends HostFolders, Pick<HostSettings, 'router' | 'acme'> {
+export interface HostSetup extends HostFolders, Pick<HostSettings, 'router' | 'tunnel' | 'acme'> {
   readonly keys: AppKeys;
   readonly agent: Owner;
   /** For a new sandbox. */
@@ -51,7 +51,7 @@ export function masterOf(file: string): MasterConfig {
  * to the sandbox pattern and the share configs.
  */
 export function writeHostFiles(setup: HostSetup): boolean {
-  const { configDir, syncDir, dataDir, keys, agent, router, acme, grants = usualGrants, given = {} } = setup;
+  const { configDir, syncDir, dataDir, keys, agent, router, tunnel, acme, grants = usualGrants, given = {} } = setup;
   const master = masterOf(setup.lithosMaster);
   const [secretsKeyFile, deployKeyFile] = [keyFileOf(configDir, 'secrets'), keyFileOf(configDir, 'deploy')];
   const deployKey = publicLineOf(keys.deploy, deployKeyFile);
@@ -61,6 +61,7 @@ export function writeHostFiles(setup: HostSetup): boolean {
     state: join(dataDir, 'state'),
     secrets_key: publicLineOf(keys.secrets, secretsKeyFile),
     ...(router && { router }),
+    ...(tunnel && { tunnel }),
     ...(acme && { acme }),
   };
   const { images, volumes, state } = settings;

@@ -1,5 +1,6 @@
 // What the agent and the tree tell each other about doors.
 import type { NumberRange } from '../../config/ids.ts';
+import type { TunnelTable } from '../tunnel/api.ts';
 
 /** Apps and the router connect to this address. Connections go to all ready instances of the cluster in turn. */
 export const doorAddress = '10.82.0.1';
@@ -33,9 +34,12 @@ export interface DoorTable {
   readonly version: string;
   /** The address by which the other hosts know this one. Absent: the routes decide. */
   readonly address?: string;
-  /** Addresses of the other hosts. Only these may connect to doors. */
+  /** Addresses of the other hosts, also those within the tunnel. Only these may connect to doors. */
   readonly hosts: readonly string[];
-  /** Those of `hosts` that are down. Connections that doors have led there are aborted. */
+  /** Their further addresses. These keep their open connections, but get no new ones. */
+  readonly closed?: readonly string[];
+  readonly tunnel?: TunnelTable;
+  /** Those of `hosts` and `closed` that are down. Connections that doors have led there are aborted. */
   readonly lost?: readonly string[];
   readonly doors: readonly Door[];
   /** Version 0.2.0 neither sends nor reads this and `published`. */

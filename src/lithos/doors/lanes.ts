@@ -7,6 +7,7 @@ import type { Lease } from './lease.ts';
 import { gatewayNetwork, routerNetwork } from './networks.ts';
 import type { Target } from './routes.ts';
 import { accept, asked, askedPort, destination, inTurn, source, tcp } from './rules.ts';
+import { asThisHost, type HostWay } from './tunnel-rules.ts';
 
 /** What is behind one door. */
 export interface Behind {
@@ -120,8 +121,7 @@ export interface LaneRules {
   readonly sources: readonly Rule[];
 }
 
-/** `own` is the address of this host. */
-export function laneRules(behind: Behind, own: string | undefined): LaneRules {
+export function laneRules(behind: Behind, ways: readonly HostWay[]): LaneRules {
   const lanes = [...halves(behind), ...stickyLanes(behind)];
   // The request that is repeated may have ended the other instance, whose lane now leads to the last one.
   const isLast = countOf([...behind.local, ...behind.remote]) === 1 && behind.leases.some(hasFailed);
@@ -140,8 +140,7 @@ export function laneRules(behind: Behind, own: string | undefined): LaneRules {
     ],
     sources: lanes.flatMap(({ address, ports }): readonly Rule[] => {
       if (ports === undefined) return [];
-      const match = [asked(address), tcp, askedPort(behind.door.port), destination('@hosts')];
-      return [[...match, own === undefined ? { kind: 'masquerade', ports } : { kind: 'snat', address: own, ports }]];
+      return ways.map((way) => [asked(address), tcp, askedPort(behind.door.port), ...asThisHost(way, ports)]);
     }),
   };
 }

@@ -1,10 +1,13 @@
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { joinAddr } from '../../base/address.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
 import type { Instance } from '../supervise/state.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import type { TunnelStatus } from '../tunnel/api.ts';
+import { hostTunnel } from '../tunnel/tunnel.ts';
 import {
   type CheckVerdicts,
   type DoorsStatus,
@@ -15,6 +18,7 @@ import {
 } from './api.ts';
 import { isServing, type Lease, portsOf } from './lease.ts';
 import { leaseTable } from './lease-table.ts';
+import { fitContainer } from './mtu.ts';
 import { type PacketFilter, packetFilter } from './packet-filter.ts';
 import { drainLookMs, programWatch } from './programs.ts';
 import type { Run } from './run.ts';
@@ -22,6 +26,7 @@ import { readSavedDoors } from './saved.ts';
 
 export interface DoorNetworkOptions {
   readonly runtimeDir: string;
+  readonly tunnelKeyFile: string;
   readonly log: Pick<TreeLog, 'warn' | 'error'>;
   readonly nowMs: () => number;
   /** The instance has no connections left, or its time to drain is over. */
@@ -43,7 +48,11 @@ export interface DoorNetwork extends Pick<PacketFilter, 'allow' | 'namesOf'> {
   putReadiness(verdicts: CheckVerdicts): void;
   addressOf(name: string): string | null;
   statusOf(name: string): { readonly network?: InstanceNetwork };
-  status(): { readonly doors?: DoorsStatus; readonly publishing?: PublishingStatus };
+  status(): {
+    readonly doors?: DoorsStatus;
+    readonly publishing?: PublishingStatus;
+    readonly tunnel?: TunnelStatus | undefined;
+  };
   /** Undoes the changes to the host. Call when all containers have exited. */
   remove(): void;
   close(): void;
@@ -55,11 +64,17 @@ const idleLookMs = 1_000;
 /** For each instance, in the status. */
 const mostListed = 20;
 
-export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOptions): DoorNetwork {
+export function doorNetwork({ runtimeDir, tunnelKeyFile, log, nowMs, drained }: DoorNetworkOptions): DoorNetwork {
   const file = join(runtimeDir, 'doors.json');
   const saved = readSavedDoors(file, (line) => log.warn(line));
   const leases = leaseTable(saved, () => filter.invalidate());
-  const filter = packetFilter({ file, saved, leases, log });
+  const tunnel = hostTunnel({
+    keyFile: tunnelKeyFile,
+    configFile: join(runtimeDir, 'tunnel.conf'),
+    mayExist: saved.table?.tunnel !== undefined,
+    warn: (message) => log.warn(`tunnel: ${message}`),
+  });
+  const filter = packetFilter({ file, saved, tunnel, leases, log });
   const programs = programWatch({ leases, nowMs, exited: settle, drained });
   let isEnabled = saved.leases.length > 0;
   let checkedAtMs = performance.now();
@@ -85,9 +100,20 @@ export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOpti
     settle();
   }
 
+  function fitLinks(): void {
+    const sizes = filter.sizes();
+    for (const { name, link, pid } of leases.all()) {
+      const run = programs.get(name);
+      if (run === undefined || pid === null || isDeepStrictEqual(run.sizes, sizes)) continue;
+      run.sizes = sizes;
+      attempt(() => fitContainer(link, pid, sizes));
+    }
+  }
+
   function settle(): void {
     if (!isEnabled) return;
     filter.write();
+    fitLinks();
     const atMs = Math.min(inspectAtMs, ...programs.all().map(({ lookAtMs }) => lookAtMs));
     clearTimeout(timer);
     timer = setTimeout(tick, Math.max(1, Math.ceil(atMs - performance.now())));
@@ -158,7 +184,8 @@ export function doorNetwork({ runtimeDir, log, nowMs, drained }: DoorNetworkOpti
       if (lease === undefined) return {};
       return { network: instanceNetwork(lease, programs.get(name), filter.refusedOf(lease.address)) };
     },
-    status: () => (isEnabled ? { doors: filter.status(), publishing: filter.publishing() } : {}),
+    status: () =>
+      isEnabled ? { doors: filter.status(), publishing: filter.publishing(), tunnel: tunnel.status() } : {},
     remove: () => attempt(filter.remove),
     close() {
       isEnabled = false;

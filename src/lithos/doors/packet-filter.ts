@@ -4,10 +4,12 @@ import { readIfThere } from '../instance/state-dirs.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
 import type { Netlink } from '../netlink/socket.ts';
+import type { Tunnel } from '../tunnel/tunnel.ts';
 import type { DoorsStatus, DoorTable, PublishingStatus } from './api.ts';
 import { enableForwarding, findUplinks, restoreForwarding } from './forwarding.ts';
 import { type HostNetwork, openHostNetwork } from './host-network.ts';
 import type { LeaseTable } from './lease-table.ts';
+import { measurePacketSizes, type PacketSizes, usualSizes } from './mtu.ts';
 import { type HostsEntry, hostsEntries, reachOf } from './names.ts';
 import { lastingPorts, type Sightings, sightingsAfter } from './ports.ts';
 import { allowedAfter, judgePublications, type LoadedPorts, type Publishing, publishablePorts } from './publishing.ts';
@@ -21,6 +23,7 @@ export interface PacketFilterOptions {
   /** doors.json */
   readonly file: string;
   readonly saved: SavedDoors;
+  readonly tunnel: Tunnel;
   readonly leases: Pick<LeaseTable, 'all' | 'saved' | 'placeNames'>;
   readonly log: Pick<TreeLog, 'warn' | 'error'>;
 }
@@ -42,6 +45,7 @@ export interface PacketFilter {
   inspect(): void;
   /** The refused connections of a container at the last `inspect`, the most frequent first. */
   refusedOf(address: string): readonly Count[];
+  sizes(): PacketSizes;
   status(): DoorsStatus;
   publishing(): PublishingStatus;
   /** Undoes the changes to the host. */
@@ -49,7 +53,9 @@ export interface PacketFilter {
   close(): void;
 }
 
-export function packetFilter({ file, saved, leases, log }: PacketFilterOptions): PacketFilter {
+const measureEveryMs = 5_000;
+
+export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterOptions): PacketFilter {
   let { table, uplinks, allowed } = saved;
   let names: ReadonlyMap<string, readonly HostsEntry[]> = new Map();
   let sightings: Sightings = new Map();
@@ -62,6 +68,8 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
   let host: HostNetwork | null = null;
   let status: DoorsStatus = { version: null, problem: null };
   let isChanged = true;
+  let sizes = usualSizes;
+  let measureAtMs = 0;
   const watchStalled = stalledWatch((message) => log.warn(`door-network: ${message}`));
   const links = (): readonly string[] => leases.all().map(({ link }) => link);
 
@@ -91,11 +99,20 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
     }
   }
 
+  function followRoutes(): void {
+    if (performance.now() >= measureAtMs) {
+      measureAtMs = performance.now() + measureEveryMs;
+      sizes = measurePacketSizes(table);
+    }
+    tunnel.apply(table?.tunnel, sizes.tunnel);
+  }
+
   function write(): void {
     if (!isChanged) return;
     try {
       host ??= openHostNetwork();
       resolvers = currentResolvers();
+      followRoutes();
       uplinks = findUplinks(uplinks);
       publishing = currentPublishing(host);
       const all = leases.all();
@@ -130,6 +147,7 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
     setTable(next) {
       const gone = new Set(liveHosts(table));
       for (const each of liveHosts(next)) gone.delete(each);
+      if (!isDeepStrictEqual([table?.hosts, table?.tunnel], [next.hosts, next.tunnel])) measureAtMs = 0;
       table = next;
       return gone;
     },
@@ -142,6 +160,8 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
     abortConnections: (hosts, containers) => host?.abortConnections(hosts, containers),
     inspect() {
       if (host === null || status.problem !== null) return;
+      followRoutes();
+      tunnel.observe(table?.lost ?? []);
       const isCurrent = host.isCurrent();
       // Flows that began while the rules were missing are not translated.
       if (!isCurrent) udp = { ...udp, isApplied: false };
@@ -155,11 +175,13 @@ export function packetFilter({ file, saved, leases, log }: PacketFilterOptions):
       refused = groupBy(counts, ({ source }) => source);
     },
     refusedOf: (address) => refused.get(address) ?? [],
+    sizes: () => sizes,
     status: () => status,
     publishing: () => ({ allowed, used, problems: publishing.problems }),
     remove() {
       if (host === null) return;
       restoreForwarding(uplinks);
+      tunnel.apply(undefined, sizes.tunnel);
       host.remove();
       saveDoors(file, { ...leases.saved(), table, allowed, leases: [], uplinks: [] });
     },

@@ -2,6 +2,8 @@
 import { isIP, isIPv4 } from 'node:net';
 import { namePattern, sandboxNamePattern } from '../config/common.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import { type TunnelPeer, type TunnelTable, tunnelNetwork } from '../tunnel/api.ts';
+import { isTunnelKey } from '../tunnel/keys.ts';
 import {
   type CheckVerdicts,
   type Door,
@@ -113,14 +115,39 @@ function doorOf(value: unknown, index: number): Door {
   };
 }
 
+function tunnelAddressOf(value: unknown, key: string): string {
+  const holds = typeof value === 'string' && isIPv4(value) && contains(tunnelNetwork, value);
+  expect(holds, key, `an address in ${tunnelNetwork}`);
+  return value;
+}
+
+/** These values are written into the configuration of WireGuard. */
+function tunnelPeerOf(value: unknown, place: string): TunnelPeer {
+  const { address, endpoint, key } = fieldsOf(value, place);
+  const isEndpoint = typeof endpoint === 'string' && isIP(endpoint) !== 0 && !endpoint.includes('%');
+  expect(isEndpoint, `${place}.endpoint`, 'an IP address');
+  const peer = { address: tunnelAddressOf(address, `${place}.address`), endpoint };
+  if (key === undefined) return peer;
+  expect(typeof key === 'string' && isTunnelKey(key), `${place}.key`, 'a key of WireGuard');
+  return { ...peer, key };
+}
+
+function tunnelOf(value: unknown): TunnelTable {
+  const { address, peers } = fieldsOf(value, 'tunnel');
+  return { address: tunnelAddressOf(address, 'tunnel.address'), peers: listOf(peers, 'tunnel.peers', tunnelPeerOf) };
+}
+
 export function parseDoorTable(value: unknown): DoorTable {
-  const { version, address, hosts, lost = [], doors, names = [], published = [] } = fieldsOf(value, 'table');
+  const fields = fieldsOf(value, 'table');
+  const { version, address, hosts, closed, tunnel, lost = [], doors, names = [], published = [] } = fields;
   expect(typeof version === 'string', 'version', 'a text');
   expect(Array.isArray(hosts) && Array.isArray(lost) && Array.isArray(doors), 'hosts, lost, doors', 'lists');
   const [own] = hostsOf(address === undefined ? [] : [address], 'address');
   const table = {
     version,
     hosts: hostsOf(hosts, 'hosts'),
+    ...(closed !== undefined && { closed: hostsOf(listOf(closed, 'closed', textOf), 'closed') }),
+    ...(tunnel !== undefined && { tunnel: tunnelOf(tunnel) }),
     lost: hostsOf(lost, 'lost'),
     doors: doors.map(doorOf),
     names: listOf(names, 'names', namedProcessOf),

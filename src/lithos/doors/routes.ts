@@ -42,8 +42,13 @@ export interface RoutesInput {
   readonly published: readonly Publication[];
 }
 
+/** All addresses of the other hosts. */
+export function allHosts(table: DoorTable | null): readonly string[] {
+  return [...(table?.hosts ?? []), ...(table?.closed ?? [])];
+}
+
 export function liveHosts(table: DoorTable | null): readonly string[] {
-  return table?.hosts.filter((host) => !table.lost?.includes(host)) ?? [];
+  return allHosts(table).filter((host) => !table?.lost?.includes(host));
 }
 
 /** The doors of the living hosts that have ready instances. */

@@ -1,5 +1,6 @@
 // Computes the packet filter of the door network. `nft list table ip lithos` prints the result.
 import { groupBy } from '../../base/group-by.ts';
+import type { NumberRange } from '../../config/ids.ts';
 import type { Chain, Ruleset } from '../netlink/nft-table.ts';
 import type { Rule, Term } from '../netlink/nft-terms.ts';
 import { type Door, type DoorTable, doorAddress, fallbackAddresses } from './api.ts';
@@ -16,7 +17,7 @@ import {
   routerNetwork,
 } from './networks.ts';
 import { forwardPublished, passedOn, routeChains, toPort } from './route-chains.ts';
-import { liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
+import { allHosts, liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
 import {
   accept,
   anyDoor,
@@ -37,6 +38,7 @@ import {
   translated,
   udp,
 } from './rules.ts';
+import { asThisHost, edgeChains, type HostWay, hostWays, refuseFromTunnel } from './tunnel-rules.ts';
 
 export interface RulesetInput {
   readonly table: DoorTable | null;
@@ -63,29 +65,30 @@ export function rulesetOf(input: RulesetInput): Ruleset {
   const leases = input.leases.filter(({ isAlive }) => isAlive);
   const hosts = liveHosts(table);
   const doors = doorsOf(input);
+  const ways = hostWays(table);
   const behind = behindDoors(doors, input.leases, new Set(hosts)).map((each) => ({
     ...each,
-    ...laneRules(each, table?.address),
+    ...laneRules(each, ways),
   }));
-  const toDoorOfHost = [source('@hosts'), table?.address === undefined ? toThisHost : destination(table.address)];
   return {
     counts: refusedSet,
     sets: {
-      hosts: table?.hosts ?? [],
+      hosts: allHosts(table),
+      callers: table?.hosts ?? [],
       alive: [...gatewayAddresses, ...hosts, ...leases.map(({ address }) => address)],
     },
     chains: [
       ...translationChains(
         leases,
-        toDoorOfHost,
-        table?.address,
+        ways,
         routes,
         behind.flatMap(({ sources }) => sources),
       ),
       ...doorChains(behind, routes),
       ...routeChains(routes),
       ...resolverChains(leases, resolvers),
-      ...filterChains(toDoorOfHost, uplinks, routes),
+      ...filterChains(ways, uplinks, routes, refuseFromTunnel(table)),
+      ...edgeChains(table),
       ...isolationChains(leases, doors, names),
     ],
   };
@@ -101,21 +104,21 @@ function doorsOf({ table, leases }: RulesetInput): readonly Door[] {
   return [...doors.values()];
 }
 
+function toDoorOfHost(ways: readonly HostWay[], chain: string): readonly Rule[] {
+  return ways.flatMap(({ inward }) => [tcp, udp].map((each) => [each, anyDoor, ...inward, goto(chain)]));
+}
+
 function translationChains(
   leases: readonly Lease[],
-  toDoorOfHost: Rule,
-  own: string | undefined,
+  ways: readonly HostWay[],
   { published }: Routes,
   laneSources: readonly Rule[],
 ): readonly Chain[] {
   const toDoor = [destination(gatewayNetwork), tcp, anyDoor, goto('doors')];
   const leaves: Rule = [source(containerNetwork), { kind: 'destination', within: containerNetwork, not: true }];
   const masquerade: Term = { kind: 'masquerade' };
-  const asThisHost = own === undefined ? masquerade : ({ kind: 'snat', address: own } as const);
-  const withPorts: Term =
-    own === undefined
-      ? { kind: 'masquerade', ports: udpSourcePorts }
-      : { kind: 'snat', address: own, ports: udpSourcePorts };
+  const toHost = (match: Rule, ports?: NumberRange): readonly Rule[] =>
+    ways.map((way) => [...match, ...asThisHost(way, ports)]);
   const notTo = (within: string): Term => ({ kind: 'destination', within, not: true });
   const toPublished: readonly Rule[] =
     published.length === 0 ? [] : [[toThisHost, notTo('127.0.0.0/8'), notTo(containerNetwork), goto('published')]];
@@ -133,7 +136,7 @@ function translationChains(
           goto('dns'),
         ]),
         [fromContainer, destination(containerNetwork), goto('names')],
-        ...[tcp, udp].map((each) => [each, anyDoor, ...toDoorOfHost, goto('doors')]),
+        ...toDoorOfHost(ways, 'doors'),
         ...toPublished,
       ],
     },
@@ -152,10 +155,10 @@ function translationChains(
       name: 'nat-postrouting',
       hook: { type: 'nat', at: 'postrouting', priority: 99 },
       rules: [
-        [...leaves, destination('@hosts'), udp, withPorts],
+        ...toHost([...leaves, udp], udpSourcePorts),
         ...laneSources,
-        [...leaves, destination('@hosts'), asThisHost],
-        ...published.map((route) => [...passedOn(route), route.protocol === 'udp' ? withPorts : asThisHost]),
+        ...toHost(leaves),
+        ...published.flatMap((route) => toHost(passedOn(route), route.protocol === 'udp' ? udpSourcePorts : undefined)),
         [...leaves, masquerade],
         [fromContainer, goto('hairpin')],
       ],
@@ -237,7 +240,12 @@ function resolverChains(leases: readonly Lease[], resolvers: RulesetInput['resol
   ];
 }
 
-function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[], routes: Routes): readonly Chain[] {
+function filterChains(
+  ways: readonly HostWay[],
+  uplinks: readonly Uplink[],
+  routes: Routes,
+  fromTunnel: readonly Rule[],
+): readonly Chain[] {
   const refuse = goto('refuse');
   // Also covers a new connection that inherits the tracking entry of an earlier attempt from the same port.
   const toGoneTarget: Rule = [asked(routerNetwork), tcp, anyDoor, fromInitiator, gone, refuse];
@@ -251,7 +259,8 @@ function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[], routes: Ro
         [fromContainer, goto('containers')],
         [destination(containerNetwork), { kind: 'from', name: 'lo', not: true }, refuse],
         [tcp, anyDoor, destination(gatewayNetwork), goto('shut')],
-        ...[tcp, udp].map((each) => [each, anyDoor, ...toDoorOfHost, goto('shut')]),
+        ...toDoorOfHost(ways, 'shut'),
+        ...fromTunnel,
       ],
     },
     {
@@ -275,6 +284,7 @@ function filterChains(toDoorOfHost: Rule, uplinks: readonly Uplink[], routes: Ro
         ...forwardPublished(routes),
         // The answers from other hosts, and the connections of a port that is no longer published.
         [translated, established, accept],
+        ...fromTunnel,
         // With br_netfilter, frames within a bridge pass this hook too.
         ...uplinks.map(
           ({ name, isBridge }): Rule =>

@@ -2,6 +2,7 @@ import { containerAddon, isFailure } from '../../native/container.ts';
 import { startTimeOf } from '../instance/process-identity.ts';
 import { type Netlink, openNetlink } from '../netlink/socket.ts';
 import type { TcpSocket } from '../netlink/tcp-sockets.ts';
+import type { PacketSizes } from './mtu.ts';
 import type { Sightings } from './ports.ts';
 
 /** A running program that the door network watches. */
@@ -15,6 +16,8 @@ export interface Run {
   /** When its ports last changed. */
   changedMs: number;
   lookAtMs: number;
+  /** Those that its link has got. */
+  sizes?: PacketSizes;
 }
 
 /**

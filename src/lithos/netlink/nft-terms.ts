@@ -21,7 +21,7 @@ export type Term =
   /** A name, or a prefix with `*`. */
   | { readonly kind: 'from' | 'to'; readonly name: string; readonly not?: true }
   | { readonly kind: 'asked-port' | 'source-port'; readonly first: number; readonly last: number }
-  | { readonly kind: 'tcp' | 'udp' | 'not-syn' | 'to-this-host' }
+  | { readonly kind: 'tcp' | 'udp' | 'syn' | 'not-syn' | 'to-this-host' }
   | { readonly kind: 'established' | 'invalid' | 'translated' | 'from-initiator' }
   /** Matches `share` of every `of` packets that reach it. */
   | { readonly kind: 'turn'; readonly share: number; readonly of: number }
@@ -31,6 +31,8 @@ export type Term =
   /** With `ports`, a source port outside that range is replaced too. */
   | { readonly kind: 'snat'; readonly address: string; readonly ports?: NumberRange }
   | { readonly kind: 'masquerade'; readonly ports?: NumberRange }
+  /** Lowers the segment size that a SYN announces to what the routes in both directions allow. */
+  | { readonly kind: 'clamp' }
   | { readonly kind: 'goto'; readonly chain: string }
   | { readonly kind: 'accept' | 'drop' | 'reset' | 'unreachable' };
 
@@ -52,6 +54,7 @@ const layouts = {
   counter: [],
   ct: ['target', 'key', 'direction'],
   dynset: ['set', 'id', 'updates', 'key', 'data', 'timeout', 'expression'],
+  exthdr: ['target', 'type', 'offset', 'length', 'flags', 'operation', 'source'],
   fib: ['target', 'result', 'flags'],
   immediate: ['target', 'data'],
   lookup: ['set', 'source', 'target', 'id', 'inverts'],
@@ -61,6 +64,7 @@ const layouts = {
   numgen: ['target', 'modulus', 'isRandom'],
   payload: ['target', 'header', 'offset', 'length'],
   reject: ['isReset', 'icmpCode'],
+  rt: ['target', 'key'],
 } as const;
 
 type Expression = readonly Buffer[];
@@ -159,10 +163,19 @@ function expressionsOf(term: Term): readonly Expression[] {
       const protocol = Buffer.of(term.kind === 'tcp' ? tcpProtocol : udpProtocol);
       return [expression('meta', { target, key: metaKeys.protocol }), compare('==', protocol)];
     }
+    case 'syn':
     case 'not-syn': {
       const tcpFlags = expression('payload', { target, header: 2, offset: 13, length: 1 });
-      return [tcpFlags, masked(Buffer.of(0x02)), compare('==', Buffer.of(0))];
+      return [tcpFlags, masked(Buffer.of(0x02)), compare(term.kind === 'syn' ? '!=' : '==', Buffer.of(0))];
     }
+    case 'clamp':
+      return [
+        // NFT_RT_TCPMSS
+        expression('rt', { target, key: 3 }),
+        expression('byteorder', { source: register, target, toNetwork: 1, length: 2, size: 2 }),
+        // NFT_EXTHDR_OP_TCPOPT, for the value of the option MSS.
+        expression('exthdr', { source: register, type: Buffer.of(2), offset: 2, length: 2, operation: 1 }),
+      ];
     case 'to-this-host':
       // NFT_FIB_RESULT_ADDRTYPE of NFTA_FIB_F_DADDR is RTN_LOCAL.
       return [expression('fib', { target, result: 3, flags: 2 }), compare('==', hostWord(2))];

@@ -12,6 +12,7 @@ import { recordJob } from '../tree/job-records.ts';
 import type { Journal } from '../tree/journal.ts';
 import { slicedQueue } from '../tree/sliced-queue.ts';
 import type { ContainerEnd } from '../tree/status.ts';
+import { tunnelKeyFile } from '../tunnel/keys.ts';
 import { isSuperseded, noteUse } from '../volumes/identity.ts';
 import { type CgroupLeaves, cgroupLeaves } from './cgroup-leaves.ts';
 import { type TreeConfigs, treeConfigs } from './configs.ts';
@@ -54,7 +55,13 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
   const { master, log, listeners, journal, nowMs } = options;
   let current: State = { ...initialState, counts: journal.counts, remembered: journal.instances };
   const state = (): State => current;
-  const network = doorNetwork({ runtimeDir: master.runtimeDir, log, nowMs, drained: terminate });
+  const network = doorNetwork({
+    runtimeDir: master.runtimeDir,
+    tunnelKeyFile: tunnelKeyFile(master.path),
+    log,
+    nowMs,
+    drained: terminate,
+  });
   const leaves = cgroupLeaves(master, (text) => log.warn(text));
   const knots = knotPool({ master, listeners, leaves, network, nowMs, state, dispatch, exited: planTick });
   const configs = treeConfigs({ master, log, nowMs, state, enableDoors: network.enable, changed: follow });

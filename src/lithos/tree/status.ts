@@ -1,5 +1,6 @@
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DoorsStatus, InstanceNetwork, PublishingStatus } from '../doors/api.ts';
+import type { TunnelStatus } from '../tunnel/api.ts';
 import type { VolumeCopy } from '../volumes/record.ts';
 
 /** GET /v1/status of tree.sock: what a tree supervises. */
@@ -18,6 +19,7 @@ export interface TreeStatus {
   /** The latest measurement, which a request repeats after 10 s. Older trees omit the field. */
   readonly disks?: readonly VolumeDisk[];
   readonly doors?: DoorsStatus;
+  readonly tunnel?: TunnelStatus | undefined;
   readonly publishing?: PublishingStatus;
   /** The valid sandbox patterns, such as `app@`. */
   readonly patterns?: readonly string[];

@@ -28,6 +28,7 @@ import shape from '../../apps/policy/apps/shape.lua';
 import sharing from '../../apps/policy/apps/sharing.lua';
 import stored from '../../apps/policy/apps/stored.lua';
 import transfer from '../../apps/policy/apps/transfer.lua';
+import tunnels from '../../apps/policy/apps/tunnels.lua';
 import update from '../../apps/policy/apps/update.lua';
 import verdict from '../../apps/policy/apps/verdict.lua';
 import volumes from '../../apps/policy/apps/volumes.lua';
@@ -86,6 +87,7 @@ const appSteps = {
   sharing,
   stored,
   transfer,
+  tunnels,
   update,
   verdict,
   volumes,

@@ -1,14 +1,17 @@
 import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, chownSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, chownSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { parse, stringify } from 'yaml';
-import { ensureText, type Owner } from '../../../src/apps/setup/files.ts';
+import { ensureFile, ensureText, type Owner } from '../../../src/apps/setup/files.ts';
 import type { HostSetup } from '../../../src/apps/setup/host-files.ts';
 import { type Keeper, keeperSocketOf } from '../../../src/apps/volumes/keeper/api.ts';
 import { keeperClient } from '../../../src/apps/volumes/keeper/client.ts';
 import { writtenOptions } from '../../../src/cli/host/setup/written-options.ts';
+import { tunnelInterface } from '../../../src/lithos/tunnel/api.ts';
+import { newTunnelKey, tunnelKeyFile } from '../../../src/lithos/tunnel/keys.ts';
+import { succeed } from '../running.ts';
 import { Host } from './host.ts';
 import { endProgram, isRunning } from './machine.ts';
 import { createTestPool, detachPool, type TestPool } from './pool.ts';
@@ -22,7 +25,7 @@ const asAgent = [
   ...[`--inh-caps=${capabilities}`, `--ambient-caps=${capabilities}`],
 ];
 
-export interface Installation extends Pick<HostSetup, 'keys' | 'router' | 'acme'> {
+export interface Installation extends Pick<HostSetup, 'keys' | 'router' | 'tunnel' | 'acme'> {
   /** More keys for verwalter.yaml. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly writeHostFiles: (setup: HostSetup) => unknown;
@@ -37,6 +40,7 @@ export class AppHost extends Host {
   #placerSocket: Server | null = null;
   #pool: TestPool | 'none' | null = null;
   #keeper: ChildProcess | null = null;
+  #wireGuard: ChildProcess | null = null;
   /** Answers after `addKeeper`. */
   readonly keeper: Keeper = keeperClient(keeperSocketOf(this.path('run/tree.sock')));
 
@@ -66,7 +70,7 @@ export class AppHost extends Host {
 
   install(installation: Installation): void {
     this.#installation = installation;
-    const { options, writeHostFiles, ...setup } = installation;
+    const { options } = installation;
     this.writeFiles({ 'control-users': [agentUser.uid] });
     ensureText(this.path('config/receive.key'), `${randomBytes(32).toString('hex')}\n`, 0o640);
     for (const folder of ['lithos/processes', 'storage', 'log/verwalter'])
@@ -77,9 +81,36 @@ export class AppHost extends Host {
       this.path('config/verwalter.yaml'),
       stringify({ ...writtenOptions, ...this.ownOptions(), ...usual, ...options }),
     );
-    const folders = { configDir: this.path('config'), syncDir: this.path('sync'), dataDir: this.path('data') };
-    writeHostFiles({ ...setup, ...folders, lithosMaster: this.path('lithos/master.yaml'), agent: agentUser });
+    this.#writeHostFiles(installation);
     appendFileSync(this.path('sync/configs/apps.yaml'), 'keep-free: 0\n');
+  }
+
+  #writeHostFiles({ options: _, writeHostFiles, ...setup }: Installation): void {
+    const lithosMaster = this.path('lithos/master.yaml');
+    if (setup.tunnel) ensureFile(tunnelKeyFile(lithosMaster), newTunnelKey(), 0o600);
+    const folders = { configDir: this.path('config'), syncDir: this.path('sync'), dataDir: this.path('data') };
+    writeHostFiles({ ...setup, ...folders, lithosMaster, agent: agentUser });
+  }
+
+  /** Does to a running host what `setup --tunnel` does. */
+  async addTunnel(): Promise<void> {
+    if (this.#installation === null) throw new Error(`${this.name} was never installed`);
+    this.#installation = { ...this.#installation, tunnel: true };
+    this.#writeHostFiles(this.#installation);
+    await this.startWireGuard();
+    process.kill(await this.pidOf('agent'), 'SIGHUP');
+  }
+
+  /** Does the work of stellwerk-tunnel.service. */
+  async startWireGuard(): Promise<void> {
+    if (existsSync('/sys/module/wireguard')) return;
+    await succeed(this.exec(['sh', '-c', 'mkdir -p /run/wireguard && mount -t tmpfs tmpfs /run/wireguard']));
+    this.#wireGuard = this.spawn('wireguard', ['wireguard-go', '--foreground', tunnelInterface]);
+  }
+
+  /** Removes the interface, as a crash of wireguard-go does. */
+  async killWireGuard(): Promise<void> {
+    if (this.#wireGuard !== null) await endProgram(this.#wireGuard, 'SIGKILL');
   }
 
   /**
@@ -114,6 +145,7 @@ export class AppHost extends Host {
   override async boot(): Promise<void> {
     await super.boot();
     await this.#listenForPlacer();
+    if (this.#installation?.tunnel) await this.startWireGuard();
     if (this.#pool !== null) await this.startKeeper();
   }
 

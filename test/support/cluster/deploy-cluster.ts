@@ -22,6 +22,8 @@ export interface StartOptions {
   readonly router?: Partial<RouterSettings> | null;
   /** Default: a closed port of the host itself. */
   readonly acme?: { readonly url: string; readonly roots?: string };
+  /** The hosts have a tunnel from the start. Check `tunnelObstacle` first. */
+  readonly tunnel?: boolean;
   /** More keys for verwalter.yaml. */
   readonly agent?: Readonly<Record<string, unknown>>;
   /**
@@ -43,6 +45,11 @@ export interface RunOptions extends ExecOptions {
 /** Why a cluster cannot run here; null: it can. */
 export function clusterObstacle(): string | null {
   return hostsObstacle('nginx', 'busybox', 'setpriv');
+}
+
+/** Why its hosts cannot have a tunnel here; null: they can. */
+export function tunnelObstacle(): string | null {
+  return clusterObstacle() ?? hostsObstacle('wg', 'wireguard-go');
 }
 
 /** Hosts that are set up for apps, for the benchmark and the tests. They have no route out of their own network. */
@@ -69,6 +76,7 @@ export class DeployCluster extends Cluster<AppHost> {
       options: { 'expected-peers': this.hosts.length, ...agent },
       writeHostFiles: options.writeHostFiles ?? writeHostFiles,
       acme: acme ?? { url: 'https://127.0.0.1:9/directory' },
+      ...(options.tunnel && { tunnel: true as const }),
       ...(router && { router: { ...usual, ...router } }),
     };
     for (const host of this.hosts) {

@@ -1,6 +1,7 @@
 --- The working copy of one round: the state of the last schedule, and the hosts with their facts.
 local func = require 'stellwerk/func'
 local renames = require 'stellwerk/apps/renames'
+local tunnels = require 'stellwerk/apps/tunnels'
 local rounds = {}
 
 --- The key in `state` of the schedule. No role can have this name.
@@ -66,6 +67,7 @@ function rounds.begin(input)
     if host.facts or known and not host.has_reported then
       local facts = host.facts or known
       state.hosts[name], count = { id = host.id, address = facts.address, router = facts.router, level = facts.level, architecture = facts.architecture, strict = facts.strict, stopped = host.stopped }, count + 1
+      state.hosts[name].tunnel = tunnels.carry(host, known)
       local keeper = (host.facts or {}).keeper
       state.hosts[name].pool = (keeper and not keeper.obstacle or not keeper and known and known.id == host.id and known.pool) or nil
       state.hosts[name].lost = not host.alive and state.hosts[name].pool and (known.lost or input.now) or nil

@@ -16,6 +16,7 @@ import type { Finding } from './finding.ts';
 import { forwarding } from './forwarding.ts';
 import { tcpIsFree } from './host.ts';
 import { poolFinding } from './pool.ts';
+import { tunnelFinding, tunnelObstacle } from './tunnel.ts';
 
 /** Empty unless root asks on a host that is set up for apps. */
 export async function apps(): Promise<readonly Finding[]> {
@@ -28,19 +29,20 @@ export async function apps(): Promise<readonly Finding[]> {
 }
 
 export async function appFindings({ configDir, lithosMaster, host }: AgentOptions): Promise<readonly Finding[]> {
-  const { router, http, https, sshUser } = readChoices(configDir) ?? {};
+  const { router, http, https, sshUser, tunnel } = readChoices(configDir) ?? {};
   if (http === undefined || https === undefined || sshUser === undefined) return [];
   const tree = await treeAt(lithosMaster)
     .status()
     .catch(() => null);
-  const installed = readHostSettings(configDir)?.router;
+  const { router: installed, tunnel: hasTunnel = false } = readHostSettings(configDir) ?? {};
   const obstacle = router ? await routerObstacle([http, https], installed, tree) : null;
   return [
     doorsFinding(tree),
     ...(router ? [obstacle ?? routerFinding(installed)] : []),
     await poolFinding(lithosMaster),
     sshFinding(sshUser),
-    addressFinding(isWildcard(host) ? (candidates(systemAddresses())[0]?.ip ?? host) : host),
+    addressFinding(isWildcard(host) ? (candidates(systemAddresses())[0]?.ip ?? host) : host, hasTunnel),
+    ...(tunnel ? [tunnelFinding(hasTunnel, tunnelObstacle(), tree?.tunnel)] : []),
     ...forwarding(),
   ];
 }
@@ -114,13 +116,14 @@ function noRouter(reason: string, fix: string): Finding {
   return { feature: 'router', available: false, detail: `the router cannot run: ${reason}`, fix };
 }
 
-export function addressFinding(ip: string): Finding {
+export function addressFinding(ip: string, hasTunnel = false): Finding {
   const feature = 'privateAddress';
   if (isPrivate(ip) || isLoopback(ip)) return { feature, available: true, detail: ip };
+  if (hasTunnel) return { feature, available: true, detail: `not needed: the tunnel encrypts the traffic of ${ip}` };
   return {
     feature,
     available: false,
     detail: `${ip} is a public address, and requests to apps are not encrypted between hosts`,
-    fix: 'connect the hosts by a private network or a VPN, then run: stellwerk setup --address IP',
+    fix: 'run on each host: stellwerk setup --tunnel',
   };
 }

@@ -18,6 +18,7 @@ import { chooseKeys, type PeerOffer, refuseOtherKeys } from './app-keys.ts';
 import { type PoolChoices, setUpPool } from './pool.ts';
 import { agentOwner, reloadAgent, startKeeper, startTree } from './service.ts';
 import { installSshLogin } from './ssh.ts';
+import { setUpTunnel } from './tunnel.ts';
 import { writtenOptions } from './written-options.ts';
 
 const defaults: Choices = {
@@ -28,11 +29,12 @@ const defaults: Choices = {
   acme: publicAuthority,
   acmeRoots: '',
   sshUser: 'deploy',
+  tunnel: true,
   ...usualGrants,
 };
 
 /** What the choices of version 0.2.0 mean. An upgrade must not widen a sandbox. */
-const noGrants: Grants = { imageMode: false, publishPorts: [] };
+const ofOldVersion: Grants & Pick<Choices, 'tunnel'> = { imageMode: false, publishPorts: [], tunnel: false };
 
 export interface AppsSetup {
   readonly given: Partial<Choices>;
@@ -51,9 +53,9 @@ export function mergeChoices(
 ): Choices {
   const before = {
     ...defaults,
-    ...(cluster && { ...noGrants, ...cluster }),
+    ...(cluster && { ...ofOldVersion, ...cluster }),
     router: true,
-    ...(earlier && { ...noGrants, ...earlier }),
+    ...(earlier && { ...ofOldVersion, ...earlier }),
   };
   // Roots belong to one authority.
   const acmeRoots = (given.acme ?? before.acme) === before.acme ? before.acmeRoots : '';
@@ -81,13 +83,16 @@ export async function setUpApps(options: AgentOptions, { given, pool, joined, as
   const nginx = choices.router && obstacle === null ? findProgram('nginx') : null;
   const roots = join(configDir, 'acme-roots.pem');
   const agent = agentOwner();
+  const tunnel = setUpTunnel(lithosMaster, choices.tunnel);
   const changes = [
+    tunnel.isChanged,
     // Before the host offers itself to the scheduler, which may place a volume at once.
     await setUpPool(lithosMaster, pool),
     acmeRoots !== '' && ensureText(roots, acmeRoots),
     writeHostFiles({
       ...{ configDir, syncDir, lithosMaster, dataDir: installedDataDir, keys, agent, grants: choices, given },
       ...(nginx !== null && { router: { nginx, http, https, trusted_proxies: trustedProxy } }),
+      ...(tunnel.hasTunnel && { tunnel: true }),
       ...(acme !== 'off' && { acme: { url: acme, ...(acmeRoots !== '' && { roots }) } }),
     }),
     writeChoices(configDir, choices),

@@ -29,7 +29,7 @@ export function ensureService(root = packageRoot()): string | null {
     );
   }
   const packaging = join(root, 'packaging');
-  if (run('systemctl', 'cat', unit).ok) return addVolumeUnits(packaging);
+  if (run('systemctl', 'cat', unit).ok) return addLaterUnits(packaging);
   if (!existsSync(join(packaging, 'systemd', unit))) {
     throw new Error(
       `the service ${unit} is not installed. Install the Debian package, or unpack the archive into /opt and run its bin/stellwerk setup`,
@@ -40,14 +40,14 @@ export function ensureService(root = packageRoot()): string | null {
 }
 
 /** An archive of version 0.2.0 has installed its units without these. The others may have been edited, and stay. */
-function addVolumeUnits(packaging: string): string | null {
-  const missing = ['stellwerk-pool.service', 'stellwerk-keeper.service'].filter(
+function addLaterUnits(packaging: string): string | null {
+  const missing = ['stellwerk-pool.service', 'stellwerk-keeper.service', 'stellwerk-tunnel.service'].filter(
     (name) => !run('systemctl', 'cat', name).ok && existsSync(join(packaging, 'systemd', name)),
   );
   if (missing.length === 0) return null;
   for (const name of missing) copyFileSync(join(packaging, 'systemd', name), join('/etc/systemd/system', name));
   must('systemctl', 'add-wants', 'lithos-tree.service', ...missing);
-  return `installed ${missing.join(' and ')}`;
+  return `installed ${missing.join(', ')}`;
 }
 
 function installService(root: string, packaging: string): void {

@@ -1,0 +1,51 @@
+import { existsSync } from 'node:fs';
+import { findProgram } from '../../../apps/setup/find-program.ts';
+import { type TunnelStatus, tunnelPort } from '../../../lithos/tunnel/api.ts';
+import { kernelHasWireGuard, networkConflict } from '../../../lithos/tunnel/obstacles.ts';
+import type { Finding } from './finding.ts';
+
+const feature = 'tunnel';
+
+export interface TunnelObstacle {
+  readonly reason: string;
+  readonly fix: string;
+}
+
+/** Why this host cannot have a tunnel; null: it can. Needs root. */
+export function tunnelObstacle(): TunnelObstacle | null {
+  const conflict = networkConflict();
+  if (conflict !== null) return { reason: conflict, fix: 'move that network, then run: stellwerk setup' };
+  const hasModule = kernelHasWireGuard();
+  if (!hasModule && !existsSync('/dev/net/tun'))
+    return { reason: 'the kernel has neither WireGuard nor TUN', fix: 'boot a kernel with WireGuard' };
+  const missing = [
+    ...(findProgram('wg') === null ? ['wireguard-tools'] : []),
+    ...(hasModule || findProgram('wireguard-go') !== null ? [] : ['wireguard-go']),
+  ];
+  if (missing.length === 0) return null;
+  return {
+    reason: `${missing.join(' and ')} ${missing.length > 1 ? 'are' : 'is'} not installed`,
+    fix: `apt-get install ${missing.join(' ')} && stellwerk setup`,
+  };
+}
+
+/** For a host that is meant to have a tunnel. `status` is absent until the scheduler has given it an address. */
+export function tunnelFinding(
+  isSetUp: boolean,
+  obstacle: TunnelObstacle | null,
+  status: TunnelStatus | undefined,
+): Finding {
+  if (!isSetUp) {
+    const { reason, fix } = obstacle ?? { reason: 'the tunnel is not set up', fix: 'stellwerk setup' };
+    return { feature, available: false, detail: `connections of apps between hosts are not encrypted: ${reason}`, fix };
+  }
+  const reason = obstacle?.reason ?? status?.problem ?? null;
+  if (reason === null) return { feature, available: true, detail: `WireGuard on UDP port ${tunnelPort}` };
+  return {
+    feature,
+    available: false,
+    detail: `apps cannot reach other hosts: ${reason}`,
+    fix: obstacle?.fix ?? 'stellwerk setup; then see journalctl --unit stellwerk-tunnel',
+    required: true,
+  };
+}
