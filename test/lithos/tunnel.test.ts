@@ -46,11 +46,12 @@ describe('the sizes of packets', () => {
     expect([null, 9001, 1400].map((mtu) => sizes(null, mtu)[0])).toEqual([1500, 1500, 1400]);
   });
 
-  it('leave room for the headers of the tunnel on the narrowest way', () => {
+  it('leave room for the headers and the padding of the tunnel on the narrowest way', () => {
     const table = tableWith(peer, { ...peer, endpoint: '2001:db8::2' });
-    expect(sizes(table, 1500)).toEqual([1500, 1420, 1420]);
-    expect(sizes(table, 1500, { '192.0.2.2': 1450 })).toEqual([1500, 1390, 1390]);
-    expect(sizes(table, 1400)).toEqual([1400, 1320, 1320]);
+    expect(sizes(tableWith(peer), 1500)).toEqual([1500, 1420, 1420]);
+    expect(sizes(table, 1500)).toEqual([1500, 1408, 1408]);
+    expect(sizes(table, 1500, { '192.0.2.2': 1450 })).toEqual([1500, 1376, 1376]);
+    expect(sizes(table, 1400)).toEqual([1400, 1312, 1312]);
   });
 
   it('follow a narrow private network without a tunnel', () => {

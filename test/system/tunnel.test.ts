@@ -94,7 +94,7 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     const inside = (...words: string[]) => cluster.exec(['nsenter', `--target=${pid}`, '--net', ...words]);
     await cluster.untilPasses('the new MTU', async () => {
       expect((await inside('ip', 'link', 'show', 'eth0')).stdout).toContain('mtu 1400');
-      expect((await inside('ip', 'route', 'show', 'default')).stdout).toContain('mtu 1340');
+      expect((await inside('ip', 'route', 'show', 'default')).stdout).toContain('mtu 1328');
     });
     for (const each of cluster.hosts) await untilAllAnswer(each, 3, { 'x-large': 'x'.repeat(7_000) });
 

@@ -102,7 +102,9 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
   function followRoutes(): void {
     if (performance.now() >= measureAtMs) {
       measureAtMs = performance.now() + measureEveryMs;
+      const before = sizes;
       sizes = measurePacketSizes(table);
+      isChanged ||= sizes.route !== before.route;
     }
     tunnel.apply(table?.tunnel, sizes.tunnel);
   }
@@ -120,7 +122,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       const addresses = leases.placeNames(reach);
       const routes = routesOf({ table, leases: all, addresses, published: publishing.accepted });
       names = hostsEntries(reach, addresses);
-      host.apply(rulesetOf({ table, uplinks, leases: all, resolvers, names, routes }));
+      host.apply(rulesetOf({ table, uplinks, leases: all, resolvers, names, routes, sizes }));
       redirectFlows(host, udpTargets(routes));
       saveDoors(file, { table, uplinks, allowed, ...leases.saved() });
       enableForwarding(uplinks, links());

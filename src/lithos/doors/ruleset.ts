@@ -7,6 +7,7 @@ import { type Door, type DoorTable, doorAddress, fallbackAddresses } from './api
 import type { Uplink } from './forwarding.ts';
 import { type Behind, type LaneRules, laneRules } from './lanes.ts';
 import type { Lease } from './lease.ts';
+import { clampChains, type PacketSizes, usualSizes } from './mtu.ts';
 import type { HostsEntry } from './names.ts';
 import {
   closedNetworks,
@@ -38,7 +39,7 @@ import {
   translated,
   udp,
 } from './rules.ts';
-import { asThisHost, edgeChains, type HostWay, hostWays, refuseFromTunnel } from './tunnel-rules.ts';
+import { asThisHost, type HostWay, hostWays, refuseFromTunnel, tunnelChains } from './tunnel-rules.ts';
 
 export interface RulesetInput {
   readonly table: DoorTable | null;
@@ -49,6 +50,7 @@ export interface RulesetInput {
   /** The names that each container may use. */
   readonly names?: ReadonlyMap<string, readonly HostsEntry[]>;
   readonly routes?: Routes;
+  readonly sizes?: PacketSizes;
 }
 
 export const refusedSet = { name: 'refused', size: 4096, timeoutMs: 3_600_000 } as const;
@@ -88,7 +90,8 @@ export function rulesetOf(input: RulesetInput): Ruleset {
       ...routeChains(routes),
       ...resolverChains(leases, resolvers),
       ...filterChains(ways, uplinks, routes, refuseFromTunnel(table)),
-      ...edgeChains(table),
+      ...tunnelChains(table),
+      ...clampChains(input.sizes ?? usualSizes),
       ...isolationChains(leases, doors, names),
     ],
   };

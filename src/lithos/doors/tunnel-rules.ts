@@ -1,11 +1,10 @@
-// The rules of the door network that concern the tunnel and the size of packets.
+// The rules of the door network that concern the tunnel.
 import type { NumberRange } from '../../config/ids.ts';
 import type { Chain } from '../netlink/nft-table.ts';
 import type { Rule, Term } from '../netlink/nft-terms.ts';
 import { tunnelInterface, tunnelNetwork } from '../tunnel/api.ts';
 import type { DoorTable } from './api.ts';
-import { containerNetwork } from './networks.ts';
-import { destination, drop, goto, source, tcp, toContainer, toThisHost, udp } from './rules.ts';
+import { destination, drop, goto, source, tcp, toThisHost, udp } from './rules.ts';
 
 const fromTunnel: Term = { kind: 'from', name: tunnelInterface };
 
@@ -42,29 +41,23 @@ export function refuseFromTunnel(table: DoorTable | null): readonly Rule[] {
   return table?.tunnel === undefined ? [] : [tcp, udp].map((each) => [fromTunnel, each, goto('refuse')]);
 }
 
-/** Only after the translation of the destination does the kernel know the interface by which a packet leaves. */
-export function edgeChains(table: DoorTable | null): readonly Chain[] {
-  const clamp: Rule = [tcp, { kind: 'syn' }, { kind: 'clamp' }];
-  const ifTunnel = (rule: Rule): readonly Rule[] => (table?.tunnel === undefined ? [] : [rule]);
-  const besideTunnel = (kind: 'from' | 'to'): Rule => [
-    { kind, name: tunnelInterface, not: true },
-    { kind, name: 'lo', not: true },
-  ];
+/** Keep the addresses of the tunnel off all other interfaces. Without a tunnel, the chains are empty. */
+export function tunnelChains(table: DoorTable | null): readonly Chain[] {
+  const beside = (kind: 'from' | 'to', match: Term): readonly Rule[] =>
+    table?.tunnel === undefined
+      ? []
+      : [[match, { kind, name: tunnelInterface, not: true }, { kind, name: 'lo', not: true }, drop]];
   return [
     {
-      name: 'filter-prerouting',
+      name: 'tunnel-prerouting',
       hook: { type: 'filter', at: 'prerouting', priority: -300 },
-      rules: ifTunnel([source(tunnelNetwork), ...besideTunnel('from'), drop]),
+      rules: beside('from', source(tunnelNetwork)),
     },
+    // While the interface is missing, the default route would take these packets in clear text.
     {
-      name: 'filter-postrouting',
+      name: 'tunnel-postrouting',
       hook: { type: 'filter', at: 'postrouting', priority: 0 },
-      rules: [
-        // Without the interface, the default route would take these packets in clear text.
-        ...ifTunnel([destination(tunnelNetwork), ...besideTunnel('to'), drop]),
-        [toContainer, ...clamp],
-        [source(containerNetwork), ...clamp],
-      ],
+      rules: beside('to', destination(tunnelNetwork)),
     },
   ];
 }

@@ -31,8 +31,8 @@ export type Term =
   /** With `ports`, a source port outside that range is replaced too. */
   | { readonly kind: 'snat'; readonly address: string; readonly ports?: NumberRange }
   | { readonly kind: 'masquerade'; readonly ports?: NumberRange }
-  /** Lowers the segment size that a SYN announces to what the routes in both directions allow. */
-  | { readonly kind: 'clamp' }
+  /** Lowers the segment size that a SYN announces: to `size`, or else to what the routes in both directions allow. */
+  | { readonly kind: 'clamp'; readonly size?: number }
   | { readonly kind: 'goto'; readonly chain: string }
   | { readonly kind: 'accept' | 'drop' | 'reset' | 'unreachable' };
 
@@ -123,6 +123,15 @@ function loadPorts({ first, last }: NumberRange): readonly Expression[] {
   return [loadPort(portRegisters.port, first), loadPort(portRegisters.lastPort, last)];
 }
 
+function loadSegmentSize(size: number | undefined): readonly Expression[] {
+  if (size !== undefined) return [expression('immediate', { target: register, data: data(bigEndian(size, 2)) })];
+  return [
+    // NFT_RT_TCPMSS
+    expression('rt', { target: register, key: 3 }),
+    expression('byteorder', { source: register, target: register, toNetwork: 1, length: 2, size: 2 }),
+  ];
+}
+
 function translate(term: Term & { readonly kind: 'dnat' | 'snat' }): readonly Expression[] {
   const load = expression('immediate', { target: register, data: data(addressBytes(term.address)) });
   const fields = { isDestination: Number(term.kind === 'dnat'), family: ipv4Family, address: register };
@@ -170,9 +179,7 @@ function expressionsOf(term: Term): readonly Expression[] {
     }
     case 'clamp':
       return [
-        // NFT_RT_TCPMSS
-        expression('rt', { target, key: 3 }),
-        expression('byteorder', { source: register, target, toNetwork: 1, length: 2, size: 2 }),
+        ...loadSegmentSize(term.size),
         // NFT_EXTHDR_OP_TCPOPT, for the value of the option MSS.
         expression('exthdr', { source: register, type: Buffer.of(2), offset: 2, length: 2, operation: 1 }),
       ];
