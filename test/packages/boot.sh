@@ -70,7 +70,8 @@ for device in null zero full random urandom tty; do
   touch "$top/dev/$device"
   mount --bind "/dev/$device" "$top/dev/$device"
 done
-mkdir "$top/dev/pts" "$top/dev/shm"
+mkdir "$top/dev/pts" "$top/dev/shm" "$top/dev/net"
+mknod -m 666 "$top/dev/net/tun" c 10 200
 mount -t devpts -o newinstance,ptmxmode=0666,mode=620,gid=5 devpts "$top/dev/pts"
 mount -t tmpfs -o mode=1777,nosuid,nodev tmpfs "$top/dev/shm"
 ln -s pts/ptmx "$top/dev/ptmx"

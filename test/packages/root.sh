@@ -6,9 +6,9 @@ suite=$1 kind=$2
 roots=$(cd "$(dirname "$0")/../.." && pwd)/.stellwerk/roots
 case $kind in
   server)
-    root=$roots/$suite proof=usr/bin/rpm
+    root=$roots/$suite proof=usr/bin/wireguard-go
     # Packages of a typical server, and those that the tests need.
-    set -- --include=systemd-sysv,dbus,sudo,curl,ca-certificates,iproute2,procps,busybox-static,nginx,openssh-server,rpm
+    set -- --include=systemd-sysv,dbus,sudo,curl,ca-certificates,iproute2,procps,busybox-static,nginx,openssh-server,rpm,wireguard-tools,wireguard-go
     ;;
   minimal)
     root=$roots/$suite-minimal proof=usr/bin/dpkg
