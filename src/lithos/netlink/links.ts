@@ -35,7 +35,7 @@ export function findLink(which: string | number): Link | null {
 /** Does nothing if it exists, or if the kernel does not know the kind. */
 export function createLink(name: string, kind: string): void {
   const request = message(types.newLink, flags.create, named(name), attribute(link.info, [attribute(link.kind, kind)]));
-  withNetlink('route', ({ ask }) => ask(`create ${name}`, request, ['EOPNOTSUPP']));
+  withNetlink('route', ({ ask }) => ask(`create ${name}`, request, ['ENOTSUP']));
 }
 
 /** Also brings it up. `socket` selects another network namespace. */

@@ -9,7 +9,7 @@ const ipv6Family = 10;
 const headerBytes = 12;
 const replaceFlag = 0x100;
 /** The errors for a destination without a route, and for routes of the types unreachable, prohibit and blackhole. */
-const noRoute = ['ENETUNREACH', 'EHOSTUNREACH', 'EACCES', 'EINVAL', 'EOPNOTSUPP'];
+const noRoute = ['ENETUNREACH', 'EHOSTUNREACH', 'EACCES', 'EINVAL', 'ENOTSUP'];
 
 export interface Route {
   /** The index of the interface. */
