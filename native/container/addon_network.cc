@@ -3,6 +3,7 @@
 #include "container/addon_arguments.hpp"
 #include "container/addon_tree.hpp"
 #include "container/bridge.hpp"
+#include "container/guest.hpp"
 #include "container/netlink.hpp"
 #include "container/packet_filter.hpp"
 #include "container/test_network.hpp"
@@ -50,6 +51,26 @@ Napi::Value plugGuest(const Napi::CallbackInfo& info) {
                          net);
   }
   return done ? Napi::Boolean::New(info.Env(), true) : wrapFailure(info.Env(), done.failure());
+}
+
+Napi::Value routeGuest(const Napi::CallbackInfo& info) {
+  if (info.Length() < 4 || !info[0].IsNumber() || !info[1].IsString() || !info[2].IsString() || !info[3].IsString()) {
+    return refuse(info, "routeGuest: expected a descriptor, a link, an address and a gateway");
+  }
+  const auto text = [&](std::size_t index) { return info[index].As<Napi::String>().Utf8Value(); };
+  const auto done = connectBridge(
+      {.outer = text(1), .inner = "eth0", .address = text(2), .prefix = 32, .gateway = text(3), .routed = true},
+      info[0].As<Napi::Number>().Int32Value());
+  return done ? Napi::Boolean::New(info.Env(), true) : wrapFailure(info.Env(), done.failure());
+}
+
+template <auto open> Napi::Value socketInGuest(const Napi::CallbackInfo& info) {
+  if (info.Length() < 3 || !info[0].IsNumber() || !info[1].IsString() || !info[2].IsNumber()) {
+    return refuse(info, "listenIn, connectIn: expected a descriptor, an address and a port");
+  }
+  auto opened = open(info[0].As<Napi::Number>().Int32Value(), info[1].As<Napi::String>().Utf8Value(),
+                     static_cast<std::uint16_t>(info[2].As<Napi::Number>().Uint32Value()));
+  return opened ? Napi::Number::New(info.Env(), opened.value().release()) : wrapFailure(info.Env(), opened.failure());
 }
 
 bool readAddresses(const Napi::Value& value, std::vector<in_addr>& addresses) {
@@ -131,6 +152,9 @@ void exportNetworkCalls(Napi::Env env, Napi::Object exports) {
   exports.Set("createBridge", Napi::Function::New(env, makeBridge));
   exports.Set("openNetlink", Napi::Function::New(env, netlinkSocket));
   exports.Set("plugGuest", Napi::Function::New(env, plugGuest));
+  exports.Set("routeGuest", Napi::Function::New(env, routeGuest));
+  exports.Set("listenIn", Napi::Function::New(env, socketInGuest<listenIn>));
+  exports.Set("connectIn", Napi::Function::New(env, socketInGuest<connectIn>));
   exports.Set("masquerade", Napi::Function::New(env, setMasquerade));
   exports.Set("filterPackets", Napi::Function::New(env, setFilter));
 }

@@ -269,6 +269,12 @@ export interface ContainerAddon {
    * in both namespaces.
    */
   plugGuest(net: number, guest: GuestNetwork): true | NativeFailure;
+  /** Connects the network namespace `net` by a routed link, as a knot does for a container. Replaces such a link. */
+  routeGuest(net: number, link: string, address: string, gateway: string): true | NativeFailure;
+  /** Opens a non-blocking listening TCP socket in the network namespace `net`. */
+  listenIn(net: number, address: string, port: number): number | NativeFailure;
+  /** Begins a TCP connection from the network namespace `net`. The first read or write reports its result. */
+  connectIn(net: number, address: string, port: number): number | NativeFailure;
   /** Replaces the filter of a network namespace as a whole (nf_tables). */
   filterPackets(net: number, filter: PacketFilter): true | NativeFailure;
   /**

@@ -56,6 +56,7 @@ test('setup.json keeps unknown keys, and an invalid value is not replaced', () =
     tunnel: true,
     publishPorts: [],
     sshUser: 'deploy',
+    firewall: true,
   };
   writeFileSync(file, '{"later": 1}');
   writeChoices(folder, choices);

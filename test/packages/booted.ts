@@ -29,6 +29,8 @@ export interface Booted {
   until(script: string, timeoutMs?: number): Promise<string>;
   /** Copies a file or folder of this host into the machine. */
   copyIn(from: string, to: string): void;
+  /** Copies what it has written to a new folder. As one of `layers`, that is its disk after a power failure. */
+  saveDisk(folder: string): void;
   /** Kills all its processes at once, like a power failure, and removes its files. */
   stop(): Promise<void>;
 }
@@ -45,8 +47,8 @@ export function cannotBoot(): string | null {
 }
 
 /** A root with systemd. The first call creates it, which takes a minute. Tests must not change it. */
-export function debianRoot(suite: Suite): string {
-  return execFileSync(join(repository, 'test', 'packages', 'root.sh'), [suite, 'server'], { encoding: 'utf8' }).trim();
+export function debianRoot(suite: Suite, kind: 'server' | 'firewalls' = 'server'): string {
+  return execFileSync(join(repository, 'test', 'packages', 'root.sh'), [suite, kind], { encoding: 'utf8' }).trim();
 }
 
 export interface BootOptions {
@@ -149,6 +151,7 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
     copyIn(from, to) {
       cpSync(from, `/proc/${pid}/root${to}`, { recursive: true, verbatimSymlinks: true, preserveTimestamps: true });
     },
+    saveDisk: (folder) => void execFileSync('cp', ['-a', join(work, 'upper'), folder]),
     stop,
   };
 }

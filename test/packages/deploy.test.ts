@@ -77,10 +77,10 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
         code: 1,
         output: expect.stringMatching(/^no +connection +containers cannot connect to each other/m),
       });
-      await web2.until('stellwerk status | grep "web1.*containers cannot connect to each other"');
+      await web2.until('stellwerk status | grep "web1.*blocked by the chain ip wall forward"');
       nft('delete table ip wall');
       expect(await on(web1, 'stellwerk doctor')).toMatch(/^yes +connection .*through a door/m);
-      await web1.until('! curl -sSf http://127.0.0.1:8379/v1/problems | grep host-fault');
+      await web1.until('! stellwerk status | grep "On this host"');
       expect(await on(web2, curl('10.78.0.1'))).toBe('v1');
     });
 

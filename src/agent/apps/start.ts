@@ -5,6 +5,7 @@ import { FactExchange } from '../../apps/host/exchange.ts';
 import type { AppFacts, HostFacts } from '../../apps/host/facts.ts';
 import { keepFileWriter } from '../../apps/host/keep-files.ts';
 import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
+import { PeerPaths } from '../../apps/host/paths/peer-paths.ts';
 import { type HostSettings, hostSettingsOf } from '../../apps/model/host-settings.ts';
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
@@ -16,12 +17,14 @@ import { repeater } from '../../base/repeater.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { Route } from '../../http/route.ts';
+import { roundMs } from '../../lithos/paths/streak.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { nameInSchedule, rolesOfNode } from '../../verwalter/render/variables.ts';
 import { hasDamagedSchedule } from '../../verwalter/schedule/storage.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { Stops } from '../daemon.ts';
+import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
 import { betterLeaders, hurryRounds } from './rounds.ts';
@@ -29,7 +32,7 @@ import { appRoutes } from './routes.ts';
 import { secretRoutes } from './secrets.ts';
 import { type StorageOptions, startStorage } from './storage.ts';
 
-export interface AppsOptions extends StorageOptions {
+export interface AppsOptions extends StorageOptions, AgentPorts {
   readonly sync: Sync;
   readonly records: RecordStore;
   readonly remote: Remote;
@@ -97,6 +100,14 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     own: async () => ({ ...(await ownNotes(tree.client(), host.status)), copying: storage.notes() }),
   });
 
+  const paths = new PeerPaths({ peers, http, state, host, ports: () => (settings() ? tcpPortsOf(options) : []) });
+  const pathTests = repeater(async () => {
+    const startMs = performance.now();
+    if (settings() !== null) await paths.round();
+    return Math.max(0, startMs + roundMs - performance.now());
+  }, warn);
+  pathTests.wake();
+
   const declined = new Set<string>();
   function giveWay(): void {
     const leadership = peers.leadership();
@@ -128,6 +139,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     () => router.stop(),
     () => host.stop(),
     loop.stop,
+    pathTests.stop,
     verwalter.onChange(loop.wake),
     peers.onChange(loop.wake),
     hurryRounds(verwalter, sync),
@@ -156,12 +168,14 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       ...router.routes,
       exchange.route,
       notes.route,
+      paths.route,
       ...storage.routes,
     ],
     metrics: () => [...router.metrics(), ...host.metrics()],
     facts: () => ({
       host: [...host.problems, ...storage.problems()],
       router: router.problems(),
+      paths: { hostname: peers.self.hostname, peers: paths.blocked() },
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),
     }),

@@ -5,6 +5,7 @@ import { datacenterFindings } from './datacenters.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import { hostFaultFindings } from './host-faults.ts';
 import { missingImageFindings } from './images.ts';
+import { pathFindings } from './paths.ts';
 import type { Finding } from './problem.ts';
 import { receiverFindings } from './receivers.ts';
 import { alertFindings } from './rules.ts';
@@ -22,6 +23,7 @@ import { tunnelFindings } from './tunnels.ts';
 const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   treeFindings,
   hostFaultFindings,
+  pathFindings,
   renderFindings,
   heldFindings,
   errorFindings,

@@ -1,3 +1,4 @@
+import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import type { BackupsView } from '../../apps/volumes/backup/api.ts';
@@ -6,6 +7,7 @@ import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
+import type { PathsStatus } from '../../lithos/paths/api.ts';
 import type { ContainerStatus, HostFault, Kill, VolumeDisk } from '../../lithos/tree/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
@@ -46,6 +48,7 @@ export type TreeFacts =
       readonly kills?: readonly Kill[];
       readonly disks?: readonly VolumeDisk[];
       readonly faults?: readonly HostFault[];
+      readonly paths?: PathsStatus | undefined;
     }
   | { readonly kind: 'silent'; readonly reason: string }
   /** lithos is not set up on this host. */
@@ -111,6 +114,8 @@ export interface ElectionFacts {
 export interface AppsFacts {
   readonly host: readonly string[];
   readonly router: readonly string[];
+  /** The name of this host, and the hosts to which its paths are blocked. */
+  readonly paths?: { readonly hostname: string; readonly peers: readonly BlockedPeer[] };
   /** Null unless this node leads. */
   readonly state: AppsState | null;
   /** The state in the schedule that this node holds, also if it does not lead. */

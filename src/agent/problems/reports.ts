@@ -28,7 +28,7 @@ export function reportFindings(nodes: readonly AskedNode[], nowMs: number): read
         severity: 'error',
         host: hostname,
         message: `The agent of ${hostname} does not answer: its problems are not known`,
-        advice: 'Check that its port is open for TCP, and its log: journalctl -u stellwerk-agent',
+        advice: 'If a firewall blocks its TCP ports, run stellwerk setup there. Its log: journalctl -u stellwerk-agent',
       },
     ];
   });

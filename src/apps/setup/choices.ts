@@ -18,6 +18,8 @@ export type Choices = {
   readonly sshUser: string;
   readonly tunnel: boolean;
   readonly imageMode: boolean;
+  /** Setup adds rules to the firewalls of the host. */
+  readonly firewall: boolean;
   /** Ports and ranges such as `1024-19999`. */
   readonly publishPorts: readonly string[];
 };
@@ -34,6 +36,7 @@ export const isChoice: Readonly<Record<keyof Choices, (value: unknown) => boolea
   sshUser: (value) => typeof value === 'string' && /^[a-z][a-z0-9_-]{0,30}$/.test(value),
   tunnel: (value) => typeof value === 'boolean',
   imageMode: (value) => typeof value === 'boolean',
+  firewall: (value) => typeof value === 'boolean',
   publishPorts: (value) => Array.isArray(value) && value.every(isPortRange),
 };
 

@@ -4,6 +4,8 @@ import { joinAddr } from '../../base/address.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
+import type { LocalBlockage, PathsStatus } from '../paths/api.ts';
+import { localPaths } from '../paths/local-paths.ts';
 import type { Instance } from '../supervise/state.ts';
 import { BadRequest } from '../tree/bad-request.ts';
 import type { TunnelStatus } from '../tunnel/api.ts';
@@ -52,7 +54,9 @@ export interface DoorNetwork extends Pick<PacketFilter, 'allow' | 'namesOf'> {
     readonly doors?: DoorsStatus;
     readonly publishing?: PublishingStatus;
     readonly tunnel?: TunnelStatus | undefined;
+    readonly paths?: PathsStatus;
   };
+  testPaths(): Promise<{ readonly blocked: LocalBlockage | null }>;
   /** Undoes the changes to the host. Call when all containers have exited. */
   remove(): void;
   close(): void;
@@ -76,6 +80,7 @@ export function doorNetwork({ runtimeDir, tunnelKeyFile, log, nowMs, drained }: 
   });
   const filter = packetFilter({ file, saved, tunnel, leases, log });
   const programs = programWatch({ leases, nowMs, exited: settle, drained });
+  const paths = localPaths({ filter: filter.forTests, warn: (message) => log.warn(`path tests: ${message}`) });
   let isEnabled = saved.leases.length > 0;
   let checkedAtMs = performance.now();
   let inspectAtMs = 0;
@@ -114,6 +119,7 @@ export function doorNetwork({ runtimeDir, tunnelKeyFile, log, nowMs, drained }: 
     if (!isEnabled) return;
     filter.write();
     fitLinks();
+    paths.start();
     const atMs = Math.min(inspectAtMs, ...programs.all().map(({ lookAtMs }) => lookAtMs));
     clearTimeout(timer);
     timer = setTimeout(tick, Math.max(1, Math.ceil(atMs - performance.now())));
@@ -185,11 +191,18 @@ export function doorNetwork({ runtimeDir, tunnelKeyFile, log, nowMs, drained }: 
       return { network: instanceNetwork(lease, programs.get(name), filter.refusedOf(lease.address)) };
     },
     status: () =>
-      isEnabled ? { doors: filter.status(), publishing: filter.publishing(), tunnel: tunnel.status() } : {},
-    remove: () => attempt(filter.remove),
+      isEnabled
+        ? { doors: filter.status(), publishing: filter.publishing(), tunnel: tunnel.status(), paths: paths.status() }
+        : {},
+    testPaths: async () => ({ blocked: await paths.testNow() }),
+    remove() {
+      attempt(paths.close);
+      attempt(filter.remove);
+    },
     close() {
       isEnabled = false;
       clearTimeout(timer);
+      attempt(paths.close);
       filter.close();
     },
   };

@@ -4,10 +4,13 @@ import { readIfThere } from '../instance/state-dirs.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
 import type { Netlink } from '../netlink/socket.ts';
+import { isTestDoorTaken, testDoor } from '../paths/api.ts';
+import { guestLease, guestLinks } from '../paths/guests.ts';
 import type { Tunnel } from '../tunnel/tunnel.ts';
 import type { DoorsStatus, DoorTable, PublishingStatus } from './api.ts';
 import { enableForwarding, findUplinks, restoreForwarding } from './forwarding.ts';
 import { type HostNetwork, openHostNetwork } from './host-network.ts';
+import type { Lease } from './lease.ts';
 import type { LeaseTable } from './lease-table.ts';
 import { measurePacketSizes, type PacketSizes, usualSizes } from './mtu.ts';
 import { type HostsEntry, hostsEntries, reachOf } from './names.ts';
@@ -48,6 +51,8 @@ export interface PacketFilter {
   sizes(): PacketSizes;
   status(): DoorsStatus;
   publishing(): PublishingStatus;
+  /** Null unless the rules are in effect. */
+  forTests(): { readonly hasTestDoor: boolean } | null;
   /** Undoes the changes to the host. */
   remove(): void;
   close(): void;
@@ -71,10 +76,13 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
   let sizes = usualSizes;
   let measureAtMs = 0;
   const watchStalled = stalledWatch((message) => log.warn(`door-network: ${message}`));
-  const links = (): readonly string[] => leases.all().map(({ link }) => link);
+  const links = (): readonly string[] => [...leases.all().map(({ link }) => link), ...guestLinks];
+  const hasTestDoor = (): boolean =>
+    !isTestDoorTaken(table) && !leases.all().some(({ wish }) => wish.door?.port === testDoor);
+  const withGuest = (): readonly Lease[] => [...leases.all(), guestLease(hasTestDoor())];
 
   function currentResolvers(): typeof resolvers {
-    const files = new Set(leases.all().map(({ wish }) => wish.resolvConf));
+    const files = new Set(withGuest().map(({ wish }) => wish.resolvConf));
     return new Map([...files].map((each) => [each, resolversOf(each, (path) => readIfThere(path) ?? '')]));
   }
 
@@ -122,7 +130,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       const addresses = leases.placeNames(reach);
       const routes = routesOf({ table, leases: all, addresses, published: publishing.accepted });
       names = hostsEntries(reach, addresses);
-      host.apply(rulesetOf({ table, uplinks, leases: all, resolvers, names, routes, sizes }));
+      host.apply(rulesetOf({ table, uplinks, leases: withGuest(), resolvers, names, routes, sizes }));
       redirectFlows(host, udpTargets(routes));
       saveDoors(file, { table, uplinks, allowed, ...leases.saved() });
       enableForwarding(uplinks, links());
@@ -180,6 +188,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
     sizes: () => sizes,
     status: () => status,
     publishing: () => ({ allowed, used, problems: publishing.problems }),
+    forTests: () => (host === null || status.problem !== null ? null : { hasTestDoor: hasTestDoor() }),
     remove() {
       if (host === null) return;
       restoreForwarding(uplinks);

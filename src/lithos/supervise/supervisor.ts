@@ -20,7 +20,7 @@ import { type VolumeRequests, volumeRequests } from './volume-requests.ts';
 
 /** The operations that the socket and the signals of a tree request. */
 export interface Supervisor
-  extends Pick<DoorNetwork, 'putDoors' | 'putChecks' | 'putReadiness'>,
+  extends Pick<DoorNetwork, 'putDoors' | 'putChecks' | 'putReadiness' | 'testPaths'>,
     Pick<Chores, 'remember' | 'reopenLogs' | 'reap'>,
     VolumeRequests {
   status(): TreeStatus;
@@ -91,6 +91,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
     },
     putChecks: network.putChecks,
     putReadiness: network.putReadiness,
+    testPaths: network.testPaths,
     logCheck(name, problem) {
       if (!state().instances.has(name)) throw new BadRequest(`there is no ${name}`, 404);
       logCheck(master.stdioLogDir, name, problem, nowMs());

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { parseJson } from '../../base/json.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
+import type { LocalBlockage } from '../paths/api.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
 import type { LeaseEnds } from './leases.ts';
 import type { HostFault, RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
@@ -41,6 +42,8 @@ export interface TreeClient {
   extendLeases(ends: LeaseEnds): Promise<void>;
   /** Replaces the faults of the last such request. They last as long as the tree. */
   putFaults(faults: readonly HostFault[]): Promise<void>;
+  /** Tests the paths of containers now, which can take several seconds. Version 0.2.0 refuses this. */
+  testPaths(): Promise<LocalBlockage | null>;
   /** Requests that all containers and the tree stop. Does not wait. */
   shutdown(): Promise<void>;
 }
@@ -118,6 +121,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
     extendLeases: async (ends) => void (await ask('PUT', '/v1/leases', ends)),
     putFaults: async (faults) => void (await ask('PUT', '/v1/faults', faults)),
+    testPaths: async () => ((await ask('POST', '/v1/paths')) as { readonly blocked: LocalBlockage | null }).blocked,
     shutdown: async () => {
       await ask('POST', '/v1/shutdown');
     },

@@ -27,6 +27,7 @@ export interface SocketHandlers {
   removeVolumes(sandbox: string): void;
   extendLeases(ends: LeaseEnds): void;
   putFaults(faults: readonly HostFault[]): void;
+  testPaths(): unknown;
   shutdown(): unknown;
   /** Null: there is no such instance. */
   restart(name: string, by: string): unknown;
@@ -116,6 +117,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
     },
     '/v1/leases': { PUT: (body) => handlers.extendLeases(parseLeaseEnds(jsonOf(body))) },
     '/v1/faults': { PUT: (body) => handlers.putFaults(parseFaults(jsonOf(body))) },
+    '/v1/paths': { POST: handlers.testPaths },
     '/v1/copies': { GET: handlers.copies },
   };
   return routes[name === '' ? route : `${route}NAME`];

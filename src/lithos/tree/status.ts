@@ -1,5 +1,6 @@
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DoorsStatus, InstanceNetwork, PublishingStatus } from '../doors/api.ts';
+import type { PathsStatus } from '../paths/api.ts';
 import type { TunnelStatus } from '../tunnel/api.ts';
 import type { VolumeCopy } from '../volumes/record.ts';
 
@@ -21,6 +22,7 @@ export interface TreeStatus {
   readonly doors?: DoorsStatus;
   readonly tunnel?: TunnelStatus | undefined;
   readonly publishing?: PublishingStatus;
+  readonly paths?: PathsStatus;
   /** The valid sandbox patterns, such as `app@`. */
   readonly patterns?: readonly string[];
   /** Those of `patterns` that do not allow the image mode. */

@@ -11,7 +11,6 @@ import { ensureFolder, ensureText } from '../../../src/apps/setup/files.ts';
 import { type HostSetup, readHostSettings, writeHostFiles } from '../../../src/apps/setup/host-files.ts';
 import { newAppKeys } from '../../../src/apps/setup/keys.ts';
 import { addressFinding, doorsFinding } from '../../../src/cli/host/doctor/apps.ts';
-import { forwardingFinding } from '../../../src/cli/host/doctor/forwarding.ts';
 import { chooseKeys, refuseOtherKeys } from '../../../src/cli/host/setup/app-keys.ts';
 import { withAppOptions } from '../../../src/cli/host/setup/app-options.ts';
 import { mergeChoices } from '../../../src/cli/host/setup/apps.ts';
@@ -219,26 +218,4 @@ describe('setup and doctor warn', () => {
       'this host gets no apps: no nf_tables',
     );
   });
-
-  it('of iptables rules that drop forwarded packets, until the fix is applied', () => {
-    expect(forwardingFinding('', '-P FORWARD DROP').fix).toContain('iptables -I FORWARD -i lithos+ -j ACCEPT');
-    expect(forwardingFinding('', '-P FORWARD DROP\n-A FORWARD -i lithos+ -j ACCEPT').available).toBe(true);
-  });
-
-  const noNft = process.getuid?.() === 0 ? missingPrograms('nft', 'unshare') : 'needs root';
-  it.skipIf(skipped(noNft === null, 'the firewall check', noNft ?? ''))(
-    'of such a chain of nftables, until the fix is applied',
-    () => {
-      const chain =
-        "nft 'add table inet own; add chain inet own pass { type filter hook forward priority 0; policy drop; }'";
-      const findingAfter = (script: string) =>
-        forwardingFinding(
-          execFileSync('unshare', ['--net', 'sh', '-ec', `${script}; nft -j list ruleset`], { encoding: 'utf8' }),
-          '',
-        );
-      const { detail, fix = '' } = findingAfter(chain);
-      expect(detail).toContain('inet own pass');
-      expect(findingAfter(`${chain}; ${fix.slice(fix.indexOf('nft'))}`).available).toBe(true);
-    },
-  );
 });

@@ -29,7 +29,7 @@ export async function apps(): Promise<readonly Finding[]> {
 }
 
 export async function appFindings({ configDir, lithosMaster, host }: AgentOptions): Promise<readonly Finding[]> {
-  const { router, http, https, sshUser, tunnel } = readChoices(configDir) ?? {};
+  const { router, http, https, sshUser, tunnel, firewall = true } = readChoices(configDir) ?? {};
   if (http === undefined || https === undefined || sshUser === undefined) return [];
   const tree = await treeAt(lithosMaster)
     .status()
@@ -43,7 +43,7 @@ export async function appFindings({ configDir, lithosMaster, host }: AgentOption
     sshFinding(sshUser),
     addressFinding(isWildcard(host) ? (candidates(systemAddresses())[0]?.ip ?? host) : host, hasTunnel),
     ...(tunnel ? [tunnelFinding(hasTunnel, tunnelObstacle(), tree?.tunnel)] : []),
-    ...forwarding(),
+    await forwarding(treeAt(lithosMaster), firewall),
   ];
 }
 

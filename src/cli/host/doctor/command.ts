@@ -32,8 +32,9 @@ async function examine(): Promise<readonly Finding[]> {
   const { containers } = await import('./containers.ts');
   const ofKernel = kernel();
   const others = [...installation(), ...(await host()), ...(await shares()), ...(await apps())];
+  const firewall = others.find(({ feature, required }) => feature === 'forwarding' && required);
   // Without the addon, which `installation` reports, no container can start.
-  return [...ofKernel, ...others, ...(ofKernel.length === 0 ? [] : await containers())];
+  return [...ofKernel, ...others, ...(ofKernel.length === 0 ? [] : await containers(undefined, firewall))];
 }
 
 const width = 22;

@@ -10,16 +10,26 @@ import { vaggaFindings } from './vagga.ts';
 
 const endingSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Tries the containers of vagga, and for root also those of the tree, which keeps the faults for `stellwerk status`. */
-export async function containers(master: MasterConfig | null = installedMaster()): Promise<readonly Finding[]> {
+/**
+ * Tries the containers of vagga, and for root also those of the tree, which keeps the faults for `stellwerk status`.
+ * `firewall` is the finding of a firewall that blocks the tree's own tests.
+ */
+export async function containers(
+  master: MasterConfig | null = installedMaster(),
+  firewall?: Finding,
+): Promise<readonly Finding[]> {
   const ofVagga = await vaggaFindings();
   const tree = master === null ? null : treeAt(master.path);
   const answers = await tree?.status().then(Boolean, () => false);
   if (master === null || tree === null || !answers) return [...ofVagga, ...kernelMemory()];
   const ofTree = await withDelayedSignals((stop) => trial(master, tree, stop));
+  // The tree reports such a firewall itself, and only for as long as it blocks.
+  const isExplained = ({ feature, available }: Finding): boolean =>
+    firewall !== undefined && feature === 'connection' && !available;
+  const unexplained = ofTree.filter((each) => !isExplained(each));
   // A tree of version 0.2.0 does not know this request.
-  await tree.putFaults([...faultsOf(ofVagga, false), ...faultsOf(ofTree, true)]).catch(() => {});
-  return [...ofVagga, ...ofTree];
+  await tree.putFaults([...faultsOf(ofVagga, false), ...faultsOf(unexplained, true)]).catch(() => {});
+  return [...ofVagga, ...ofTree.map((each) => (isExplained(each) ? { ...each, fix: firewall?.fix ?? '' } : each))];
 }
 
 /** Null unless root asks on a host with a valid master config. */

@@ -1,46 +1,28 @@
-import { run } from '../setup/programs.ts';
+import { blockageText, type LocalBlockage } from '../../../lithos/paths/api.ts';
+import { blame, type Firewall } from '../../../lithos/paths/firewalls.ts';
+import { findFirewalls } from '../../../lithos/paths/read-rules.ts';
+import type { TreeClient } from '../../../lithos/tree/client.ts';
 import type { Finding } from './finding.ts';
 
-interface Entry {
-  readonly chain?: Readonly<Record<'family' | 'table' | 'name' | 'hook' | 'policy', string>>;
-  readonly rule?: Readonly<Record<'family' | 'table', string>>;
+const feature = 'forwarding';
+
+/** Lets the tree test the paths of containers. If it cannot, the rules of the firewalls decide. */
+export async function forwarding(tree: Pick<TreeClient, 'testPaths'>, maySetUp: boolean): Promise<Finding> {
+  const finding = await tree.testPaths().then(testedFinding, async () => rulesFinding(await findFirewalls()));
+  if (maySetUp || finding.fix === undefined) return finding;
+  return { ...finding, fix: finding.fix.replace('stellwerk setup', 'stellwerk setup --firewall') };
 }
 
-/** Interfaces of apps are called lithos0 and lithos-N. A firewall that names them is assumed to let them pass. */
-const mention = 'lithos';
-
-/** Empty if neither nft nor iptables can list the rules. */
-export function forwarding(): readonly Finding[] {
-  const [nft, iptables] = [run('nft', '--json', '--terse', 'list', 'ruleset'), run('iptables', '-S')];
-  if (!nft.ok && !iptables.ok) return [];
-  return [forwardingFinding(nft.ok ? nft.output : '', iptables.ok ? iptables.output : '')];
+function testedFinding(blocked: LocalBlockage | null): Finding {
+  if (blocked === null)
+    return { feature, available: true, detail: 'no firewall blocks the test connections of the tree' };
+  return { feature, available: false, detail: blockageText(blocked), fix: blocked.fix, required: true };
 }
 
-/** A packet must pass every table, so the rules of lithos cannot override another firewall. */
-export function forwardingFinding(nftOutput: string, iptablesOutput: string): Finding {
-  const feature = 'forwarding';
-  const dropped = (by: string, fix: string): Finding => ({
-    feature,
-    available: false,
-    detail: `${by} drops forwarded packets, so apps cannot reach or be reached from other hosts`,
-    fix: `add to your firewall: ${fix}`,
-  });
-  if (/^-(P FORWARD DROP|A FORWARD -j (DROP|REJECT))/m.test(iptablesOutput) && !iptablesOutput.includes(mention)) {
-    const rules = ['-i', '-o'].map((side) => `iptables -I FORWARD ${side} lithos+ -j ACCEPT`);
-    // A published port may lead to another host, without passing an interface of lithos.
-    rules.push('iptables -I FORWARD -m conntrack --ctstate DNAT -j ACCEPT');
-    return dropped('the chain FORWARD of iptables', rules.join('; '));
-  }
-  // Warnings of nft are on other lines.
-  const entries: readonly Entry[] = JSON.parse(/^\{.*\}/m.exec(nftOutput)?.[0] ?? '{}').nftables ?? [];
-  for (const { chain } of entries) {
-    if (chain?.hook !== 'forward' || chain.policy !== 'drop' || !['ip', 'inet'].includes(chain.family)) continue;
-    const ofTable = entries.filter(({ rule }) => rule?.family === chain.family && rule.table === chain.table);
-    if (JSON.stringify(ofTable).includes(mention)) continue;
-    const name = `${chain.family} ${chain.table} ${chain.name}`;
-    const rules = ['iifname', 'oifname'].map((side) => `nft 'insert rule ${name} ${side} "lithos*" accept'`);
-    rules.push(`nft 'insert rule ${name} ct status dnat accept'`);
-    return dropped(`the chain ${name} of nftables`, rules.join('; '));
-  }
-  return { feature, available: true, detail: 'no firewall drops forwarded packets by default' };
+export function rulesFinding(firewalls: readonly Firewall[]): Finding {
+  if (firewalls.every(({ knowsLinks }) => knowsLinks))
+    return { feature, available: true, detail: 'no firewall drops or rejects forwarded packets by default' };
+  const { cause, fix } = blame(firewalls);
+  const detail = `forwarded packets are blocked by ${cause}, which cuts apps off, even on a single host`;
+  return { feature, available: false, detail, fix };
 }

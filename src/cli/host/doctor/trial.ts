@@ -8,12 +8,12 @@ import type { MasterConfig } from '../../../lithos/config/master-config.ts';
 import { doorAddress, doorPorts } from '../../../lithos/doors/api.ts';
 import { readSavedDoors } from '../../../lithos/doors/saved.ts';
 import { readIfThere } from '../../../lithos/instance/state-dirs.ts';
+import { testDoor } from '../../../lithos/paths/api.ts';
 import type { TreeClient } from '../../../lithos/tree/client.ts';
 import { memoryFault, readKernelCgroups } from '../../../lithos/tree/host-faults.ts';
 import type { ContainerStatus } from '../../../lithos/tree/status.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
 import type { Finding } from './finding.ts';
-import { forwarding } from './forwarding.ts';
 import {
   removeTrialConfigs,
   removeTrialFiles,
@@ -106,13 +106,12 @@ async function settled(master: MasterConfig, tree: TreeClient): Promise<Containe
 /** The container calls its own door. The packets take the same path as those from an app to its database. */
 function doorFinding(answer: string, word: string): Finding {
   if (answer === word) return working('connection', 'from this host and from a container, through a door');
-  const fix = forwarding().find(({ available }) => !available)?.fix;
-  return noConnection(`containers cannot connect to each other, so apps cannot reach their databases (${answer})`, fix);
+  return noConnection(`containers cannot connect to each other, so apps cannot reach their databases (${answer})`);
 }
 
-function noConnection(detail: string, fix?: string): Finding {
-  const usual = 'let the firewall accept and forward packets from and to the interfaces lithos0 and lithos-*';
-  return { feature: 'connection', available: false, detail, fix: fix ?? usual, required: true };
+function noConnection(detail: string): Finding {
+  const fix = 'let the firewall accept and forward packets from and to the interfaces lithos-*';
+  return { feature: 'connection', available: false, detail, fix, required: true };
 }
 
 function noMemoryLimit(master: MasterConfig, isRequired: boolean): Finding {
@@ -135,6 +134,7 @@ async function find(tree: TreeClient): Promise<ContainerStatus | undefined> {
 function freeDoor({ runtimeDir }: MasterConfig): number {
   const { table, leases } = readSavedDoors(join(runtimeDir, 'doors.json'), () => {});
   const used = new Set([
+    testDoor,
     ...(table?.doors ?? []).map(({ port }) => port),
     ...(table?.names ?? []).flatMap(({ ports }) => ports.map(({ door }) => door)),
     ...leases.map(({ wish }) => wish.door?.port),

@@ -12,6 +12,8 @@ export function withAppOptions(command: Command): Command {
     .option('--https <port>', 'port of the router for HTTPS (default: 443)', port)
     .option('--router', 'undo --no-router')
     .option('--no-router', 'run apps, but no nginx, on this host')
+    .option('--firewall', 'undo --no-firewall')
+    .option('--no-firewall', 'do not add or change rules for ufw, firewalld and Docker')
     .option(
       '--trusted-proxy <network>',
       'address or network whose X-Forwarded-* headers are trusted, or "none"; may be repeated',

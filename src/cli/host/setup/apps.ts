@@ -14,6 +14,7 @@ import { UsageError } from '../../../client/exits.ts';
 import { sendAction } from '../../apps/requests.ts';
 import { routerObstacle, treeAt } from '../doctor/apps.ts';
 import { listKept } from '../doctor/pool.ts';
+import { setUpFirewalls } from '../firewall/set-up.ts';
 import { chooseKeys, type PeerOffer, refuseOtherKeys } from './app-keys.ts';
 import { type PoolChoices, setUpPool } from './pool.ts';
 import { agentOwner, reloadAgent, startKeeper, startTree } from './service.ts';
@@ -30,6 +31,7 @@ const defaults: Choices = {
   acmeRoots: '',
   sshUser: 'deploy',
   tunnel: true,
+  firewall: true,
   ...usualGrants,
 };
 
@@ -86,6 +88,7 @@ export async function setUpApps(options: AgentOptions, { given, pool, joined, as
   const tunnel = setUpTunnel(lithosMaster, choices.tunnel);
   const changes = [
     tunnel.isChanged,
+    setUpFirewalls(options, choices, { hasRouter: nginx !== null, hasTunnel: tunnel.hasTunnel }),
     // Before the host offers itself to the scheduler, which may place a volume at once.
     await setUpPool(lithosMaster, pool),
     acmeRoots !== '' && ensureText(roots, acmeRoots),

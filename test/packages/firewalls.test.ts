@@ -1,0 +1,122 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { writeSample } from '../support/sample.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
+import { type Booted, boot, cannotBoot, debianRoot } from './booted.ts';
+import { connectMachines } from './network.ts';
+import { debianPackage } from './place.ts';
+
+const reason = cannotBoot() ?? missingPrograms('ip');
+const timeoutMs = 600_000;
+
+/** `web` answers 500 unless it reaches `db`. */
+const manifest = `memory: 32Mi
+update: { watch: 0s }
+processes:
+  web: { environ: { NEEDS: DB } }
+  db: { http: none, environ: { PORT: "8080" }, publish: ["2432:8080"] }
+`;
+
+const firewalls = [
+  {
+    name: 'ufw',
+    enable: 'ufw allow 22/tcp; ufw --force enable',
+    reload: 'ufw reload',
+    rules: 'ufw show added',
+  },
+  {
+    name: 'firewalld',
+    enable: 'systemctl enable --now firewalld',
+    reload: 'firewall-cmd --reload; systemctl restart firewalld',
+    rules:
+      'firewall-cmd --reload; firewall-cmd --list-all-zones; firewall-cmd --get-services; firewall-cmd --get-policies',
+  },
+  {
+    name: 'Docker',
+    enable: 'systemctl enable --now docker',
+    reload: 'systemctl restart docker',
+    rules: 'iptables -S FORWARD | sort; ls /etc/systemd/system',
+  },
+];
+
+describe.skipIf(!isThorough || skipped(reason === null, 'real firewalls', reason ?? ''))(
+  'a firewall that appears on an installed host',
+  { timeout: timeoutMs },
+  () => {
+    const folder = mkdtempSync(join(tmpdir(), 'firewalls-'));
+    const on = (host: Booted, script: string, input = ''): Promise<string> =>
+      host.must(`set -e\n${script}`, { timeoutMs, input });
+    let root: string;
+
+    beforeAll(() => {
+      root = debianRoot('bookworm', 'firewalls');
+      writeSample(join(folder, 'shop'), { manifest });
+    }, timeoutMs);
+    afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+    async function start(layers: readonly string[] = []): Promise<Booted> {
+      const host = await boot({ root, layers });
+      onTestFinished(host.stop);
+      return host;
+    }
+
+    async function install(name: string): Promise<Booted> {
+      const host = await start();
+      host.copyIn(debianPackage(), '/root/stellwerk.deb');
+      host.copyIn(join(folder, 'shop'), '/root/shop');
+      await on(host, `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; hostname ${name}`);
+      await on(host, 'cp /root/shop/config/web.yaml /root/shop/config/db.yaml; dpkg -i /root/stellwerk.deb');
+      await on(host, `echo "hostname: ${name}" >> /etc/verwalter/verwalter.yaml; rm /root/stellwerk.deb`);
+      return host;
+    }
+
+    it.each(firewalls)('$name is reported, and setup corrects it until a purge', async ({ name, ...firewall }) => {
+      let web1 = await install('web1');
+      const web2 = await install('web2');
+      const network = connectMachines(`firewalls-${process.pid}`, [web1, web2]);
+      onTestFinished(network.remove);
+      const works = async (): Promise<void> => {
+        for (const address of ['10.78.0.1', '10.78.0.2'])
+          for (const port of [80, 2432])
+            await web2.until(`curl -sSf -m 5 -H 'Host: shop.apps.test' http://${address}:${port}`, 120_000);
+        await web2.until('! stellwerk status --json | grep -E \'"(firewall|path-.*|agent-silent|host-fault)"\'');
+        expect((await web1.run('stellwerk doctor')).output).toMatch(/^yes +forwarding +no firewall blocks the test/m);
+      };
+
+      await on(web1, 'stellwerk setup --domain apps.test --acme off --no-pool --no-firewall');
+      await on(web1, 'cd /root/shop; stellwerk deploy');
+      await on(web1, firewall.enable);
+      const before = await on(web1, firewall.rules);
+      await web1.until(`stellwerk status | grep -A 2 "web1: .*blocked by ${name}" | grep "stellwerk setup"`);
+      expect(await on(web1, 'stellwerk setup')).toContain('fix: stellwerk setup --firewall');
+      expect((await web1.run('stellwerk doctor')).code).toBe(1);
+
+      expect(await on(web1, 'stellwerk setup --firewall')).toMatch(/^Firewall: ufw .*^Firewall: firewalld .*Docker/ms);
+      expect(await on(web1, 'stellwerk setup')).toContain('Nothing had to be changed.');
+      await on(web2, firewall.enable);
+      await on(web2, 'stellwerk setup --join 10.78.0.1 --no-pool', await on(web1, 'stellwerk invite 2> /dev/null'));
+      await works();
+      await on(web1, firewall.reload);
+      await works();
+
+      const disk = join(folder, name);
+      await on(web1, 'systemctl stop stellwerk-agent lithos-tree');
+      web1.saveDisk(disk);
+      await web1.stop();
+      web1 = await start([disk]);
+      network.connect(web1, 1);
+      await on(web1, 'systemctl restart stellwerk-agent');
+      await works();
+      expect(await on(web1, firewall.rules)).not.toBe(before);
+
+      await on(web1, 'dpkg --purge stellwerk');
+      expect(await on(web1, firewall.rules)).not.toMatch(/stellwerk|lithos|20000/);
+      expect(
+        await on(web1, 'ufw show added; grep -r stellwerk /etc/firewalld --include "*.xml" || true'),
+      ).not.toContain('stellwerk');
+    });
+  },
+);
