@@ -92,6 +92,10 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'an image to 20 nodes over links of 100 Mbit/s, compared with rsync; needs root',
     load: () => import('./sync/sync.ts'),
   },
+  tunnel: {
+    about: 'connections between hosts through WireGuard, beside the same in clear text; needs root',
+    load: () => import('./tunnel.ts'),
+  },
   'vagga-layers': {
     about: 'a container built again after a change of its last step, and the disk of both versions',
     load: () => import('./vagga-layers.ts'),

@@ -3,9 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import type { Host } from '../../test/support/cluster/host.ts';
-import { succeed } from '../../test/support/running.ts';
-import { need } from '../programs.ts';
 import { type BenchRow, benchRow, median } from '../row.ts';
+import { runWrk } from '../wrk.ts';
 import { roundsOr } from './failures.ts';
 import { peerUrl, startNginx } from './proxies.ts';
 import { appUrl, readyInstance, startApp } from './service.ts';
@@ -65,25 +64,9 @@ export async function overhead(cluster: DeployCluster): Promise<readonly BenchRo
 
 async function speedOf(cluster: DeployCluster, { ip }: Host, url: string): Promise<Speed> {
   const { hostname, port } = new URL(url);
-  async function wrk(connections: number): Promise<string> {
-    const words = [
-      '-t1',
-      `-c${connections}`,
-      '-d2s',
-      '--latency',
-      '-H',
-      `Host: ${hostname}`,
-      `http://${ip}:${port || 80}/`,
-    ];
-    const { stdout } = await succeed(cluster.exec([need('wrk'), ...words]));
-    if (stdout.includes('Non-2xx')) throw new Error(`requests to ${url} failed:\n${stdout}`);
-    return stdout;
-  }
-  const [, time, unit] = /50%\s+([\d.]+)(us|ms)/.exec(await wrk(1)) ?? [];
-  return {
-    medianMs: Number(time) / (unit === 'us' ? 1000 : 1),
-    perSecond: Number(/Requests\/sec:\s+(\S+)/.exec(await wrk(50))?.[1]),
-  };
+  const wrk = (connections: number) =>
+    runWrk((words) => cluster.exec(words), connections, '-H', `Host: ${hostname}`, `http://${ip}:${port || 80}/`);
+  return { medianMs: (await wrk(1)).medianMs, perSecond: (await wrk(50)).perSecond };
 }
 
 export async function shutting(cluster: DeployCluster): Promise<readonly BenchRow[]> {
