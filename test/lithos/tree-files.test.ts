@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { cgroupName } from '../../src/cantal/usage.ts';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
 import {
   besideService,
@@ -11,6 +12,7 @@ import {
   limitFiles,
   weightOf,
 } from '../../src/lithos/instance/cgroups.ts';
+import { scopeNameOf } from '../../src/lithos/instance/delegated-scope.ts';
 import type { DesiredInstance, InstanceLimits } from '../../src/lithos/instance/desired.ts';
 import { parseKnotStatus } from '../../src/lithos/instance/knot-status.ts';
 import { parseStartTime, startTimeOf } from '../../src/lithos/instance/process-identity.ts';
@@ -126,6 +128,11 @@ describe('cgroups', () => {
     const session = { ...v2, own: join(slice, 'session-1.scope') };
     expect(besideService(session)).toBe(session);
     rmSync(slice, { recursive: true });
+  });
+
+  it.each(['lithos.slice', 'boxes', 'a.b.service'])('in the scope for %s keep their names in metrics', (name) => {
+    expect(scopeNameOf(name)).toMatch(/\.scope$/);
+    expect(cgroupName(`/system.slice/${scopeNameOf(name)}`)).toBe(cgroupName(`/system.slice/${name}`));
   });
 
   const v1 = [

@@ -102,6 +102,21 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     }
   });
 
+  it('has the cgroups of containers in a delegated scope, and starts it again after it was stopped', async () => {
+    const inScope = `[ $(for pid in $(pidof sleep); do grep -m1 /system.slice/lithos.scope/app: /proc/$pid/cgroup; done | wc -l) = 2 ]`;
+    await machine.must(`systemctl daemon-reload; ${inScope}`);
+    const unit = await machine.must('systemctl show lithos.scope --property=Delegate,Before');
+    expect(unit).toMatch(/^Delegate=yes$/m);
+    expect(unit).toMatch(/^Before=.*lithos-tree\.service/m);
+    await machine.until(`curl -sf ${page}metrics | grep -qF 'cgroup="system.lithos.app:sleep.0"'`);
+    await machine.must('systemctl stop lithos.scope');
+    await machine.until('[ $(pidof sleep | wc -w) = 2 ]');
+    // A container that started while the scope was stopping is outside of it until its next start.
+    await machine.must('kill -KILL $(pidof sleep)');
+    await machine.until(`${inScope} && systemctl is-active lithos.scope`, 60_000);
+    expect(await machine.must('find /sys/fs/cgroup -path "*/system.slice/lithos.slice"')).toBe('');
+  });
+
   it('also keeps them running under an ordinary unit written by the operator', async () => {
     const unit = '[Service]\\nExecStart=/usr/bin/stellwerk lithos tree\\nRestart=always\\n';
     const before = await containers();
@@ -230,6 +245,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     await machine.must('systemctl stop lithos-tree; umount /usr/lib/stellwerk || true');
     await machine.must('dpkg -r stellwerk', { timeoutMs: 120_000 });
     expect(await containers()).toBe('');
+    expect((await machine.run('systemctl is-active lithos.scope')).output).toBe('inactive\n');
     await machine.must('rm -r /etc/verwalter /etc/lithos/sandboxes/app.yaml; dpkg -P stellwerk');
     const left = 'ls -d /etc/lithos /etc/verwalter /var/lib/verwalter /var/log/verwalter /var/log/lithos 2>/dev/null';
     expect((await machine.run(left)).output).toBe('');

@@ -3,6 +3,7 @@ import {
   constants,
   existsSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   rmdirSync,
   statSync,
@@ -10,6 +11,8 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { meansNoLimit } from '../config/no-limit.ts';
+import { joinCgroup, processesOf, supervisorLeaf } from './cgroup-processes.ts';
+import { delegatedScope } from './delegated-scope.ts';
 import type { DeviceLimit, InstanceLimits } from './desired.ts';
 
 /** Where containers get their cgroups: one folder of v2, or one below each controller of v1 (cgroups(7)). */
@@ -22,8 +25,6 @@ export interface Hierarchy {
   /** The service's cgroup if the tree is a systemd service. `own` is then the enclosing slice. See besideService. */
   readonly service?: string;
 }
-
-const supervisorLeaf = 'supervisor.scope';
 
 /** The controllers used by default. `name` is the hierarchy in which systemd manages services. */
 const usualControllers = ['name', 'cpu', 'cpuacct', 'memory', 'blkio', 'pids'];
@@ -59,7 +60,7 @@ function unescapeMount(path: string): string {
 }
 
 export interface CgroupsOptions {
-  /** Folder below this process's own cgroup. */
+  /** Folder below this process's own cgroup. A service uses a scope with this name instead (delegated-scope.ts). */
   readonly name: string;
   /** As in master.yaml. An empty list selects the default controllers. */
   readonly controllers: readonly string[];
@@ -86,7 +87,7 @@ export interface Cgroups {
    * which an earlier version may have left there.
    */
   shelter(knotPid: number, leaf: string): void;
-  /** Call after the last `shelter`. Removes leftovers of an earlier version that would block a service restart. */
+  /** Call after the last `shelter`. Removes leftovers of earlier versions; some would block a service restart. */
   leaveService(): void;
   /** Returns false while the cgroup still has processes. */
   remove(leaf: string): boolean;
@@ -97,7 +98,7 @@ export interface Cgroups {
 /** Throws if master.yaml names a controller that this host does not have. */
 export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsOptions): Cgroups {
   const supervisor = `/${name}/${supervisorLeaf}`;
-  const all = findHierarchies(
+  const found = findHierarchies(
     readFileSync('/proc/self/mountinfo', 'utf8'),
     readFileSync(`/proc/${ofTree ?? 'self'}/cgroup`, 'utf8'),
   )
@@ -105,27 +106,37 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
       // The tree moved there before it re-executed itself (see delegate).
       each.own.endsWith(supervisor) ? { ...each, own: each.own.slice(0, -supervisor.length) } : each,
     )
-    .map(besideService)
-    .map(withOffered);
-  const wanted = controllers.length === 0 ? usualControllers : controllers;
-  const limiting = chooseHierarchies(all, wanted);
-  // systemd uses these hierarchies to track a service's processes, even if they carry no limits.
-  const naming = all.filter(
-    ({ service, unified, controllers: each }) => service !== undefined && (unified || each.includes('name')),
-  );
-  const chosen = [...limiting, ...naming.filter((each) => !limiting.includes(each))];
-  const offered = new Set(chosen.flatMap((hierarchy) => hierarchy.controllers));
-  const missing = controllers.filter((each) => each !== 'name' && !offered.has(each));
-  if (missing.length > 0) throw new Error(`cgroup-controllers: ${missing.join(', ')}: not available on this host`);
-
-  let usable: readonly Hierarchy[] = chosen;
+    .map(besideService);
   const warned = new Set<string>();
   const warnOnce = (text: string): void => {
     if (warned.has(text)) return;
     warned.add(text);
     warn(text);
   };
-  const folder = (hierarchy: Hierarchy, leaf: string): string => join(hierarchy.own, name, leaf);
+  const tracking = found.find(isTracking)?.service;
+  const others = found.flatMap(({ service }) => (service === undefined || service === tracking ? [] : [service]));
+  const scope =
+    tracking === undefined
+      ? null
+      : delegatedScope({ cgroupName: name, services: [tracking, ...others], isTree: ofTree === null, warn: warnOnce });
+  /** The parent of new cgroups. Version 0.2.0 always used `name`, and its containers stay there until they end. */
+  let home = scope === null || scope.ensure() === 'missing' ? name : scope.name;
+  const homes = scope === null ? [name] : [scope.name, name];
+  const parent = ({ own, service }: Hierarchy, which = home): string => join(own, service === undefined ? name : which);
+  const all = found.map((each) => withOffered(each, home === name ? each.own : parent(each)));
+  const wanted = controllers.length === 0 ? usualControllers : controllers;
+  const limiting = chooseHierarchies(all, wanted);
+  const naming = all.filter(isTracking);
+  const chosen = [...limiting, ...naming.filter((each) => !limiting.includes(each))];
+  const offered = new Set(chosen.flatMap((hierarchy) => hierarchy.controllers));
+  const missing = controllers.filter((each) => each !== 'name' && !offered.has(each));
+  if (missing.length > 0) throw new Error(`cgroup-controllers: ${missing.join(', ')}: not available on this host`);
+
+  let usable: readonly Hierarchy[] = chosen;
+  /** The parent of each cgroup that is in use. */
+  const homeOf = new Map<string, string>();
+  const folder = (hierarchy: Hierarchy, leaf: string, which = homeOf.get(leaf)): string =>
+    join(parent(hierarchy, which), leaf);
   const give = (dir: string, { file, text, needed }: LimitFile): string | null => {
     try {
       writeFileSync(join(dir, file), text);
@@ -140,8 +151,10 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
 
   const prepare = (hierarchy: Hierarchy): boolean => {
     try {
-      mkdirSync(join(hierarchy.own, name), { recursive: true });
-      if (hierarchy.unified && ofTree === null) delegate(hierarchy, name, warnOnce);
+      mkdirSync(parent(hierarchy), { recursive: true });
+      if (!hierarchy.unified || ofTree !== null) return true;
+      if (home === name) delegate(hierarchy, name, warnOnce);
+      else writeFileSync(join(parent(hierarchy), 'cgroup.subtree_control'), delegated(hierarchy, '+'));
       return true;
     } catch (error) {
       const { code, path } = error as NodeJS.ErrnoException;
@@ -151,8 +164,50 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
   };
   usable = chosen.filter(prepare);
 
+  /** An administrator may have stopped the scope. */
+  const renewHome = (): void => {
+    if (scope === null) return;
+    const state = scope.ensure();
+    const next = state === 'missing' ? name : scope.name;
+    if (next === home && state !== 'started') return;
+    home = next;
+    usable = chosen.filter(prepare);
+  };
+
+  const findHome = (leaf: string): string => {
+    // The other hierarchies have the same folder for both homes.
+    const tracked = usable.filter(isTracking);
+    const having = (is: (dir: string) => boolean): string | undefined =>
+      homes.find((which) => tracked.some((each) => is(folder(each, leaf, which))));
+    // The cgroup is empty if the knot has not started its container yet.
+    return having((dir) => processesOf(dir).length > 0) ?? having(existsSync) ?? home;
+  };
+
+  const removeFrom = (which: readonly string[], leaf: string): boolean =>
+    usable.flatMap((each) => which.map((one) => removed(folder(each, leaf, one)))).every((gone) => gone);
+
+  /** Removes the folder outside the scope once its last container has ended. */
+  const removeFormerHome = (): void => {
+    if (home === name || [...homeOf.values()].includes(name)) return;
+    for (const hierarchy of usable) {
+      const dir = parent(hierarchy, name);
+      if (hierarchy.service === undefined || !existsSync(dir)) continue;
+      for (const entry of readdirSync(dir, { withFileTypes: true })) {
+        if (entry.isDirectory()) removed(join(dir, entry.name));
+      }
+      removed(dir);
+    }
+  };
+
   return {
     create(leaf, limits) {
+      renewHome();
+      const former = homeOf.get(leaf);
+      homeOf.set(leaf, home);
+      if (former !== undefined && former !== home) {
+        removeFrom([former], leaf);
+        removeFormerHome();
+      }
       const folders: string[] = [];
       const missing: string[] = [];
       for (const hierarchy of usable) {
@@ -179,6 +234,7 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
       return shown === undefined ? null : folder(shown, leaf);
     },
     shelter(knotPid, leaf) {
+      if (!homeOf.has(leaf)) homeOf.set(leaf, findHome(leaf));
       const services = usable.flatMap(({ service, ...each }) => (service === undefined ? [] : [{ ...each, service }]));
       const places = services.map((each) => ({
         knots: folder(each, supervisorLeaf),
@@ -203,22 +259,37 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
       }
     },
     leaveService() {
+      removeFormerHome();
       for (const hierarchy of usable) {
         if (hierarchy.service === undefined || !existsSync(join(hierarchy.service, name))) continue;
         if (hierarchy.unified) undelegate({ ...hierarchy, own: hierarchy.service }, name);
         removed(join(hierarchy.service, name));
       }
     },
-    remove: (leaf) => usable.map((hierarchy) => removed(folder(hierarchy, leaf))).every((gone) => gone),
-    removeAll: () =>
-      usable
+    remove(leaf) {
+      if (!removeFrom(homes, leaf)) return false;
+      const former = homeOf.get(leaf);
+      homeOf.delete(leaf);
+      if (former === name) removeFormerHome();
+      return true;
+    },
+    removeAll() {
+      // systemd removes the cgroup of the scope.
+      scope?.release();
+      return usable
         .map((hierarchy) => {
           // systemd manages the controllers that a slice enables for its services.
           if (hierarchy.unified && hierarchy.service === undefined) undelegate(hierarchy, name);
           return removed(join(hierarchy.own, name));
         })
-        .every((gone) => gone),
+        .every((gone) => gone);
+    },
   };
+}
+
+/** systemd uses these hierarchies to track a service's processes, even if they carry no limits. */
+function isTracking({ service, unified, controllers }: Hierarchy): boolean {
+  return service !== undefined && (unified || controllers.includes('name'));
 }
 
 const killModeHint = 'set KillMode=process in its unit';
@@ -226,7 +297,7 @@ const killModeHint = 'set KillMode=process in its unit';
 /**
  * systemd kills every process in a service's cgroup when it stops the service. On v2, it also cannot restart the
  * service while that cgroup has children with limits. If the tree is a service, its containers therefore get a sibling
- * cgroup in the same slice.
+ * in the same slice.
  */
 export function besideService(hierarchy: Hierarchy): Hierarchy {
   if (!hierarchy.own.endsWith('.service')) return hierarchy;
@@ -263,26 +334,6 @@ function copyLimits(from: string, to: string): void {
   }
 }
 
-function processesOf(dir: string): readonly string[] {
-  try {
-    return readFileSync(join(dir, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean);
-  } catch {
-    return [];
-  }
-}
-
-function joinCgroup(dir: string, pids: readonly string[]): void {
-  mkdirSync(dir, { recursive: true });
-  for (const pid of pids) {
-    try {
-      writeFileSync(join(dir, 'cgroup.procs'), pid);
-    } catch (error) {
-      // ESRCH means that the process has exited.
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-    }
-  }
-}
-
 const mostRounds = 100;
 
 /** Prefers v2 if it has the controllers that limits need, otherwise v1. Never uses both for one controller. */
@@ -292,10 +343,10 @@ export function chooseHierarchies(all: readonly Hierarchy[], wanted: readonly st
   return all.filter((each) => !each.unified && each.controllers.some((controller) => wanted.includes(controller)));
 }
 
-function withOffered(hierarchy: Hierarchy): Hierarchy {
+function withOffered(hierarchy: Hierarchy, dir: string): Hierarchy {
   if (!hierarchy.unified) return hierarchy;
   try {
-    const offered = readFileSync(join(hierarchy.own, 'cgroup.controllers'), 'utf8').trim().split(/\s+/);
+    const offered = readFileSync(join(dir, 'cgroup.controllers'), 'utf8').trim().split(/\s+/);
     // cpu.stat always exists and replaces cpuacct.
     return { ...hierarchy, controllers: [...offered.filter((each) => each !== ''), 'cpuacct'] };
   } catch {
