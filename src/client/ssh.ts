@@ -10,10 +10,23 @@ export const sshOptions: readonly string[] = [
   ),
 ];
 
+/** The words that name the target for ssh, which refuses an IPv6 address in a URL. */
+export function sshDestination(target: string): readonly string[] {
+  const {
+    user = '',
+    ip,
+    port,
+  } = /^ssh:\/\/(?<user>\w[^@]*@)?\[(?<ip>[\da-f:.]+)\](?::(?<port>\d+))?\/?$/i.exec(target)?.groups ?? {};
+  return ip === undefined ? [target] : [...(port === undefined ? [] : ['-p', port]), `${user}${ip}`];
+}
+
 /** Runs `stellwerk receive` on the host. Returns its standard input and output; destroying the stream ends ssh. */
 export function sshStream(target: string, words: readonly string[] = [], identity?: string): Duplex {
   const options = [...sshOptions, ...(identity === undefined ? [] : ['-i', identity])];
-  const [program, all] = sshCommand([...options, target, 'stellwerk', 'receive', ...words], process.platform);
+  const [program, all] = sshCommand(
+    [...options, ...sshDestination(target), 'stellwerk', 'receive', ...words],
+    process.platform,
+  );
   const ssh = spawn(program, all, { stdio: ['pipe', 'pipe', 'inherit'] });
   const stream = new Duplex({
     read: () => void ssh.stdout.resume(),

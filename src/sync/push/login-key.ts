@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
-import { sshOptions } from '../../client/ssh.ts';
+import { sshDestination, sshOptions } from '../../client/ssh.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import { parseSigningKey } from '../../ssh/signing-key.ts';
 import { inTemporaryFolder, type KeySource } from './openssh.ts';
@@ -18,7 +18,7 @@ const probeMs = 60_000;
  * names none and ssh has several keys, a second login shows which of them the host accepts.
  */
 export function loginKeys(target: string, expected: string | undefined, env: NodeJS.ProcessEnv): readonly LoginKey[] {
-  const { files, agent } = settingsOf(output('ssh', ['-G', target], env), sshHome(), env);
+  const { files, agent } = settingsOf(output('ssh', ['-G', ...sshDestination(target)], env), sshHome(), env);
   // Keys of the agent come first, because they need no passphrase.
   const known = [...agentKeys({ ...env, SSH_AUTH_SOCK: agent }), ...files.flatMap((file) => keyOfFile(file, env))];
   const withPrint = (wanted: string | undefined) =>
@@ -57,7 +57,14 @@ function loginLog(target: string, env: NodeJS.ProcessEnv): string {
   return inTemporaryFolder((folder) => {
     const log = join(folder, 'log');
     const settings = ['ControlPath=none', 'BatchMode=yes', 'LogLevel=DEBUG1', 'FingerprintHash=sha256'];
-    const words = ['-E', log, ...settings.flatMap((each) => ['-o', each]), ...sshOptions, target, 'true'];
+    const words = [
+      '-E',
+      log,
+      ...settings.flatMap((each) => ['-o', each]),
+      ...sshOptions,
+      ...sshDestination(target),
+      'true',
+    ];
     spawnSync('ssh', words, { env, stdio: 'ignore', timeout: probeMs });
     return existsSync(log) ? readTextFile(log) : '';
   });
