@@ -101,3 +101,15 @@ describe('tunnels in the schedule', { timeout: 60_000 }, () => {
     expect(tunnelFacts(null, { ...status, silent: [] }).ready).toBeUndefined();
   });
 });
+
+it('sends the tunnel to the address at which gossip reaches a host, as behind the same NAT', async () => {
+  const shop = await plainCluster();
+  const [own = '', near = '', ...far] = Object.keys(shop.state.hosts);
+  for (const name of [own, near, ...far]) report(shop, name);
+  await settle(shop);
+  const { tunnel } = doorTable(shop.state, own, new Map(), 0, new Map([[near, '172.31.0.6']]));
+  expect(tunnel?.peers.map(({ endpoint }) => endpoint)).toEqual([
+    '172.31.0.6',
+    ...far.map((name) => shop.state.hosts[name]?.address),
+  ]);
+});

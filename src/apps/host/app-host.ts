@@ -53,6 +53,7 @@ export class AppHost {
   #isStrict = false;
   readonly #volumes = new HostVolumes();
   #dead: ReadonlyMap<string, number> = new Map();
+  #reachedAt: ReadonlyMap<string, string> = new Map();
   #applied = { doors: 0, roles: 0, routes: 0 };
   #locals: readonly LocalInstance[] = [];
   #schedule = { hash: '', sinceMs: 0 };
@@ -138,7 +139,16 @@ export class AppHost {
   #follow(state: AppsState | null, data: JsonObject, hash: string, nowMs: number, { router }: HostSettings): void {
     const { peers } = this.#options;
     const dead = peers.members().filter(({ liveness }) => liveness === 'dead');
-    if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0) return;
+    const reachedAt = new Map(
+      peers.members().flatMap(({ liveness, hostname, addr }) => {
+        const ip = splitAddr(addr)?.host;
+        return liveness === 'dead' || ip === undefined ? [] : [[hostname, ip] as const];
+      }),
+    );
+    const hasMoved = [...reachedAt].some(([name, ip]) => this.#reachedAt.get(name) !== ip);
+    if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0 && !hasMoved) return;
+    // The address of a host whose agent is down stays, because its tunnel still works.
+    this.#reachedAt = new Map([...this.#reachedAt, ...reachedAt]);
     const alive = new Set(peers.members().flatMap(({ liveness, hostname }) => (liveness === 'dead' ? [] : [hostname])));
     if (hash !== this.#schedule.hash) this.#schedule = { hash, sinceMs: nowMs };
     // A reinstalled host is a new member with the name of a dead one.
@@ -147,7 +157,7 @@ export class AppHost {
     );
     const name = nameInSchedule(data, peers.self);
     this.#locals = state === null ? [] : localInstances(state, name, router);
-    this.table = state === null ? null : doorTable(state, name, this.#dead, nowMs);
+    this.table = state === null ? null : doorTable(state, name, this.#dead, nowMs, this.#reachedAt);
   }
 
   async #askTree(): Promise<{ readonly status: TreeStatus | null; readonly problem: string | undefined }> {

@@ -16,6 +16,7 @@ export function doorTable(
   hostname: string,
   dead: ReadonlyMap<string, number>,
   nowMs: number,
+  reachedAt: ReadonlyMap<string, string> = new Map(),
 ): DoorTable {
   const otherNames = Object.keys(state.hosts).filter((name) => name !== hostname);
   const others = new Map(otherNames.map((name) => [name, wayTo(state, hostname, name)]));
@@ -60,7 +61,7 @@ export function doorTable(
   });
   const used = new Set([...doors, ...names.flatMap(({ ports }) => ports)].flatMap((each) => Object.keys(each.remote)));
   const own = state.hosts[hostname]?.address ?? '';
-  const tunnel = tunnelTable(state, hostname);
+  const tunnel = tunnelTable(state, hostname, reachedAt);
   const addresses = otherNames.map((name) => ({ name, ...addressesOf(state, hostname, name) }));
   const closed = addresses.flatMap((each) => each.closed);
   const table = {

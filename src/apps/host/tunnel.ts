@@ -5,12 +5,26 @@ import type { TunnelStatus, TunnelTable } from '../../lithos/tunnel/api.ts';
 import type { AppsState } from '../model/state.ts';
 import type { TunnelFacts } from './facts.ts';
 
-export function tunnelTable({ hosts }: AppsState, hostname: string): TunnelTable | undefined {
+/**
+ * `reachedAt` has the address at which gossip reaches a host. It differs for hosts behind the same NAT, which may be unable
+ * to reach each other's outside addresses.
+ */
+export function tunnelTable(
+  { hosts }: AppsState,
+  hostname: string,
+  reachedAt: ReadonlyMap<string, string>,
+): TunnelTable | undefined {
   const own = hosts[hostname]?.tunnel;
   const peers = Object.entries(hosts).flatMap(([name, { address: endpoint, tunnel }]) =>
     name === hostname || tunnel === undefined || isIP(endpoint) === 0
       ? []
-      : [{ address: tunnel.address, endpoint, ...(tunnel.key !== undefined && { key: tunnel.key }) }],
+      : [
+          {
+            address: tunnel.address,
+            endpoint: reachedAt.get(name) ?? endpoint,
+            ...(tunnel.key !== undefined && { key: tunnel.key }),
+          },
+        ],
   );
   return own && { address: own.address, peers };
 }
