@@ -17,25 +17,34 @@ describe('a further port', () => {
     await shop.settle();
     const expected = [
       { protocol: 'tcp', port: 3000, door: shop.state.apps.shop?.doors.web, remote: { '10.0.0.1': 1, '10.0.0.2': 1 } },
-      { protocol: 'udp', port: 53, door: 24_999, remote: { '10.0.0.1': 1 } },
+      { protocol: 'udp', port: 53, door: 24_998, remote: { '10.0.0.1': 1 } },
     ];
     expect(portsOf(shop.state)).toEqual(expected);
     shop.behave = () => ({});
     await shop.settle();
-    expect(shop.state.apps.shop?.side_doors).toEqual({ 'web:53/udp': 24_999 });
+    expect(shop.state.apps.shop?.side_doors).toEqual({ 'web:53/udp': 24_998 });
     shop.behave = () => ({ ...ready, ports: ['54/udp'] });
     await shop.settle();
-    expect(shop.state.apps.shop?.side_doors).toEqual({ 'web:54/udp': 24_998 });
+    expect(shop.state.apps.shop?.side_doors).toEqual({ 'web:54/udp': 24_997 });
   });
 
   it('gives way to a door that an older leader has put at its number', async () => {
     const shop = await shopWith(web('a', { instances: 1 }), 1);
     shop.behave = () => ({ ...ready, ports: ['9187/tcp'] });
     await shop.settle();
-    Object.assign(shop.state.apps.shop?.doors ?? {}, { web: 24_999 });
+    Object.assign(shop.state.apps.shop?.doors ?? {}, { web: 24_998 });
     expect(portsOf(shop.state)).toMatchObject([{ port: 3000 }]);
     await shop.settle();
-    expect(portsOf(shop.state)).toMatchObject([{ door: 24_999 }, { port: 9187, door: 24_998 }]);
+    expect(portsOf(shop.state)).toMatchObject([{ door: 24_998 }, { port: 9187, door: 24_997 }]);
+  });
+
+  it('leaves the last number to the path tests, and so does a door', async () => {
+    const shop = await shopWith(web('a', { instances: 1 }), 1);
+    Object.assign(shop.state, { serial: 4_999 });
+    Object.assign(shop.state.apps.shop ?? {}, { doors: {} });
+    shop.behave = () => ({ ...ready, ports: ['9187/tcp'] });
+    await shop.settle();
+    expect(portsOf(shop.state)).toMatchObject([{ door: 20_000 }, { door: 24_998 }]);
   });
 
   it('cannot take all numbers of the cluster', async () => {

@@ -23,6 +23,8 @@ function doors.assign(round)
       end
     end
   end
+  -- The hosts test their paths at the last number, so only a full cluster gives it away.
+  if free > 0 and not taken[last_port] then taken[last_port], free = true, free - 1 end
   ports.assign(round, { first = first_port, count = doors.count, taken = taken, free = free })
   -- A router may still use a number that has just become free, so the search starts at a varying one.
   local offset = round.state.serial
