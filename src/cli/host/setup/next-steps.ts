@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import type { RouterSettings } from '../../../apps/model/host-settings.ts';
 import { joinAddr } from '../../../base/address.ts';
+import { tunnelPort } from '../../../lithos/tunnel/api.ts';
 import type { Finding } from '../doctor/finding.ts';
 
 /** The cluster as this host sees it. */
@@ -29,6 +30,7 @@ const twoHosts = 'With two hosts, losing either one leaves the cluster without a
 
 export interface Outcome {
   readonly hasJoined: boolean;
+  readonly hasTunnel?: true | undefined;
   readonly router: Pick<RouterSettings, 'http' | 'https'> | undefined;
   /** What `stellwerk doctor` would report. */
   readonly problems: readonly Finding[];
@@ -42,7 +44,7 @@ export function nextSteps({ self, hosts, leader }: ClusterState, place: Place, o
   return [
     ...(hosts.length > 1 ? [cluster] : []),
     `${self} ${abilities(outcome)}.`,
-    ...(hosts.length === 1 ? firstSteps(place) : []),
+    ...(hosts.length === 1 ? firstSteps(place, outcome) : []),
     ...(hosts.length === 2 ? [twoHosts] : []),
     ...outcome.problems.map(({ detail, fix }) => `warning: ${detail}\n  fix: ${fix}`),
     '',
@@ -56,12 +58,13 @@ function abilities({ router, problems }: Outcome): string {
     : `runs apps, and answers on ports ${router.http} and ${router.https}`;
 }
 
-function firstSteps({ address, port }: Place): readonly string[] {
+function firstSteps({ address, port }: Place, { hasTunnel }: Outcome): readonly string[] {
+  const ofDoors = hasTunnel ? `UDP ${tunnelPort}` : 'TCP and UDP 20000-24999';
   const target = port === usualPort ? address : joinAddr(address, port);
   return [
     `  next host         stellwerk setup --join ${target}      it asks for the text that "stellwerk invite" prints here`,
     '  who may deploy    stellwerk allow anna anna.pub',
-    `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3}, and TCP and UDP 20000-24999`,
+    `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3}, and ${ofDoors}`,
   ];
 }
 

@@ -78,9 +78,11 @@ export async function runSetup({ address: addressText, join: host, domain, ...re
   ];
   if (joined !== null && placement.advertise !== null) await checkNat(joined, placement, options, keyFile);
   const place = isWildcard(chosen) ? (candidates(systemAddresses())[0]?.ip ?? chosen) : chosen;
+  const settings = readHostSettings(options.configDir);
   const outcome = {
     hasJoined: joined !== null,
-    router: readHostSettings(options.configDir)?.router,
+    router: settings?.router,
+    hasTunnel: settings?.tunnel,
     problems: [...(await appFindings(options)).filter(({ available }) => !available), ...(await treeFaults(options))],
   };
   if (!changes.includes(true)) process.stdout.write('Nothing had to be changed.\n');
