@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest';
+import { type Fault, faultsOf, lastingFaults, newFaults } from '../../../src/cli/install/health.ts';
+import { compareVersions } from '../../../src/cli/install/packages.ts';
+import type { ClusterStatus } from '../../../src/cli/install/status.ts';
+import { nextStep, planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';
+import { clusterAt, fresh, member, packagesOf } from './hosts.ts';
+
+const packages = packagesOf('stellwerk_0.2.0-1_amd64.deb', 'stellwerk_0.4.0-1_amd64.deb');
+const stepsOf = (hosts: readonly ReturnType<typeof fresh>[], mayDowngrade = false) =>
+  planUpgrade(
+    hosts.map((host) => ({ host, status: null })),
+    packages,
+    mayDowngrade,
+  ).steps;
+
+describe('an upgrade', () => {
+  it('orders versions by their numbers, and a pre-release before its release', () => {
+    const ordered = ['0.9.0', '0.10.0~rc2', '0.10.0~rc10', '0.10.0', '1.0.0'];
+    expect([...ordered].reverse().sort(compareVersions)).toEqual(ordered);
+  });
+
+  it('skips the hosts that have the newest package', () => {
+    expect(stepsOf([member(1, '0.4.0'), member(2)])).toMatchObject([{ from: '0.3.0', file: { version: '0.4.0' } }]);
+  });
+
+  it('goes back only if asked', () => {
+    expect(() => stepsOf([member(1, '0.5.0')])).toThrow(/root@web1: it has version 0.5.0.*--downgrade/);
+    expect(stepsOf([member(1, '0.5.0')], true)).toHaveLength(1);
+  });
+
+  it.each([
+    [fresh(2), 'is not installed'],
+    [member(2, '0.3.0', { architecture: 'arm64' }), 'stellwerk_0.4.0-1_arm64.deb'],
+    [member(2, '0.3.0', { installed: { version: '0.3.0', kind: 'other' } }), 'not installed from a Debian or RPM'],
+  ])('changes no host if one cannot follow: %#', (host, reason) => {
+    expect(() => stepsOf([member(1), host])).toThrow(reason);
+  });
+
+  it('restarts an agent that is older than its package', () => {
+    const { steps } = planUpgrade([{ host: member(1, '0.4.0'), status: clusterAt(['10.0.0.1']) }], packages, false);
+    expect(steps).toMatchObject([{ from: '0.3.0', file: null }]);
+  });
+
+  it('takes the leader last, unless its installation was interrupted', () => {
+    const steps = stepsOf([member(1), member(2)]);
+    expect(nextStep(steps, 'web1')?.host.hostname).toBe('web2');
+    expect(nextStep(steps.slice(0, 1), 'web1')?.host.hostname).toBe('web1');
+    const interrupted = member(1, '0.4.0', { installed: { version: '0.4.0', kind: 'unfinished' } });
+    expect(nextStep(stepsOf([member(2), interrupted]), 'web1')?.host.hostname).toBe('web1');
+  });
+
+  it('says after a stop how to go back', () => {
+    const steps = stepsOf([member(1), member(2)]);
+    expect(stopLines({ version: '0.4.0', changed: steps.slice(1), left: steps.slice(0, 1) })).toEqual([
+      'Changed to 0.4.0: web2.',
+      'Not changed: web1 (0.3.0).',
+      expect.stringContaining('same command'),
+      'To go back: stellwerk upgrade --downgrade --package PACKAGE_OF_0.3.0 root@web2',
+    ]);
+  });
+});
+
+describe('the health of a cluster', () => {
+  const faults = (changes: Partial<ClusterStatus>) => faultsOf('web1', clusterAt(['10.0.0.1'], changes));
+  const problem = {
+    kind: 'disk-full',
+    severity: 'warning',
+    message: '',
+    host: 'web1',
+    sandbox: null,
+    role: null,
+  } as const;
+
+  it('suffers from what agents do not report yet', () => {
+    const nodes = [{ hostname: 'web2', addr: '', liveness: 'alive', reachable: false, version: null }] as const;
+    const apps = [{ name: 'shop', removing: false, processes: [{ name: 'web', wanted: 2, ready: 1 }] }];
+    expect(faults({ leader: null, nodes, apps }).map(({ text }) => text)).toEqual([
+      'the cluster has no leader',
+      'web2 does not answer web1',
+      'shop/web has 1 of 2 ready instances',
+    ]);
+  });
+
+  it('does not suffer from different versions', () => {
+    expect(faults({ problems: [{ ...problem, kind: 'version-difference' }] })).toEqual([]);
+  });
+
+  it('has a new fault if a known one spreads or gets worse, but not if its text changes', () => {
+    const added = (changes: Partial<ClusterStatus['problems'][number]>) =>
+      newFaults(faults({ problems: [{ ...problem, ...changes }] }), faults({ problems: [problem] })).length;
+    expect([added({ host: 'web2' }), added({ severity: 'error' }), added({ message: '4 %' })]).toEqual([1, 1, 0]);
+  });
+
+  /** One character for each second: `x` has a fault. */
+  it.each([
+    ['xx....', 0, 5],
+    ['..x....', 0, 6],
+    ['xxxxxxx....', 0, 10],
+    ['..x..x..x', 1, 8],
+    ['xxxxxxxxx', 1, 8],
+  ])('with the history %s ends with %i faults after %i s', async (history, count, seconds) => {
+    let now = 0;
+    const clock = { now: () => now * 1000, pause: async () => void now++ };
+    const look = async (): Promise<readonly Fault[]> => faults(history[now] === '.' ? {} : { leader: null });
+    const lasting = await lastingFaults(look, { watchMs: 3000, deadlineMs: 8000 }, clock);
+    expect([lasting.length, now]).toEqual([count, seconds]);
+  });
+});

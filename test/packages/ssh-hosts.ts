@@ -1,0 +1,115 @@
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { type Booted, boot, type Said } from './booted.ts';
+import { connectMachines } from './network.ts';
+import { architecture, debianPackage, repository } from './place.ts';
+
+/** Hosts with sshd but without Stellwerk, and a laptop whose user `anna` logs in to them as root or as `ops`. */
+export interface SshHosts {
+  readonly hosts: readonly Booted[];
+  readonly laptop: Booted;
+  /** Runs a script as anna. Her Stellwerk has no addons, and her home folder has the package. */
+  run(script: string, input?: string): Promise<Said>;
+  /** Puts the package with another version into anna's folder of that name. `postinst` ends its installation. */
+  addVersion(version: string, postinst?: string): void;
+  stop(): Promise<void>;
+}
+
+export const sudoPassword = `it's a $ecret`;
+export const commandTimeoutMs = 400_000;
+export const ownVersion: string = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')).version;
+
+/** These rules watch the kernel, which the machines share with other tests. */
+const sharedRules = 'disable: [oom-kills, cpu-pressure, memory-pressure, io-pressure, swapping]';
+
+export async function sshHosts(count: number): Promise<SshHosts> {
+  const names = [...Array.from({ length: count }, (_, index) => `web${index + 1}`), 'laptop'];
+  const machines = await Promise.all(names.map(() => boot()));
+  const network = connectMachines(`ssh-hosts-${process.pid}`, machines);
+  const [hosts, laptop] = [machines.slice(0, -1), machines[count]!];
+  const stop = async (): Promise<void> => {
+    await Promise.all(machines.map((machine) => machine.stop()));
+    network.remove();
+  };
+  const run: SshHosts['run'] = (script, input = '') => {
+    writeFileSync(join(laptop.root, 'home/anna/script'), script);
+    return laptop.run('cd /home/anna && runuser -u anna -- sh script', { input, timeoutMs: commandTimeoutMs });
+  };
+  try {
+    await Promise.all(machines.map((machine, index) => nameIt(machine, names[index] ?? '', names)));
+    const key = await prepareLaptop(laptop);
+    await Promise.all(hosts.map((host) => prepareHost(host, key)));
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return { hosts, laptop, run, stop, addVersion: (version, postinst = '') => addVersion(laptop, version, postinst) };
+}
+
+function nameIt(machine: Booted, name: string, names: readonly string[]): Promise<string> {
+  const input = ['127.0.0.1 localhost', ...names.map((each, index) => `10.78.0.${index + 1} ${each}`), ''].join('\n');
+  const script = `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; hostname ${name}`;
+  return machine.must(`${script}; cat > /etc/hosts`, { input });
+}
+
+/** Returns anna's public key. */
+function prepareLaptop(laptop: Booted): Promise<string> {
+  laptop.copyIn(debianPackage(), `/home/anna/${basename(debianPackage())}`);
+  return laptop.must(`set -e
+    useradd anna; cd /home/anna; mkdir .ssh
+    dpkg-deb --extract stellwerk_*.deb /opt/client; rm -r /opt/client/usr/lib/stellwerk/prebuilds
+    ln -s /opt/client/usr/bin/stellwerk /usr/local/bin/
+    ssh-keygen -q -t ecdsa -N '' -f .ssh/work; ssh-keygen -q -t ed25519 -N '' -f .ssh/unused
+    printf 'StrictHostKeyChecking accept-new\\nLogLevel ERROR\\nIdentityFile ~/.ssh/unused\\nIdentityFile ~/.ssh/work\\n' > .ssh/config
+    chown -R anna .; cat .ssh/work.pub`);
+}
+
+async function prepareHost(host: Booted, key: string): Promise<void> {
+  await host.must('useradd --create-home --groups sudo ops && chpasswd', { input: `ops:${sudoPassword}\n` });
+  await host.must(
+    `set -e
+     mkdir -p /root/.ssh /etc/cantal; cat > /root/.ssh/authorized_keys; cp -r /root/.ssh /home/ops; chown -R ops /home/ops
+     echo '${sharedRules}' > /etc/cantal/test.alerts.yaml
+     rm -f /etc/apt/sources.list; echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/test
+     systemctl start ssh`,
+    { input: key },
+  );
+}
+
+function addVersion(laptop: Booted, version: string, postinst: string): void {
+  const folder = mkdtempSync(join(tmpdir(), 'version-'));
+  const [stage, name] = [join(folder, 'stage'), `stellwerk_${version}-1_${architecture}.deb`];
+  const replace = (file: string, from: string, to: string): void =>
+    writeFileSync(file, readFileSync(file, 'utf8').replaceAll(from, to));
+  try {
+    execFileSync('dpkg-deb', ['--raw-extract', debianPackage(), stage]);
+    const dist = join(stage, 'usr/lib/stellwerk/dist');
+    for (const file of readdirSync(dist).filter((each) => /\.c?js$/.test(each)))
+      replace(join(dist, file), `"${ownVersion}"`, `"${version}"`);
+    replace(join(stage, 'DEBIAN/control'), `Version: ${ownVersion}`, `Version: ${version}`);
+    appendFileSync(join(stage, 'DEBIAN/postinst'), `${postinst}\n`);
+    execFileSync('dpkg-deb', ['--root-owner-group', '-Znone', '--build', stage, join(folder, name)]);
+    laptop.copyIn(join(folder, name), `/home/anna/${version}/${name}`);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/** Removes nginx from a host, and offers its packages in a local repository, with their own installation scripts. */
+export const moveNginxToRepository = `set -e
+mkdir /srv/repository; cd /srv/repository
+for name in nginx nginx-common; do
+  mkdir -p $name/DEBIAN
+  dpkg --listfiles $name | cut -c 2- | grep -vx lib | tar -c -C / --no-recursion --ignore-failed-read -T - | tar -x -C $name
+  for file in preinst postinst prerm postrm templates config conffiles; do
+    [ ! -e /var/lib/dpkg/info/$name.$file ] || cp -a /var/lib/dpkg/info/$name.$file $name/DEBIAN/$file
+  done
+  dpkg-query --show --showformat 'Package: \${Package}\\nVersion: \${Version}\\nArchitecture: \${Architecture}\\nDepends: \${Depends}\\nMaintainer: \${Maintainer}\\nDescription: nginx\\n' $name > $name/DEBIAN/control
+  dpkg-deb -Znone --build $name $name.deb
+  { cat $name/DEBIAN/control; echo "Filename: ./$name.deb"; echo "Size: $(stat -c %s $name.deb)"
+    echo "SHA256: $(sha256sum < $name.deb | cut -c -64)"; echo; } >> Packages
+done
+dpkg --purge nginx nginx-common
+echo 'deb [trusted=yes] file:/srv/repository ./' > /etc/apt/sources.list`;

@@ -1,0 +1,133 @@
+// The tutorial's test covers one host with a login as root. This file has the rest of `setup HOST…`, and `upgrade`.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { missingPrograms, skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
+import { type Booted, cannotBoot } from './booted.ts';
+import {
+  commandTimeoutMs,
+  moveNginxToRepository,
+  ownVersion,
+  type SshHosts,
+  sshHosts,
+  sudoPassword,
+} from './ssh-hosts.ts';
+
+const reason = cannotBoot() ?? missingPrograms('ip', 'dpkg-deb');
+
+describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))(
+  'an ordinary user without addons',
+  { timeout: 2 * commandTimeoutMs },
+  () => {
+    let lab: SshHosts;
+    const web = (number: number): Booted => lab.hosts[number - 1]!;
+    const setup = 'stellwerk setup --domain apps.test --acme off --no-pool --https 8443 root@web1 ops@web2';
+    const agentPids = (...numbers: readonly number[]): Promise<readonly string[]> =>
+      Promise.all(numbers.map((number) => web(number).must('systemctl show --property MainPID stellwerk-agent')));
+
+    async function ends(code: number, script: string, input = ''): Promise<string> {
+      const said = await lab.run(script, input);
+      expect(said.code, said.output).toBe(code);
+      return said.output;
+    }
+
+    beforeAll(async () => {
+      lab = await sshHosts(isThorough ? 3 : 2);
+      await web(2).must(moveNginxToRepository, { timeoutMs: commandTimeoutMs });
+    }, commandTimeoutMs);
+    afterAll(() => lab?.stop(), commandTimeoutMs);
+
+    it('changes no host if one of them cannot be used', async () => {
+      const output = await ends(3, `${setup} ssh://root@web1:23`);
+      expect(output).toMatch(/nothing was changed.*ops@web2: sudo needs a password.*web1:23: ssh has ended/s);
+      await web(1).must('[ ! -e /usr/bin/stellwerk ]');
+    });
+
+    it('forms a cluster with root and sudo, and may then use it with the key that has logged in', async () => {
+      const output = await ends(0, setup, `${sudoPassword}\n`);
+      expect(output).toContain('web2: warning: restic cannot be installed');
+      expect(output).toContain('web2: web2 runs apps, and answers on ports 80 and 8443.');
+      expect(output).not.toContain('--join');
+      expect(output).toMatch(/The cluster has 2 hosts: web1, web2.*stellwerk deploy --to ssh:\/\/deploy@web1\n$/s);
+      expect(await ends(0, 'stellwerk allow --to ssh://deploy@web2')).toMatch(/^anna +since .* admin$/m);
+    });
+
+    it('masks only the nginx that it has installed', async () => {
+      const states = await Promise.all([1, 2].map((number) => web(number).run('systemctl is-enabled nginx')));
+      expect(states.map(({ output }) => output.trim())).toEqual(['disabled', 'masked']);
+    });
+
+    describe.runIf(isThorough)('then', () => {
+      const all = 'root@web1 root@web2 root@web3';
+      const upgrade = 'stellwerk upgrade --watch 3s';
+      const versions = async (): Promise<readonly string[]> =>
+        Promise.all(lab.hosts.map(async (host) => (await host.must('stellwerk --version')).slice(10).trim()));
+
+      it('keeps that nginx stopped when its package is upgraded', async () => {
+        await web(2).must('apt-get install --yes --reinstall nginx nginx-common && ! systemctl is-active nginx');
+      });
+
+      it('changes nothing when it is repeated, and refuses a wrong password', async () => {
+        const before = await agentPids(1, 2);
+        expect(await ends(1, setup, 'wrong\n')).toContain('sudo does not accept the password');
+        const output = await ends(0, setup, `${sudoPassword}\n`);
+        expect(output.match(/Nothing had to be changed/g)).toHaveLength(2);
+        expect(output).toContain('is allowed already, as anna');
+        expect(await agentPids(1, 2)).toEqual(before);
+      });
+
+      it('waits for another package manager, and completes a host whose setup has failed', async () => {
+        const holder =
+          'apt-get update -o APT::Update::Pre-Invoke::="touch /run/held; until [ -e /run/free ]; do sleep 0.1; done"';
+        await web(3).must(`systemd-run ${holder}`);
+        await web(3).until('[ -e /run/held ]');
+        const failing = ends(4, 'stellwerk setup --pool-device /dev/none root@web3 > log 2>&1');
+        await lab.laptop.until('grep "waiting for another package manager" /home/anna/log');
+        await web(3).must('touch /run/free');
+        await failing;
+        expect(await ends(1, `stellwerk setup ${all}`)).toContain('root@web3 is in another cluster than root@web1');
+      });
+
+      it('adds a host without restarting the members', async () => {
+        await web(3).must('systemctl stop stellwerk-agent; rm -r /etc/verwalter/* /var/lib/verwalter/*');
+        const before = await agentPids(1, 2);
+        const output = await ends(0, 'stellwerk setup --no-pool root@web3 root@web2');
+        expect(output).toContain('web3: web3 runs apps, and answers on ports 80 and 8443.');
+        expect(output).toContain('The cluster has 3 hosts');
+        expect(await agentPids(1, 2)).toEqual(before);
+      });
+
+      it('upgrades the leader last, while an app answers every request', async () => {
+        lab.addVersion('90.0.0');
+        await ends(0, 'mkdir site; cd site; echo hello > index.html; stellwerk deploy --to ssh://deploy@web1');
+        const request = 'curl --silent --output /dev/null --write-out "%{http_code}\\n" -H "Host: site.apps.test"';
+        await lab.laptop.until(`for host in web1 web2 web3; do ${request} --fail $host || exit; done`);
+        const output = await ends(
+          0,
+          `while [ ! -e upgraded ]; do for host in web1 web2 web3; do ${request} $host; done; sleep 0.2; done > codes &
+           ${upgrade} --package 90.0.0 root@web3 && stellwerk status --json --to ssh://deploy@web1 | grep -o '"leader":"web.'
+           ${upgrade} --package 90.0.0 ${all}; code=$?; touch upgraded; wait; exit $code`,
+        );
+        expect(output).toContain(`These members were not named: web1 (${ownVersion}), web2 (${ownVersion}).`);
+        const order = [...output.matchAll(/^(web\d): \S+ to 90\.0\.0$/gm)].map(([, host]) => host);
+        expect(order).toHaveLength(3);
+        const leader = /"leader":"(web\d)/.exec(output)?.[1];
+        expect(leader === 'web3' || order[2] === leader, output).toBe(true);
+        expect(await ends(0, 'sort --unique codes')).toBe('200\n');
+        expect(await versions()).toEqual(['90.0.0', '90.0.0', '90.0.0']);
+      });
+
+      it('stops at a version that breaks a host, also when repeated, and goes back only if asked', async () => {
+        lab.addVersion('91.0.0', 'systemctl stop lithos-tree');
+        const broken = `stellwerk upgrade --deadline 20s --package 91.0.0 ${all}`;
+        const output = await ends(4, broken);
+        const host = /stopped at (web\d): the cluster has new problems/.exec(output)?.[1];
+        expect(output).toContain(`--downgrade --package PACKAGE_OF_90.0.0 root@${host}`);
+        expect(await ends(1, broken)).toContain('tree-silent');
+        expect([...(await versions())].sort()).toEqual(['90.0.0', '90.0.0', '91.0.0']);
+        expect(await ends(1, `${upgrade} --package 90.0.0 ${all}`)).toContain('add --downgrade');
+        await ends(0, `${upgrade} --downgrade --package 90.0.0 ${all}`);
+        expect(await versions()).toEqual(['90.0.0', '90.0.0', '90.0.0']);
+      });
+    });
+  },
+);
