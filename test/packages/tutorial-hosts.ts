@@ -39,8 +39,7 @@ export async function tutorialHosts(): Promise<TutorialHosts> {
     undo.push(hub.stop);
     const machines: Readonly<Record<string, Booted>> = { web1, laptop };
     for (const [name, machine] of Object.entries(machines)) await prepare(machine, name, hub.certificate);
-    web1.copyIn(debianPackage(), `/root/${basename(debianPackage())}`);
-    laptop.copyIn(archive(), `/root/${basename(archive())}`);
+    for (const file of [debianPackage(), archive()]) laptop.copyIn(file, `/root/${basename(file)}`);
     await allowRootLogin(web1, laptop);
     const run = ({ host, line, script }: Step): Promise<Said> => {
       const machine = machines[host];

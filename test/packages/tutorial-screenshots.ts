@@ -65,9 +65,10 @@ try {
   for (const step of steps.slice(0, steps.findLastIndex(({ images }) => images.length > 0) + 1)) {
     const { code, output } = await hosts.run(step);
     if (code !== step.exitCode) throw new Error(`docs/tutorial.md:${step.line}: exit code ${code}\n${output}`);
-    // `stellwerk allow` prints the token on a line of its own.
-    token = /^[0-9a-f]{40}$/m.exec(output)?.[0] ?? token;
-    for (const image of step.images) await photograph(hosts.web1, token, image);
+    for (const image of step.images) {
+      token ||= (await hosts.web1.must('stellwerk allow anna 2> /dev/null')).trim();
+      await photograph(hosts.web1, token, image);
+    }
   }
 } finally {
   await hosts.stop();

@@ -38,6 +38,7 @@ const longest = [
   'packages/recovery',
   'packages/services',
   'packages/setup',
+  'packages/ssh-setup',
   'packages/tutorial',
   'packages/deploy',
   'packages/quickstart',

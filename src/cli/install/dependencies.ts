@@ -19,14 +19,16 @@ const entry = (program: string, deb: string, without: string | null, rpm = deb):
   without,
 });
 
+const noTunnel = 'this host has no encrypted tunnel to the others';
+
+/** The tree talks to nf_tables itself, so it needs no nftables. */
 const entries: readonly Entry[] = [
   entry('nginx', 'nginx', null),
   entry('mkfs.btrfs', 'btrfs-progs', 'volumes have no snapshots and no copies'),
   entry('zstd', 'zstd', 'volumes have no copies on other hosts'),
   entry('restic', 'restic', 'scheduled backups do not work'),
-  entry('nft', 'nftables', '"stellwerk doctor" cannot read the rules of firewalls'),
-  entry('wg', 'wireguard-tools', 'the tunnel between hosts does not work'),
-  entry('wireguard-go', 'wireguard-go', 'the tunnel between hosts does not work, because the kernel has no WireGuard'),
+  entry('wg', 'wireguard-tools', noTunnel),
+  entry('wireguard-go', 'wireguard-go', noTunnel),
 ];
 
 export const dependencyPrograms: readonly string[] = entries.map(({ program }) => program);
