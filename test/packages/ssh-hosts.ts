@@ -10,7 +10,7 @@ import { architecture, debianPackage, repository } from './place.ts';
 export interface SshHosts {
   readonly hosts: readonly Booted[];
   readonly laptop: Booted;
-  /** Runs a script as anna. Her Stellwerk has no addons, and her home folder has the package. */
+  /** Runs a script as anna. Her Stellwerk has no addons, and Node.js reports Windows. Her folder has the package. */
   run(script: string, input?: string): Promise<Said>;
   /** Puts the package with another version into anna's folder of that name. `postinst` ends its installation. */
   addVersion(version: string, postinst?: string): void;
@@ -24,6 +24,9 @@ export const ownVersion: string = JSON.parse(readFileSync(join(repository, 'pack
 /** These rules watch the kernel, which the machines share with other tests. */
 const sharedRules = 'disable: [oom-kills, cpu-pressure, memory-pressure, io-pressure, swapping]';
 
+const windows = `Object.defineProperty(process, 'platform', { value: 'win32' });
+for (const name of ['getuid', 'geteuid', 'getgid', 'getegid']) process[name] = undefined;`;
+
 export async function sshHosts(count: number): Promise<SshHosts> {
   const names = [...Array.from({ length: count }, (_, index) => `web${index + 1}`), 'laptop'];
   const machines = await Promise.all(names.map(() => boot()));
@@ -34,7 +37,7 @@ export async function sshHosts(count: number): Promise<SshHosts> {
     network.remove();
   };
   const run: SshHosts['run'] = (script, input = '') => {
-    writeFileSync(join(laptop.root, 'home/anna/script'), script);
+    writeFileSync(join(laptop.root, 'home/anna/script'), `export TEMP=/tmp NODE_OPTIONS=--require=/opt/windows.cjs\n${script}`);
     return laptop.run('cd /home/anna && runuser -u anna -- sh script', { input, timeoutMs: commandTimeoutMs });
   };
   try {
@@ -56,6 +59,7 @@ function nameIt(machine: Booted, name: string, names: readonly string[]): Promis
 
 /** Returns anna's public key. */
 function prepareLaptop(laptop: Booted): Promise<string> {
+  writeFileSync(join(laptop.root, 'opt/windows.cjs'), windows);
   laptop.copyIn(debianPackage(), `/home/anna/${basename(debianPackage())}`);
   return laptop.must(`set -e
     useradd anna; cd /home/anna; mkdir .ssh

@@ -87,8 +87,7 @@ async function manage({ shell }: Host, command: string, say: Say): Promise<Resul
   const deadline = Date.now() + lockSeconds * 1000;
   for (let tries = 1; ; tries++) {
     const result = await shell.run(script);
-    const [reason] =
-      /Could not get lock.*|dpkg .*lock(?:ed)? (?:was locked )?by another process.*/.exec(result.output) ?? [];
+    const [reason] = /Could not get lock.*/.exec(result.output) ?? [];
     if (result.code === 0 || reason === undefined || Date.now() > deadline) return result;
     if (tries === 1) say(`waiting for another package manager: ${reason}`);
     await sleep(lockAgainMs);
