@@ -12,7 +12,7 @@ import {
   sudoPassword,
 } from './ssh-hosts.ts';
 
-const reason = cannotBoot() ?? missingPrograms('ip', 'dpkg-deb');
+const reason = cannotBoot() ?? missingPrograms('ip');
 
 describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))(
   'an ordinary user without addons',
