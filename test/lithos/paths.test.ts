@@ -71,7 +71,7 @@ describe('one test', () => {
     const socket = connect(await portOf(echoServer()), '127.0.0.1').on('error', () => {});
     socket.resume().write(Buffer.alloc(1 << 20));
     await new Promise((resolve) => socket.on('close', resolve));
-    expect(socket.bytesRead).toBeLessThan(11_000);
+    expect(socket.bytesRead).toBeLessThan(5_000);
   });
 });
 

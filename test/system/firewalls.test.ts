@@ -66,8 +66,13 @@ describe.skipIf(skipped(obstacle === null, 'the path tests', obstacle ?? ''))('h
   });
 
   it.runIf(isThorough)('name a network that loses large packets', async () => {
-    await firewall(cluster.host(2), { forward: `ip saddr ${cluster.host(1).ip} meta length > 1300 drop` });
-    await shows(/^path-mtu web2: Small packets pass between web1 and web2/);
+    // Only the switch has the smaller MTU.
+    cluster.network.setMtu(2, 1_400);
+    cluster.network.ip(2, 'link set eth0 mtu 1500');
+    await cluster.until('the problem', async () =>
+      /path-mtu web2: Small packets pass between web1 and/.test(`${await problems()}`),
+    );
+    cluster.network.setMtu(2, 1_500);
   });
 
   it.runIf(isThorough)('name blocked gossip', async () => {

@@ -4,16 +4,20 @@ import type { PathResult } from './api.ts';
 
 /** For each step. The kernel repeats an unanswered SYN after 1 s, so one lost packet is no failure. */
 const stepMs = 2_500;
-/** Fills a packet on any usual link, including those with jumbo frames. */
-const largeBytes = 10_000;
+/**
+ * The bytes of each exchange: one, then a full segment of the tunnel and one of Ethernet. A single larger write would not
+ * do, because virtual links pass it on in one piece, whatever their MTU is.
+ */
+const exchanges = [1, 1_368, 1_448] as const;
+const mostBytes = 4_096;
 const mostConnections = 64;
 
 /** Returns what it receives, within limits, and interprets nothing. */
 export function echoServer(): Server {
   const server = createServer({ noDelay: true }, (socket) => {
-    const timer = setTimeout(() => socket.destroy(), 4 * stepMs).unref();
+    const timer = setTimeout(() => socket.destroy(), 5 * stepMs).unref();
     socket.on('close', () => clearTimeout(timer)).on('error', () => socket.destroy());
-    socket.on('data', (bytes) => (socket.bytesRead > largeBytes + 1 ? socket.destroy() : socket.write(bytes)));
+    socket.on('data', (bytes) => (socket.bytesRead > mostBytes ? socket.destroy() : socket.write(bytes)));
   });
   server.maxConnections = mostConnections;
   return server;
@@ -48,7 +52,8 @@ export function testConnection(socket: Socket, kind: 'connect' | 'echo', limitMs
       ifSilent = result;
       clearTimeout(timer);
       // After a stall of this process, timers run before the events that have arrived meanwhile.
-      timer = setTimeout(() => setImmediate(() => ifSilent === result && finish(result)), limitMs).unref();
+      const own = setTimeout(() => setImmediate(() => timer === own && finish(result)), limitMs).unref();
+      timer = own;
     }
 
     wait('dropped');
@@ -58,13 +63,16 @@ export function testConnection(socket: Socket, kind: 'connect' | 'echo', limitMs
     socket.on('end', () => finish('unclear'));
     if (kind === 'connect') return void socket.once('connect', () => finish('open'));
     // A socket from the addon has no event for its connection. A write completes only after it.
-    socket.write(Buffer.alloc(1), (error) => !error && ifSilent === 'dropped' && wait('unclear'));
+    socket
+      .setNoDelay()
+      .write(Buffer.alloc(exchanges[0]), (error) => !error && ifSilent === 'dropped' && wait('unclear'));
+    const left = exchanges.slice(1);
     socket.on('data', () => {
-      if (socket.bytesRead > largeBytes) finish('open');
-      else if (ifSilent !== 'stalled') {
-        wait('stalled');
-        socket.write(Buffer.alloc(largeBytes));
-      }
+      if (socket.bytesRead < socket.bytesWritten) return;
+      const bytes = left.shift();
+      if (bytes === undefined) return finish('open');
+      wait('stalled');
+      socket.write(Buffer.alloc(bytes));
     });
   });
 }
