@@ -77,7 +77,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
         code: 1,
         output: expect.stringMatching(/^no +connection +containers cannot connect to each other/m),
       });
-      await web2.until('stellwerk status | grep "web1.*blocked by the chain ip wall forward"');
+      await web2.until('stellwerk status | grep "web1.*connections of containers are blocked by"');
       nft('delete table ip wall');
       expect(await on(web1, 'stellwerk doctor')).toMatch(/^yes +connection .*through a door/m);
       await web1.until('! stellwerk status | grep "On this host"');
