@@ -54,7 +54,10 @@ test('agents ask each other over TLS, and without it if one of them has switched
   };
   /** Agent 1 asks both, which opens a stream to the other one. */
   const asked = async (): Promise<void> => {
-    const rules = { load: { series: { source: 'Fine', condition: ['Has', 'metric'] }, extract: ['Tip'] } };
+    // One series, because a busy machine has more than a peer may send.
+    const rules = {
+      load: { series: { source: 'Fine', condition: ['Eq', 'metric', 'memory.MemTotal'] }, extract: ['Tip'] },
+    };
     const reply = await fetch(`http://${hostOf(1)}:${port}/v1/query_by_host?deadline_ms=10000`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
