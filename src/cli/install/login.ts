@@ -6,6 +6,7 @@ import { isIP } from 'node:net';
 import { isLoopback } from '../../base/address.ts';
 import { errorText } from '../../base/error-text.ts';
 import { AgentUnreachable, UsageError } from '../../client/exits.ts';
+import { sshDestination } from '../../client/ssh.ts';
 import { askLine } from '../../terminal/ask.ts';
 import { askSecret } from '../host/setup/ask.ts';
 import { withoutSharedIps } from './addresses.ts';
@@ -100,7 +101,7 @@ function sudoPasswords(): (target: string) => () => Promise<string> {
 
 /** A jump host may resolve a name differently, so only addresses count there. */
 async function sshIpsOf(target: string): Promise<readonly string[]> {
-  const settings = spawnSync('ssh', ['-G', '-T', '--', target], { encoding: 'utf8' }).stdout ?? '';
+  const settings = spawnSync('ssh', ['-G', '-T', ...sshDestination(target)], { encoding: 'utf8' }).stdout ?? '';
   const name = /^hostname (\S+)/m.exec(settings)?.[1];
   if (name === undefined || (isIP(name) === 0 && /^proxy(jump|command) /m.test(settings))) return [];
   const found = await lookup(name, { all: true }).catch(() => []);

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { AgentUnreachable } from '../../client/exits.ts';
-import { noSsh, sshOptions } from '../../client/ssh.ts';
+import { noSsh, sshDestination, sshOptions } from '../../client/ssh.ts';
 
 export interface Result {
   readonly code: number;
@@ -34,7 +34,7 @@ export function quoted(word: string): string {
 }
 
 export function openShell(target: string): Promise<Shell> {
-  return shellOf('ssh', [...sshOptions, '--', target, 'sh']);
+  return shellOf('ssh', [...sshOptions, ...sshDestination(target), 'sh']);
 }
 
 const environment = 'export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C';
