@@ -4,7 +4,8 @@
 export function endWithReader(isDaemon: boolean): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (isDaemon) return;
+      // ABORT_ERR: the command has closed the stream itself.
+      if (isDaemon || error.code === 'ABORT_ERR') return;
       if (error.code === 'EPIPE') process.exit(0);
       throw error;
     });
