@@ -12,6 +12,7 @@ import {
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 import { type Ended, missingForRootless, mode, type Project, vaggaHost } from './vagga/host.ts';
 import { type Repositories, repositoryTools, serveRepositories } from './vagga/repositories.ts';
 
@@ -186,7 +187,7 @@ containers:
     longMs,
   );
 
-  it(
+  it.runIf(isThorough)(
     'downloads no package again when root rebuilds it',
     async () => {
       const again = host.project('root', 'containers:\n  base:\n    setup: [ !Debian bookworm, !Install [hello] ]\n');
@@ -211,7 +212,7 @@ containers:
     longMs,
   );
 
-  it(
+  it.runIf(isThorough)(
     'labelled as an Ubuntu image gets a locale, a disabled chfn, and packages from a signed PPA',
     async () => {
       const release = 'ID=ubuntu\nNAME="Test"\nVERSION_CODENAME=bookworm\n';
