@@ -37,7 +37,10 @@ export async function sshHosts(count: number): Promise<SshHosts> {
     network.remove();
   };
   const run: SshHosts['run'] = (script, input = '') => {
-    writeFileSync(join(laptop.root, 'home/anna/script'), `export TEMP=/tmp NODE_OPTIONS=--require=/opt/windows.cjs\n${script}`);
+    writeFileSync(
+      join(laptop.root, 'home/anna/script'),
+      `export TEMP=/tmp NODE_OPTIONS=--require=/opt/windows.cjs\n${script}`,
+    );
     return laptop.run('cd /home/anna && runuser -u anna -- sh script', { input, timeoutMs: commandTimeoutMs });
   };
   try {
