@@ -113,6 +113,8 @@ describe.skipIf(!isThorough || skipped(reason === null, title, reason ?? ''))(ti
   });
 
   it('runs an image with a volume and a memory limit, behind the router of the other host', async () => {
+    // The emulated tree needs longer for its first rules than the agent waits for an answer.
+    await web1.until('cd /srv/shop; stellwerk deploy --plan', guestTimeoutMs);
     await onWeb1('cd /srv/shop; stellwerk deploy');
     await untilGuestServes();
     await onWeb1(
