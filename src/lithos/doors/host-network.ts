@@ -10,6 +10,7 @@ import { reuseWaitingPorts } from './forwarding.ts';
 import { containerNetwork, contains, gatewayAddresses, gatewayInterface } from './networks.ts';
 import { openPorts } from './ports.ts';
 import { isStaleFlow, type UdpTargets } from './routes.ts';
+import { userOfNetwork } from './used-network.ts';
 
 /** The kernel's part of the door network. It keeps working without a tree. */
 export interface HostNetwork extends NftTable {
@@ -27,12 +28,8 @@ export interface HostNetwork extends NftTable {
 /** Throws if this host cannot have the network. */
 export function openHostNetwork(): HostNetwork {
   if (process.geteuid?.() !== 0) throw new Error('the tree must run as root');
-  for (const [name, addresses = []] of Object.entries(networkInterfaces())) {
-    const used = addresses.find(
-      ({ address }) => contains(containerNetwork, address) && !name.startsWith('lithos'),
-    )?.address;
-    if (used !== undefined) throw new Error(`${name} has the address ${used}, but containers need ${containerNetwork}`);
-  }
+  const user = userOfNetwork(containerNetwork, (name) => name.startsWith('lithos'));
+  if (user !== null) throw new Error(`${user}, but containers need ${containerNetwork}`);
   // Reports a missing kernel module before the first container needs it.
   withNetlink('sockets', (own) => tcpSockets(own, 'listening'));
   ensureBridge(gatewayInterface, gatewayAddresses, 16);
