@@ -156,9 +156,10 @@ describe('between two agents that have TLS', () => {
     send(word);
     await untilPasses(() => expect(state.messages).toEqual([word]));
     expect(tls.recorded().length).toBeGreaterThan(1000);
-    expect(tls.recorded()).not.toMatch(/wordOf|HTTP|v1|stellwerk/);
+    // The texts are long, because ciphertext contains short ones by chance.
+    expect(tls.recorded()).not.toMatch(/wordOf|HTTP\/1|\/v1\/peer|stellwerk/);
     expect(clear.recorded()).toContain('GET /status');
-    expect(clear.recorded()).not.toMatch(/wordOf|v1/);
+    expect(clear.recorded()).not.toMatch(/wordOf|\/v1\//);
 
     // The same listener reads everything without TLS.
     const bare = peerHttp({ keys: [key] });

@@ -92,6 +92,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       expect(output).toMatch(/% of the requests end in errors, 0.0 % before.*error: cannot answer/s);
       expect(new Set(load.report.failures.map(({ result }) => result))).toEqual(new Set([500]));
       expect(await shop.version()).toBe(before);
+      await shop.drained();
     });
 
     it('takes back a release that refuses visitors although it passes its check', async () => {
@@ -100,6 +101,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
         .deploy({ version: 'bad', status: 404, manifest: manifestOf('watch: 30s') }, 1)
         .finally(() => load.stop());
       expect(output).toMatch(/% of the requests that used to succeed get a status of 4xx/);
+      await shop.drained();
     });
 
     it('leads the door to the port in PORT among several', async () => {

@@ -32,6 +32,12 @@ export function deployedShop(options: StartOptions = {}) {
     },
     states: async () => (await shop.instances()).map(({ state }) => state),
     ready: (count = 3) => expect.poll(shop.states, patiently).toEqual(Array(count).fill('ready')),
+    /** Until then, the kept connections of the router can lead to instances of an earlier release. */
+    async drained() {
+      const states = async () =>
+        (await cluster.app('shop')).processes.flatMap(({ instances }) => instances.map(({ state }) => state));
+      await expect.poll(async () => [...new Set(await states())], patiently).toEqual(['ready']);
+    },
     /** A POST never uses a kept connection, which might still lead to an old instance. */
     async version(host = cluster.entry) {
       return (await host.http(url, { method: 'POST' })).body;
