@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -10,7 +10,7 @@ import { skipped } from '../support/skipped.ts';
 const obstacle = poolsObstacle();
 
 it.skipIf(skipped(obstacle === null, 'the creation of a subvolume', obstacle ?? ''))(
-  'names the program that creates a subvolume, so that the tree does not reap it as an orphan',
+  'creates a subvolume with its owner',
   { timeout: 60_000 },
   async () => {
     const dir = mkdtempSync(join(tmpdir(), 'create-volume-'));
@@ -20,13 +20,10 @@ it.skipIf(skipped(obstacle === null, 'the creation of a subvolume', obstacle ?? 
       rmSync(dir, { recursive: true });
     });
     await createTestPool(root);
-    const children = new Set<number>();
-    const work = startWork(() => true, children);
-    const created = createVolumeFolder(join(root, 'data'), 'subvolume', { uid: 7, gid: 7, mode: 0o700 }, work);
-    const names = [...children].map((pid) => readFileSync(`/proc/${pid}/comm`, 'utf8'));
-    await created;
-    expect(names).toEqual(['btrfs\n']);
-    expect(children.size).toBe(0);
+    const work = startWork(() => true);
+    await createVolumeFolder(join(root, 'data'), 'subvolume', { uid: 7, gid: 7, mode: 0o700 }, work);
+    // The inode of the root of every subvolume.
+    expect(statSync(join(root, 'data')).ino).toBe(256);
     expect(statSync(join(root, 'data')).uid).toBe(7);
   },
 );

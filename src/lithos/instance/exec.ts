@@ -30,8 +30,6 @@ export interface Execs {
    * takes no further part in the session.
    */
   open(name: string, by: string, socket: Socket): ExecRefusal | null;
-  /** Returns the pids of the processes that serve sessions. */
-  pids(): readonly number[];
 }
 
 export interface ExecsOptions {
@@ -53,7 +51,6 @@ export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
   const running = new Map<number, string | null>();
 
   return {
-    pids: () => [...running.keys()],
     open(name, by, socket) {
       const target = entranceOf(name);
       if ('refusal' in target) return { status: 404, error: target.refusal };

@@ -2,7 +2,7 @@ import { errorText } from '../../base/error-text.ts';
 import { fileFollower } from '../instance/follow-files.ts';
 import { logLimiter } from '../logs/log-limiter.ts';
 import type { MetricsFile } from '../tree/metrics.ts';
-import { reapOrphans } from '../tree/orphans.ts';
+import { orphanReaper } from '../tree/orphans.ts';
 import { runtimeFiles } from '../tree/runtime-files.ts';
 import type { Shell, ShellOptions } from './shell.ts';
 import { nextDeadlineMs } from './step.ts';
@@ -10,8 +10,6 @@ import { nextDeadlineMs } from './step.ts';
 export interface ChoresOptions extends ShellOptions {
   readonly metrics: MetricsFile;
   readonly node: string | null;
-  /** Pids of children that other parts of this process wait for. */
-  readonly otherChildren: () => readonly number[];
 }
 
 /** The work of a tree that no event announces. */
@@ -42,6 +40,7 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
   const files = runtimeFiles(master.runtimeDir, options.metrics, options.node);
   const follow = fileFollower(network);
   const limitLogs = logLimiter(master, reopenLogs);
+  const reapOrphans = orphanReaper();
   let examineAtMs = 0;
   let orphans = 0;
 
@@ -92,8 +91,7 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
   }
 
   function reap(): void {
-    const others = [...shell.starts.pids(), ...options.otherChildren()];
-    orphans = reapOrphans(new Set([...knots.all().map(({ pid }) => pid), ...others]));
+    orphans = reapOrphans(new Set(knots.all().map(({ pid }) => pid)));
   }
 
   return { tick, delayMs, followFiles, remember, reopenLogs, reap };

@@ -19,7 +19,7 @@ import { type TreeConfigs, treeConfigs } from './configs.ts';
 import { type KnotPool, knotPool } from './knot-pool.ts';
 import { type Effect, type Event, initialState, type State } from './state.ts';
 import { step } from './step.ts';
-import { type VolumeStarts, volumeStarts } from './volume-starts.ts';
+import { volumeStarts } from './volume-starts.ts';
 
 export interface ShellOptions {
   readonly master: MasterConfig;
@@ -38,7 +38,6 @@ export interface Shell {
   readonly knots: KnotPool;
   readonly leaves: CgroupLeaves;
   readonly network: DoorNetwork;
-  readonly starts: VolumeStarts;
   state(): State;
   dispatch(event: Event): void;
   /** Closes the listening sockets with which no instance may be started any more. */
@@ -163,7 +162,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
     network.close();
   }
 
-  return { configs, knots, leaves, network, starts, state, dispatch, closeUnwanted, close };
+  return { configs, knots, leaves, network, state, dispatch, closeUnwanted, close };
 }
 
 function publishPorts({ patterns, sandboxes, problems }: LoadedConfigs): LoadedPorts {

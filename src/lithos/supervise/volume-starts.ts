@@ -19,15 +19,12 @@ export interface VolumeStartsOptions {
 export interface VolumeStarts {
   /** Calls `start` when the volumes of the instance are ready, at once if possible. Otherwise reports a failed start. */
   before(instance: DesiredInstance, start: () => void): void;
-  /** Of the programs that it has started. */
-  pids(): readonly number[];
 }
 
 export function volumeStarts({ log, nowMs, state, dispatch, isClosed }: VolumeStartsOptions): VolumeStarts {
   /** The last preparation of each volume, and the instances that have not got past theirs. */
   const queues = new Map<string, Promise<void>>();
   const waiting = new Set<string>();
-  const children = new Set<number>();
 
   function startOf({ name, preparations }: DesiredInstance, volume: OwnVolume): VolumeStart {
     return {
@@ -44,7 +41,7 @@ export function volumeStarts({ log, nowMs, state, dispatch, isClosed }: VolumeSt
   async function prepare({ name, instanceJson }: DesiredInstance, starts: readonly VolumeStart[]): Promise<void> {
     const isWanted = (): boolean =>
       !isClosed() && !state().stopping && state().instances.get(name)?.desired?.instanceJson === instanceJson;
-    const work = startWork(isWanted, children);
+    const work = startWork(isWanted);
     for (const start of starts) {
       await prepareVolume(start, work).catch((error: NodeJS.ErrnoException) => {
         // The path in the message of a system call is only that of a descriptor.
@@ -77,5 +74,5 @@ export function volumeStarts({ log, nowMs, state, dispatch, isClosed }: VolumeSt
     for (const { path } of volumes) queues.set(path, done);
   }
 
-  return { before, pids: () => [...children] };
+  return { before };
 }

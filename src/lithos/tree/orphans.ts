@@ -1,16 +1,27 @@
+import type { ChildProcess } from 'node:child_process';
+import { subscribe } from 'node:diagnostics_channel';
 import { readFileSync } from 'node:fs';
 import { containerAddon } from '../../native/container.ts';
 
 /**
- * Reaps exited children that this program did not start, and returns the number still running. These are orphans
- * reparented to pid 1 of a namespace, and children from before a re-exec. Node waits only for its own children.
+ * Returns a function that reaps exited children which this program did not start, and returns the number still running.
+ * These are orphans reparented to pid 1 of a namespace, and children from before a re-exec. `knots` has the children
+ * that the addon waits for.
+ *
+ * Children of node:child_process are left to Node.js from this call on. It would wait forever for one that was reaped here.
  */
-export function reapOrphans(known: ReadonlySet<number>): number {
-  let living = 0;
-  for (const pid of children()) {
-    if (!known.has(pid) && !containerAddon().reap(pid)) living += 1;
-  }
-  return living;
+export function orphanReaper(): (knots: ReadonlySet<number>) => number {
+  const own = new Set<ChildProcess>();
+  subscribe('child_process', (message) => own.add((message as { readonly process: ChildProcess }).process));
+  return (knots) => {
+    for (const child of own) if (!isRunning(child)) own.delete(child);
+    const spared = new Set([...own].map(({ pid }) => pid));
+    return children().filter((pid) => !knots.has(pid) && !spared.has(pid) && !containerAddon().reap(pid)).length;
+  };
+}
+
+function isRunning({ pid, exitCode, signalCode }: ChildProcess): boolean {
+  return pid !== undefined && exitCode === null && signalCode === null;
 }
 
 /** Lists the children of the main thread, which adopts orphans and starts all processes (proc_pid_task_children(5)). */

@@ -98,7 +98,6 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     journal: { ...before, treeStarts: before.treeStarts + 1 },
     node: process.env.STELLWERK_NODE ?? null,
     nowMs: Date.now,
-    otherChildren: () => programs.pids(),
     stopped: () => finish('stopped'),
   });
   // The tree's unit has no watchdog, so no periodic notification is needed.

@@ -117,7 +117,7 @@ export function hostTunnel({ keyFile, configFile, mayExist, warn }: TunnelOption
   };
 }
 
-/** Waits for it, because the tree reaps all children that it does not know. */
+/** Waits for it, because the rules that are written next rely on the tunnel. */
 function wg(...words: readonly string[]): string {
   const { status, stdout, stderr, error } = spawnSync('wg', words, { encoding: 'utf8', timeout: wgTimeoutMs });
   if (status === 0) return stdout;

@@ -15,7 +15,7 @@ export interface Work {
   /** Writes the changes of an open file to the disk, now or in `finish`. */
   flush(file: FileHandle): Promise<void>;
   finish(volume: string): Promise<void>;
-  /** The tree reaps children that it does not know, so a program that is started otherwise may never report its end. */
+  /** Runs a program of the system, and rejects if it fails. */
   run(program: string, words: readonly string[]): Promise<void>;
 }
 
@@ -25,8 +25,7 @@ export const mostLevels = 256;
 /** For more files, syncfs(2) is faster than fsync(2), although it also waits for the writes of all other programs. */
 const fewFiles = 100;
 
-/** `children` has the pids of the programs that the work is waiting for. */
-export function startWork(isWanted: () => boolean, children = new Set<number>()): Work {
+export function startWork(isWanted: () => boolean): Work {
   let files = 0;
   return {
     check() {
@@ -37,26 +36,21 @@ export function startWork(isWanted: () => boolean, children = new Set<number>())
       if (files <= fewFiles) await file.sync();
     },
     async finish(volume) {
-      if (files > fewFiles) await syncFileSystem(volume, children);
+      if (files > fewFiles) await syncFileSystem(volume);
       files = 0;
     },
     async run(program, words) {
-      const running = promisify(execFile)(program, words, { env: { PATH: systemPath } });
-      const { pid = 0 } = running.child;
-      children.add(pid);
-      await running.finally(() => children.delete(pid));
+      await promisify(execFile)(program, words, { env: { PATH: systemPath } });
     },
   };
 }
 
-function syncFileSystem(path: string, children: Set<number>): Promise<void> {
+function syncFileSystem(path: string): Promise<void> {
   const child = spawn('/bin/sync', ['-f', path], { stdio: 'ignore' });
-  const { pid = 0 } = child;
-  children.add(pid);
   return new Promise<void>((resolve, reject) => {
     child.on('error', reject);
     child.on('exit', (code) => (code === 0 ? resolve() : reject(new Error('its disk cannot be written'))));
-  }).finally(() => children.delete(pid));
+  });
 }
 
 /** Names are bytes, which need not be UTF-8. */
