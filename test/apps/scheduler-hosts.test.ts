@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { checkConfigDir } from '../../src/verwalter/configuration/check.ts';
 import { writeDefaults } from '../../src/verwalter/configuration/defaults.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
-import { programOf, releaseOf } from '../support/model-cluster.ts';
+import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop, shopWith, web, withDb } from './scheduled.ts';
 
 describe('placement of apps', { timeout: 60_000 }, () => {
@@ -31,6 +31,22 @@ describe('placement of apps', { timeout: 60_000 }, () => {
     shop.host('h2').drained = undefined;
     await shop.settle();
     expect(shop.hostsOf('web')).toEqual(['h1', 'h2']);
+  });
+
+  it('limits instances by cores only if they reserve some', async () => {
+    const shop = new Shop(1);
+    const small = { memory: 2 ** 24, instances: 50 };
+    await shop.deploy(web('a', { ...small, cpu: 0.1 }));
+    expect(shop.view.processes[0]).toMatchObject({ ready: 40, unplaced: { h1: '0.00 of 4 cores free' } });
+    const before = [...shop.host('h1').running.keys()];
+    // The same image, as when this version deploys a project of version 0.2.0 again.
+    await shop.deploy({ ...web('a', { ...small, cpu: 0 }), image: 'b' });
+    expect([...shop.host('h1').running.keys()]).toEqual(expect.arrayContaining(before));
+    expect(shop.view.processes[0]).toMatchObject({ ready: 50, unplaced: null });
+    const release = releaseOf('c', { app: 'big', processes: { web: processOf('c', { cpu: 4, instances: 1 }) } });
+    expect(await shop.round({ role: 'big', action: 'plan', release, bytes: 0 })).toMatchObject([
+      { processes: [{ hosts: { h1: 1 } }] },
+    ]);
   });
 
   it('leaves out hosts of another architecture, and refuses a release that no host can start', async () => {

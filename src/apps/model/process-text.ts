@@ -17,3 +17,8 @@ export function memoryLimitOf({
 }: Pick<Program, 'memory' | 'memoryLimit'>): number | null {
   return memoryLimit === 'none' ? null : memoryLimit;
 }
+
+/** What an instance reserves. `memory` is already formatted. */
+export function reservationText(memory: string, cpu: number): string {
+  return cpu > 0 ? `${memory}, ${cpu} cores` : memory;
+}

@@ -8,7 +8,7 @@ import type {
   UsageView,
 } from '../../apps/model/api.ts';
 import { idleVolumeLabels } from '../../apps/model/api.ts';
-import { readyText } from '../../apps/model/process-text.ts';
+import { readyText, reservationText } from '../../apps/model/process-text.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import { aligned } from '../../terminal/table.ts';
@@ -203,7 +203,7 @@ export function unplacedLines(
   if (others.length === 0 && reason?.startsWith('the volume'))
     return [`${app}/${name}: ${placed} of ${wanted}, because ${reason}.`];
   const lines = [
-    `${app}/${name}: ${placed} of ${wanted}. No host has room for one more (${formatBytes(memory)}, ${cpu} cores):`,
+    `${app}/${name}: ${placed} of ${wanted}. No host has room for one more (${reservationText(formatBytes(memory), cpu)}):`,
     ...table(Object.entries(unplaced).sort(([a], [b]) => a.localeCompare(b))),
   ];
   if (peakBytes === null || !Object.values(unplaced).some((reason) => /B free/.test(reason))) return lines;

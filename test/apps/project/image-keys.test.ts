@@ -43,6 +43,19 @@ describe('args', () => {
   });
 });
 
+describe('cpu', () => {
+  it.each([
+    ['', 0, 102],
+    ['cpu-limit: 0.05', 0, 51],
+    ['cpu: 0.5', 0.5, 5120],
+    ['cpu: 64', 64, 262_144],
+  ])('%j reserves %d cores with the weight %d', async (keys, cpu, cpuShares) => {
+    const first = await buildDb(keys);
+    for (const { content, configOf } of [first, await build(first.plan.join('\n'))])
+      expect([content.processes.web?.cpu, configOf(content.processes.web).cpuShares]).toEqual([cpu, cpuShares]);
+  });
+});
+
 describe('user', () => {
   it.each([
     ['db', 70, 71],

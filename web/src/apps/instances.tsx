@@ -1,4 +1,5 @@
 import type { AppView, InstanceView, ProcessView } from '../../../src/apps/model/api.ts';
+import { reservationText } from '../../../src/apps/model/process-text.ts';
 import { containerLogHref } from '../container-log/address.ts';
 import { formatAge, formatBytes } from '../format.ts';
 import { Link } from '../link.tsx';
@@ -53,7 +54,7 @@ export function Unplaced({ process, peakBytes }: { process: ProcessView; peakByt
   return (
     <section class="notice" aria-label={`No place for ${name}`}>
       <h2>
-        No host can take another instance of {name} ({formatBytes(memory)}, {cpu} cores)
+        No host can take another instance of {name} ({reservationText(formatBytes(memory), cpu)})
       </h2>
       <ul>
         {Object.entries(unplaced).map(([host, reason]) => (

@@ -22,7 +22,10 @@ end
 
 --- `prepare`, one-offs and `run` reserve no room if they have volumes. They can run on only one host, which may be full.
 function instances.room(app, instance)
-  local program = instances.program(app, instance)
+  local program, serving = instances.program(app, instance), releases.spec(app, app.release)
+  -- An instance that an update has kept follows the reservations of the serving release.
+  local is_earlier = serving and instance.release ~= app.release and not instance.kind
+  if is_earlier and releases.alike(releases.spec(app, instance.release), serving, instance.process) then program = serving.processes[instance.process] end
   local is_bound = instance.kind and instance.kind ~= 'job' and (program.volumes or {})[1]
   return (is_bound or instance.finished) and { memory = 0, cpu = 0 } or program
 end

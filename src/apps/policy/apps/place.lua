@@ -58,7 +58,9 @@ function place.obstacle(app, program, host)
   end
   if host.free_memory < program.memory then found[#found + 1] = place.size(host.free_memory) .. ' free of ' .. place.size(host.memory) end
   -- Sums of tenths are not exact.
-  if host.free_cpu + 1e-6 < program.cpu then found[#found + 1] = ('%.2f of %g cores free'):format(math.max(0, host.free_cpu), host.cpu) end
+  if program.cpu > 0 and host.free_cpu + 1e-6 < program.cpu then
+    found[#found + 1] = ('%.2f of %g cores free'):format(math.max(0, host.free_cpu), host.cpu)
+  end
   found[#found + 1] = host.facts.refused_images[app.name .. '/' .. program.image]
   return found[1] and table.concat(found, '; ')
 end
@@ -104,7 +106,8 @@ function place.fits_instead(app, program, host, old)
 end
 
 function place.text(program, reasons)
-  local lines = { ('No host can take an instance (%s, %g cores):'):format(place.size(program.memory), program.cpu) }
+  local cores = program.cpu > 0 and (', %g cores'):format(program.cpu) or ''
+  local lines = { ('No host can take an instance (%s%s):'):format(place.size(program.memory), cores) }
   for host, reason in pairs(reasons) do lines[#lines + 1] = ('  %s   %s'):format(host, reason) end
   return table.concat(lines, '\n')
 end

@@ -136,9 +136,10 @@ export const programKeys = {
   }),
   cpu: key({
     type: values.cores,
-    default: 0.1,
+    default: null,
+    defaultText: 'none',
     inheritedBy: 'none',
-    description: 'The cores that are reserved for each instance.',
+    description: 'The cores that are [reserved](deploy.md#placement) for each instance.',
     example: '0.5',
   }),
   'cpu-limit': key({

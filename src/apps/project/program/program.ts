@@ -13,7 +13,7 @@ import { errorOf } from '../manifest/manifest.ts';
 import { runText } from '../manifest/values.ts';
 import { volumeNames } from '../manifest/volume-use.ts';
 import { type Candidate, Settings } from '../settings.ts';
-import { adjustments, memoryOf } from './adjustments.ts';
+import { adjustments, cpuShares, memoryOf } from './adjustments.ts';
 import { architectureOf } from './architecture.ts';
 import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
@@ -151,7 +151,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   const [executable = '', ...args] = run === 'idle' ? ['/'] : wordsOf(input, run, place);
   const memory = memoryOf(input);
   const cpuLimit = choose('cpu-limit', [[own.cpuLimit, own.file]]);
-  const cpu = choose('cpu', [], Math.min(processKeys.cpu.default, cpuLimit ?? Number.POSITIVE_INFINITY));
+  const cpu = choose('cpu');
   const user = userOf(input);
   // Keys with a leading underscore are ignored, so the printed plan is a valid manifest.
   if (keys.workDir) choose('work-dir');
@@ -178,7 +178,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
     'group-id': user[1],
     'memory-limit': memory.limit,
     'cpu-limit': cpuLimit,
-    'cpu-shares': (keys.cpu ? null : own.cpuShares) ?? Math.min(262_144, Math.round(cpu * 1024)),
+    'cpu-shares': (cpu === null ? own.cpuShares : null) ?? cpuShares(cpu, cpuLimit),
     'fileno-limit': own.filenoLimit ?? openFiles,
     'kill-timeout': stopping.withinMs / 1000,
     // Without the usual value, the image of an earlier version keeps its id, and its processes keep running.
@@ -200,7 +200,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   return {
     ...(architecture === undefined ? {} : { architecture }),
     ...(source.mode === 'image' && { imageMode: true }),
-    ...{ config, ...memory.fields, cpu, reaches, labels: Object.fromEntries(labels) },
+    ...{ config, ...memory.fields, cpu: cpu ?? 0, reaches, labels: Object.fromEntries(labels) },
     ...(stopping.withinMs > usualStopMs ? { stopWithinMs: stopping.withinMs } : {}),
     ...(keys.volumes?.size ? { volumes: volumeNames(keys.volumes), user: user[0] } : {}),
     ...(addresses.length > 0 ? { ownAddresses: addresses } : {}),
