@@ -414,6 +414,29 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     await expect(putDoors(b, 0, { doors: [ssh] })).rejects.toThrow('doors[0].port: expected an integer from 20000');
   });
 
+  it('announces that a door has shut and that a container has ended', async () => {
+    await b.app('shop', { web: { door } });
+    const { name, pid } = await b.instance('shop/web');
+    const leaving = new AbortController();
+    let told: ContainerStatus | undefined;
+    const read = async () => {
+      told = (await b.client().status()).containers.find((each) => each.name === name);
+    };
+    let reading = Promise.resolve();
+    const watching = b.client().watch(() => {
+      reading = reading.then(read);
+    }, leaving.signal);
+    await until(() => told?.pid === pid, { what: 'the first line' });
+    await b.client().putChecks({ [name]: { pid: pid ?? 0, ok: false } });
+    await until(() => told?.network?.door === 'shut', { what: 'the shut door' });
+    kill(pid);
+    await until(() => told?.pid !== pid, { what: 'the end' });
+    leaving.abort();
+    await watching;
+    await reading;
+    await b.instance('shop/web');
+  });
+
   it('opens the secrets of an app for that app only', async () => {
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(a.dir, 'key')]);
     const { wire } = sealSecret(readFileSync(join(a.dir, 'key.pub'), 'utf8'), 'shop', 's3cret') as { wire: string };

@@ -33,6 +33,8 @@ export interface DoorNetworkOptions {
   readonly nowMs: () => number;
   /** The instance has no connections left, or its time to drain is over. */
   readonly drained: (name: string) => void;
+  /** The address, the ports or the door of an instance have changed. */
+  readonly changed: () => void;
 }
 
 /** Connects the leases to running programs, the agent and the kernel. */
@@ -68,10 +70,14 @@ const idleLookMs = 1_000;
 /** For each instance, in the status. */
 const mostListed = 20;
 
-export function doorNetwork({ runtimeDir, tunnelKeyFile, log, nowMs, drained }: DoorNetworkOptions): DoorNetwork {
+export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
+  const { runtimeDir, tunnelKeyFile, log, nowMs, drained } = options;
   const file = join(runtimeDir, 'doors.json');
   const saved = readSavedDoors(file, (line) => log.warn(line));
-  const leases = leaseTable(saved, () => filter.invalidate());
+  const leases = leaseTable(saved, () => {
+    filter.invalidate();
+    options.changed();
+  });
   const tunnel = hostTunnel({
     keyFile: tunnelKeyFile,
     configFile: join(runtimeDir, 'tunnel.conf'),

@@ -28,6 +28,8 @@ export interface ShellOptions {
   /** The previous tree's journal, or an empty one. */
   readonly journal: Journal;
   readonly nowMs: () => number;
+  /** Called when the status of a container may have changed. */
+  readonly changed: () => void;
   /** Called after a shutdown, when the last container has exited. */
   readonly stopped: () => void;
 }
@@ -60,6 +62,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
     log,
     nowMs,
     drained: terminate,
+    changed: options.changed,
   });
   const leaves = cgroupLeaves(master, (text) => log.warn(text));
   const knots = knotPool({ master, listeners, leaves, network, nowMs, state, dispatch, exited: planTick });
@@ -78,6 +81,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
     for (let next = waiting.shift(); next !== undefined && !isClosed; next = waiting.shift()) {
       const stepped = step(current, next);
       current = stepped.state;
+      if (next.kind !== 'tick' || stepped.effects.length > 0) options.changed();
       for (const effect of stepped.effects) attempt(effect);
     }
     isStepping = false;

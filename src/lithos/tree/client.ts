@@ -16,6 +16,11 @@ export interface ReloadAnswer {
 
 export interface TreeClient {
   status(): Promise<TreeStatus>;
+  /**
+   * Calls `changed` at once, and whenever a container or its door has changed. Resolves when the connection has ended.
+   * A tree of version 0.2.0 ends it without a call.
+   */
+  watch(changed: () => void, signal: AbortSignal): Promise<void>;
   /** Returns the instances that should run according to the last loaded configs. */
   wanted(): Promise<readonly { readonly name: string; readonly instanceJson: string }[]>;
   /** Makes the tree reload its configs now. With `only`, it keeps the other sandboxes as they were loaded. */
@@ -79,6 +84,16 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     });
   return {
     status: async () => (await ask('GET', '/v1/status')) as TreeStatus,
+    watch: (changed, signal) =>
+      new Promise((resolve) => {
+        const asked = request({ socketPath, path: '/v1/changes', agent: false, signal }, (reply) => {
+          if (reply.statusCode === 200) reply.on('data', changed);
+          reply.on('error', () => {}).resume();
+        });
+        // The next request for the status reports the reason.
+        asked.on('error', () => {}).on('close', resolve);
+        asked.end();
+      }),
     wanted: async () => {
       const { instances } = (await ask('GET', '/v1/config')) as { instances: { name: string; instanceJson: string }[] };
       return instances;

@@ -8,12 +8,14 @@ import { parseDoorTable, parseVerdicts } from '../doors/requests.ts';
 import type { ExecRefusal } from '../instance/exec.ts';
 import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
 import { BadRequest } from './bad-request.ts';
+import type { ChangeFeed } from './change-feed.ts';
 import { parseCheckProblem } from './check-log.ts';
 import { parseFaults } from './host-faults.ts';
 import { type LeaseEnds, parseLeaseEnds } from './leases.ts';
 import type { HostFault } from './status.ts';
 
 export interface SocketHandlers {
+  readonly changes: Pick<ChangeFeed, 'add'>;
   status(): unknown;
   config(): unknown;
   reload(only?: string): unknown;
@@ -48,6 +50,7 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
     };
     const uid = peerOf(asked.socket);
     if (uid === null || !allowed.has(uid)) return answer(403, { error: `uid ${uid ?? 'unknown'} may not use this` });
+    if (asked.method === 'GET' && asked.url === '/v1/changes') return handlers.changes.add(reply);
     const methods = routeOf(handlers, asked.url ?? '');
     if (methods === undefined) return answer(404, { error: `there is no ${asked.url}` });
     const handler = methods[asked.method ?? ''];

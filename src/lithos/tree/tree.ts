@@ -13,6 +13,7 @@ import { knotMissing } from '../instance/knots.ts';
 import { listeners } from '../instance/listeners.ts';
 import { type TreeLog, treeLog } from '../logs/tree-log.ts';
 import { type Supervisor, supervisor } from '../supervise/supervisor.ts';
+import { changeFeed } from './change-feed.ts';
 import { readJournal } from './journal.ts';
 import { metricsFile } from './metrics.ts';
 import { programChanged, startAgain, watchCrashes } from './same-process.ts';
@@ -90,6 +91,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   for (const signal of ['SIGTERM', 'SIGINT'] as const)
     process.on(signal, () => manager.needsTime(tree.shutdown() + cleanUpMs));
   const programs = execs({ master, log, entranceOf: (name) => tree.entranceOf(name) });
+  const changes = changeFeed();
   const tree = supervisor({
     master,
     log,
@@ -98,6 +100,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     journal: { ...before, treeStarts: before.treeStarts + 1 },
     node: process.env.STELLWERK_NODE ?? null,
     nowMs: Date.now,
+    changed: changes.changed,
     stopped: () => finish('stopped'),
   });
   // The tree's unit has no watchdog, so no periodic notification is needed.
@@ -119,6 +122,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     // until the start is complete, because the event loop does not poll in between.
     server = await serveSocket(socketPath, master.controlUsers, {
       ...socketHandlers(tree, again),
+      changes,
       exec: programs.open,
     });
     tree.start();
