@@ -64,7 +64,11 @@ export function leaseTable(saved: SavedDoors, changed: () => void): LeaseTable {
     judge(next) {
       if ((verdicts === null) !== (next === null)) changed();
       verdicts = next;
-      for (const name of leases.keys()) update(name, {});
+      for (const lease of leases.values()) {
+        const isSettled =
+          lease.isOpen === shouldOpen(lease, verdicts) && lease.isReady === shouldBeReady(lease, verdicts !== null);
+        if (!isSettled) update(lease.name, {});
+      }
     },
     hasAgent: () => verdicts !== null,
     placeNames(reach) {

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { joinAddr } from '../../base/address.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
@@ -115,7 +114,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     const sizes = filter.sizes();
     for (const { name, link, pid } of leases.all()) {
       const run = programs.get(name);
-      if (run === undefined || pid === null || isDeepStrictEqual(run.sizes, sizes)) continue;
+      if (run === undefined || pid === null || run.sizes === sizes) continue;
       run.sizes = sizes;
       attempt(() => fitContainer(link, pid, sizes));
     }

@@ -48,6 +48,7 @@ export interface PacketFilter {
   inspect(): void;
   /** The refused connections of a container at the last `inspect`, the most frequent first. */
   refusedOf(address: string): readonly Count[];
+  /** The same object until they change. */
   sizes(): PacketSizes;
   status(): DoorsStatus;
   publishing(): PublishingStatus;
@@ -110,9 +111,9 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
   function followRoutes(): void {
     if (performance.now() >= measureAtMs) {
       measureAtMs = performance.now() + measureEveryMs;
-      const before = sizes;
-      sizes = measurePacketSizes(table);
-      isChanged ||= sizes.route !== before.route;
+      const measured = measurePacketSizes(table);
+      isChanged ||= measured.route !== sizes.route;
+      if (!isDeepStrictEqual(measured, sizes)) sizes = measured;
     }
     tunnel.apply(table?.tunnel, sizes.tunnel);
   }

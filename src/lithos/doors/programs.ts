@@ -34,11 +34,28 @@ const lookShare = 1 / 30;
 /** Of one container. Each port causes rules on all hosts. */
 const mostPorts = 100;
 
+/** A program can replace a socket without changing their number. So they are listed after this part of a quiet time. */
+const quietShare = 1 / 10;
+const longestQuietMs = 60_000;
+
+/** Whether the sockets must be listed although their number is the same. */
+export function isListingDue(
+  { wish, isOpen, ports }: Pick<Lease, 'wish' | 'isOpen' | 'ports'>,
+  { sightings, changedMs, listedMs }: Pick<Run, 'sightings' | 'changedMs' | 'listedMs'>,
+  now: number,
+): boolean {
+  // A door is also shut after a failed check, and an ephemeral port counts only when it has been seen again.
+  if ((wish.door !== null && !isOpen) || sightings?.size !== ports.length) return true;
+  return now - listedMs >= Math.min(longestQuietMs, (now - changedMs) * quietShare);
+}
+
 export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOptions): ProgramWatch {
   const runs = new Map<string, Run>();
 
   function lookForPort(lease: Lease, run: Run, now: number, idleAtMs: number): void {
     run.lookAtMs = idleAtMs;
+    if (!run.counts.haveChanged() && !isListingDue(lease, run, now)) return;
+    run.listedMs = now;
     run.listening = tcpSockets(run.sockets, 'listening');
     // An earlier tree has already waited for the ports of the lease.
     const before = run.sightings ?? new Map(lease.ports.map((text) => [text, Number.NEGATIVE_INFINITY]));

@@ -4,17 +4,21 @@ import { type Netlink, openNetlink } from '../netlink/socket.ts';
 import type { TcpSocket } from '../netlink/tcp-sockets.ts';
 import type { PacketSizes } from './mtu.ts';
 import type { Sightings } from './ports.ts';
+import { type SocketCounts, socketCounts } from './socket-counts.ts';
 
 /** A running program that the door network watches. */
 export interface Run {
   /** Also keeps the container's network alive, which therefore refuses connections between exit and shut door. */
   readonly sockets: Netlink;
+  readonly counts: SocketCounts;
   readonly sinceMs: number;
   listening: readonly TcpSocket[];
   /** Null before the first look. */
   sightings: Sightings | null;
   /** When its ports last changed. */
   changedMs: number;
+  /** When its sockets were last listed. */
+  listedMs: number;
   lookAtMs: number;
   /** Those that its link has got. */
   sizes?: PacketSizes;
@@ -35,11 +39,21 @@ export function watchRun(
     // The pid may have been reused.
     if (startTimeOf(pid) !== startTime) throw new Error('exited');
     const [sockets, sinceMs] = [openNetlink('sockets', pid), performance.now()];
-    const run: Run = { sockets, sinceMs, listening: [], sightings: null, changedMs: sinceMs, lookAtMs: 0 };
+    const run: Run = {
+      sockets,
+      counts: socketCounts(pid),
+      sinceMs,
+      listening: [],
+      sightings: null,
+      changedMs: sinceMs,
+      listedMs: 0,
+      lookAtMs: 0,
+    };
     void addon.waitPidfd(pidfd).then(() => {
       addon.closeFd(pidfd);
       exited(run);
       run.sockets.close();
+      run.counts.close();
     });
     return run;
   } catch {

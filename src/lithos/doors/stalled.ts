@@ -1,52 +1,56 @@
 // Aborts repeatable requests that wait for a silent host. nginx has no setting for TCP_USER_TIMEOUT.
-import { readFileSync } from 'node:fs';
+import { type KernelFile, openKernelFile } from '../instance/kernel-file.ts';
 import { withNetlink } from '../netlink/socket.ts';
 import { abortSocket, tcpSockets } from '../netlink/tcp-sockets.ts';
 import { repeatableSource } from './api.ts';
 import { contains, routerNetwork } from './networks.ts';
 
-const stalledLookMs = 200;
+/** The first retransmission, after 0.2 s, switches to the short pause in time for the second one. */
+const pausesMs = { atRest: 500, afterLoss: 200 } as const;
+const afterLossMs = 5_000;
 /** On a local network, the second timeout comes about 0.7 s after the request. A single lost packet causes only one. */
 const leastTimeouts = 2;
 
-function retransmissions(): string | undefined {
-  const [names = [], values = []] = readFileSync('/proc/net/snmp', 'latin1')
-    .split('\n')
-    .filter((line) => line.startsWith('Tcp:'))
-    .map((line) => line.split(' '));
+function retransmissions(snmp: string): string | undefined {
+  const [names = [], values = []] = (snmp.match(/^Tcp:.*/gm) ?? []).map((line) => line.split(' '));
   return values[names.indexOf('RetransSegs')];
 }
 
-/** Returns a function to call every `stalledLookMs`. It lists sockets only after the host has retransmitted something. */
-function stalledAborter(): () => void {
-  let last: string | undefined;
-  return () => {
-    const before = last;
-    last = retransmissions();
-    if (last === before) return;
-    withNetlink('sockets', (own) => {
-      for (const socket of tcpSockets(own, 'connected', repeatableSource)) {
-        if (socket.timeouts >= leastTimeouts && contains(routerNetwork, socket.peer.host)) abortSocket(own, socket);
-      }
-    });
-  };
+function abortStalled(): void {
+  withNetlink('sockets', (own) => {
+    for (const socket of tcpSockets(own, 'connected', repeatableSource)) {
+      if (socket.timeouts >= leastTimeouts && contains(routerNetwork, socket.peer.host)) abortSocket(own, socket);
+    }
+  });
 }
 
-/** Returns a function that switches the watch on or off. */
+/** Returns a function that switches the watch on or off. It lists sockets only after the host has retransmitted something. */
 export function stalledWatch(warn: (message: string) => void): (isOn: boolean) => void {
-  const abortStalled = stalledAborter();
+  let snmp: KernelFile | null = null;
   let timer: NodeJS.Timeout | undefined;
-  return (isOn) => {
-    clearInterval(timer);
-    if (!isOn) return;
-    timer = setInterval(() => {
-      try {
+  let last: string | undefined;
+  let lossMs = Number.NEGATIVE_INFINITY;
+
+  function look(): void {
+    timer = undefined;
+    try {
+      snmp ??= openKernelFile('/proc/net/snmp');
+      if (snmp === null) throw new Error('/proc/net/snmp cannot be read');
+      const before = last;
+      last = retransmissions(snmp.read());
+      if (last !== before) {
+        lossMs = performance.now();
         abortStalled();
-      } catch (error) {
-        // The kernel lacks a feature. The next change of the doors tries again.
-        clearInterval(timer);
-        warn((error as Error).message);
       }
-    }, stalledLookMs);
+      timer = setTimeout(look, performance.now() - lossMs < afterLossMs ? pausesMs.afterLoss : pausesMs.atRest);
+    } catch (error) {
+      // The kernel lacks a feature. The next change of the doors tries again.
+      warn((error as Error).message);
+    }
+  }
+
+  return (isOn) => {
+    if (!isOn) clearTimeout(timer);
+    timer = isOn ? (timer ?? setTimeout(look, pausesMs.afterLoss)) : undefined;
   };
 }

@@ -67,22 +67,47 @@ export function writeNames(instance: Instance, network: Network): void {
  * Call it periodically. It reads files only if their originals or the names of the door network have changed.
  */
 export function fileFollower(network = noNetwork): (running: readonly Instance[]) => void {
-  let seen: ReadonlyMap<string, { readonly original: string | undefined; readonly names: Copy['names'] }> = new Map();
+  let seen: ReadonlyMap<string, Followed> = new Map();
   return (running) => {
-    const copies = running.flatMap((instance) => copiesOf(instance, network));
-    const sources = new Set(copies.flatMap(({ file }) => file.copyFrom ?? []));
-    const originals = new Map([...sources].map((source) => [source, identityOf(source)] as const));
+    const originals = new Map<string, string>();
+    const originalOf = ({ file: { copyFrom } }: Copy): string | undefined => {
+      if (copyFrom !== null && !originals.has(copyFrom)) originals.set(copyFrom, identityOf(copyFrom));
+      return originals.get(copyFrom ?? '');
+    };
     const before = seen;
-    seen = new Map(
-      copies.map(({ file, names }) => [file.path, { original: originals.get(file.copyFrom ?? ''), names }]),
-    );
-    for (const copy of copies) {
-      const [last, original] = [before.get(copy.file.path), seen.get(copy.file.path)?.original];
-      // A file that is being replaced will exist again at the next check.
-      const hasNewOriginal = original !== '' && original !== last?.original;
-      if (hasNewOriginal || !isDeepStrictEqual(copy.names, last?.names ?? [])) update(copy);
-    }
+    seen = new Map(running.map((each) => [each.name, follow(each, before.get(each.name), network, originalOf)]));
   };
+}
+
+/** The copies of one instance, and what they were made from. */
+interface Followed {
+  readonly instance: Instance;
+  readonly address: string | null;
+  readonly names: Copy['names'];
+  readonly copies: readonly Copy[];
+  readonly originals: readonly (string | undefined)[];
+}
+
+function follow(
+  instance: Instance,
+  last: Followed | undefined,
+  network: Network,
+  originalOf: (copy: Copy) => string | undefined,
+): Followed {
+  const [address, names] = [network.addressOf(instance.name), network.namesOf(instance.name)];
+  const isSame =
+    last?.instance === instance &&
+    last.address === address &&
+    (last.names === names || isDeepStrictEqual(last.names, names));
+  const copies = isSame ? last.copies : copiesOf(instance, network);
+  const originals = copies.map(originalOf);
+  for (const [index, copy] of copies.entries()) {
+    const at = isSame ? index : (last?.copies.findIndex(({ file }) => file.path === copy.file.path) ?? -1);
+    // A file that is being replaced will exist again at the next check.
+    const hasNewOriginal = originals[index] !== '' && originals[index] !== last?.originals[at];
+    if (hasNewOriginal || !(isSame || isDeepStrictEqual(copy.names, last?.copies[at]?.names ?? []))) update(copy);
+  }
+  return { instance, address, names, copies, originals };
 }
 
 function identityOf(path: string): string {

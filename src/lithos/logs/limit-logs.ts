@@ -9,7 +9,7 @@ import type { LogLimit } from '../config/master-config.ts';
  * tree rotates the remaining ones.
  */
 export function limitLog(path: string, { bytes, files }: LogLimit): boolean {
-  if (bytes === null || sizeOf(path) < bytes) return false;
+  if (bytes === null || logSize(path) < bytes) return false;
   const addon = containerAddon();
   // The same lock as in native/knot/output.cc. If a knot holds it, the knot replaces the file.
   const lock = addon.tryLock(path);
@@ -19,7 +19,7 @@ export function limitLog(path: string, { bytes, files }: LogLimit): boolean {
     if (files === 0) rmSync(path);
     for (let number = files; number > 0; number--) {
       const from = number === 1 ? path : `${path}.${number - 1}`;
-      if (sizeOf(from) >= 0) renameSync(from, `${path}.${number}`);
+      if (logSize(from) >= 0) renameSync(from, `${path}.${number}`);
     }
     return true;
   } finally {
@@ -28,7 +28,7 @@ export function limitLog(path: string, { bytes, files }: LogLimit): boolean {
 }
 
 /** Returns -1 if the path is missing or not a regular file. */
-function sizeOf(path: string): number {
+export function logSize(path: string): number {
   const found = lstatSync(path, { throwIfNoEntry: false });
   return found?.isFile() === true ? found.size : -1;
 }

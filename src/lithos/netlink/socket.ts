@@ -11,7 +11,7 @@ export interface Netlink {
 
 const protocols = { route: 0, sockets: 4, netfilter: 12 } as const;
 /** NLMSG_ERROR and NLMSG_DONE. Both begin with a negative errno or 0. */
-const statusTypes: readonly number[] = [2, 3];
+const statusTypes = { error: 2, done: 3 } as const;
 /** The kernel fills datagrams to at most 32 KiB. */
 const datagram = Buffer.allocUnsafeSlow(65_536);
 
@@ -50,8 +50,10 @@ function readAnswers(fd: number): { readonly bodies: readonly Buffer[]; readonly
     try {
       const bytes = Buffer.from(datagram.subarray(0, readSync(fd, datagram)));
       for (const { type, body } of messagesIn(bytes)) {
-        if (!statusTypes.includes(type)) bodies.push(body);
+        if (type !== statusTypes.error && type !== statusTypes.done) bodies.push(body);
         else if (body.readInt32LE() < 0) code ??= getSystemErrorName(body.readInt32LE());
+        // The exception of one more read would cost as much as a small dump.
+        if (type === statusTypes.done && !hasOverflown) return { bodies, code };
       }
     } catch (error) {
       const failure = (error as NodeJS.ErrnoException).code;

@@ -1,6 +1,7 @@
 import type { MasterConfig } from '../config/master-config.ts';
 import { type Cgroups, openCgroups } from '../instance/cgroups.ts';
-import { oomKillsOf } from '../instance/oom-kills.ts';
+import { oomKillsOf, oomKillWatch } from '../instance/oom-kills.ts';
+import type { Instance } from './state.ts';
 
 /** The cgroups of a tree's instances, by the names of the instances. */
 export interface CgroupLeaves {
@@ -18,8 +19,8 @@ export interface CgroupLeaves {
   sweep(): void;
   /** Whether a released cgroup still has processes. */
   hasReleased(): boolean;
-  /** The number of processes that the kernel has killed for lack of memory since the last call. */
-  newOomKills(name: string, isAdopted: boolean): number;
+  /** By name, the number of processes that the kernel has killed for lack of memory since the last call. */
+  newOomKills(running: readonly Pick<Instance, 'name' | 'adopted'>[]): ReadonlyMap<string, number>;
   /** Call after an exit. The cgroup's counter carries over to the next run. */
   resetOomKills(name: string): void;
 }
@@ -31,6 +32,9 @@ export function cgroupLeaves(
   let cgroups: Cgroups | null = null;
   const released = new Set<string>();
   const seenKills = new Map<string, number>();
+  const mayHaveKilled = oomKillWatch();
+  /** The instances whose counter has been read since the last kill on this host. */
+  const examined = new Set<string>();
   const folderOf = (name: string): string | null => cgroups?.folderOf(leafOf(name)) ?? null;
   const killsOf = (name: string): number | null => {
     const folder = folderOf(name);
@@ -46,19 +50,26 @@ export function cgroupLeaves(
     keep: (name) => void released.delete(name),
     release(name) {
       seenKills.delete(name);
+      examined.delete(name);
       released.add(name);
     },
     sweep() {
       for (const name of released) if (cgroups?.remove(leafOf(name)) !== false) released.delete(name);
     },
     hasReleased: () => released.size > 0,
-    newOomKills(name, isAdopted) {
-      const kills = killsOf(name);
-      if (kills === null) return 0;
-      // The previous tree already reported the kills from before the adoption.
-      const before = seenKills.get(name) ?? (isAdopted ? kills : 0);
-      seenKills.set(name, kills);
-      return Math.max(0, kills - before);
+    newOomKills(running) {
+      if (mayHaveKilled()) examined.clear();
+      const found = new Map<string, number>();
+      for (const { name, adopted } of running) {
+        const kills = examined.has(name) ? null : killsOf(name);
+        examined.add(name);
+        if (kills === null) continue;
+        // The previous tree already reported the kills from before the adoption.
+        const before = seenKills.get(name) ?? (adopted ? kills : 0);
+        seenKills.set(name, kills);
+        if (kills > before) found.set(name, kills - before);
+      }
+      return found;
     },
     resetOomKills: (name) => void seenKills.set(name, killsOf(name) ?? 0),
   };

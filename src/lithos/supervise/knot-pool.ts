@@ -150,10 +150,8 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
       }
     },
     lookForOomKills() {
-      for (const { name, phase, adopted } of [...state().instances.values()]) {
-        const kills = phase === 'running' ? leaves.newOomKills(name, adopted) : 0;
-        if (kills > 0) dispatch({ kind: 'out-of-memory', name, kills });
-      }
+      const running = [...state().instances.values()].filter(({ phase }) => phase === 'running');
+      for (const [name, kills] of leaves.newOomKills(running)) dispatch({ kind: 'out-of-memory', name, kills });
     },
     timeoutKills: () => recentKills(timeoutKills, nowMs()),
   };

@@ -82,6 +82,7 @@ export interface MetricsFile {
 /** The files PATH.meta and PATH.values, which cantal reads. A changed set of metrics creates new files. */
 export function metricsFile(path: string): MetricsFile {
   let description = '';
+  let values: Buffer = Buffer.alloc(0);
   let fd: number | null = null;
   const close = (): void => {
     if (fd !== null) closeSync(fd);
@@ -104,7 +105,8 @@ export function metricsFile(path: string): MetricsFile {
       if (fd === null || meta !== description) {
         // In this order a reader that sees the description finds its values.
         remove();
-        replace(`${path}.values`, bytesOf(metrics));
+        values = bytesOf(metrics);
+        replace(`${path}.values`, values);
         replace(`${path}.meta`, meta);
         fd = openSync(`${path}.values`, 'r+');
         description = meta;
@@ -112,7 +114,10 @@ export function metricsFile(path: string): MetricsFile {
       }
       // One aligned word at a time: a reader sees whole numbers.
       const bytes = bytesOf(metrics);
-      for (let at = 0; at < bytes.length; at += wordBytes) writeSync(fd, bytes, at, wordBytes, at);
+      for (let at = 0; at < bytes.length; at += wordBytes) {
+        if (bytes.readBigInt64LE(at) !== values.readBigInt64LE(at)) writeSync(fd, bytes, at, wordBytes, at);
+      }
+      values = bytes;
     },
     remove,
   };
