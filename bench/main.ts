@@ -41,6 +41,10 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'answers about 10 000 and 100 000 series at once beside the same in JavaScript',
     load: () => import('./export.ts'),
   },
+  fleet: {
+    about: 'the package on booted hosts with 0, 10 and 100 apps, beside Docker with the same containers; needs root',
+    load: () => import('./fleet/fleet.ts'),
+  },
   gossip: {
     about: 'a crash among 1000 simulated nodes: how soon it is known, at what price, beside memberlist’s numbers',
     // The simulator creates many new objects. With V8's default size of the young generation, most time would be spent

@@ -146,6 +146,8 @@ export async function bundleTools(outdir = 'build/tools') {
   const { build } = await import('esbuild');
   await build({
     ...modules(outdir),
+    // It reads files of its package.
+    external: ['playwright-core'],
     entryPoints: {
       bench: 'bench/main.ts',
       'bench-build': 'bench/build/once.ts',

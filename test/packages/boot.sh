@@ -2,6 +2,7 @@
 # boot.sh ROOT WORK NAME [unified]: boots /sbin/init of the folder ROOT as a separate machine, with all namespaces, a
 # network with only lo, and cgroups below those of this process. Writes go to WORK/upper, so ROOT is not changed.
 # WORK/pid has the pid of its init. SIGTERM to this script kills the machine and removes the cgroups.
+# BOOT_HOSTNAME replaces NAME as the hostname. The folder BOOT_DISK keeps the data of Stellwerk and Docker.
 set -eu
 root=$1 work=$2 name=$3 hierarchy=${4:-all}
 
@@ -70,6 +71,11 @@ for device in null zero full random urandom tty; do
   touch "$top/dev/$device"
   mount --bind "/dev/$device" "$top/dev/$device"
 done
+# Overlayfs cannot hold the writable layer of a container.
+for folder in ${BOOT_DISK:+stellwerk docker containerd}; do
+  mkdir -p "$BOOT_DISK/$folder" "$top/var/lib/$folder"
+  mount --bind "$BOOT_DISK/$folder" "$top/var/lib/$folder"
+done
 mkdir "$top/dev/pts" "$top/dev/shm" "$top/dev/net"
 mknod -m 666 "$top/dev/net/tun" c 10 200
 mount -t devpts -o newinstance,ptmxmode=0666,mode=620,gid=5 devpts "$top/dev/pts"
@@ -91,7 +97,7 @@ else
   done < /proc/self/cgroup
 fi
 ip link set lo up
-echo "$name" > "$top/etc/hostname"
+echo "${BOOT_HOSTNAME:-$name}" > "$top/etc/hostname"
 # debootstrap leaves that to the installer.
 [ -e "$top/etc/hosts" ] || printf "127.0.0.1 localhost\n127.0.1.1 %s\n::1 localhost\n" "$name" > "$top/etc/hosts"
 mkdir -p "$top/old"

@@ -47,7 +47,7 @@ export function cannotBoot(): string | null {
 }
 
 /** A root with systemd. The first call creates it, which takes a minute. Tests must not change it. */
-export function debianRoot(suite: Suite, kind: 'server' | 'firewalls' = 'server'): string {
+export function debianRoot(suite: Suite, kind: 'server' | 'firewalls' | 'docker' = 'server'): string {
   return execFileSync(join(repository, 'test', 'packages', 'root.sh'), [suite, kind], { encoding: 'utf8' }).trim();
 }
 
@@ -61,6 +61,11 @@ export interface BootOptions {
    * host.
    */
   readonly cgroups?: 'all' | 'unified';
+  readonly hostname?: string;
+  /** A folder that keeps the data of Stellwerk and Docker, also after `stop`. */
+  readonly disk?: string;
+  /** Called as soon as the machine has its network namespace. */
+  readonly powered?: (machine: Pick<Booted, 'pid'>) => void;
 }
 
 /** Boots a machine and returns after systemd has started everything. */
@@ -71,7 +76,8 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
   let log = '';
   // If the test is killed, its machine ends too.
   const words = ['--pdeathsig', 'TERM', bootScript, [...layers, root].join(':'), work, name, cgroups];
-  const power = spawn('setpriv', words, { stdio: ['ignore', 'pipe', 'pipe'], env: { PATH: process.env.PATH } });
+  const env = { PATH: process.env.PATH, BOOT_HOSTNAME: options.hostname, BOOT_DISK: options.disk };
+  const power = spawn('setpriv', words, { stdio: ['ignore', 'pipe', 'pipe'], env });
   for (const stream of [power.stdout, power.stderr]) {
     stream.on('data', (chunk) => {
       log += chunk;
@@ -97,6 +103,7 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
   };
   await reach('started', () => existsSync(pidFile));
   const pid = Number(readFileSync(pidFile, 'utf8'));
+  options.powered?.({ pid });
 
   const run: Booted['run'] = (script, { timeoutMs = 60_000, input = '' } = {}) =>
     new Promise((resolve, reject) => {

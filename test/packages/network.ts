@@ -3,7 +3,7 @@ import type { Booted } from './booted.ts';
 
 export interface MachineNetwork {
   /** Connects another machine, which gets the address 10.78.0.NUMBER. */
-  connect(machine: Booted, number: number): void;
+  connect(machine: Pick<Booted, 'pid'>, number: number): void;
   remove(): void;
 }
 
@@ -14,7 +14,7 @@ export interface MachineNetwork {
 export function connectMachines(name: string, machines: readonly Booted[]): MachineNetwork {
   const ip = (...words: readonly string[]): void => void execFileSync('ip', words);
   let links = 0;
-  function connect({ pid }: Booted, number: number): void {
+  function connect({ pid }: Pick<Booted, 'pid'>, number: number): void {
     const end = `machine${++links}`;
     // A replacement keeps the hardware address, so that the other machines reach it at once.
     const own = ['name', 'eth0', 'address', `02:78:00:00:00:${number.toString(16).padStart(2, '0')}`];

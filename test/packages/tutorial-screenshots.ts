@@ -1,8 +1,8 @@
 // The program of `npm run screenshots`. Whole pages at the widths of a laptop and a phone go to test-results/.
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { type Browser, chromium } from 'playwright-core';
 import type { Booted } from './booted.ts';
+import { launchBeside, logIn } from './browser.ts';
 import { repository } from './place.ts';
 import { cannotRunTutorial, tutorialHosts } from './tutorial-hosts.ts';
 import { tutorialSteps } from './tutorial-steps.ts';
@@ -23,13 +23,6 @@ const shots: Readonly<Record<string, Shot>> = {
 
 const results = join(repository, 'test-results');
 
-/** Starts Chromium in the network of the machine, where the web UI listens on loopback. */
-function launchBeside({ pid }: Booted): Promise<Browser> {
-  const executablePath = join(repository, 'build', 'tools', 'chromium-beside-machine');
-  writeFileSync(executablePath, `#!/bin/sh\nexec nsenter --target=${pid} --net chromium "$@"\n`, { mode: 0o755 });
-  return chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu'] });
-}
-
 async function photograph(machine: Booted, token: string, image: string): Promise<void> {
   const shot = shots[image];
   if (shot === undefined) throw new Error(`${image}: add its page to test/packages/tutorial-screenshots.ts`);
@@ -38,9 +31,7 @@ async function photograph(machine: Booted, token: string, image: string): Promis
   const browser = await launchBeside(machine);
   try {
     const page = await browser.newPage({ viewport: { width: 1280, height: shot.height }, colorScheme: 'light' });
-    await page.goto(`http://127.0.0.1:8379${shot.path}`);
-    await page.getByLabel('Access token').fill(token);
-    await page.getByRole('button', { name: 'Log in' }).click();
+    await logIn(page, shot.path, token);
     await page.getByText(shot.text).first().waitFor();
     if (shot.button !== undefined) await page.getByText(shot.button, { exact: true }).click();
     await page.waitForLoadState('networkidle');
