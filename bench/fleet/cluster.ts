@@ -48,7 +48,8 @@ export class FleetCluster {
 
   /** Runs a command of `stellwerk` on the laptop. Exit code 1 of `status` only says that it has found a problem. */
   run(words: string, folder = '/root'): Promise<string> {
-    const command = `cd ${folder} && stellwerk ${words} --to ssh://deploy@${this.entry.address}`;
+    // The cache of builds cannot be on the overlay that is the root of the machine.
+    const command = `cd ${folder} && XDG_CACHE_HOME=/var/lib/stellwerk stellwerk ${words} --to ssh://deploy@${this.entry.address}`;
     return this.laptop.booted.must(words === 'status' ? `${command} || [ $? = 1 ]` : command, { timeoutMs: commandMs });
   }
 

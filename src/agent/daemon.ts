@@ -1,9 +1,9 @@
 import type { Logger } from '../base/log.ts';
+import { keepHeapSmall } from '../base/small-heap.ts';
 import { openLibraries } from '../native/libraries.ts';
 import { watchEventLoop } from '../native/scanner.ts';
 import { startProblem } from '../native/service-exit.ts';
 import { serviceManager } from '../native/systemd.ts';
-import { keepHeapSmall } from './small-heap.ts';
 
 /** The exit code tells the service manager which part has failed. The manager then restarts the process. */
 export const exitCodes = {

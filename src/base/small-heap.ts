@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * V8's defaults spend memory to gain speed, but an agent is idle most of the time. V8 reads these flags at each use, so
+ * V8's defaults spend memory to gain speed, but a daemon is idle most of the time. V8 reads these flags at each use, so
  * they can be set after its start. They apply to all threads. Other flags, such as those of concurrent marking,
  * crash the process if they change.
  */
