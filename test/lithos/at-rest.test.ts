@@ -11,10 +11,11 @@ describe('the sockets of a container whose counts are unchanged', () => {
   const lease = { wish, isOpen: true, ports: ['80/tcp'] };
   const run = { sightings: new Map([['80/tcp', 0]]), changedMs: 0, listedMs: 3_600_000 };
 
-  it('are listed every second after a change, and every minute at rest', () => {
-    expect(isListingDue(lease, { ...run, listedMs: 4_000 }, 5_000)).toBe(true);
-    expect(isListingDue(lease, run, run.listedMs + 59_000)).toBe(false);
-    expect(isListingDue(lease, run, run.listedMs + 60_000)).toBe(true);
+  it('are listed at pauses that double after a change, up to five minutes', () => {
+    expect(isListingDue(lease, { ...run, listedMs: 4_000 }, 7_000)).toBe(false);
+    expect(isListingDue(lease, { ...run, listedMs: 4_000 }, 8_000)).toBe(true);
+    expect(isListingDue(lease, run, run.listedMs + 299_000)).toBe(false);
+    expect(isListingDue(lease, run, run.listedMs + 300_000)).toBe(true);
   });
 
   it('are listed at each look while the door is shut or a port does not count yet', () => {

@@ -4,7 +4,7 @@ import { forgetUdpFlows, translatedPeer } from '../netlink/conntrack.ts';
 import { ensureBridge, removeLink } from '../netlink/links.ts';
 import { type NftTable, nftTable } from '../netlink/nft-table.ts';
 import { type Netlink, openNetlink, withNetlink } from '../netlink/socket.ts';
-import { abortSocket, tcpSockets } from '../netlink/tcp-sockets.ts';
+import { abortSocket, tcpSockets, udpSockets } from '../netlink/tcp-sockets.ts';
 import type { Port } from './api.ts';
 import { reuseWaitingPorts } from './forwarding.ts';
 import { containerNetwork, contains, gatewayAddresses, gatewayInterface } from './networks.ts';
@@ -54,7 +54,9 @@ export function openHostNetwork(): HostNetwork {
       forgetUdpFlows(netfilter, (flow) => isStaleFlow(flow, before, after, own));
     },
     usedPorts: () =>
-      withNetlink('sockets', (own) => openPorts(own, tcpSockets(own, 'listening'), (address) => !isLoopback(address))),
+      withNetlink('sockets', (own) =>
+        openPorts(tcpSockets(own, 'listening'), udpSockets(own), (address) => !isLoopback(address)),
+      ),
     remove() {
       removeLink(gatewayInterface);
       table.remove();

@@ -17,6 +17,7 @@ import { type HostsEntry, hostsEntries, reachOf } from './names.ts';
 import { lastingPorts, type Sightings, sightingsAfter } from './ports.ts';
 import { allowedAfter, judgePublications, type LoadedPorts, type Publishing, publishablePorts } from './publishing.ts';
 import { resolversOf } from './resolvers.ts';
+import { reuseByRounds } from './reuse.ts';
 import { liveHosts, routesOf, type UdpTargets, udpTargets } from './routes.ts';
 import { refusedSet, rulesetOf } from './ruleset.ts';
 import { type SavedDoors, saveDoors } from './saved.ts';
@@ -76,6 +77,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
   let isChanged = true;
   let sizes = usualSizes;
   let measureAtMs = 0;
+  const nextRound = reuseByRounds();
   const watchStalled = stalledWatch((message) => log.warn(`door-network: ${message}`));
   const links = (): readonly string[] => [...leases.all().map(({ link }) => link), ...guestLinks];
   const hasTestDoor = (): boolean =>
@@ -131,7 +133,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       const addresses = leases.placeNames(reach);
       const routes = routesOf({ table, leases: all, addresses, published: publishing.accepted });
       names = hostsEntries(reach, addresses);
-      host.apply(rulesetOf({ table, uplinks, leases: withGuest(), resolvers, names, routes, sizes }));
+      host.apply(rulesetOf({ table, uplinks, leases: withGuest(), resolvers, names, routes, sizes }, nextRound()));
       redirectFlows(host, udpTargets(routes));
       saveDoors(file, { table, uplinks, allowed, ...leases.saved() });
       enableForwarding(uplinks, links());

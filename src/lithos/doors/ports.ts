@@ -1,6 +1,5 @@
 // Decides on which ports the programs of a container or a host listen.
-import type { Netlink } from '../netlink/socket.ts';
-import { type TcpSocket, udpSockets } from '../netlink/tcp-sockets.ts';
+import type { TcpSocket } from '../netlink/tcp-sockets.ts';
 import type { Port, Protocol } from './api.ts';
 
 /** `53/udp` */
@@ -14,15 +13,15 @@ export function parsePort(text: string): Port {
 
 /** The ports that accept IPv4 at one of the addresses for which `accepts` holds. `tcp` has the listening sockets. */
 export function openPorts(
-  netlink: Netlink,
   tcp: readonly TcpSocket[],
+  udp: readonly TcpSocket[],
   accepts: (address: string) => boolean,
 ): readonly Port[] {
   const of = (protocol: Protocol, sockets: readonly TcpSocket[]): readonly Port[] =>
     sockets
       .filter(({ local, isIpv6Only }) => !isIpv6Only && accepts(local.host))
       .map(({ local }) => ({ protocol, port: local.port }));
-  return [...of('tcp', tcp), ...of('udp', udpSockets(netlink))];
+  return [...of('tcp', tcp), ...of('udp', udp)];
 }
 
 /** When each port, as `portText`, was first seen. The ports are sorted. */

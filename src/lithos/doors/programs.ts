@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isLoopback } from '../../base/address.ts';
-import { tcpSockets } from '../netlink/tcp-sockets.ts';
+import { tcpSockets, udpSockets } from '../netlink/tcp-sockets.ts';
 import type { Instance } from '../supervise/state.ts';
 import { findPort, isReachable, type Lease, noRun, portsOf } from './lease.ts';
 import type { LeaseTable } from './lease-table.ts';
@@ -34,9 +34,8 @@ const lookShare = 1 / 30;
 /** Of one container. Each port causes rules on all hosts. */
 const mostPorts = 100;
 
-/** A program can replace a socket without changing their number. So they are listed after this part of a quiet time. */
-const quietShare = 1 / 10;
-const longestQuietMs = 60_000;
+/** A program can replace a socket without changing their number. So they are also listed at pauses that double up to this. */
+const longestQuietMs = 300_000;
 
 /** Whether the sockets must be listed although their number is the same. */
 export function isListingDue(
@@ -46,7 +45,7 @@ export function isListingDue(
 ): boolean {
   // A door is also shut after a failed check, and an ephemeral port counts only when it has been seen again.
   if ((wish.door !== null && !isOpen) || sightings?.size !== ports.length) return true;
-  return now - listedMs >= Math.min(longestQuietMs, (now - changedMs) * quietShare);
+  return now - listedMs >= Math.min(longestQuietMs, listedMs - changedMs);
 }
 
 export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOptions): ProgramWatch {
@@ -59,7 +58,9 @@ export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOpt
     run.listening = tcpSockets(run.sockets, 'listening');
     // An earlier tree has already waited for the ports of the lease.
     const before = run.sightings ?? new Map(lease.ports.map((text) => [text, Number.NEGATIVE_INFINITY]));
-    const open = openPorts(run.sockets, run.listening, (address) => isReachable(lease, address));
+    const open = openPorts(run.listening, run.counts.hasUdp() ? udpSockets(run.sockets) : [], (address) =>
+      isReachable(lease, address),
+    );
     run.sightings = sightingsAfter(before, open, now);
     const ports = lastingPorts(run.sightings, now).slice(0, mostPorts);
     if (!isDeepStrictEqual(ports, lease.ports)) run.changedMs = now;

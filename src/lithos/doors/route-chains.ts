@@ -2,6 +2,7 @@
 import type { Chain } from '../netlink/nft-table.ts';
 import type { Rule } from '../netlink/nft-terms.ts';
 import type { Port } from './api.ts';
+import type { Reuse } from './reuse.ts';
 import type { NameRoutes, Route, Routes } from './routes.ts';
 import { accept, askedPort, destination, fromInitiator, gone, goto, inTurn, tcp, translated } from './rules.ts';
 
@@ -28,9 +29,9 @@ function preferLocal(route: Route): readonly Rule[] {
   return inTurn(toPort(route), route.local.length > 0 ? route.local : route.remote);
 }
 
-export function routeChains({ names, sideDoors, published }: Routes): readonly Chain[] {
+export function routeChains({ names, sideDoors, published }: Routes, reuse: Reuse): readonly Chain[] {
   return [
-    ...names.map(nameChain),
+    ...names.map((each) => reuse(`name-${each.address}`, each, () => nameChain(each))),
     { name: 'names', rules: names.map(({ address }) => [destination(address), goto(`name-${address}`)]) },
     { name: 'side-doors', rules: sideDoors.flatMap(preferLocal) },
     { name: 'published', rules: published.flatMap(preferLocal) },

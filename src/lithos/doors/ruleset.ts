@@ -5,7 +5,7 @@ import type { Chain, Ruleset } from '../netlink/nft-table.ts';
 import type { Rule, Term } from '../netlink/nft-terms.ts';
 import { type Door, type DoorTable, doorAddress, fallbackAddresses } from './api.ts';
 import type { Uplink } from './forwarding.ts';
-import { type Behind, type LaneRules, laneRules } from './lanes.ts';
+import { type Behind, laneRules } from './lanes.ts';
 import type { Lease } from './lease.ts';
 import { clampChains, type PacketSizes, usualSizes } from './mtu.ts';
 import type { HostsEntry } from './names.ts';
@@ -17,6 +17,7 @@ import {
   gatewayNetwork,
   routerNetwork,
 } from './networks.ts';
+import { noReuse, type Reuse } from './reuse.ts';
 import { forwardPublished, passedOn, routeChains, toPort } from './route-chains.ts';
 import { allHosts, liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
 import {
@@ -62,16 +63,19 @@ const dnsPort = 53;
  */
 const udpSourcePorts = { first: 32_768, last: 65_535 } as const;
 
-export function rulesetOf(input: RulesetInput): Ruleset {
+/** With `reuse`, the chains of unchanged doors, names and containers are those of the previous ruleset. */
+export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
   const { table, resolvers, uplinks, names, routes = noRoutes } = input;
   const leases = input.leases.filter(({ isAlive }) => isAlive);
   const hosts = liveHosts(table);
   const doors = doorsOf(input);
   const ways = hostWays(table);
-  const behind = behindDoors(doors, input.leases, new Set(hosts)).map((each) => ({
-    ...each,
-    ...laneRules(each, ways),
-  }));
+  const behind = behindDoors(doors, input.leases, new Set(hosts)).map((each) =>
+    reuse(`door-${each.door.port}`, [each, ways], () => {
+      const { destinations, sources } = laneRules(each, ways);
+      return { chain: doorChain(each, destinations), sources };
+    }),
+  );
   return {
     counts: refusedSet,
     sets: {
@@ -86,13 +90,14 @@ export function rulesetOf(input: RulesetInput): Ruleset {
         routes,
         behind.flatMap(({ sources }) => sources),
       ),
-      ...doorChains(behind, routes),
-      ...routeChains(routes),
+      ...behind.map(({ chain }) => chain),
+      ...doorLists(doors, routes),
+      ...routeChains(routes, reuse),
       ...resolverChains(leases, resolvers),
       ...filterChains(ways, uplinks, routes, refuseFromTunnel(table)),
       ...tunnelChains(table),
       ...clampChains(input.sizes ?? usualSizes),
-      ...isolationChains(leases, doors, names),
+      ...isolationChains(leases, doors, names, reuse),
     ],
   };
 }
@@ -183,23 +188,22 @@ function behindDoors(doors: readonly Door[], all: readonly Lease[], hosts: Reado
   });
 }
 
-function doorChains(all: readonly (Behind & LaneRules)[], { sideDoors }: Routes): readonly Chain[] {
-  const doors = all.map(({ door }) => door);
-  const chains = all.map(({ door, local, remote, destinations }): Chain => {
-    const [second, third] = fallbacks(local, remote);
-    return {
-      name: `door-${door.port}`,
-      rules: [
-        ...inTurn([destination(doorAddress), tcp], [...local, ...remote]),
-        ...inTurn([destination(fallbackAddresses[0]), tcp], second),
-        ...inTurn([destination(fallbackAddresses[1]), tcp], third),
-        ...destinations,
-        ...inTurn([source('@hosts'), tcp], local),
-      ],
-    };
-  });
+function doorChain({ door, local, remote }: Behind, destinations: readonly Rule[]): Chain {
+  const [second, third] = fallbacks(local, remote);
+  return {
+    name: `door-${door.port}`,
+    rules: [
+      ...inTurn([destination(doorAddress), tcp], [...local, ...remote]),
+      ...inTurn([destination(fallbackAddresses[0]), tcp], second),
+      ...inTurn([destination(fallbackAddresses[1]), tcp], third),
+      ...destinations,
+      ...inTurn([source('@hosts'), tcp], local),
+    ],
+  };
+}
+
+function doorLists(doors: readonly Door[], { sideDoors }: Routes): readonly Chain[] {
   return [
-    ...chains,
     {
       name: 'doors',
       rules: [
@@ -304,7 +308,16 @@ function isolationChains(
   leases: readonly Lease[],
   doors: readonly Door[],
   names: RulesetInput['names'],
+  reuse: Reuse,
 ): readonly Chain[] {
+  const bySandbox = groupBy(doors, ({ sandbox }) => sandbox);
+  const byName = groupBy(doors, ({ sandbox, name }) => `${sandbox}/${name}`);
+  const chainOf = ({ name, link, sandbox, wish }: Lease): Chain => {
+    const reached = [...(bySandbox.get(sandbox) ?? []), ...wish.doors.flatMap((each) => byName.get(each) ?? [])];
+    const ports = [...new Set(reached.map(({ port }) => port))];
+    const addresses = [...new Set(names?.get(name)?.map(({ address }) => address))];
+    return reuse(link, [wish, ports, addresses], () => ({ name: link, rules: permissions(wish, ports, addresses) }));
+  };
   const forbid = goto('forbid');
   const count: Term = { kind: 'count', set: refusedSet.name };
   return [
@@ -321,7 +334,7 @@ function isolationChains(
         [goto('refuse')],
       ],
     },
-    ...leases.map((lease) => ({ name: lease.link, rules: permissions(lease, doors, names?.get(lease.name) ?? []) })),
+    ...leases.map(chainOf),
     { name: 'enter', rules: [[translated, accept], [goto('refuse')]] },
     {
       name: 'internet',
@@ -331,13 +344,11 @@ function isolationChains(
   ];
 }
 
-function permissions({ sandbox, wish }: Lease, doors: readonly Door[], names: readonly HostsEntry[]): readonly Rule[] {
-  const named = (door: Door): boolean => wish.doors.length > 0 && wish.doors.includes(`${door.sandbox}/${door.name}`);
+/** `doors` and `names` have the ports of the doors and the addresses of the names that the container may use. */
+function permissions(wish: Lease['wish'], doors: readonly number[], names: readonly string[]): readonly Rule[] {
   return [
-    ...doors
-      .filter((door) => door.sandbox === sandbox || named(door))
-      .map(({ port }) => [asked(gatewayNetwork), tcp, askedPort(port), goto('enter')]),
-    ...[...new Set(names.map(({ address }) => address))].map((address) => [asked(address), goto('enter')]),
+    ...doors.map((port) => [asked(gatewayNetwork), tcp, askedPort(port), goto('enter')]),
+    ...names.map((address) => [asked(address), goto('enter')]),
     ...wish.hostPorts.flatMap((range) =>
       [toThisHost, asked('@hosts')].map((host): Rule => [tcp, { kind: 'asked-port', ...range }, host, accept]),
     ),

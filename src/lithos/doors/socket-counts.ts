@@ -7,6 +7,8 @@ import { openKernelFile } from '../instance/kernel-file.ts';
 export interface SocketCounts {
   /** Whether they differ from those at the last call. Always true if the kernel does not report them. */
   haveChanged(): boolean;
+  /** False if that call found no UDP socket. */
+  hasUdp(): boolean;
   close(): void;
 }
 
@@ -25,6 +27,7 @@ export function socketCounts(pid: number): SocketCounts {
       }
       return last === '' || last !== before;
     },
+    hasUdp: () => last === '' || /UDP6?: inuse [1-9]/.test(last),
     close() {
       for (const file of files.splice(0)) file.close();
     },

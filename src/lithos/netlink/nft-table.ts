@@ -1,4 +1,5 @@
 // Keeps one IPv4 table of nf_tables equal to a description. Constants are from linux/netfilter/nf_tables.h.
+import { listChange } from './list-change.ts';
 import { addressBytes, attribute, attributesIn, bigEndian, flags, ipv4Family, message, valueAt } from './message.ts';
 import { encodeRule, type Rule } from './nft-terms.ts';
 import type { Netlink } from './socket.ts';
@@ -46,6 +47,7 @@ const types = {
   getChain: 4,
   deleteChain: 5,
   newRule: 6,
+  getRule: 7,
   deleteRule: 8,
   newSet: 9,
   newElement: 12,
@@ -57,7 +59,7 @@ const batch = { begin: 16, end: 17 } as const;
 /** The same in all messages. */
 const tableKey = 1;
 const chainKeys = { name: 3, hook: 4, type: 7 } as const;
-const ruleKeys = { chain: 2, expressions: 4 } as const;
+const ruleKeys = { chain: 2, handle: 3, expressions: 4, position: 6 } as const;
 const setKeys = { name: 2, flags: 3, keyType: 4, keyBytes: 5, description: 9, id: 10, timeout: 11 } as const;
 const elementKeys = { list: 3, key: 1, expression: 7 } as const;
 /** NFT_SET_TIMEOUT and NFT_SET_EVAL. */
@@ -65,9 +67,12 @@ const dynamicSet = 0x30;
 /** Only nft(8) interprets these, to print the elements. */
 const keyTypes = { address: 7, connection: (7 << 12) | (7 << 6) | 13 } as const;
 
-/** What the kernel has: the rules as JSON by chain (empty: unknown), and the addresses by set. */
+/** A longer chain lists doors or containers. Editing it costs less than writing it again. */
+const longChain = 32;
+
+/** What the kernel has: the chains by name (null: its rules are unknown), and the addresses by set. */
 interface Written {
-  readonly chains: ReadonlyMap<string, string>;
+  readonly chains: ReadonlyMap<string, Chain | null>;
   readonly sets: Ruleset['sets'];
 }
 
@@ -102,7 +107,7 @@ export function nftTable(netfilter: Netlink, table: string): NftTable {
   function inspect({ sets }: Ruleset): Written {
     const own = read(request('getChain', flags.dump)).filter((chain) => textAt(chain, tableKey) === table);
     return {
-      chains: new Map(own.map((chain) => [textAt(chain, chainKeys.name), ''])),
+      chains: new Map(own.map((chain) => [textAt(chain, chainKeys.name), null])),
       sets: Object.fromEntries(Object.keys(sets).map((set) => [set, elements(set).map(({ key }) => key.join('.'))])),
     };
   }
@@ -143,25 +148,50 @@ export function nftTable(netfilter: Netlink, table: string): NftTable {
     return request('newChain', flags.create, own, place, attribute(chainKeys.type, hook.type));
   }
 
-  function newRules({ name, rules }: Chain): readonly Buffer[] {
-    const chain = attribute(ruleKeys.chain, name);
-    return rules.map((rule) =>
-      request('newRule', flags.create | flags.append, chain, attribute(ruleKeys.expressions, encodeRule(rule))),
-    );
+  /** Inserts the rules before the one with the handle `next`, or else appends them. */
+  function newRules(name: string, rules: readonly Rule[], next?: Buffer): readonly Buffer[] {
+    const place = [attribute(ruleKeys.chain, name), ...(next ? [attribute(ruleKeys.position, next)] : [])];
+    const more = flags.create | (next ? 0 : flags.append);
+    return rules.map((rule) => request('newRule', more, ...place, attribute(ruleKeys.expressions, encodeRule(rule))));
+  }
+
+  function handlesOf(name: string): readonly Buffer[] {
+    const rules = read(request('getRule', flags.dump, attribute(ruleKeys.chain, name)));
+    return rules.map((rule) => valueAt(rule, ruleKeys.handle));
+  }
+
+  /** Turns the rules of an existing chain into those of `after`. */
+  function ruleChanges(before: Chain | null, after: Chain): readonly Buffer[] {
+    if (before === after) return [];
+    const { name, rules } = after;
+    const deletion = (...which: readonly Buffer[]): Buffer =>
+      request('deleteRule', 0, attribute(ruleKeys.chain, name), ...which);
+    const replacement = (): readonly Buffer[] => [deletion(), ...newRules(name, rules)];
+    if (before === null) return replacement();
+    const { start, removed, added } = listChange(textsOf(before), textsOf(after));
+    if (removed + added === 0) return [];
+    const fresh = rules.slice(start, start + added);
+    if (start === before.rules.length) return newRules(name, fresh);
+    const handles = before.rules.length - removed > longChain ? handlesOf(name) : [];
+    if (handles.length !== before.rules.length) return replacement();
+    return [
+      ...handles.slice(start, start + removed).map((handle) => deletion(attribute(ruleKeys.handle, handle))),
+      ...newRules(name, fresh, handles[start + removed]),
+    ];
   }
 
   function changes(chains: readonly Chain[], before: Written, after: Written): readonly Buffer[] {
-    const differs = (name: string): boolean => before.chains.get(name) !== after.chains.get(name);
-    const outdated = [...before.chains.keys()].filter(differs);
+    const gone = [...before.chains.keys()].filter((name) => !after.chains.has(name));
     return [
       ...surplus('newElement', after, before),
       ...surplus('deleteElement', before, after),
       ...chains.filter(({ name }) => !before.chains.has(name)).map(newChain),
-      ...outdated.map((name) => request('deleteRule', 0, attribute(ruleKeys.chain, name))),
-      ...chains.filter(({ name }) => differs(name)).flatMap(newRules),
-      ...outdated
-        .filter((name) => !after.chains.has(name))
-        .map((name) => request('deleteChain', 0, attribute(chainKeys.name, name))),
+      ...gone.map((name) => request('deleteRule', 0, attribute(ruleKeys.chain, name))),
+      ...chains.flatMap((chain) => {
+        const former = before.chains.get(chain.name);
+        return former === undefined ? newRules(chain.name, chain.rules) : ruleChanges(former, chain);
+      }),
+      ...gone.map((name) => request('deleteChain', 0, attribute(chainKeys.name, name))),
     ];
   }
 
@@ -170,12 +200,11 @@ export function nftTable(netfilter: Netlink, table: string): NftTable {
       const { chains, sets } = ruleset;
       const current = generation();
       const known = written?.generation === current ? written : null;
-      const after = { sets, chains: new Map(chains.map(({ name, rules }) => [name, JSON.stringify(rules)])) };
+      const after = { sets, chains: new Map(chains.map((chain) => [chain.name, chain])) };
       const requests = changes(chains, known ?? inspect(ruleset), after);
-      if (requests.length === 0) return;
       written = null;
-      commit(known === null ? [...declarations(ruleset), ...requests] : requests);
-      written = { ...after, generation: current + 1 };
+      if (requests.length > 0) commit(known === null ? [...declarations(ruleset), ...requests] : requests);
+      written = { ...after, generation: current + Math.sign(requests.length) };
     },
     isCurrent: () => written?.generation === generation(),
     counts: (set) =>
@@ -191,6 +220,15 @@ export function nftTable(netfilter: Netlink, table: string): NftTable {
       commit([request('newTable', flags.create), request('deleteTable', 0)]);
     },
   };
+}
+
+const texts = new WeakMap<Chain, readonly string[]>();
+
+/** The rules as JSON. They are kept for a long chain, which is compared again at the next change. */
+function textsOf(chain: Chain): readonly string[] {
+  const found = texts.get(chain) ?? chain.rules.map((rule) => JSON.stringify(rule));
+  if (found.length > longChain) texts.set(chain, found);
+  return found;
 }
 
 function textAt(attributes: Buffer, type: number): string {
