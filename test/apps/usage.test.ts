@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Period, parsePeriod } from '../../src/apps/usage/period.ts';
+import type { UsageView } from '../../src/apps/model/api.ts';
+import type { UsageQuery } from '../../src/apps/usage/rules.ts';
 import { measureUsage } from '../../src/apps/usage/usage.ts';
 import type { ClusterMember } from '../../src/cantal/remote/by-host.ts';
 import { type Cantal, startCantal } from '../../src/cantal/shell.ts';
@@ -31,7 +33,11 @@ function memory(name: string, valueAt: ValueAt): Series {
   return [{ metric: 'cgroup.memory.working_set', cgroup: `system.lithos.app@${name}.0` }, valueAt];
 }
 
-function measure(hosts: readonly Cantal[], period: Period = { seconds: 60, points: 1 }) {
+async function measure(hosts: readonly Cantal[], period: Period = { seconds: 60, points: 1 }) {
+  return (await measureAll(hosts, { apps: { shop: ['web', 'web-admin'] }, ...period })).shop as UsageView;
+}
+
+function measureAll(hosts: readonly Cantal[], query: UsageQuery) {
   async function queryByHost(rules: Readonly<Record<string, unknown>>) {
     const answers = hosts.map((cantal) => {
       const answer = cantal.query(rules);
@@ -41,7 +47,7 @@ function measure(hosts: readonly Cantal[], period: Period = { seconds: 60, point
     return { byHost: Object.fromEntries(answers.entries()), missing: ['c3'], kept: {}, sources: {} };
   }
   const members = () => [{ id: 'c3', hostname: 'web3' } as ClusterMember];
-  return measureUsage({ queryByHost, members }, { app: 'shop', processes: ['web', 'web-admin'], ...period }, 65_500);
+  return measureUsage({ queryByHost, members }, query, 65_500);
 }
 
 describe('the usage of an app', () => {
@@ -84,6 +90,23 @@ describe('the usage of an app', () => {
     const { processes } = await measure([shared, shared, host(memory('shop:web-r2-2', () => 200))]);
     expect(processes.web).toMatchObject({ memoryBytes: 300, peakMemoryBytes: 900, cores: 0.25 });
     expect(processes['web-admin']).toMatchObject({ memoryBytes: 5_000, cores: null });
+  });
+
+  it('keeps the apps of one query apart', async () => {
+    const names = Array.from({ length: 150 }, (_, index) => `shop${index}`);
+    const all = host(
+      ...names.flatMap((app, index) => [
+        http('requests', (s) => index * s, { app }),
+        memory(`${app}:web-r1-0`, (s) => (s === 11 ? 1000 + index : index)),
+      ]),
+    );
+    const query = { apps: Object.fromEntries(names.map((app) => [app, ['web']])), seconds: 60, points: 1 };
+    const usage = await measureAll([all], query);
+    expect(names.map((app) => usage[app]?.processes.web)).toMatchObject(
+      names.map((_, index) => ({ requestsPerSecond: [index], memoryBytes: index, peakMemoryBytes: 1000 + index })),
+    );
+    const { shop7 } = await measureAll([all], { ...query, isTrafficOnly: true });
+    expect(shop7?.processes.web).toMatchObject({ requestsPerSecond: [7], memoryBytes: null });
   });
 
   it.each(['seconds=x', 'seconds=3601', 'seconds=', 'points=0', 'points=16', 'points=1.5'])('refuses %s', (query) => {

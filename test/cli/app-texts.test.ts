@@ -3,6 +3,7 @@ import type { InstanceView, ProcessView } from '../../src/apps/model/api.ts';
 import { countsOf } from '../../src/cli/apps/arguments.ts';
 import { instanceOf } from '../../src/cli/apps/programs.ts';
 import type { MeasuredApp } from '../../src/cli/apps/requests.ts';
+import { appListLines } from '../../src/cli/apps/status-list.ts';
 import { appLines, hasProblem, topLines, unplacedLines } from '../../src/cli/apps/status-text.ts';
 import { openingText, workOn } from '../../src/cli/cluster/nodes/drain-work.ts';
 
@@ -111,6 +112,29 @@ describe('the status of an app', () => {
   it('is a problem if an instance has no place, but not while one starts', () => {
     const starting = { ...shop, settled: false, processes: [{ ...web, wanted: 4 }] };
     expect([shop, starting, { ...shop, processes: [full] }].map(hasProblem)).toEqual([false, false, true]);
+  });
+});
+
+describe('the status of all apps', () => {
+  const healthy = ['a', 'b', 'c', 'd', 'e'].map((name) => ({ ...shop, name, hints: ['is no problem'] }));
+
+  it('has the details of each while there are few', () => {
+    expect(appListLines(healthy, now, 0)).toEqual(healthy.flatMap((app) => ['', ...appLines(app, now)]));
+  });
+
+  it('has one line for each healthy app, and the details of the others first', () => {
+    const others = [
+      { ...shop, processes: [full] },
+      { ...shop, paused: { message: '', since: now } },
+    ];
+    expect(appListLines([...healthy, ...others], now, 1)).toEqual([
+      ...others.flatMap((app) => ['', ...appLines(app, now)]),
+      '',
+      'APP  RELEASE  SINCE   READY   ADDRESS            TRAFFIC',
+      ...healthy.map(({ name }) => `${name}    r7       2 days  4 of 4  https://shop.test  31 requests/s, 1.0 % errors, 12 ms`),
+      '',
+      '7 apps. See above for 1 problem and the details of 2 apps. For more about one:  stellwerk status APP',
+    ]);
   });
 });
 

@@ -1,5 +1,5 @@
 import { type HostNotes, killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
-import type { AppsView, AppView } from '../../apps/model/api.ts';
+import type { AllUsageView, AppsView, AppView } from '../../apps/model/api.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
@@ -7,15 +7,17 @@ import { type AppState, type AppsState, appsOf, specOf } from '../../apps/model/
 import { storageHints, storageViews, storageWarnings, transferWarnings } from '../../apps/model/storage-view.ts';
 import { type AppDetails, appView } from '../../apps/model/view.ts';
 import { idleVolumes } from '../../apps/model/volume-view.ts';
-import { parsePeriod } from '../../apps/usage/period.ts';
+import { type Period, parsePeriod } from '../../apps/usage/period.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
+import type { AppChanges } from './app-changes.ts';
 
 export interface AppRoutesOptions {
   readonly state: () => AppsState | null;
+  readonly changes: AppChanges;
   readonly settings: () => HostSettings | null;
   readonly runtime: () => JsonObject;
   readonly doors: () => DoorTable | null;
@@ -27,8 +29,9 @@ export interface AppRoutesOptions {
 }
 
 export function appRoutes(options: AppRoutesOptions): readonly Route[] {
-  async function hostDetails(state: AppsState) {
-    const notes = await options.notes(state);
+  let notes: ReadonlyMap<string, HostNotes> = new Map();
+  async function hostDetails(state: AppsState, isFresh = true) {
+    if (isFresh) notes = await options.notes(state);
     return { notes, idle: idleVolumes(state, notes) };
   }
 
@@ -65,12 +68,24 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     });
   }
 
+  const measure = (apps: readonly AppState[], period: Period, isTrafficOnly = false) => {
+    const processes = Object.fromEntries(apps.map((app) => [app.name, Object.keys(app.processes)]));
+    return measureUsage(options.remote, { apps: processes, isTrafficOnly, ...period }, Date.now());
+  };
+  const one = ofApp('', 'one app; ?unless=TAG waits for a change', async (app, { query }, state) => {
+    if (!query.has('unless')) return json(viewOf(state, app, await hostDetails(state)));
+    return json({ ...viewOf(state, app, await hostDetails(state, false)), tag: options.changes.tagOf(app) });
+  });
+
   return [
-    reading('/v1/apps', 'all apps with their releases, instances and jobs', async () => {
+    reading('/v1/apps', 'all apps with their releases, instances and jobs; ?only=APP', async ({ query }) => {
       const state = options.state();
-      if (state === null) return json({ domain: null, apps: [], outdated: [], idleVolumes: [] } satisfies AppsView);
-      const details = await hostDetails(state);
-      const apps = appsOf(state).map((app) => viewOf(state, app, details));
+      if (state === null)
+        return json({ domain: null, apps: [], names: [], outdated: [], idleVolumes: [] } satisfies AppsView);
+      const only = query.get('only');
+      const details = await hostDetails(state, only !== '');
+      const all = appsOf(state);
+      const apps = all.filter(({ name }) => name === (only ?? name)).map((app) => viewOf(state, app, details));
       const outdated = Object.entries(state.hosts).flatMap(([name, { level }]) => (level ? [] : name));
       const architectures = Object.fromEntries(
         Object.entries(state.hosts).map(([name, host]) => [name, host.architecture ?? null]),
@@ -78,13 +93,21 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       return json({
         domain: state.domain ?? null,
         apps,
+        names: all.map(({ name }) => name),
         outdated,
         architectures,
         strict: Object.entries(state.hosts).flatMap(([name, { strict }]) => (strict ? name : [])),
         idleVolumes: details.idle,
       } satisfies AppsView);
     }),
-    ofApp('', 'one app', async (app, _, state) => json(viewOf(state, app, await hostDetails(state)))),
+    {
+      ...one,
+      async handle(request) {
+        const tag = request.query.get('unless');
+        if (tag) await options.changes.awaitOther(request.params.app ?? '', tag);
+        return one.handle(request);
+      },
+    },
     ofApp('/releases/:number', 'the settings of a release', async (app, { params }) => {
       const number = Number(params.number);
       const id = app.releases.find((release) => release.number === number)?.id ?? '';
@@ -94,13 +117,14 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     ofApp('/usage', 'requests, errors, memory and CPU by process; ?seconds=60&points=1', async (app, { query }) => {
       const period = parsePeriod(query);
       if ('error' in period) return problem(400, period.error);
-      return json(
-        await measureUsage(
-          options.remote,
-          { app: app.name, processes: Object.keys(app.processes), ...period },
-          Date.now(),
-        ),
-      );
+      return json((await measure([app], period))[app.name]);
+    }),
+    reading('/v1/usage', 'one interval of the usage of all apps; ?seconds=60&traffic', async ({ query }) => {
+      const period = parsePeriod(query);
+      if ('error' in period) return problem(400, period.error);
+      if (period.points > 1) return problem(400, 'only /v1/apps/APP/usage has several points');
+      const apps = appsOf(options.state());
+      return json({ apps: apps.length === 0 ? {} : await measure(apps, period, query.has('traffic')) } satisfies AllUsageView);
     }),
     planRoute(options.scheduling),
     reading('/v1/doors', 'the doors of this host, and the other hosts to which they lead', () =>

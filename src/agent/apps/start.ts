@@ -27,6 +27,7 @@ import type { Stops } from '../daemon.ts';
 import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
+import { AppChanges } from './app-changes.ts';
 import { betterLeaders, hurryRounds } from './rounds.ts';
 import { appRoutes } from './routes.ts';
 import { secretRoutes } from './secrets.ts';
@@ -135,6 +136,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     return pass?.pauseMs ?? idleMs;
   }, warn);
   loop.wake();
+  const changes = new AppChanges(state);
   stops.push(
     () => router.stop(),
     () => host.stop(),
@@ -143,6 +145,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     verwalter.onChange(loop.wake),
     peers.onChange(loop.wake),
     hurryRounds(verwalter, sync),
+    verwalter.onChange(() => queueMicrotask(() => changes.check())),
     // A host may have been drained.
     records.onChange(() => state() && verwalter.hurry()),
   );
@@ -156,6 +159,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     routes: (scheduling) => [
       ...appRoutes({
         state,
+        changes,
         settings,
         runtime: () => verwalter.metadata().runtime,
         doors: () => host.table,

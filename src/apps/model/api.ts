@@ -116,7 +116,10 @@ export type ActionAnswer =
 /** GET /v1/apps. Every node answers from the schedule that it holds. */
 export interface AppsView {
   readonly domain: string | null;
+  /** With `?only=APP`, at most that one. Version 0.2.0 ignores the parameter. */
   readonly apps: readonly AppView[];
+  /** Of all apps, also with `only`. Version 0.2.0 omits it. */
+  readonly names?: readonly string[];
   /** The hosts for apps that run version 0.2.0; all of them while the leader does. That version omits the field. */
   readonly outdated?: readonly string[];
   /** By host for apps. Null: the host has version 0.2.0. That version omits the field. */
@@ -150,6 +153,11 @@ export const idleVolumeLabels: Readonly<Record<IdleVolumeView['kind'], string>> 
 /** GET /v1/apps/APP. 404 after a removal is complete. */
 export interface AppView {
   readonly name: string;
+  /**
+   * Only with `?unless=TAG`, which waits up to a second while the app has that tag. Such a request does not ask the hosts,
+   * so sizes and warnings may be outdated. Version 0.2.0 answers at once and omits the field.
+   */
+  readonly tag?: string;
   readonly revision: number;
   /** The release that serves. */
   readonly release: number | null;
@@ -328,6 +336,11 @@ export interface UsageView {
   readonly processes: Readonly<Record<string, ProcessUsage>>;
   /** Hosts that did not answer. */
   readonly missing: readonly string[];
+}
+
+/** GET /v1/usage?seconds=60: one interval of all apps. `&traffic` leaves memory and CPU unknown. Not in version 0.2.0. */
+export interface AllUsageView {
+  readonly apps: Readonly<Record<string, UsageView>>;
 }
 
 export interface ProcessUsage {

@@ -1,5 +1,5 @@
 // The words for a process that the commands and the web UI share.
-import type { ProcessView } from './api.ts';
+import type { AppView, ProcessUsage, ProcessView, UsageView } from './api.ts';
 import type { Program } from './release.ts';
 
 /** `2 of 3`, `finished`, or the state of a one-off. */
@@ -8,6 +8,19 @@ export function readyText({ ready, wanted, once, instances }: ProcessView): stri
   const finished = instances.filter(({ state }) => state === 'finished').length;
   if (finished === 0) return `${ready} of ${wanted}`;
   return finished >= wanted ? 'finished' : `${ready} of ${wanted}, ${finished} finished`;
+}
+
+/** `4 of 4`, over all processes. Empty for an app without lasting processes. */
+export function totalReadyText({ processes }: AppView): string {
+  const lasting = processes.filter(({ once }) => once === undefined);
+  const total = (field: 'ready' | 'wanted'): number => lasting.reduce((sum, each) => sum + each[field], 0);
+  return lasting.length === 0 ? '' : `${total('ready')} of ${total('wanted')}`;
+}
+
+/** The usage of the process with the most requests. */
+export function busiestOf(usage: UsageView | null | undefined): ProcessUsage | undefined {
+  const rate = ({ requestsPerSecond }: ProcessUsage): number => requestsPerSecond.at(-1) ?? -1;
+  return Object.values(usage?.processes ?? {}).sort((a, b) => rate(b) - rate(a))[0];
 }
 
 /** In bytes. Null: it has no limit. */

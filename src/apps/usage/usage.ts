@@ -1,60 +1,70 @@
+import { groupBy } from '../../base/group-by.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { ProcessUsage, UsageView } from '../model/api.ts';
-import { parseInstance } from '../model/names.ts';
 import { type Keyed, type Points, seriesOf } from './answer-series.ts';
 import { intervalEnds, intervalMsOf } from './period.ts';
-import { type UsageQuery, usageRules } from './rules.ts';
+import { cgroupPattern, type UsageQuery, usageRules } from './rules.ts';
 
 type Column = readonly (number | null)[];
 
 /** Hosts that answer later are reported as missing. */
 const deadlineMs = 2_000;
 const microsPerSecond = 1_000_000;
+const cgroupName = new RegExp(cgroupPattern('[^:]+'));
 
-/** Asks all hosts what the processes of an app use. Rejects with a RefusedQuery if there are too many series. */
+/**
+ * Asks each host once what the processes of these apps use. Rejects with a RefusedQuery if there are too many series.
+ */
 export async function measureUsage(
   remote: Pick<Remote, 'queryByHost' | 'members'>,
   query: UsageQuery,
   nowMs: number,
-): Promise<UsageView> {
-  const { byHost, missing } = await remote.queryByHost(usageRules(query), deadlineMs);
+): Promise<Readonly<Record<string, UsageView>>> {
+  // A stream would send the series of all apps after each scan, for minutes after the last question.
+  const { byHost, missing } = await remote.queryByHost(usageRules(query), deadlineMs, 'ask');
   const answers = (rule: string): readonly Keyed[] => Object.values(byHost).flatMap((host) => seriesOf(host[rule]));
+  const byProcess = (rule: string) =>
+    groupBy(answers(rule), ({ key }) => cgroupName.exec(key.cgroup ?? '')?.slice(1).join('/') ?? '');
+  const [memory, cpu, peak] = [byProcess('memory'), byProcess('cpu'), byProcess('peak')];
   const times = intervalEnds(query, nowMs);
-  const http = answers('http').filter(({ key }) => (key.stat ?? 'avg') === 'avg');
+  const http = groupBy(
+    answers('http').filter(({ key }) => (key.stat ?? 'avg') === 'avg'),
+    ({ key }) => key.app ?? '',
+  );
 
-  function rates(process: string, metric: string): Column {
-    const hosts = http
-      .filter(({ key }) => key.process === process && key.metric === metric)
-      .map(({ points }) =>
-        query.points === 1 ? [mean(points.values)] : byInterval(points, times, intervalMsOf(query)),
-      );
-    return times.map((_, index) => sum(hosts.map((column) => column[index] ?? null)));
-  }
-
-  function usageOf(process: string): ProcessUsage {
-    const requests = rates(process, 'http.requests');
-    const cpuMicros = sumOfInstances(answers('cpu'), process);
-    const peaks = known(answers(`peak ${process}`).flatMap(({ points }) => points.values));
+  function usageOf(app: string, process: string): ProcessUsage {
+    const rates = (metric: string): Column => {
+      const hosts = (http.get(app) ?? [])
+        .filter(({ key }) => key.process === process && key.metric === metric)
+        .map(({ points }) => (query.points === 1 ? points.values : byInterval(points, times, intervalMsOf(query))));
+      return times.map((_, index) => sum(hosts.map((column) => column[index] ?? null)));
+    };
+    const name = `${app}/${process}`;
+    const requests = rates('http.requests');
+    const cpuMicros = sumOfInstances(cpu.get(name) ?? []);
+    const peaks = known((peak.get(name) ?? []).flatMap(({ points }) => points.values));
     return {
       requestsPerSecond: requests,
-      errorsPerSecond: rates(process, 'http.errors'),
-      meanMs: rates(process, 'http.time').map((ms, index) => {
+      errorsPerSecond: rates('http.errors'),
+      meanMs: rates('http.time').map((ms, index) => {
         const count = requests[index] ?? 0;
         return ms === null || count === 0 ? null : ms / count;
       }),
-      memoryBytes: sumOfInstances(answers('memory'), process),
+      memoryBytes: sumOfInstances(memory.get(name) ?? []),
       cores: cpuMicros === null ? null : cpuMicros / microsPerSecond,
       peakMemoryBytes: peaks.length === 0 ? null : Math.max(...peaks),
     };
   }
 
-  // The router also counts requests for static files and for processes of earlier releases.
-  const names = new Set([...query.processes, ...http.flatMap(({ key }) => key.process ?? [])]);
-  return {
-    times,
-    processes: Object.fromEntries([...names].map((name) => [name, usageOf(name)])),
-    missing: missing.map((id) => remote.members().find((member) => member.id === id)?.hostname ?? id),
-  };
+  const silent = missing.map((id) => remote.members().find((member) => member.id === id)?.hostname ?? id);
+  return Object.fromEntries(
+    Object.entries(query.apps).map(([app, own]) => {
+      // The router also counts requests for static files and for processes of earlier releases.
+      const names = new Set([...own, ...(http.get(app) ?? []).flatMap(({ key }) => key.process ?? [])]);
+      const processes = Object.fromEntries([...names].map((name) => [name, usageOf(app, name)]));
+      return [app, { times, processes, missing: silent }];
+    }),
+  );
 }
 
 function byInterval({ timestamps, values }: Points, ends: readonly number[], intervalMs: number): Column {
@@ -63,14 +73,10 @@ function byInterval({ timestamps, values }: Points, ends: readonly number[], int
 }
 
 /** Agents that share a machine report the same cgroups, so each name counts once. Ended instances do not count. */
-function sumOfInstances(series: readonly Keyed[], process: string): number | null {
-  const byCgroup = new Map<string, number | null>();
-  for (const { key, points } of series) {
-    const { cgroup = '' } = key;
-    const instance = parseInstance(cgroup.slice(cgroup.lastIndexOf(':') + 1, cgroup.lastIndexOf('.')));
-    if (instance?.process === process && typeof points.values[0] === 'number')
-      byCgroup.set(cgroup, mean(points.values));
-  }
+function sumOfInstances(series: readonly Keyed[]): number | null {
+  const byCgroup = new Map<string | undefined, number | null>();
+  for (const { key, points } of series)
+    if (typeof points.values[0] === 'number') byCgroup.set(key.cgroup, mean(points.values));
   return sum([...byCgroup.values()]);
 }
 

@@ -31,8 +31,11 @@ export interface RemoteCluster extends ClusterView {
 
 /** Queries over the whole cluster, and this agent's answers to such queries of others. */
 export interface Remote {
-  /** Rejects with a RefusedQuery if the rules cannot be answered at all. Hosts that fail are only listed as missing. */
-  queryByHost(rules: Readonly<Record<string, unknown>>, deadlineMs: number): Promise<ByHost>;
+  /**
+   * Rejects with a RefusedQuery if the rules cannot be answered at all. Hosts that fail are only listed as missing.
+   * `ask` neither uses nor opens streams.
+   */
+  queryByHost(rules: Readonly<Record<string, unknown>>, deadlineMs: number, way?: 'ask'): Promise<ByHost>;
   /** Sums over hosts. Rejects with a RefusedQuery. */
   queryCluster(query: ClusterQuery, deadlineMs: number): Promise<ClusterAnswer>;
   members(): readonly ClusterMember[];
@@ -65,8 +68,8 @@ export function startRemote({ cantal, cluster, http, connector, keys, host, inte
   const across = acrossHosts({ cantal, cluster, http, streams: streams, self: host });
 
   return {
-    queryByHost: (rules, deadlineMs) =>
-      queryByHost({ cantal, cluster, http, streams: streams, intervalMs }, rules, deadlineMs),
+    queryByHost: (rules, deadlineMs, way) =>
+      queryByHost({ cantal, cluster, http, streams: way === 'ask' ? null : streams, intervalMs }, rules, deadlineMs),
     queryCluster: across,
     members: () => cluster.members(),
     start: () => streams.start(),

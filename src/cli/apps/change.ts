@@ -8,7 +8,7 @@ import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { poll } from '../remote/watch.ts';
 import { KillWatch } from './kill-watch.ts';
-import { allApps, appNamed, appView, overviewOf, sendAction, usageOf } from './requests.ts';
+import { appNamed, appsView, appView, overviewOf, sendAction, usageOf } from './requests.ts';
 import { placeText, shortfallLines } from './status-text.ts';
 
 export async function scale(
@@ -17,7 +17,7 @@ export async function scale(
   counts: ReadonlyMap<string, number>,
   { deadline }: WaitOptions,
 ): Promise<number> {
-  const before = appNamed(await allApps(session.cluster), app);
+  const before = appNamed(await appsView(session.cluster, app), app);
   for (const name of counts.keys()) processNamed(before, name);
   const names: string[] = [];
   let revision = 0;

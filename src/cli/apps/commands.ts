@@ -93,7 +93,7 @@ export function topCommand(): Command {
     onCluster('top', options, async ({ cluster, ownApp }) => {
       const only = named ?? (options.all ? null : await ownApp());
       const text = async (): Promise<string> => {
-        const apps = await measuredApps(cluster, only, 10);
+        const { apps } = await measuredApps(cluster, only, 10);
         if (!options.json) return plainText(topLines(apps));
         return apps.map(({ name, usage }) => `${JSON.stringify({ app: name, usage })}\n`).join('');
       };

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/overview/api.ts';
-import type { ActionAnswer, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
+import type { ActionAnswer, AllUsageView, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
 import { workOn } from '../../base/at-once.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
@@ -71,9 +71,10 @@ export async function patiently(send: () => Promise<ClientReply>, patienceMs = u
   }
 }
 
-/** Null: there is no such app. */
-export async function appView(cluster: Pick<Cluster, 'get'>, app: string): Promise<AppView | null> {
-  const reply = await patiently(() => cluster.get(`/v1/apps/${encodeURIComponent(app)}`));
+/** Null: there is no such app. With `unless`, see `AppView.tag`; the empty text never waits. */
+export async function appView(cluster: Pick<Cluster, 'get'>, app: string, unless?: string): Promise<AppView | null> {
+  const query = unless === undefined ? '' : `?unless=${unless}`;
+  const reply = await patiently(() => cluster.get(`/v1/apps/${encodeURIComponent(app)}${query}`));
   return reply.status === 404 ? null : (accepted(reply) as AppView);
 }
 
@@ -81,8 +82,9 @@ export async function overviewOf(cluster: Pick<Cluster, 'get'>): Promise<Overvie
   return accepted(await patiently(() => cluster.get('/v1/overview'))) as Overview;
 }
 
-export async function appsView(cluster: Pick<Cluster, 'get'>): Promise<Partial<AppsView>> {
-  const reply = await patiently(() => cluster.get('/v1/apps'));
+/** With `only`, the answer may leave out all other apps. */
+export async function appsView(cluster: Pick<Cluster, 'get'>, only: string | null = null): Promise<Partial<AppsView>> {
+  const reply = await patiently(() => cluster.get(`/v1/apps${only === null ? '' : `?only=${encodeURIComponent(only)}`}`));
   // Older agents do not know the path.
   return reply.status === 404 ? {} : (accepted(reply) as Partial<AppsView>);
 }
@@ -91,10 +93,19 @@ export async function allApps(cluster: Pick<Cluster, 'get'>): Promise<readonly A
   return (await appsView(cluster)).apps ?? [];
 }
 
-export function appNamed(apps: readonly AppView[], name: string): AppView {
-  const found = apps.find((app) => app.name === name);
+export async function appNames(cluster: Pick<Cluster, 'get'>): Promise<readonly string[]> {
+  return namesIn(await appsView(cluster, ''));
+}
+
+function namesIn({ names, apps = [] }: Partial<AppsView>): readonly string[] {
+  return names ?? apps.map(({ name }) => name);
+}
+
+/** Throws with a suggestion if there is no such app. */
+export function appNamed(view: Partial<AppsView>, name: string): AppView {
+  const found = view.apps?.find((app) => app.name === name);
   if (found !== undefined) return found;
-  const names = apps.map((app) => app.name);
+  const names = namesIn(view);
   throw new Error(
     `there is no app "${name}"${names.length === 0 ? '; deploy one with: stellwerk deploy' : suggestion(name, names)}`,
   );
@@ -110,23 +121,23 @@ export interface MeasuredApp extends AppView {
   readonly usage: UsageView | null;
 }
 
-/** `only` is null for all apps. */
+/** `only` is null for all apps. With `isTrafficOnly`, memory and CPU may be unknown, unless an instance has no place. */
 export async function measuredApps(
   cluster: Pick<Cluster, 'get'>,
   only: string | null,
   seconds: number,
-): Promise<readonly MeasuredApp[]> {
-  return withUsage(cluster, await allApps(cluster), only, seconds);
-}
-
-export async function withUsage(
-  cluster: Pick<Cluster, 'get'>,
-  all: readonly AppView[],
-  only: string | null,
-  seconds: number,
-): Promise<readonly MeasuredApp[]> {
-  const apps = only === null ? all : [appNamed(all, only)];
-  const usage = new Map<string, UsageView | null>();
-  await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
-  return apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null }));
+  isTrafficOnly = false,
+): Promise<{ readonly view: Partial<AppsView>; readonly apps: readonly MeasuredApp[] }> {
+  const ofAll = async (traffic: boolean): Promise<AllUsageView['apps'] | null> => {
+    const { status, value } = await cluster.get(`/v1/usage?seconds=${seconds}${traffic ? '&traffic' : ''}`);
+    return status === 200 ? ((value as Partial<AllUsageView> | null)?.apps ?? null) : null;
+  };
+  const [view, first] = await Promise.all([appsView(cluster, only), only === null ? ofAll(isTrafficOnly) : null]);
+  const apps = only === null ? (view.apps ?? []) : [appNamed(view, only)];
+  const needsPeaks = isTrafficOnly && apps.some(({ processes }) => processes.some(({ unplaced }) => unplaced !== null));
+  const all = first !== null && needsPeaks ? await ofAll(false) : first;
+  const usage = new Map<string, UsageView | null>(Object.entries(all ?? {}));
+  // An agent of version 0.2.0 measures only single apps, as does one whose hosts have too many series for one query.
+  if (all === null) await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
+  return { view, apps: apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null })) };
 }

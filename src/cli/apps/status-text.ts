@@ -20,25 +20,12 @@ const dayMs = 86_400_000;
 
 /** What `stellwerk status` prints about an app. */
 export function appLines(app: MeasuredApp, now: number): readonly string[] {
-  const { name, release, since, paused, processes, usage, updates } = app;
+  const { name, release, since, processes, usage } = app;
   const title =
     release === null
       ? `${name}: no release serves`
       : `${name} r${release}, since ${durationText(now - (since ?? now))}`;
   const expiry = Math.min(...app.certificates.flatMap(({ notAfter }) => notAfter ?? []));
-  const [update] = updates;
-  const step = update?.steps.at(-1);
-  const notes = [
-    app.removing && 'is being removed',
-    paused && `paused since ${clockText(paused.since, now)}${paused.message && `: ${paused.message}`}`,
-    update?.outcome === 'running' &&
-      `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
-    update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
-    ...app.certificates.filter(({ notAfter, problem }) => notAfter === null || problem !== null).map(certificateText),
-    ...app.warnings,
-    ...processes.flatMap(checkAnswerLines),
-    ...(app.hints ?? []),
-  ].filter((note) => typeof note === 'string');
   return [
     [title, ...app.urls, ...(Number.isFinite(expiry) ? [`certificate until ${dateText(expiry)}`] : [])].join('   '),
     ...table([
@@ -50,9 +37,26 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
       ]),
       ...app.jobs.map((job) => [job.name, jobText(job, now)]),
     ]),
-    ...notes.map((note) => `  ${note}`),
+    ...[...notesOf(app, now), ...(app.hints ?? [])].map((note) => `  ${note}`),
     ...processes.flatMap((each) => shortfallLines(name, each, usage)),
   ];
+}
+
+/** Everything about an app that is unusual, apart from its instances. */
+export function notesOf(app: AppView, now: number): readonly string[] {
+  const { paused, processes, updates } = app;
+  const [update] = updates;
+  const step = update?.steps.at(-1);
+  return [
+    app.removing && 'is being removed',
+    paused && `paused since ${clockText(paused.since, now)}${paused.message && `: ${paused.message}`}`,
+    update?.outcome === 'running' &&
+      `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
+    update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
+    ...app.certificates.filter(({ notAfter, problem }) => notAfter === null || problem !== null).map(certificateText),
+    ...app.warnings,
+    ...processes.flatMap(checkAnswerLines),
+  ].filter((note) => typeof note === 'string');
 }
 
 /** Says that a check passes although the program redirects or refuses it. */
@@ -110,7 +114,7 @@ function trafficCells(usage: ProcessUsage | undefined): readonly string[] {
   return [figure(rate), `${((100 * errors) / rate).toFixed(1)} %`, ...(ms === null ? [] : [`${figure(ms)} ms`])];
 }
 
-function trafficText(usage: ProcessUsage | undefined): string {
+export function trafficText(usage: ProcessUsage | undefined): string {
   return trafficCells(usage)
     .map((cell, index) => cell + ([' requests/s', ' errors'][index] ?? ''))
     .join(', ');

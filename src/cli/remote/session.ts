@@ -1,7 +1,7 @@
 import { type Cluster, type ClusterOptions, connectCluster } from '../../client/cluster.ts';
 import { attempt, UsageError } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
-import { allApps } from '../apps/requests.ts';
+import { appNames } from '../apps/requests.ts';
 import type { Preference, RemoteOptions } from './options.ts';
 import { currentProject, defaultTargets } from './targets.ts';
 
@@ -42,9 +42,9 @@ export async function inSession(
     return await run({
       cluster,
       async ownApp() {
-        const apps = await allApps(cluster);
-        const name = apps.length === 0 ? null : (await currentProject())?.name;
-        return apps.find((app) => app.name === name)?.name ?? null;
+        const names = await appNames(cluster);
+        const name = names.length === 0 ? null : (await currentProject())?.name;
+        return names.find((each) => each === name) ?? null;
       },
       async appOr(named) {
         const name = named ?? (await currentProject())?.name;

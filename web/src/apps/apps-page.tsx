@@ -1,6 +1,6 @@
 import './apps.css';
-import type { AppsView, AppView, UsageView } from '../../../src/apps/model/api.ts';
-import { readyText } from '../../../src/apps/model/process-text.ts';
+import type { AllUsageView, AppsView, AppView, UsageView } from '../../../src/apps/model/api.ts';
+import { busiestOf, readyText, totalReadyText } from '../../../src/apps/model/process-text.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import type { PageProps } from '../lazy-page.tsx';
@@ -9,25 +9,27 @@ import { setParams } from '../place.ts';
 import { appHref } from './address.ts';
 import { Headline, Warnings } from './headline.tsx';
 import { LastRun, NextRun } from './jobs.tsx';
-import { hostsOf, trafficOf } from './words.ts';
+import { hostsOf, stateOf, trafficOf } from './words.ts';
 
 const everyMs = 3_000;
 const usageEveryMs = 15_000;
-/** The traffic of each app costs a query to all hosts. */
-const mostMeasured = 12;
+/** With more apps than this, each healthy one gets a single line, and the others come first. */
+const mostDetailed = 5;
 
 export function AppsPage({ place }: PageProps) {
   const { value, problem } = usePoll<AppsView>('/v1/apps', everyMs);
+  const usage = usePoll<AllUsageView>('/v1/usage?traffic', usageEveryMs).value?.apps ?? {};
   return (
     <Frame title="Apps" of={value?.domain ?? ''} problem={problem}>
       {value !== null &&
-        (value.apps.length === 0 ? <NoApps /> : <AppList apps={value.apps} filter={place.params.get('q') ?? ''} />)}
+        (value.apps.length === 0 ? <NoApps /> : <AppList apps={value.apps} usage={usage} filter={place.params.get('q') ?? ''} />)}
     </Frame>
   );
 }
 
-function AppList({ apps, filter }: { apps: readonly AppView[]; filter: string }) {
+function AppList({ apps, usage, filter }: { apps: readonly AppView[]; usage: AllUsageView['apps']; filter: string }) {
   const shown = apps.filter(({ name, urls }) => [name, ...urls].join(' ').includes(filter.trim().toLowerCase()));
+  const brief = new Set(shown.length > mostDetailed ? shown.filter(isHealthy) : []);
   return (
     <section aria-label="Apps">
       <div class="bar">
@@ -35,7 +37,6 @@ function AppList({ apps, filter }: { apps: readonly AppView[]; filter: string })
           {shown.length < apps.length && `${shown.length} of `}
           {apps.length === 1 ? '1 app' : `${apps.length} apps`}
         </h2>
-        {shown.length > mostMeasured && <p class="muted">Requests are shown for the first {mostMeasured}.</p>}
         <input
           type="search"
           placeholder="Filter: name or domain"
@@ -44,16 +45,37 @@ function AppList({ apps, filter }: { apps: readonly AppView[]; filter: string })
           onInput={(event) => setParams({ q: event.currentTarget.value })}
         />
       </div>
-      {shown.map((app, index) => (
-        <AppEntry key={app.name} app={app} isMeasured={index < mostMeasured} />
+      {shown.map((app) => !brief.has(app) && <AppEntry key={app.name} app={app} usage={usage[app.name]} />)}
+      {[...brief].map((app) => (
+        <BriefEntry key={app.name} app={app} usage={usage[app.name]} />
       ))}
       {shown.length === 0 && <p class="muted">No app matches the filter.</p>}
     </section>
   );
 }
 
-function AppEntry({ app, isMeasured }: { app: AppView; isMeasured: boolean }) {
-  const usage = usePoll<UsageView>(isMeasured ? `/v1/apps/${app.name}/usage` : null, usageEveryMs).value;
+interface EntryProps {
+  readonly app: AppView;
+  readonly usage: UsageView | undefined;
+}
+
+function isHealthy(app: AppView): boolean {
+  return stateOf(app).tone === 'good' && app.warnings.length === 0 && !app.jobs.some(({ last }) => last?.ok === false);
+}
+
+function BriefEntry({ app, usage }: EntryProps) {
+  return (
+    <article class="app-entry brief" aria-label={app.name}>
+      <h3>
+        <Link href={appHref(app.name)}>{app.name}</Link>
+      </h3>
+      <Headline app={app} now={Date.now()} />
+      <p class="muted">{[totalReadyText(app), trafficOf(busiestOf(usage))].filter(Boolean).join(' · ')}</p>
+    </article>
+  );
+}
+
+function AppEntry({ app, usage }: EntryProps) {
   const now = Date.now();
   return (
     <article class="app-entry" aria-label={app.name}>
@@ -67,7 +89,7 @@ function AppEntry({ app, isMeasured }: { app: AppView; isMeasured: boolean }) {
             <b>{process.name}</b>
             <span class={process.ready < process.wanted ? 'count missing' : undefined}>{readyText(process)}</span>
             <span>{hostsOf(process.instances)}</span>
-            <span class="muted">{isMeasured && trafficOf(usage?.processes[process.name])}</span>
+            <span class="muted">{trafficOf(usage?.processes[process.name])}</span>
           </p>
         ))}
         {app.jobs.map((job) => (

@@ -27,7 +27,8 @@ export interface Expected {
   readonly id: string | null;
 }
 
-const pollMs = 50;
+/** For an agent that does not wait for a change. */
+const pollMs = 25;
 /** Without news for this long, the command checks that there is a leader. */
 const doubtMs = 5_000;
 /** More than the scheduler allows for `prepare` by default. */
@@ -81,8 +82,10 @@ async function follow({ client, app, report, stepMs = 0 }: RollOut, expected: Ex
   const printer = new UpdatePrinter(client, app, report);
   const kills = new KillWatch();
   let last = { state: '', changedMs: performance.now(), checkedMs: performance.now(), isConfirmed: false };
-  for (; ; await sleep(pollMs)) {
-    const view = await appView(client, app);
+  for (let tag = ''; ; ) {
+    const view = await appView(client, app, tag);
+    const isNews = view?.tag !== undefined && view.tag !== tag;
+    tag = view?.tag ?? '';
     kills.see(view);
     const update = view && updateIn(view, expected);
     const [state, nowMs] = [JSON.stringify(update), performance.now()];
@@ -105,6 +108,7 @@ async function follow({ client, app, report, stepMs = 0 }: RollOut, expected: Ex
       await patiently(() => client.get('/v1/ready'));
       last = { ...last, checkedMs: performance.now(), isConfirmed: true };
     }
+    if (!isNews) await sleep(pollMs);
   }
 }
 

@@ -57,7 +57,7 @@ function warnOfSilentHosts({ silent, volumes }: VolumesView): void {
 export async function list({ cluster, print }: Session, app: string | null): Promise<number> {
   const [view, apps, reply] = await Promise.all([volumesOn(cluster, app), allApps(cluster), cluster.get(backupsPath)]);
   if (view.volumes.length === 0) {
-    print({ volumes: [] }, app === null ? 'There are no volumes.' : `${appNamed(apps, app).name} has no volumes.`);
+    print({ volumes: [] }, app === null ? 'There are no volumes.' : `${appNamed({ apps }, app).name} has no volumes.`);
     return exits.fine;
   }
   const backups = reply.status === 200 ? (reply.value as BackupsView) : null;

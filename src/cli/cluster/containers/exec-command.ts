@@ -3,7 +3,7 @@ import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
 import type { ClusterOptions } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
-import { allApps, appNamed, overviewOf } from '../../apps/requests.ts';
+import { appNamed, appNames, appsView, overviewOf } from '../../apps/requests.ts';
 import { withCluster } from '../../remote/options.ts';
 import { inSession, type Session } from '../../remote/session.ts';
 
@@ -89,8 +89,8 @@ function start(verb: Verb, first: string, rest: readonly string[], before: Progr
 }
 
 async function isName({ cluster }: Session, word: string): Promise<boolean> {
-  const [head] = word.split('/');
-  if ((await allApps(cluster)).some(({ name }) => name === head)) return true;
+  const [head = ''] = word.split('/');
+  if ((await appNames(cluster)).includes(head)) return true;
   return (
     head !== word &&
     (await overviewOf(cluster)).nodes.some(({ containers }) => containers.some(({ sandbox }) => sandbox === head))
@@ -109,10 +109,10 @@ async function execute(
     import('../../apps/programs.ts'),
   ]);
   const program = { argv, terminal, complain: (text: string) => complain(verb, text) };
-  const apps = await allApps(cluster);
-  if (verb === 'run') return runOnce(cluster, appNamed(apps, name).name, release, program);
-  const [head, part] = name.split('/');
-  const app = apps.find((each) => each.name === head);
+  const [head = '', part] = name.split('/');
+  const view = await appsView(cluster, head);
+  if (verb === 'run') return runOnce(cluster, appNamed(view, name).name, release, program);
+  const app = view.apps?.find((each) => each.name === head);
   return exec(cluster, {
     ...(app === undefined ? { container: name, host } : instanceOf(app, part, host)),
     ...program,

@@ -7,7 +7,7 @@ import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
-import { allApps } from '../../apps/requests.ts';
+import { appNames } from '../../apps/requests.ts';
 import { duration } from '../../remote/duration-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
@@ -37,7 +37,7 @@ export function logsCommand(): Command {
     .action((named: string | undefined, options: LogsOptions) =>
       onCluster('logs', options, async ({ cluster, appOr }) => {
         const name = await appOr(named);
-        const isApp = (await allApps(cluster)).some((app) => app.name === name.split('/')[0]);
+        const isApp = (await appNames(cluster)).includes(name.split('/')[0] ?? '');
         return (options.follow ? follow : last)(cluster, isApp ? sandboxOf(name) : name, options);
       }),
     );

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { sandboxOf } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { allApps } from '../../apps/requests.ts';
+import { appsView } from '../../apps/requests.ts';
 import { type WaitOptions, withWaiting } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
 import type { RestartOptions } from './restart.ts';
@@ -17,7 +17,7 @@ export function restartCommand(): Command {
     onCluster('restart', options, async (session) => {
       const name = await session.appOr(named);
       const [first, process, ...more] = name.split('/');
-      const app = (await allApps(session.cluster)).find((each) => each.name === first);
+      const app = (await appsView(session.cluster, first)).apps?.find((each) => each.name === first);
       const isInPlace = options.host !== undefined || options.allAtOnce || name.includes('.') || more.length > 0;
       if (app !== undefined && !isInPlace)
         return (await import('../../apps/change.ts')).restart(session, app, process, options);

@@ -6,7 +6,8 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { type DatacentersView, datacentersPath, type SiteView } from '../../../datacenters/api.ts';
 import { plainText } from '../../../terminal/plain.ts';
-import { appsView, type MeasuredApp, withUsage } from '../../apps/requests.ts';
+import { type MeasuredApp, measuredApps } from '../../apps/requests.ts';
+import { appListLines } from '../../apps/status-list.ts';
 import { appLines, hasProblem, idleVolumeLines, releaseLines } from '../../apps/status-text.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
@@ -52,6 +53,9 @@ async function statusOf(
   app: string | null,
   json: boolean,
 ): Promise<{ readonly text: string; readonly isFine: boolean }> {
+  const measured = measuredApps(cluster, app, 60, !json);
+  // The failure of the overview explains more.
+  measured.catch(() => {});
   const [reply, datacenters] = await Promise.all([
     cluster.get('/v1/overview'),
     app === null ? datacentersOf(cluster) : null,
@@ -62,8 +66,7 @@ async function statusOf(
     throw new Error(
       `the agent at ${cluster.targets()[0]} has version ${overview.version}, which lists no problems; ask another node with --to`,
     );
-  const view = await appsView(cluster);
-  const apps = await withUsage(cluster, view.apps ?? [], app, 60);
+  const { view, apps } = await measured;
   const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
   return {
     text: json
@@ -92,7 +95,7 @@ function textOf(overview: Overview, apps: readonly MeasuredApp[], isWhole: boole
   const { now, problems } = overview;
   if (isWhole) {
     const troubled = apps.filter(hasProblem).map(({ name }) => name);
-    return clusterText(overview, troubled) + plainText(apps.flatMap((app) => ['', ...appLines(app, now)]));
+    return clusterText(overview, troubled) + plainText(appListLines(apps, now, problems.length));
   }
   return plainText([
     ...problems.flatMap((problem) => [...problemLines(problem, now), '']),

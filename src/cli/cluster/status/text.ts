@@ -4,6 +4,9 @@ import { appOfSandbox } from '../../../apps/model/names.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { plain } from '../../../terminal/plain.ts';
 
+/** With more apps than this, each healthy one gets a single line. */
+export const mostDetailed = 5;
+
 /** What `stellwerk status` prints: a summary of the cluster, then its problems. */
 export function clusterText(overview: Overview, troubledApps: readonly string[] = []): string {
   const none = troubledApps.length === 0 ? 'no problems' : `apps with problems: ${troubledApps.join(', ')}`;
@@ -21,11 +24,13 @@ function summary({ clusterName, nodes, version, leaderId }: Overview): readonly 
   const alive = nodes.filter(({ liveness }) => liveness === 'alive');
   const versions = [...new Set(nodes.flatMap((node) => node.version ?? []))].sort();
   const leader = nodes.find(({ id }) => id === leaderId);
+  const containers = nodes.flatMap((node) => node.containers);
+  const apps = new Set(containers.flatMap(({ sandbox }) => appOfSandbox(sandbox) ?? [])).size;
   const running = [
-    ...groupBy(
-      nodes.flatMap(({ containers }) => containers),
-      ({ sandbox, process }) => appOfSandbox(sandbox) ?? `${sandbox}/${process}`,
-    ),
+    ...groupBy(containers, ({ sandbox, process }) => {
+      const app = appOfSandbox(sandbox);
+      return app === null ? `${sandbox}/${process}` : apps > mostDetailed ? `containers of ${apps} apps:` : app;
+    }),
   ]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, all]) => {

@@ -1,0 +1,42 @@
+import { createHash } from 'node:crypto';
+import type { AppState, AppsState } from '../../apps/model/state.ts';
+import { Waiters } from '../../sync/mover/waiters.ts';
+
+const longestWaitMs = 1_000;
+/** Each one holds a place among the requests that the agent handles at the same time. */
+const mostWaiting = 20;
+
+/** Lets a command follow an app without polling. */
+export class AppChanges {
+  readonly #state: () => AppsState | null;
+  readonly #tags = new WeakMap<AppState, string>();
+  readonly #waiters = new Waiters();
+  #waiting = 0;
+
+  constructor(state: () => AppsState | null) {
+    this.#state = state;
+  }
+
+  /** Changes with the state of the app. */
+  tagOf(app: AppState): string {
+    const tag = this.#tags.get(app) ?? createHash('sha256').update(JSON.stringify(app)).digest('hex').slice(0, 16);
+    this.#tags.set(app, tag);
+    return tag;
+  }
+
+  /** Resolves when the app has another tag, but may do so earlier. */
+  async awaitOther(name: string, tag: string): Promise<void> {
+    const hasChanged = (): boolean => {
+      const app = this.#state()?.apps[name];
+      return app === undefined || this.tagOf(app) !== tag;
+    };
+    this.#waiting += 1;
+    await this.#waiters.until(hasChanged, this.#waiting > mostWaiting ? 0 : longestWaitMs);
+    this.#waiting -= 1;
+  }
+
+  /** Call this when the schedule may have changed. */
+  check(): void {
+    this.#waiters.check();
+  }
+}

@@ -1,0 +1,44 @@
+// What `stellwerk status` prints about all apps of a cluster.
+import { busiestOf, totalReadyText } from '../../apps/model/process-text.ts';
+import { aligned } from '../../terminal/table.ts';
+import { durationText, mostDetailed } from '../cluster/status/text.ts';
+import { counted } from './deploy/report.ts';
+import type { MeasuredApp } from './requests.ts';
+import { appLines, hasProblem, notesOf, trafficText } from './status-text.ts';
+
+/** `problems` is the number of those that are printed before these lines. */
+export function appListLines(apps: readonly MeasuredApp[], now: number, problems: number): readonly string[] {
+  const details = (some: readonly MeasuredApp[]) => some.flatMap((app) => ['', ...appLines(app, now)]);
+  if (apps.length <= mostDetailed) return details(apps);
+  const notable = apps.filter((app) => needsAttention(app, now));
+  const rows = apps.filter((app) => !notable.includes(app)).map((app) => rowOf(app, now));
+  // The first lines of a long list may have left the screen.
+  const above = [
+    ...(problems > 0 ? [counted(problems, 'problem')] : []),
+    ...(notable.length > 0 ? [`the details of ${counted(notable.length, 'app')}`] : []),
+  ];
+  return [
+    ...details(notable),
+    ...(rows.length === 0 ? [] : ['', ...aligned([['APP', 'RELEASE', 'SINCE', 'READY', 'ADDRESS', 'TRAFFIC'], ...rows])]),
+    '',
+    `${apps.length} apps. ${above.length > 0 ? `See above for ${above.join(' and ')}. ` : ''}For more about one:  stellwerk status APP`,
+  ];
+}
+
+function needsAttention(app: MeasuredApp, now: number): boolean {
+  const hasFailedJob = app.jobs.some(({ last }) => last?.ok === false);
+  const isFailing = app.processes.some(({ instances }) => instances.some(({ state }) => state === 'failing' || state === 'lost'));
+  return hasProblem(app) || !app.settled || hasFailedJob || isFailing || notesOf(app, now).length > 0;
+}
+
+function rowOf(app: MeasuredApp, now: number): readonly string[] {
+  const { name, release, since, urls, usage } = app;
+  return [
+    name,
+    `r${release}`,
+    durationText(now - (since ?? now)),
+    totalReadyText(app) || '-',
+    `${urls[0] ?? '-'}${urls.length > 1 ? ` +${urls.length - 1}` : ''}`,
+    trafficText(busiestOf(usage)),
+  ];
+}
