@@ -8,7 +8,7 @@ import { installPackages } from './packages.mjs';
 import { placeFolder } from './place-folder.mjs';
 import { checkPrerequisites } from './prerequisites.mjs';
 import { root, runQuietly } from './run.mjs';
-import { makeIfStale } from './stale.mjs';
+import { importedFiles, makeIfStale } from './stale.mjs';
 import { makeOwnUws } from './uws.mjs';
 import { compileVagga } from './vagga-program.mjs';
 
@@ -65,7 +65,7 @@ function buildBundle() {
 function buildUi() {
   return makeIfStale('web', {
     what: 'the web UI',
-    inputs: ['web', 'package-lock.json', 'package.json'],
+    inputs: ['web', ...importedFiles('web/src'), 'package-lock.json', 'package.json'],
     outputs: ['dist/web/index.html'],
     async make() {
       const vite = join(root, 'node_modules/vite/bin/vite.js');

@@ -14,6 +14,18 @@ function* filesBelow(path) {
   for (const name of readdirSync(path).sort()) yield* filesBelow(join(path, name));
 }
 
+/** The files outside a folder that its sources import at run time, directly or not. All paths are relative to the root. */
+export function importedFiles(folder) {
+  const own = new Set(filesBelow(join(root, folder)));
+  const found = new Set(own);
+  for (const file of found) {
+    if (!/\.tsx?$/.test(file) || !existsSync(file)) continue;
+    const imports = readFileSync(file, 'utf8').matchAll(/^(?:import|export) (?!type )[^;']*'(\.[^']+)';/gm);
+    for (const [, path] of imports) found.add(join(dirname(file), path));
+  }
+  return [...found].flatMap((file) => (own.has(file) ? [] : [relative(root, file)])).sort();
+}
+
 function digest(inputs, version) {
   const hash = createHash('sha256');
   hash.update(`${process.arch} ${version}\n`);

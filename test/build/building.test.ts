@@ -121,6 +121,20 @@ describe('the packages of a checkout', () => {
 });
 
 describe('placeFolder', () => {
+  it('counts the files that the web UI imports among its inputs', async () => {
+    const files = {
+      'web/src/page.tsx': "import {\n  a,\n} from '../../src/a.ts';\nimport type { T } from '../../src/types.ts';",
+      'src/a.ts': "import { b } from './b.ts';",
+      'src/b.ts': "import { a } from './a.ts';",
+    };
+    for (const [path, text] of Object.entries(files)) {
+      mkdirSync(join(checkout, path, '..'), { recursive: true });
+      writeFileSync(join(checkout, path), text);
+    }
+    const code = "console.log((await import('./scripts/stale.mjs')).importedFiles('web/src').join())";
+    expect(await start(code).ended).toEqual({ text: 'src/a.ts,src/b.ts\n', status: 0 });
+  });
+
   it('replaces a folder file by file and removes what is of an earlier build', async () => {
     for (const [path, text] of Object.entries({
       'new/main.js': 'new',
