@@ -36,6 +36,11 @@ describe('a mistyped command', () => {
     expect([status, stdout]).toEqual([code, '']);
   });
 
+  it('is assumed if the file of a backup has the name of a command of backups', () => {
+    const { status, stderr } = run('stellwerk backup status');
+    expect([status, stderr]).toEqual([2, expect.stringContaining('did you mean "stellwerk backups status"?')]);
+  });
+
   it('is not assumed if cantal has values with that name', () => {
     writeFileSync(join(folder, 'tops.meta'), '');
     expect(run('cantal tops').stderr).not.toContain('did you mean');

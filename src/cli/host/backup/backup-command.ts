@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { version } from '../../../base/version.ts';
-import { attempt, exits } from '../../../client/exits.ts';
+import { attempt, exits, UsageError } from '../../../client/exits.ts';
 import { hostnameOf, machineIdOf, rootsOf } from './host.ts';
 import { volumeNotes } from './left-out.ts';
 import { isBelow } from './manifest.ts';
@@ -37,6 +37,9 @@ export function backupCommand(): Command {
 }
 
 async function backup(given: string, options: Options): Promise<number> {
+  const { backupsCommand } = await import('../../apps/backups/command.ts');
+  if (backupsCommand().commands.some((command) => command.name() === given))
+    throw new UsageError(`did you mean "stellwerk backups ${given}"? For a file with this name, write ./${given}`);
   const file = resolve(given);
   const base = resolve(options.root);
   if (existsSync(file)) throw new Error(`${given} exists already`);
