@@ -1,7 +1,7 @@
 // Bundles the program into `dist/`, so that nothing is loaded from node_modules at run time.
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { onDemand } from './on-demand.mjs';
+import { httpOnDemand, onDemand } from './on-demand.mjs';
 import { root } from './run.mjs';
 import { vaggaProgram } from './vagga-program.mjs';
 
@@ -69,10 +69,34 @@ const daemonsApart = {
   },
 };
 
+/** The commands that src/cli/main.ts loads from a file of their own, and where command-lines.ts finds them. */
+const bundledCommands = {
+  deploy: '../apps/deploy/command.ts',
+  status: '../cluster/status/command.ts',
+  logs: '../cluster/containers/logs.ts',
+  receive: '../host/ssh/command.ts',
+  sync: '../cluster/sync/command.ts',
+};
+
+function onlyCommand(file) {
+  return {
+    name: 'only-command',
+    setup(build) {
+      build.onResolve({ filter: /^\.\.\// }, ({ path, kind, importer }) =>
+        kind === 'dynamic-import' && basename(importer) === 'command-lines.ts' && path !== file
+          ? { path, external: true }
+          : undefined,
+      );
+    },
+  };
+}
+
 /** Creates the files in the folder `outdir`. */
 export async function bundleProgram(outdir) {
   const { build } = await import('esbuild');
   const plugins = [await onDemand(build, { ...options(outdir), ...resident }), withoutSourceMaps];
+  // The maps of the shared chunks have the same sources.
+  const single = { ...modules(outdir), ...resident, splitting: false, sourcemap: false };
   await Promise.all([
     build({
       ...modules(outdir),
@@ -80,13 +104,25 @@ export async function bundleProgram(outdir) {
         main: 'src/cli/main.ts',
         quickstart: 'src/quickstart/main.ts',
         'vagga-builder': 'src/vagga/build/builder.ts',
-        'vagga-dockerfile': 'src/vagga/dockerfile/build/worker.ts',
         'vagga-network-keeper': 'src/vagga/test-network/keeper.ts',
         'vagga-image': 'src/vagga/build/image/worker.ts',
         'vagga-store-worker': 'src/vagga/store/worker.ts',
         'replay-process': 'src/verwalter/replay/replay-process.ts',
       },
-      plugins: [daemonsApart],
+      plugins: [daemonsApart, httpOnDemand],
+    }),
+    ...Object.entries(bundledCommands).map(([name, file]) =>
+      build({
+        ...single,
+        entryPoints: { [`command-${name}`]: 'src/cli/program/run-command.ts' },
+        plugins: [onlyCommand(file), daemonsApart, ...plugins],
+      }),
+    ),
+    build({
+      ...single,
+      sourcemap: true,
+      entryPoints: { 'vagga-dockerfile': 'src/vagga/dockerfile/build/worker.ts' },
+      plugins,
     }),
     build({ ...modules(outdir), ...resident, splitting: false, entryPoints: daemons, plugins }),
     // Programs of the agent's threads, which it opens at its start (src/native/thread-program.ts).

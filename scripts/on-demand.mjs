@@ -49,15 +49,18 @@ export async function onDemand(build, options) {
       return [name, { name, start: end - texts[at].length, end }];
     }),
   );
-  return plugin(places);
+  return plugin(places, /^[^./]/);
 }
 
-function plugin(places) {
+/** An import of node:http reads all its exports, and one of them loads the implementation of `fetch`. That takes 60 ms. */
+export const httpOnDemand = plugin(new Map(), /^node:http$/);
+
+function plugin(places, filter) {
   const namespace = 'on-demand';
   return {
     name: namespace,
     setup(building) {
-      building.onResolve({ filter: /^[^./]/ }, ({ path, kind }) =>
+      building.onResolve({ filter }, ({ path, kind }) =>
         kind === 'import-statement' && (path.startsWith('node:') || places.has(path)) ? { path, namespace } : undefined,
       );
       building.onLoad({ filter: /.*/, namespace }, ({ path }) => {

@@ -17,8 +17,8 @@ const [first, ...rest] = words;
 const isSymlinkName =
   !isOwnName && lstatSync(process.argv[1] ?? '', { throwIfNoEntry: false })?.isSymbolicLink() === true;
 
-/** Commands that continue without a reader of their output, because they run a cluster or a daemon. */
-const runsOn: ReadonlySet<CommandName> = new Set(['agent', 'cantal-agent', 'quickstart']);
+/** scripts/bundle.mjs writes each of these into one file, which loads in two thirds of the time of the shared chunks. */
+const bundledCommands: readonly CommandName[] = ['deploy', 'status', 'logs', 'receive', 'sync'];
 
 if (isSymlinkName) {
   await (await import('../vagga/commands.ts')).vaggaBySymlink(invokedAs, words);
@@ -59,14 +59,8 @@ async function run(name: string, args: readonly string[]): Promise<void> {
     return (await import('./program/completion/compgen.ts')).printCandidates(name, args.slice(1));
   // The agent implements the daemon.
   if (name === 'cantal' && args[0] === 'agent') return run('cantal-agent', args.slice(1));
-  const { allOf, commandLine } = await import('./program/command-lines.ts');
-  const { endWithReader } = await import('./program/output.ts');
-  endWithReader(runsOn.has(name) || (name === 'lithos' && args[0] === 'tree'));
-  const command = await commandLine(name);
-  // Usage errors exit with 2; commander's default is 1.
-  for (const each of allOf(command)) each.exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
-  const { cantalTypoText, withoutFutileHelp } = await import('./program/typos.ts');
-  const parsed = withoutFutileHelp(command, args);
-  if (name === 'cantal') process.stderr.write(cantalTypoText(command, parsed[0] ?? ''));
-  await command.parseAsync(parsed, { from: 'user' });
+  const { runCommand }: typeof import('./program/run-command.ts') = await (bundledCommands.includes(name)
+    ? import(new URL(`./command-${name}.js`, import.meta.url).href)
+    : import('./program/run-command.ts'));
+  await runCommand(name, args);
 }

@@ -1,0 +1,17 @@
+import { allOf, commandLine } from './command-lines.ts';
+import type { CommandName } from './names.ts';
+import { endWithReader } from './output.ts';
+import { cantalTypoText, withoutFutileHelp } from './typos.ts';
+
+/** Commands that continue without a reader of their output, because they run a cluster or a daemon. */
+const runsOn: ReadonlySet<CommandName> = new Set(['agent', 'cantal-agent', 'quickstart']);
+
+export async function runCommand(name: CommandName, args: readonly string[]): Promise<void> {
+  endWithReader(runsOn.has(name) || (name === 'lithos' && args[0] === 'tree'));
+  const command = await commandLine(name);
+  // Usage errors exit with 2; commander's default is 1.
+  for (const each of allOf(command)) each.exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
+  const parsed = withoutFutileHelp(command, args);
+  if (name === 'cantal') process.stderr.write(cantalTypoText(command, parsed[0] ?? ''));
+  await command.parseAsync(parsed, { from: 'user' });
+}
