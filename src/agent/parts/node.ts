@@ -5,6 +5,7 @@ import type { ElectionConfig } from '../../cluster/election/config.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { OpenReaders } from '../../http/access/access.ts';
 import { type Identity, readIdentity } from '../access/identity.ts';
+import { hasUsualLogin, listSshLogins, loginsFolder } from '../access/ssh-logins.ts';
 import { type TreeAccess, treeOf } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentOptions } from '../options/agent.ts';
@@ -53,6 +54,8 @@ export async function startNode(options: AgentOptions, ends: Stops): Promise<Age
   if (cluster === null || remote === null) throw new Error('verwalter needs a cluster');
   const { id, hostname, keys } = identity;
   const records = startRecords({ storageDir, keys, cluster, http }, ends);
+  if (process.env.RUNTIME_DIRECTORY === loginsFolder && hasUsualLogin(options))
+    ends.stops.push(listSshLogins(records, loginsFolder, ends.warn));
   const tree = treeOf(options.lithosMaster);
   return { options, id, hostname, keys, monitoring, cluster, remote, http, connector, records, tree };
 }

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { listSshLogins, loginsFolder } from '../../../src/agent/access/ssh-logins.ts';
 import { configWelcome, readWelcome } from '../../../src/agent/invitations/welcome.ts';
 import { appSandboxText } from '../../../src/apps/model/app-sandbox.ts';
 import { choicesIn, writeChoices } from '../../../src/apps/setup/choices.ts';
@@ -16,6 +17,7 @@ import { withAppOptions } from '../../../src/cli/host/setup/app-options.ts';
 import { mergeChoices } from '../../../src/cli/host/setup/apps.ts';
 import { authorizedKeys } from '../../../src/cli/host/setup/ssh-keys.ts';
 import { loadSandbox } from '../../../src/lithos/config/sandbox.ts';
+import { packageRoot } from '../../../src/native/load.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { keyText } from '../../../src/ssh/public-key.ts';
 import { signText } from '../../../src/ssh/signature.ts';
@@ -209,6 +211,26 @@ it('sshd gets a forced command for each person with a valid grant', () => {
     ...recordsOf('damaged', ['/'], 'AAAA'),
   ];
   expect(authorizedKeys(records, 'receive')).toBe(`restrict,command="receive -- anna" ${key.line}`);
+
+  const folder = mkdtempSync(join(tmpdir(), 'logins-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const launcher = readFileSync(join(packageRoot(), 'bin', 'stellwerk'), 'utf8').replace(loginsFolder, folder);
+  const fromList = (): string => execFileSync('sh', ['-c', launcher, 'stellwerk', '_ssh-keys'], { encoding: 'utf8' });
+  const all = (kind: string) =>
+    new Map(
+      records.flatMap((each) =>
+        each.key.startsWith(`${kind}/`) ? [[each.key.slice(kind.length + 1), each.value]] : [],
+      ),
+    );
+  const onChange = vi.fn((_listener: () => void) => () => {});
+  listSshLogins({ all, onChange }, folder, expect.unreachable);
+  const command = "/usr/bin/stellwerk receive --to '127.0.0.1:8379' --key-file '/etc/verwalter/receive.key'";
+  expect(fromList()).toBe(authorizedKeys(records, command));
+  records.shift();
+  onChange.mock.calls[0]?.[0]();
+  expect(fromList()).toBe('');
+  writeFileSync(join(folder, 'ssh-logins'), `a;sh ${key.line}a",pty ${key.line}a command="sh" ${key.line}`);
+  expect(fromList()).toBe('');
 });
 
 describe('setup and doctor warn', () => {
