@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Period, parsePeriod } from '../../src/apps/usage/period.ts';
 import type { UsageView } from '../../src/apps/model/api.ts';
+import { type Period, parsePeriod } from '../../src/apps/usage/period.ts';
 import type { UsageQuery } from '../../src/apps/usage/rules.ts';
 import { measureUsage } from '../../src/apps/usage/usage.ts';
 import type { ClusterMember } from '../../src/cantal/remote/by-host.ts';

@@ -131,7 +131,9 @@ describe('the status of all apps', () => {
       ...others.flatMap((app) => ['', ...appLines(app, now)]),
       '',
       'APP  RELEASE  SINCE   READY   ADDRESS            TRAFFIC',
-      ...healthy.map(({ name }) => `${name}    r7       2 days  4 of 4  https://shop.test  31 requests/s, 1.0 % errors, 12 ms`),
+      ...healthy.map(
+        ({ name }) => `${name}    r7       2 days  4 of 4  https://shop.test  31 requests/s, 1.0 % errors, 12 ms`,
+      ),
       '',
       '7 apps. See above for 1 problem and the details of 2 apps. For more about one:  stellwerk status APP',
     ]);

@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { AppView, UpdateStep, UpdateView } from '../../src/apps/model/api.ts';
-import type { Report } from '../../src/cli/apps/deploy/report.ts';
+import { Report } from '../../src/cli/apps/deploy/report.ts';
 import { UpdatePrinter } from '../../src/cli/apps/deploy/update-printer.ts';
 
 const view = { runs: [], urls: [] } as unknown as AppView;
@@ -48,4 +48,28 @@ it.each([
   const steps = given.map((line) => ({ name: line.slice(0, 5), text: line.slice(6), from: 0, to: 1 }) as UpdateStep);
   await printer.steps(view, { release: 2, steps } as unknown as UpdateView);
   expect(printed).toEqual(expected);
+});
+
+it('prints times that add up to the total, whatever the clock of the leader shows', async () => {
+  const clock = vi.spyOn(performance, 'now');
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const report = new Report(false);
+  const printer = new UpdatePrinter({ get: expect.unreachable }, 'shop', report);
+  const app = { ...view, processes: [], certificates: [], paused: null };
+  const steps = [
+    { name: 'start', text: '1 of 1', from: 9_000, to: 9_340 },
+    { name: 'watch', text: 'fine', from: 9_340, to: 10_340 },
+    { name: 'serve', text: 'it', from: 10_400, to: 10_440 },
+  ] as const;
+  const update = { id: 2, release: 2, outcome: 'done', steps, failure: null, successor: null } as const;
+  report.step('connect', 'web1', 440);
+  report.part('build', '[1/1] COPY', 300);
+  report.step('build', 'Dockerfile', 880);
+  clock.mockReturnValue(3_020);
+  await printer.steps(app, update);
+  clock.mockReturnValue(3_500);
+  await printer.result(app, update);
+  const times = write.mock.calls.flatMap(([text]) => /(\d\.\d) s\.?\n/.exec(String(text))?.[1] ?? []);
+  expect(times).toEqual(['0.4', '0.5', '1.0', '1.0', '0.1', '3.0']);
 });

@@ -170,6 +170,7 @@ describe.skipIf(noCluster)('on three hosts', () => {
         .split('\n')
         .map((line) => JSON.parse(line));
       expect(events.filter(({ kind }) => kind === 'step').map(({ step }) => step)).toEqual([
+        'connect',
         'build',
         'send',
         'start',

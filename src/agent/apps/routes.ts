@@ -124,7 +124,9 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       if ('error' in period) return problem(400, period.error);
       if (period.points > 1) return problem(400, 'only /v1/apps/APP/usage has several points');
       const apps = appsOf(options.state());
-      return json({ apps: apps.length === 0 ? {} : await measure(apps, period, query.has('traffic')) } satisfies AllUsageView);
+      return json({
+        apps: apps.length === 0 ? {} : await measure(apps, period, query.has('traffic')),
+      } satisfies AllUsageView);
     }),
     planRoute(options.scheduling),
     reading('/v1/doors', 'the doors of this host, and the other hosts to which they lead', () =>

@@ -24,7 +24,14 @@ export async function measureUsage(
   const { byHost, missing } = await remote.queryByHost(usageRules(query), deadlineMs, 'ask');
   const answers = (rule: string): readonly Keyed[] => Object.values(byHost).flatMap((host) => seriesOf(host[rule]));
   const byProcess = (rule: string) =>
-    groupBy(answers(rule), ({ key }) => cgroupName.exec(key.cgroup ?? '')?.slice(1).join('/') ?? '');
+    groupBy(
+      answers(rule),
+      ({ key }) =>
+        cgroupName
+          .exec(key.cgroup ?? '')
+          ?.slice(1)
+          .join('/') ?? '',
+    );
   const [memory, cpu, peak] = [byProcess('memory'), byProcess('cpu'), byProcess('peak')];
   const times = intervalEnds(query, nowMs);
   const http = groupBy(

@@ -1,7 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/overview/api.ts';
-import type { ActionAnswer, AllUsageView, AppAction, AppsView, AppView, HostsAction, UsageView } from '../../apps/model/api.ts';
+import type {
+  ActionAnswer,
+  AllUsageView,
+  AppAction,
+  AppsView,
+  AppView,
+  HostsAction,
+  UsageView,
+} from '../../apps/model/api.ts';
 import { workOn } from '../../base/at-once.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
@@ -84,7 +92,9 @@ export async function overviewOf(cluster: Pick<Cluster, 'get'>): Promise<Overvie
 
 /** With `only`, the answer may leave out all other apps. */
 export async function appsView(cluster: Pick<Cluster, 'get'>, only: string | null = null): Promise<Partial<AppsView>> {
-  const reply = await patiently(() => cluster.get(`/v1/apps${only === null ? '' : `?only=${encodeURIComponent(only)}`}`));
+  const reply = await patiently(() =>
+    cluster.get(`/v1/apps${only === null ? '' : `?only=${encodeURIComponent(only)}`}`),
+  );
   // Older agents do not know the path.
   return reply.status === 404 ? {} : (accepted(reply) as Partial<AppsView>);
 }
@@ -138,6 +148,7 @@ export async function measuredApps(
   const all = first !== null && needsPeaks ? await ofAll(false) : first;
   const usage = new Map<string, UsageView | null>(Object.entries(all ?? {}));
   // An agent of version 0.2.0 measures only single apps, as does one whose hosts have too many series for one query.
-  if (all === null) await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
+  if (all === null)
+    await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
   return { view, apps: apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null })) };
 }

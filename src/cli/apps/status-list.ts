@@ -19,7 +19,9 @@ export function appListLines(apps: readonly MeasuredApp[], now: number, problems
   ];
   return [
     ...details(notable),
-    ...(rows.length === 0 ? [] : ['', ...aligned([['APP', 'RELEASE', 'SINCE', 'READY', 'ADDRESS', 'TRAFFIC'], ...rows])]),
+    ...(rows.length === 0
+      ? []
+      : ['', ...aligned([['APP', 'RELEASE', 'SINCE', 'READY', 'ADDRESS', 'TRAFFIC'], ...rows])]),
     '',
     `${apps.length} apps. ${above.length > 0 ? `See above for ${above.join(' and ')}. ` : ''}For more about one:  stellwerk status APP`,
   ];
@@ -27,7 +29,9 @@ export function appListLines(apps: readonly MeasuredApp[], now: number, problems
 
 function needsAttention(app: MeasuredApp, now: number): boolean {
   const hasFailedJob = app.jobs.some(({ last }) => last?.ok === false);
-  const isFailing = app.processes.some(({ instances }) => instances.some(({ state }) => state === 'failing' || state === 'lost'));
+  const isFailing = app.processes.some(({ instances }) =>
+    instances.some(({ state }) => state === 'failing' || state === 'lost'),
+  );
   return hasProblem(app) || !app.settled || hasFailedJob || isFailing || notesOf(app, now).length > 0;
 }
 

@@ -22,7 +22,11 @@ export function AppsPage({ place }: PageProps) {
   return (
     <Frame title="Apps" of={value?.domain ?? ''} problem={problem}>
       {value !== null &&
-        (value.apps.length === 0 ? <NoApps /> : <AppList apps={value.apps} usage={usage} filter={place.params.get('q') ?? ''} />)}
+        (value.apps.length === 0 ? (
+          <NoApps />
+        ) : (
+          <AppList apps={value.apps} usage={usage} filter={place.params.get('q') ?? ''} />
+        ))}
     </Frame>
   );
 }

@@ -81,18 +81,19 @@ async function deployProject(
 ): Promise<number> {
   const isPlan = options.plan;
   const { app, cluster, report } = session;
-  // A missing key or secret is reported before a long build.
-  const sign = isPlan ? null : await signerOf(session);
+  const connectedMs = performance.now();
   // Makes the nodes start their placers during the build.
   if (!isPlan) cluster.get('/v1/sync/ticket').catch(() => {});
-  const known = await secretsOf(session);
+  const asked = Promise.all([secretsOf(session), hostsForBuild(session)]);
+  asked.catch(() => {});
+  // A missing key or secret is reported before a long build.
+  const sign = isPlan ? null : await signerOf(session);
+  const [known, hosts] = await asked;
   const secrets = chooseSecrets(session, project, known, settings);
   if (secrets.refusal !== null && !isPlan) throw new Error(secrets.refusal);
 
-  const startMs = performance.now();
   const cache = new BuildCache(process.env);
   const tell = (text: string): void => report.progress('build', text);
-  const hosts = await hostsForBuild(session);
   const warn = (text: string): void => report.warn(text);
   const { builder, verbose } = options;
   const built = await buildProject(
@@ -102,7 +103,7 @@ async function deployProject(
       seal: (text) => seal(session, known, text, true),
       ...(builder !== 'vagga' && { builder }),
       // The output of --plan must remain a valid manifest.
-      ...(!isPlan && { finished: (text: string, ms: number) => report.step('build', text, ms) }),
+      ...(!isPlan && { finished: (text: string, ms: number) => report.part('build', text, ms) }),
       ...(verbose && { output: (line: string) => report.output(line) }),
     },
     settings,
@@ -115,7 +116,7 @@ async function deployProject(
     secrets: secrets.sealed,
   };
   const packed = packRelease(release);
-  const buildMs = performance.now() - startMs;
+  const builtMs = performance.now();
 
   const view = await appView(cluster, app);
   const serving = view?.releases.find(({ number }) => number === view.release);
@@ -142,7 +143,8 @@ async function deployProject(
   const number = serving?.id === packed.id ? serving.number : plan.release;
   const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
   report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
-  report.step('build', buildText(cache, built, old?.image), buildMs);
+  report.step('connect', cluster.targets()[0] ?? '', connectedMs);
+  report.step('build', buildText(cache, built, old?.image), builtMs);
   await send(session, sign, packed, built.images);
   const code = await start(session, release, packed.id);
   cache.removeUnused();

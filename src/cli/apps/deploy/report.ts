@@ -8,7 +8,12 @@ const textWidth = 68;
 const reminderMs = 10_000;
 
 export function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`;
+  return `${(tenths(ms) / 1000).toFixed(1)} s`;
+}
+
+/** Rounds to a tenth of a second. */
+function tenths(ms: number): number {
+  return Math.round(ms / 100) * 100;
 }
 
 export function counted(count: number, noun: string): string {
@@ -21,6 +26,7 @@ export class Report {
   readonly #line: ProgressLine;
   readonly #warnings = new Set<string>();
   #printedMs = performance.now();
+  #totalMs = 0;
 
   constructor(isJson: boolean) {
     this.#isJson = isJson;
@@ -34,11 +40,26 @@ export class Report {
     process.stdout.write(all.map((line) => `${line}\n`).join(''));
   }
 
-  step(step: string, text: string, ms: number): void {
+  /** The sum of all steps. */
+  get totalMs(): number {
+    return this.#totalMs;
+  }
+
+  /** Each step begins where the last one has ended, and the first one with the process. So the times add up. */
+  step(step: string, text: string, endMs = performance.now()): void {
     const [first = '', ...more] = text.split('\n');
-    this.print({ kind: 'step', step, text, ms: Math.round(ms) }, [
-      `${stepLine(step, first.padEnd(textWidth))} ${seconds(ms).padStart(7)}`,
+    const startMs = this.#totalMs;
+    this.#totalMs = Math.max(startMs, Math.round(endMs));
+    this.print({ kind: 'step', step, text, ms: this.#totalMs - startMs }, [
+      `${stepLine(step, first.padEnd(textWidth))} ${seconds(tenths(this.#totalMs) - tenths(startMs)).padStart(7)}`,
       ...more.map((line) => stepLine('', line)),
+    ]);
+  }
+
+  /** Work within a step that is printed later. Several parts may overlap. */
+  part(step: string, text: string, ms: number): void {
+    this.print({ kind: 'step', step, text, ms: Math.round(ms), part: true }, [
+      stepLine(step, `${text} (${seconds(ms)})`),
     ]);
   }
 

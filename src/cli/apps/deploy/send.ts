@@ -38,7 +38,6 @@ export async function send(
   images: readonly PackedImage[],
 ): Promise<void> {
   const { app, cluster, report } = session;
-  const startMs = performance.now();
   const byPath = new Map(images.map((image) => [imagePath(app, image.id), image]));
   byPath.set(releasePath(app, release.id), release);
   const total = [...byPath.values()].reduce((sum, { scan }) => sum + scan.bytes, 0);
@@ -92,5 +91,5 @@ export async function send(
   }
   const text =
     sent < total ? `${formatBytes(total)}, of which ${formatBytes(sent)} were new to the cluster` : formatBytes(sent);
-  report.step('send', text, performance.now() - startMs);
+  report.step('send', text);
 }

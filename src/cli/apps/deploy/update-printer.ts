@@ -41,10 +41,12 @@ export class UpdatePrinter {
   async steps(view: AppView, { steps, release }: UpdateView): Promise<void> {
     this.#prepare =
       view.runs.findLast((run) => run.release === release && processOf(run) === 'prepare') ?? this.#prepare;
+    // The leader's clock only tells how long before its newest event a step has ended.
+    const offsetMs = performance.now() - Math.max(...steps.map(({ from, to = from }) => to));
     for (const step of steps.slice(this.#printedSteps)) {
       if (step.name === 'prepare') await this.#printPrepare(step);
       if (step.to === undefined) return this.#report.progress(step.name, step.text);
-      if (!isRepeated(step, this.#printedSteps, steps)) this.#report.step(step.name, step.text, step.to - step.from);
+      if (!isRepeated(step, this.#printedSteps, steps)) this.#report.step(step.name, step.text, step.to + offsetMs);
       this.#printedSteps += 1;
     }
   }
@@ -79,7 +81,7 @@ export class UpdatePrinter {
     if (outcome === 'done') {
       const missing = missingInstances(view);
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
-      end(`Serves after ${seconds(performance.now())}.${remarkOn(view)}`, ...missing);
+      end(`Serves after ${seconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }
     const verdict = `r${release} was not deployed`;
