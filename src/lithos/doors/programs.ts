@@ -34,6 +34,10 @@ const lookShare = 1 / 30;
 /** Of one container. Each port causes rules on all hosts. */
 const mostPorts = 100;
 
+/** A program whose ports have not changed for this long is examined less often. */
+const settledMs = 30_000;
+/** With looks every second, this gives one in five. */
+const settledPauseMs = 4_500;
 /** A program can replace a socket without changing their number. So they are also listed at pauses that double up to this. */
 const longestQuietMs = 300_000;
 
@@ -53,7 +57,10 @@ export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOpt
 
   function lookForPort(lease: Lease, run: Run, now: number, idleAtMs: number): void {
     run.lookAtMs = idleAtMs;
-    if (!run.counts.haveChanged() && !isListingDue(lease, run, now)) return;
+    const isDue = isListingDue(lease, run, now);
+    if (!isDue && now < run.countAtMs) return;
+    run.countAtMs = now - run.changedMs > settledMs ? now + settledPauseMs : 0;
+    if (!run.counts.haveChanged() && !isDue) return;
     run.listedMs = now;
     run.listening = tcpSockets(run.sockets, 'listening');
     // An earlier tree has already waited for the ports of the lease.
@@ -63,7 +70,7 @@ export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOpt
     );
     run.sightings = sightingsAfter(before, open, now);
     const ports = lastingPorts(run.sightings, now).slice(0, mostPorts);
-    if (!isDeepStrictEqual(ports, lease.ports)) run.changedMs = now;
+    if (!isDeepStrictEqual(ports, lease.ports)) [run.changedMs, run.countAtMs] = [now, 0];
     leases.update(lease.name, { port: findPort(lease, run.listening), ports });
     const isAwaited = lease.wish.door !== null && !leases.get(lease.name)?.isOpen;
     // A program that has just opened a port often opens more.

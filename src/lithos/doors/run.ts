@@ -19,6 +19,8 @@ export interface Run {
   changedMs: number;
   /** When its sockets were last listed. */
   listedMs: number;
+  /** Looks before this time do not even compare the counts. */
+  countAtMs: number;
   lookAtMs: number;
   /** Those that its link has got. */
   sizes?: PacketSizes;
@@ -47,6 +49,7 @@ export function watchRun(
       sightings: null,
       changedMs: sinceMs,
       listedMs: 0,
+      countAtMs: 0,
       lookAtMs: 0,
     };
     void addon.waitPidfd(pidfd).then(() => {
