@@ -53,6 +53,11 @@ async function run(name: string, args: readonly string[]): Promise<void> {
     process.exitCode = 1;
     return;
   }
+  // The help needs none of the code that builds and runs containers.
+  if (name === 'vagga' && args.length === 1 && (args[0] === '--help' || args[0] === '-h')) {
+    process.stdout.write((await import('../vagga/command-line/global-options.ts')).globalCommand().helpInformation());
+    return;
+  }
   // vagga parses its own command line, because most of its commands are defined by the project.
   if (name === 'vagga') return (await import('../vagga/commands.ts')).vagga(args);
   if (args[0] === '_compgen')
