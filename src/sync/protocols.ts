@@ -21,8 +21,21 @@ export interface PieceRef extends ImageRef {
   readonly only: readonly number[] | null;
 }
 
+export interface PieceRequest extends PieceRef {
+  /**
+   * Asks for an excerpt (image/excerpts.ts): for each outline that the node has got, the parts that it has, as bits in
+   * base64. Version 0.2.0 ignores it.
+   */
+  readonly found?: readonly string[];
+}
+
 export interface Data {
   readonly data: Buffer;
+}
+
+/** The parts of an outline that a node has, as bits in base64, and their bytes. */
+export interface Found extends Data {
+  readonly found: string;
 }
 
 /** Peers and uploaders answer these. */
@@ -31,7 +44,7 @@ export type SourceProtocol = {
   index: [ImageRef, Data];
   /** `data`: the wanted pieces as bits. The source waits briefly until it has some of them. */
   offer: [ImageRef & Data, { readonly pieces: readonly number[] }];
-  piece: [PieceRef, Data & { readonly deflated?: boolean }];
+  piece: [PieceRequest, Data & { readonly deflated?: boolean; readonly isExcerpt?: boolean }];
 };
 
 /** What the digest in a node's gossip record stands for. */
@@ -126,6 +139,8 @@ export interface Needs {
   readonly missing: readonly (readonly [piece: number, only: readonly number[] | null])[];
   readonly missingBytes: number;
   readonly reusedBytes: number;
+  /** The missing pieces of which `find` may have parts. */
+  readonly similar?: readonly number[];
 }
 
 /** The placer trusts none of these requests. */
@@ -142,10 +157,12 @@ export type PlacerProtocol = {
   clean: [{ readonly plan: boolean }, { readonly lines: readonly CleanLine[] }];
   storeIndex: [ImageRef & Data, Verdict];
   begin: [ImageRef, Needs | { readonly kind: 'no-index' } | Obstacle];
+  /** `data`: an outline. */
+  find: [ImageRef & Data, Found];
   write: [PieceRef & Data, Verdict];
   finish: [ImageRef, { readonly kind: 'done' } | Obstacle];
   index: SourceProtocol['index'];
-  piece: SourceProtocol['piece'];
+  piece: [PieceRef, Data];
 };
 
 export interface Obstacle {

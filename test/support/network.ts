@@ -162,8 +162,16 @@ export class Network {
 
   /** All bytes that the host has sent, including headers. */
   sentBytes(host: number): number {
-    const [link] = JSON.parse(run(['ip', '-n', this.#name, '-j', '-s', 'link', 'show', `host${host}`]));
-    return link.stats64.rx.bytes;
+    return this.#countersOf(host).rx.bytes;
+  }
+
+  receivedBytes(host: number): number {
+    return this.#countersOf(host).tx.bytes;
+  }
+
+  /** Of the other end of the host's cable. */
+  #countersOf(host: number): Record<'rx' | 'tx', { readonly bytes: number }> {
+    return JSON.parse(run(['ip', '-n', this.#name, '-j', '-s', 'link', 'show', `host${host}`]))[0].stats64;
   }
 
   /** The slot is released last, because another process may take it at once. */

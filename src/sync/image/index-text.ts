@@ -108,6 +108,15 @@ export function findContents(
   }
 }
 
+/** The files of an accepted index that have at least this size. */
+export function largeFilesIn(text: Buffer, leastBytes: number): readonly FileEntry[] {
+  return text
+    .toString('latin1')
+    .split('\n')
+    .filter((line) => line[0] === 'f' && Number(line.split(' ', 6)[5]) >= leastBytes)
+    .map((line) => readEntry(line) as FileEntry);
+}
+
 /** `lastNames` maps each folder to the name of its last entry. */
 function checkPlace(path: string, lastNames: Map<string, string>): void {
   const cut = path.lastIndexOf('/');

@@ -11,6 +11,7 @@ import {
   mostNetworkBytes,
   type Needs,
   type Obstacle,
+  type PieceRequest,
   type PlacerProtocol,
   type SourceProtocol,
   type StoredImage,
@@ -18,6 +19,7 @@ import {
 } from '../protocols.ts';
 import { isCount } from '../trust/statement.ts';
 import type { Peers } from './peers.ts';
+import { assemble, type Exchange, Prospects } from './reuse.ts';
 import { isStalled, type Swarm, type SwarmEffect, type SwarmEvent, stalledMs, startSwarm, stepSwarm } from './swarm.ts';
 import { Waiters } from './waiters.ts';
 
@@ -48,6 +50,8 @@ function env(): Env {
 interface Round {
   readonly swarm: Swarm;
   readonly only: ReadonlyMap<number, readonly number[] | null>;
+  /** The pieces of which the placer may have parts. */
+  readonly similar: Set<number>;
   readonly end: (result: Obstacle | Error | null) => void;
   isOver: boolean;
 }
@@ -59,6 +63,7 @@ export class Fetch {
   readonly #context: FetchContext;
   readonly #bytesFrom = new Map<string, number>();
   readonly #pauses = new Waiters();
+  readonly #prospects = new Prospects();
   #status: Pick<Progress, 'state' | 'reason' | 'since'> = { state: 'wanted', reason: null, since: Date.now() };
   #round: Round | null = null;
   #elsewhere: Uint8Array | null = null;
@@ -228,7 +233,7 @@ export class Fetch {
     }
   }
 
-  #fetchPieces({ pieces, missing, missingBytes, reusedBytes }: Needs): Promise<Obstacle | Error | null> {
+  #fetchPieces({ pieces, missing, missingBytes, reusedBytes, similar }: Needs): Promise<Obstacle | Error | null> {
     this.#context.counts.bytes_reused += Math.max(0, reusedBytes - this.#reusedBytes);
     this.#reusedBytes = reusedBytes;
     this.#missingBytes = missingBytes;
@@ -238,7 +243,13 @@ export class Fetch {
         round.isOver = true;
         resolve(result);
       };
-      const round: Round = { swarm: startSwarm(pieces, new Set(only.keys()), env()), only, end, isOver: false };
+      const round: Round = {
+        swarm: startSwarm(pieces, new Set(only.keys()), env()),
+        only,
+        similar: new Set(similar),
+        end,
+        isOver: false,
+      };
       this.#round = round;
       if (this.#elsewhere !== null) this.setElsewhere(this.#elsewhere);
       this.#context.onPieces();
@@ -271,25 +282,50 @@ export class Fetch {
     return { kind: verdict?.kind === 'done' ? 'received' : 'failed', source: name, piece: effect.piece };
   }
 
+  async #askForPiece(name: string, request: PieceRequest): ReturnType<Exchange['ask']> {
+    return this.#ask(name, async (source) => {
+      const { data, deflated, isExcerpt } = await source.call('piece', request, pieceLimits);
+      this.#context.counts.bytes_received += data.length;
+      return {
+        data: deflated === true ? inflateSync(data, { maxOutputLength: mostNetworkBytes }) : data,
+        isExcerpt: isExcerpt === true,
+      };
+    });
+  }
+
   async #fetchPiece(round: Round, name: string, piece: number): Promise<Verdict | null> {
     const { placer, peers, counts } = this.#context;
     const request = { ...this.image, piece, only: round.only.get(piece) ?? null };
-    const data = await this.#ask(name, async (source) => {
-      const reply = await source.call('piece', request, pieceLimits);
-      counts.bytes_received += reply.data.length;
-      return reply.deflated === true ? inflateSync(reply.data, { maxOutputLength: mostNetworkBytes }) : reply.data;
-    });
-    if (data === null || round.isOver) return null;
-    const verdict = await placer.call('write', { ...request, data });
+    const write = async (data: Buffer, reusedBytes: number): Promise<Verdict> => {
+      const verdict = await placer.call('write', { ...request, data });
+      if (verdict.kind === 'done' && hasBit(round.swarm.missing, piece)) {
+        this.#missingBytes = Math.max(0, this.#missingBytes - data.length);
+        this.#rate.bytes += data.length - reusedBytes;
+        this.#bytesFrom.set(name, (this.#bytesFrom.get(name) ?? 0) + data.length - reusedBytes);
+        counts.bytes_reused += reusedBytes;
+      }
+      giveBack(data);
+      return verdict;
+    };
+    if (round.similar.has(piece) && this.#prospects.isWorthTrying()) {
+      const assembled = await assemble({
+        ask: (found) => this.#askForPiece(name, { ...request, found }),
+        find: (data) => placer.call('find', { ...this.image, data }),
+      });
+      if (assembled === null || round.isOver) return null;
+      this.#prospects.note(assembled);
+      const verdict = assembled.data && (await write(assembled.data, assembled.reusedBytes));
+      if (verdict !== null && verdict.kind !== 'wrong') return verdict;
+      // The fault may be in a file of this node, so only a whole piece can convict the source.
+      round.similar.delete(piece);
+    }
+    const reply = await this.#askForPiece(name, request);
+    if (reply === null || round.isOver) return null;
+    const verdict = await write(reply.data, 0);
     if (verdict.kind === 'wrong') {
       counts.chunks_refused += 1;
       peers.blame(name, `sent wrong bytes for ${this.image.path}`, blameMs.wrong);
-    } else if (verdict.kind === 'done' && hasBit(round.swarm.missing, piece)) {
-      this.#missingBytes = Math.max(0, this.#missingBytes - data.length);
-      this.#rate.bytes += data.length;
-      this.#bytesFrom.set(name, (this.#bytesFrom.get(name) ?? 0) + data.length);
     }
-    giveBack(data);
     return verdict;
   }
 }

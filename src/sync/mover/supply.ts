@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { giveBack } from '../buffers.ts';
 import type { Caller, Handlers } from '../channel.ts';
-import type { Counts, Data, ImageRef, PlacerProtocol, SourceProtocol } from '../protocols.ts';
+import { Excerpts } from '../image/excerpts.ts';
+import type { Counts, Data, ImageRef, PieceRequest, PlacerProtocol, SourceProtocol } from '../protocols.ts';
 import { offerPieces, offerWaitMs } from './stock.ts';
 import { Waiters } from './waiters.ts';
 
@@ -20,6 +21,7 @@ export class Supply {
   readonly #holdings: Holdings;
   readonly #counts: Counts;
   readonly #passedOn = new Map<string, Map<number, number>>();
+  readonly #excerpts = new Excerpts();
   readonly #askers = new Waiters();
   readonly #queue = new Set<() => void>();
   #sending = 0;
@@ -50,8 +52,20 @@ export class Supply {
     return {
       offer: (request) => this.#offer(request),
       index: (image, sent) => send(image, sent, () => this.#placer.call('index', image)),
-      piece: (piece, sent) => send(piece, sent, () => this.#placer.call('piece', piece)),
+      piece: (piece, sent) => send(piece, sent, () => this.#piece(piece)),
     };
+  }
+
+  async #piece(request: PieceRequest): Promise<SourceProtocol['piece'][1]> {
+    const { found, ...piece } = request;
+    if (found === undefined) return this.#placer.call('piece', piece);
+    let whole: Buffer | undefined;
+    const data = await this.#excerpts.of(request, async () => {
+      whole = (await this.#placer.call('piece', piece)).data;
+      return whole;
+    });
+    if (whole !== undefined) giveBack(whole);
+    return { data, isExcerpt: true };
   }
 
   /** Call this when the node has more pieces, or another index. */

@@ -3,13 +3,14 @@ import { dirname } from 'node:path';
 import { closing, openFolder, readChunks } from '../image/files.ts';
 import { InvalidIndex } from '../image/index-text.ts';
 import { chunksOf, type Layout } from '../image/layout.ts';
-import type { ImageRef, Needs, Obstacle, PieceRef } from '../protocols.ts';
+import type { Found, ImageRef, Needs, Obstacle, PieceRef } from '../protocols.ts';
+import type { Ticket } from '../trust/ticket.ts';
 import { runCheck } from './check.ts';
 import { hasContent } from './existing-folder.ts';
 import { flushTree, isDiskFull } from './folders.ts';
 import { type Donor, Incoming } from './incoming.ts';
 import type { Judged, Keeper, UsageAge } from './keeper.ts';
-import { layoutProblem } from './rules.ts';
+import { layoutProblem, mayUploadTo } from './rules.ts';
 
 const mostDonors = 32;
 
@@ -103,7 +104,7 @@ export class Builder {
       const problem = layoutProblem(layout, ticket, keeper.authority.share);
       if (problem !== null) throw new Refused(problem);
       const incoming = new Incoming(tree, layout, () => keeper.authority.share);
-      build = { incoming, prepared: incoming.prepare(this.#donors(image)) };
+      build = { incoming, prepared: incoming.prepare(this.#donors(ticket)) };
       build.prepared.catch(() => this.#end(incoming));
       this.#builds.set(tree, build);
     }
@@ -111,24 +112,36 @@ export class Builder {
     return build;
   }
 
-  #donors({ path, id }: ImageRef): readonly Donor[] {
+  /**
+   * An uploader sees what it need not send, and a container sees the link count of its files. Both tell what a donor
+   * contains, so reuse stays within the rights of the signers.
+   */
+  #donors(incoming: Ticket): readonly Donor[] {
+    const { path, id } = incoming;
     const { store, judged, authority } = this.keeper;
-    const nearness = ({ ticket }: Judged): number =>
-      Number(ticket.path === path) + Number(dirname(ticket.path) === dirname(path));
+    const isSibling = (other: Ticket): boolean => dirname(other.path) === dirname(path);
+    const nearness = ({ ticket }: Judged): number => Number(ticket.path === path) + Number(isSibling(ticket));
     const donors = [...judged.values()]
-      .filter(({ record }) => record.placed !== undefined)
+      .filter(({ record, ticket }) => record.placed !== undefined && mayUploadTo(incoming, ticket.path, authority))
       .sort((a, b) => nearness(b) - nearness(a) || b.ticket.time - a.ticket.time)
       .filter(({ isUrgent }, index) => isUrgent || index < mostDonors)
       .map(
         ({ ticket, record }): Donor => ({
           folder: store.folderOf(ticket.path),
-          mayLink: authority.share.appendOnly,
+          mayLink: authority.share.appendOnly && (isSibling(ticket) || mayUploadTo(ticket, path, authority)),
+          isRelated: isSibling(ticket),
           index: () => store.indexes.text(record.placed?.id ?? ''),
         }),
       );
     const folder = store.folderOf(path);
     const isFolder = store.isForeign(path) && lstatSync(folder).isDirectory();
-    return isFolder ? [{ folder, mayLink: false, index: () => store.indexes.text(id) }, ...donors] : donors;
+    return isFolder
+      ? [{ folder, mayLink: false, isRelated: false, index: () => store.indexes.text(id) }, ...donors]
+      : donors;
+  }
+
+  async find(image: ImageRef, outline: Buffer): Promise<Found> {
+    return (await this.#build(image)).incoming.basis.find(outline);
   }
 
   async write(piece: PieceRef, bytes: Buffer): Promise<boolean> {

@@ -22,17 +22,21 @@ import {
   writeSpans,
 } from '../../native/sync.ts';
 import { areChunks, openFolder, pathIn, readChunks } from '../image/files.ts';
-import { type Entry, type FileEntry, findContents } from '../image/index-text.ts';
+import { type Entry, type FileEntry, findContents, largeFilesIn } from '../image/index-text.ts';
 import { type Chunk, chunksOf, isHole, type Layout, type Place, sizeOf } from '../image/layout.ts';
 import { batchesOf, spansOf } from '../image/spans.ts';
 import type { Needs, PieceRef } from '../protocols.ts';
+import { Basis, type Extent, mostBasisBytes, readExtent } from './basis.ts';
 import type { Share } from './config.ts';
 import { codeOf, expectSpace, isRoot, letOthersRun } from './folders.ts';
+import { leastSimilarBytes, predecessorsOf } from './predecessors.ts';
 
 /** A folder whose files may be reused. */
 export interface Donor {
   readonly folder: string;
   readonly mayLink: boolean;
+  /** It may be an earlier version of the image, so parts of its files are of use too. */
+  readonly isRelated: boolean;
   index(): Buffer | null;
 }
 
@@ -47,6 +51,8 @@ const blockBytes = 4_096;
 const threads = Math.min(4, availableParallelism());
 /** Indexes of donors are searched up to this size, plus the size of the files that are still missing. */
 const leastSearchedBytes = 64 * 1024;
+/** An app may have several images in each release. */
+const mostRelated = 8;
 
 /**
  * Builds one image in a folder that only the placer can enter. There is no journal: after a restart, the files that
@@ -55,6 +61,7 @@ const leastSearchedBytes = 64 * 1024;
 export class Incoming {
   readonly tree: string;
   readonly layout: Layout;
+  basis = new Basis([]);
   readonly #share: () => Share;
   /**
    * Offsets of the chunks that each file lacks; null: all except holes. A complete file has its attributes and is not
@@ -62,6 +69,8 @@ export class Incoming {
    */
   readonly #gaps = new Map<FileEntry, Set<number> | null>();
   readonly #linked = new Set<Entry>();
+  /** The files that may have parts of the basis. */
+  readonly #similar = new Set<FileEntry>();
   #fd: number | null = null;
   #isClosed = false;
   #reusedBytes = 0;
@@ -114,6 +123,7 @@ export class Incoming {
       searchedBytes += index.length;
       await this.#reuse(donor, matchesIn(index, missing));
     }
+    await this.#reuseParts(donors.filter(({ isRelated }) => isRelated).slice(0, mostRelated));
     for (const chunk of this.layout.pieces.flatMap((chunks) => chunks.filter(({ places }) => places.length > 1))) {
       const present = chunk.places.find((place) => !this.#lacks(place));
       if (present === undefined || !this.#isMissing(chunk)) continue;
@@ -184,6 +194,40 @@ export class Incoming {
     }
   }
 
+  /** Copies the unchanged chunks of large files. The other chunks of their predecessors become the basis. */
+  async #reuseParts(donors: readonly Donor[]): Promise<void> {
+    let changed = [...this.#gaps.keys()].filter(({ size }) => size >= leastSimilarBytes);
+    if (changed.length === 0 || donors.length === 0) return;
+    const chunks = new Map(this.layout.pieces.flat().map((chunk) => [chunk.digest, chunk]));
+    const paths = new Set(this.layout.files.map(({ path }) => path));
+    const basis = new Map<string, Extent>();
+    let searchedBytes = 0;
+    for (const { folder, index } of donors) {
+      if (changed.length === 0 || searchedBytes > sizeOf(changed)) break;
+      await letOthersRun();
+      const text = index() ?? Buffer.alloc(0);
+      searchedBytes += text.length;
+      const { files, similar, settled } = predecessorsOf(changed, largeFilesIn(text, leastSimilarBytes), paths);
+      for (const file of similar) this.#similar.add(file);
+      changed = changed.filter((file) => !settled.has(file));
+      for (const { file, ...span } of spansOf(files)) {
+        const digest = file.digests[span.offset / chunkBytes]!;
+        const chunk = chunks.get(digest);
+        if (chunk !== undefined) await this.#copyChunk(chunk, { folder, ...span });
+        else if (!isHole(digest) && basis.size < mostBasisBytes / chunkBytes) basis.set(digest, { folder, ...span });
+      }
+    }
+    if (basis.size === 0) this.#similar.clear();
+    this.basis = new Basis([...basis.values()]);
+  }
+
+  async #copyChunk(chunk: Chunk, from: Extent): Promise<void> {
+    if (!this.#isMissing(chunk)) return;
+    await letOthersRun();
+    const bytes = readExtent(from);
+    if (bytes !== null && this.#store([chunk], bytes)) this.#reusedBytes += chunk.size;
+  }
+
   async #verifyAdopted(files: readonly FileEntry[]): Promise<void> {
     const wrong = await wrongChunks(() => this.#root, files);
     for (const file of files) {
@@ -199,6 +243,7 @@ export class Incoming {
   /** Throws if the rest does not fit on the disk. */
   needs(): Needs {
     const missing: Needs['missing'][number][] = [];
+    const similar = new Set<number>();
     let missingBytes = 0;
     for (const [piece, chunks] of this.layout.pieces.entries()) {
       const only: number[] = [];
@@ -206,6 +251,7 @@ export class Incoming {
         if (!this.#isMissing(chunk)) return;
         only.push(index);
         missingBytes += chunk.size;
+        if (this.#similar.has(chunk.places[0].file)) similar.add(piece);
       });
       if (only.length > 0) missing.push([piece, only.length === chunks.length ? null : only]);
     }
@@ -213,7 +259,14 @@ export class Incoming {
     for (const file of this.#gaps.keys())
       blocks += Math.ceil(Math.min(file.size, this.#gapsOf(file).size * chunkBytes) / blockBytes);
     if (blocks > 0) this.#expectSpace(blocks * blockBytes);
-    return { kind: 'needs', pieces: this.layout.pieces.length, missing, missingBytes, reusedBytes: this.#reusedBytes };
+    return {
+      kind: 'needs',
+      pieces: this.layout.pieces.length,
+      missing,
+      missingBytes,
+      reusedBytes: this.#reusedBytes,
+      similar: [...similar],
+    };
   }
 
   /** False: the bytes are wrong, and nothing was written. */

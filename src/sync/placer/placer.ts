@@ -52,6 +52,7 @@ export class Placer {
       return { lines };
     },
     storeIndex: (image) => this.#verdict(image, (builder) => builder.storeIndex(image, image.data)),
+    find: (image) => this.#builder(image).find(image, image.data),
     write: (piece) =>
       this.#verdict(piece, (builder) => builder.write(piece, piece.data)).finally(() => giveBack(piece.data)),
     begin: async (image) => {

@@ -29,6 +29,11 @@ export function signersOf({ key, path }: Ticket, { share, grants }: Authority): 
   return [...people.map(({ name }) => name), ...(file === undefined ? [] : [file])];
 }
 
+/** Whether the key of the ticket could also sign one for this path. */
+export function mayUploadTo(ticket: Ticket, path: string, authority: Authority): boolean {
+  return signersOf({ ...ticket, path }, authority).length > 0;
+}
+
 export function signerText(ticket: Ticket, authority: Authority): string {
   return signersOf(ticket, authority)[0] ?? fingerprintOf(ticket.key);
 }

@@ -3,10 +3,11 @@ import { deflate, deflateSync } from 'node:zlib';
 import { hasAddon } from '../../native/load.ts';
 import { giveBack } from '../buffers.ts';
 import type { Handlers } from '../channel.ts';
+import { Excerpts } from '../image/excerpts.ts';
 import { areChunks, closing, openFolder, readChunks } from '../image/files.ts';
 import { readIndex } from '../image/index-text.ts';
 import { type Chunk, chunksOf, type Layout, layoutOf } from '../image/layout.ts';
-import type { PieceRef, SourceProtocol } from '../protocols.ts';
+import type { PieceRef, PieceRequest, SourceProtocol } from '../protocols.ts';
 import { PushFailure } from './failure.ts';
 import { readSpan } from './portable-files.ts';
 import type { Scan } from './scan.ts';
@@ -25,12 +26,18 @@ function readFromFolder(root: string, chunks: readonly Chunk[]): Buffer {
   );
 }
 
+function isCompressible(plain: Buffer): boolean {
+  const probe = plain.subarray(plain.length >> 1, (plain.length >> 1) + 8_192);
+  return deflateSync(probe, fast).length < 0.9 * probe.length;
+}
+
 /** Answers a node's requests for the index and the pieces of a scanned folder. */
 export class Sender {
   sentBytes = 0;
   /** The folder no longer matches its index. */
   failure: PushFailure | null = null;
   readonly #scan: Scan | null;
+  readonly #excerpts = new Excerpts();
   #layout: Layout | null = null;
   #firstMs: number | null = null;
   #isLinkSlow = false;
@@ -47,12 +54,20 @@ export class Sender {
       return { data: this.#count(deflateSync(this.#content().index(), fast)) };
     },
     piece: async (request, sent) => {
+      if (request.found !== undefined) return this.#excerpt(request);
       const plain = this.#read(request);
       void sent.then(() => giveBack(plain));
       const deflated = this.#shouldDeflate(plain);
       return { data: this.#count(deflated ? await promisify(deflate)(plain, fast) : plain), deflated };
     },
   };
+
+  /** An excerpt is small or takes several round trips, so compression does not delay it. */
+  async #excerpt(request: PieceRequest): Promise<SourceProtocol['piece'][1]> {
+    const plain = await this.#excerpts.of(request, () => this.#read(request));
+    const deflated = isCompressible(plain);
+    return { data: this.#count(deflated ? await promisify(deflate)(plain, fast) : plain), deflated, isExcerpt: true };
+  }
 
   #content(): Scan {
     if (this.#scan === null) throw new Error('a removal has no content');
@@ -89,7 +104,6 @@ export class Sender {
     this.#firstMs ??= performance.now();
     const elapsedMs = performance.now() - this.#firstMs;
     this.#isLinkSlow ||= elapsedMs > measureMs && this.sentBytes / elapsedMs < deflateRate;
-    const probe = plain.subarray(plain.length >> 1, (plain.length >> 1) + 8_192);
-    return this.#isLinkSlow && deflateSync(probe, fast).length < 0.9 * probe.length;
+    return this.#isLinkSlow && isCompressible(plain);
   }
 }
