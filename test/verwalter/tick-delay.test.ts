@@ -32,8 +32,8 @@ function answerTo(effect: Effect, succeeds: boolean): readonly Event[] {
   return [{ kind: 'fetched', request, body: { ...stampOf(version), data: { version } } }];
 }
 
-it('lets an idle node sleep for a second', () => {
-  expect(tickDelayMs(initial, 0)).toBe(1000);
+it('lets an idle node sleep for 5 s', () => {
+  expect(tickDelayMs(initial, 0)).toBe(5000);
 });
 
 it('skips only ticks that would have no effect', () => {

@@ -46,7 +46,7 @@ export function queries({ runner, sources, hostname }: QueriesOptions): Queries 
   let last: { readonly key: string; readonly roles: RolesData | null } | null = null;
   return {
     async renderRoles({ data, hash }, deploymentId, previous) {
-      // Caches the roles for the same schedule and sources, because templates are checked every few seconds.
+      // Caches the roles for the same schedule and sources, because each change of a file asks again.
       const key = `${hash} ${sources()?.hash}`;
       if (last?.key === key) return last.roles;
       const reply = await ask('render_roles', data, { deployment_id: deploymentId, previous_schedule: previous });

@@ -40,8 +40,8 @@ export interface RoundParts {
   readonly sources: SchedulerSources;
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly self: Peers['self'];
-  /** Called after the metrics have arrived. */
-  readonly members: () => readonly Member[];
+  /** As they are after the metrics have arrived. */
+  readonly members: readonly Member[];
   readonly metrics: CollectedMetrics;
   readonly runtime: JsonObject;
   readonly drained: Readonly<Record<string, string>>;
@@ -55,8 +55,7 @@ export interface RoundParts {
 }
 
 export async function performRound(parts: RoundParts): Promise<RoundResult> {
-  const { effect, sources, self, metrics, lastKnown, lastRound } = parts;
-  const members = parts.members();
+  const { effect, sources, self, members, metrics, lastKnown, lastRound } = parts;
   const atMs = Date.now();
   const input = schedulerInput({
     nowMs: atMs,

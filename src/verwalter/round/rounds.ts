@@ -6,6 +6,7 @@ import type { SchedulerRunner } from '../scheduler/runner.ts';
 import type { TimeTravel } from '../time-travel/time-travel.ts';
 import type { VerwalterOptions } from '../verwalter.ts';
 import { type CollectedMetrics, metricsCollector } from './metrics.ts';
+import { isResting, type Rest, restAfter } from './rest.ts';
 import { performRound, type RoundResult, type RoundSummary } from './round.ts';
 
 type StartRound = Extract<Effect, { kind: 'start-round' }>;
@@ -38,6 +39,7 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
   const collectMetrics = metricsCollector(options.metrics, { nowMs: () => performance.now(), wallMs: Date.now });
   let last: ReturnType<Rounds['last']> = null;
   let warnings: readonly string[] = [];
+  let rest: Rest | null = null;
 
   async function collect(parent: JsonObject | null): Promise<CollectedMetrics> {
     try {
@@ -54,13 +56,15 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
     const sources = configuration().sources();
     try {
       if (sources === null) throw new Error(errors.all().get('scheduler_load') ?? 'no scheduler is loaded');
-      const result = await performRound({
+      const metrics = await collect(effect.parents[0]?.data ?? null);
+      const members = options.peers.members();
+      const given = {
         effect,
         sources,
         runner,
         self: options.peers.self,
-        members: () => options.peers.members(),
-        metrics: await collect(effect.parents[0]?.data ?? null),
+        members,
+        metrics,
         runtime: configuration().runtime(),
         drained: options.drained?.() ?? {},
         images: options.images?.(),
@@ -70,7 +74,12 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
         lastRound: last?.summary ?? null,
         strictScheduler: options.strictScheduler ?? false,
         strictSchedule: options.strictSchedule ?? false,
-      });
+      };
+      // A shadow scheduler may depend on the time in any way.
+      if (rest !== null && parts.timeTravel.shadow() === null && isResting(rest, given, Date.now()))
+        return report(effect, rest.result);
+      const result = await performRound(given);
+      rest = restAfter(given, result);
       const { input, durationMs, ok, atMs } = result;
       last = { input, log: result.log, summary: { durationMs, ok, atMs } };
       report(effect, result);

@@ -3,7 +3,7 @@ import type { State } from '../decide/state.ts';
 /** The shortest deadline of the state machine. */
 const busyMs = 100;
 /** Precise enough for deadlines of a minute or more. */
-const idleMs = 1_000;
+const idleMs = 5_000;
 
 /** Time until the state machine needs its next tick. Waking the process costs far more than the tick itself. */
 export function tickDelayMs({ phase, stable }: Pick<State, 'phase' | 'stable'>, nowMs: number): number {

@@ -80,7 +80,7 @@ function place.choose(round, app, program, siblings, ignores_images)
     local zone = round:host(sibling.host).labels.zone or ''
     by_host[sibling.host], by_zone[zone] = (by_host[sibling.host] or 0) + 1, (by_zone[zone] or 0) + 1
   end
-  local is_patient = app.updates[1] and round.now - app.updates[1].since < image_wait_ms
+  local function is_patient() return app.updates[1] and not round:reached(app.updates[1].since + image_wait_ms) end
   local best, best_score, lacks_image
   for _, host in ipairs(round.host_list) do
     reasons[host.name] = place.obstacle(app, program, host)
@@ -88,7 +88,7 @@ function place.choose(round, app, program, siblings, ignores_images)
       local has_image = ignores_images or round:has_image(host, app, program.image)
       if not has_image then reasons[host.name], lacks_image = 'the image has not arrived', true end
       local score = { by_zone[host.labels.zone or ''] or 0, by_host[host.name] or 0, has_image and 0 or 1, -host.free_memory / host.memory }
-      if (has_image or is_patient) and (not best or is_less(score, best_score)) then best, best_score = host, score end
+      if (has_image or is_patient()) and (not best or is_less(score, best_score)) then best, best_score = host, score end
     end
   end
   if not best or reasons[best.name] then return nil, reasons, lacks_image end

@@ -117,7 +117,8 @@ function round:behind(mark, part)
   return names, applied
 end
 
---- Whether this time has come. If not, the agent starts a round at that time.
+--- Whether this time has come. If not, the agent starts a round at that time. A rule that compares times without
+-- asking here may apply ten minutes late, because the included scheduler rests while its input stays the same.
 function round:reached(time)
   if time <= self.now then return true end
   self.state.wake = math.min(self.state.wake or time, time)
