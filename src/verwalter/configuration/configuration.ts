@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import { readSources, type SchedulerSources } from '../scheduler/sources.ts';
 import { type GoodValues, type Metadata, readMetadata } from './metadata.ts';
@@ -42,6 +43,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
   let machine: Metadata = { data: {}, problems: [] };
   const goodRuntime: GoodValues = new Map();
   const goodMachine: GoodValues = new Map();
+  let hasProblems = false;
   let stopped = false;
 
   const loadSources = async (): Promise<void> => {
@@ -77,7 +79,8 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
     machine = readMetadata(join(configDir, 'machine'), goodMachine);
     setError('runtime', problemsOf(read));
     setError('machine', problemsOf(machine));
-    const moved = JSON.stringify(read.data) !== JSON.stringify(runtime.data);
+    hasProblems = read.problems.length + machine.problems.length > 0;
+    const moved = !isDeepStrictEqual(read.data, runtime.data);
     if (!moved) return;
     runtime = read;
     options.onChange('runtime');
@@ -88,12 +91,16 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
   loadMetadata();
   void loadSources();
   const stopWatching = watchFolders(
-    ['scheduler', 'runtime', 'machine', 'templates'].map((part) => join(configDir, part)),
-    () => {
-      if (stopped) return;
-      loadMetadata();
-      void loadSources();
-      options.onFiles();
+    ['scheduler', 'runtime', 'machine', 'templates', 'sandbox'].map((part) => join(configDir, part)),
+    {
+      changed() {
+        if (stopped) return;
+        loadMetadata();
+        void loadSources();
+        options.onFiles();
+      },
+      // An error may be due to the moment, such as a lack of memory or time.
+      isUnsettled: () => triedSources !== sources?.hash || hasProblems,
     },
   );
   return {

@@ -80,7 +80,7 @@ export function readMetadata(root: string, good: GoodValues = new Map()): Metada
         try {
           if (stat.size > maxFileBytes) throw new Error(`larger than ${maxFileBytes} bytes`);
           const text = textOf(path, name, readFileSync(path));
-          // The folder is read every few seconds, and rarely changes.
+          // Most files are the same as at the last reading.
           if (good.get(path)?.text !== text) good.set(path, { text, value: parse(path, name, text) });
         } catch (error) {
           report(path, error);

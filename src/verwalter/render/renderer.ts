@@ -87,6 +87,8 @@ export interface Renderer {
   stop(): Promise<void>;
 }
 
+type RenderStatus = ReturnType<Renderer['status']>;
+
 const mostTrees = 32;
 const keptLogLines = 1000;
 const idAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
@@ -112,7 +114,10 @@ export function startRenderer(options: RendererOptions): Renderer {
   let tree: TemplateTree | null = null;
   /** By folder, because compiling costs far more than reading. */
   const trees = new Map<string, TemplateTree>();
+  /** By template. A round reads each folder once, however many roles share it. */
+  const treesOfRound = new Map<string, TemplateTree>();
   const sandboxes = new Map<string, readonly string[]>();
+  let listed: ({ readonly records: unknown } & Pick<RenderStatus, 'roles' | 'failedRoles'>) | null = null;
   let underWay: Promise<void> = Promise.resolve();
   let retryTimer: NodeJS.Timeout | undefined;
 
@@ -140,13 +145,20 @@ export function startRenderer(options: RendererOptions): Renderer {
     }
   };
 
+  const readTree = (template: string): TemplateTree => {
+    const folder = templateFolder(options.configDir, template);
+    const read = readTemplateTree(folder, trees.get(folder));
+    if (trees.size >= mostTrees && !trees.has(folder)) trees.clear();
+    trees.set(folder, read);
+    treesOfRound.set(template, read);
+    return read;
+  };
+
   const look = (plan: PlannedRole, schedule: Schedule): void => {
     const machine = options.machine(plan.role);
     try {
-      const folder = templateFolder(options.configDir, plan.template);
-      tree = readTemplateTree(folder, trees.get(folder));
-      if (trees.size >= mostTrees && !trees.has(folder)) trees.clear();
-      trees.set(folder, tree);
+      tree = treesOfRound.get(plan.template) ?? readTree(plan.template);
+      listed = null;
       sandboxes.set(plan.role, sandboxesIn(tree, { role: plan.role, node: options.hostname }));
       const content = tree.usesFullSchedule ? `${tree.hash} ${schedule.hash}` : tree.hash;
       dispatch({ kind: 'looked', fingerprint: fingerprintOf(plan, content, machine), error: null });
@@ -159,6 +171,7 @@ export function startRenderer(options: RendererOptions): Renderer {
     switch (effect.kind) {
       case 'begin':
         clearTimeout(retryTimer);
+        treesOfRound.clear();
         sandbox.reread();
         return;
       case 'ask-roles': {
@@ -202,14 +215,17 @@ export function startRenderer(options: RendererOptions): Renderer {
     force: () => dispatch({ kind: 'force' }),
     noteChange: logs.noteChange,
     status() {
-      const { deploymentId, failures, rolesProblem } = state;
-      const roles = rolesOf(state.records.values(), sandboxes);
+      const { deploymentId, failures, rolesProblem, records } = state;
+      if (listed?.records !== records) {
+        const roles = rolesOf(records.values(), sandboxes);
+        listed = { records, roles, failedRoles: roles.flatMap((each) => (each.state === 'rendered' ? [] : each.role)) };
+      }
       return {
         renderedHash: state.rendered?.hash ?? null,
         running: state.round !== null,
         deploymentId,
-        roles,
-        failedRoles: roles.filter((role) => role.state !== 'rendered').map((role) => role.role),
+        roles: listed.roles,
+        failedRoles: listed.failedRoles,
         failures,
         sandboxProblem: sandbox.problem(),
         logProblem: logs.problem(),
