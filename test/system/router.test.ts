@@ -251,7 +251,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     );
   });
 
-  it('omits invalid names, serves the others and pauses between reloads', async () => {
+  it('omits invalid names and serves the others', async () => {
     const longest = `${`${'a'.repeat(63)}.`.repeat(3)}${'a'.repeat(56)}.test`;
     const odd = `/~a@b+c,d=e:f/${'g'.repeat(186)}`;
     const invalid = {
@@ -259,14 +259,12 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
       'path.test': site({ '/a { }': web('bad'), '/$host': web('bad'), '/.well-known/stellwerk/ready': web('bad') }),
       'to.test': { ...site({}), redirect: 'a.test/";' },
     };
-    const startMs = performance.now();
     await host.serve({
       sites: { ...sites, ...invalid, [longest]: site({ [odd]: web('long'), '/c++': { app: 'long', limits } }) },
     });
     expect(await statusOf(`http://${longest}${odd}`)).toBe(200);
     expect(host.router.problems()).toHaveLength(5);
     await host.serve({ sites: { ...sites, _: site({ '/': web('any') }) } });
-    expect(performance.now() - startMs).toBeGreaterThan(reloadPauseMs);
     expect(await statusOf('http://unknown.test/')).toBe(200);
   });
 

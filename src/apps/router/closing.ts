@@ -1,6 +1,7 @@
 // At a reload, nginx closes its idle connections, and a request that is just being sent on one of them fails. So busy
 // clients are first told to close their connections.
-import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HostSettings } from '../model/host-settings.ts';
@@ -11,17 +12,34 @@ const beforeMs = 2_000;
 /** The old workers serve until nginx has read the configuration and started new ones. */
 const afterMs = 1_000;
 
-/** Calls `reload` while each answer ends its connection. A router without requests is reloaded at once. */
-export async function whileClosing(settings: HostSettings, reload: () => Promise<void>): Promise<void> {
+export interface ConnectionCloser {
+  /** Calls `reload` while each answer ends its connection. A router without requests is reloaded at once. */
+  around(reload: () => Promise<void>): Promise<void>;
+  /** It stays active for a moment after `around` has resolved. */
+  isActive(): boolean;
+}
+
+export function connectionCloser(settings: HostSettings): ConnectionCloser {
   const file = routerPath(settings, 'closing');
-  if (!hasRequests(settings) || !create(file)) return reload();
-  try {
-    await sleep(beforeMs);
-    await reload();
+  let isActive = false;
+
+  async function end(): Promise<void> {
     await sleep(afterMs);
-  } finally {
-    rmSync(file, { force: true });
+    // The next look at the program removes the file too, and reports an error.
+    await rm(file, { force: true }).catch(() => {});
+    isActive = false;
   }
+
+  return {
+    async around(reload) {
+      if (!hasRequests(settings) || !create(file)) return reload();
+      isActive = true;
+      await sleep(beforeMs);
+      // A deployment waits for the new configuration, but need not wait for the end of this.
+      await reload().finally(() => void end());
+    },
+    isActive: () => isActive,
+  };
 }
 
 /** A full disk must not prevent the reload. */

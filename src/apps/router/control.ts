@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shortRequest } from '../../http/short-request.ts';
 import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
-import { whileClosing } from './closing.ts';
+import { connectionCloser } from './closing.ts';
 import { routerPath } from './layout.ts';
 import { featureReader, type NginxFeatures } from './nginx.ts';
 import { type UpgradeOptions, type Upgrader, upgrader } from './upgrade.ts';
@@ -21,12 +21,15 @@ export interface NginxControl extends Pick<Upgrader, 'problem'> {
 }
 
 export interface ControlOptions extends UpgradeOptions {
-  /** The least time between two reloads. Each one closes idle connections and leaves old workers behind for a while. */
+  /** The least time between two reloads while long connections keep old workers alive, each with its memory. */
   readonly reloadPauseMs?: number;
 }
 
 /** After a reload, the old workers accept connections for another 100 ms. */
 const overlapMs = 150;
+/** By then, the workers of the last configuration show that they are old. */
+const shortestPauseMs = 500;
+const featuresMs = 5_000;
 
 export function nginxControl(
   settings: HostSettings,
@@ -37,6 +40,9 @@ export function nginxControl(
   const loaded = routerPath(settings, 'loaded.conf');
   const upgrade = upgrader(settings, router.nginx, options);
   const installed = featureReader(router.nginx);
+  const closing = connectionCloser(settings);
+  let rendered: ReturnType<typeof installed> | null = null;
+  let featuresAtMs = 0;
   let reloadedAtMs = Number.NEGATIVE_INFINITY;
   let compared = '';
   /** Loaded, but not yet written to loaded.conf. A full disk must not cause one reload after another. */
@@ -56,9 +62,28 @@ export function nginxControl(
     record();
   }
 
+  /** An nginx that does not run may need a configuration for its new version. */
+  function followFeatures(): void {
+    if (rendered === null || performance.now() < featuresAtMs) return;
+    featuresAtMs = performance.now() + featuresMs;
+    if (rendered !== installed()) options.rerender();
+  }
+
+  function isTooEarly(): boolean {
+    const sinceMs = performance.now() - reloadedAtMs;
+    return sinceMs < reloadPauseMs && (sinceMs < shortestPauseMs || upgrade.hasManyOldWorkers());
+  }
+
   return {
-    features: () => ({ ...installed(), processes: upgrade.processes() }),
-    followProgram: upgrade.follow,
+    features() {
+      rendered = installed();
+      return { ...rendered, processes: upgrade.processes() };
+    },
+    async followProgram() {
+      followFeatures();
+      // Both use the file that makes answers end their connections.
+      if (!closing.isActive()) await upgrade.follow();
+    },
     problem: upgrade.problem,
     async version() {
       const url = `http://127.0.0.1:${router.http}/.well-known/stellwerk/ready`;
@@ -70,11 +95,11 @@ export function nginxControl(
     },
     async reloadIfDue() {
       record();
-      if (upgrade.isChanging() || performance.now() - reloadedAtMs < reloadPauseMs) return;
+      if (upgrade.isChanging() || closing.isActive()) return;
       const stamps = [wanted, loaded].map((path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs).join();
       if (stamps === compared || !existsSync(wanted)) return;
       if (existsSync(loaded) && readFileSync(wanted).equals(readFileSync(loaded))) compared = stamps;
-      else await whileClosing(settings, reload);
+      else if (!isTooEarly()) await closing.around(reload);
     },
     reopenLogs: async () => void (await upgrade.signal('SIGUSR1', 'all')),
   };

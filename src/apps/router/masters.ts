@@ -6,6 +6,12 @@ export function workersOf(pid: number): readonly number[] {
   return procText(`${pid}/task/${pid}/children`).match(/\d+/g)?.map(Number) ?? [];
 }
 
+/** Whether the workers of more than one earlier configuration still finish their connections. */
+export function hasManyOldWorkers(pid: number): boolean {
+  const titles = workersOf(pid).map((worker) => procText(`${worker}/cmdline`));
+  return 2 * titles.filter((title) => title.includes('is shutting down')).length > titles.length;
+}
+
 /** The program and the libraries that the process runs although other files have taken their place. */
 export function replacedFilesOf(pid: number): readonly string[] {
   // `make install` renames the old program, which is therefore not deleted.

@@ -4,6 +4,7 @@ import { groupBy } from '../../base/group-by.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { requestLogOf, routerPath } from './layout.ts';
+import { logChanges } from './log-changes.ts';
 import { LogTail } from './log-tail.ts';
 import { countLines, RequestCounts, type Requests } from './request-counts.ts';
 import type { Location } from './routing.ts';
@@ -11,7 +12,7 @@ import type { Location } from './routing.ts';
 export interface RequestLogs {
   /** Sets the apps and processes whose requests are counted. */
   follow(locations: readonly Pick<Location, 'app' | 'process'>[]): void;
-  /** Reads all logs and renames the full ones. Returns true while nginx has to reopen them. */
+  /** Reads the logs that have changed and renames the full ones. Returns true while nginx has to reopen them. */
   rotate(): boolean;
   /** Deletes the logs of apps that are not followed. */
   removeOthers(): void;
@@ -22,14 +23,30 @@ export interface RequestLogs {
 interface AppLog {
   readonly tail: LogTail;
   readonly byProcess: ReadonlyMap<string, RequestCounts>;
+  /** Null after new lines. */
+  metrics: readonly OwnMetric[] | null;
 }
 
 export const fullLogBytes = 16 * 1024 * 1024;
 
 export function requestLogs(settings: Pick<HostSettings, 'state'>): RequestLogs {
   const apps = new Map<string, AppLog>();
+  const changes = logChanges(routerPath(settings, 'log'));
+  /** The apps whose logs may have lines that are not counted, or may need a rotation. */
+  const due = new Set<string>();
+
+  function dueLogs(): readonly (readonly [string, AppLog])[] {
+    for (const app of changes.take() ?? apps.keys()) due.add(app);
+    return [...due].flatMap((app) => {
+      const log = apps.get(app);
+      if (log === undefined) due.delete(app);
+      return log === undefined ? [] : [[app, log] as const];
+    });
+  }
+
   return {
     follow(locations) {
+      if (locations.length === 0) changes.close();
       const wanted = groupBy(locations, ({ app }) => app);
       for (const [app, { tail }] of apps) {
         if (wanted.has(app)) continue;
@@ -41,17 +58,16 @@ export function requestLogs(settings: Pick<HostSettings, 'state'>): RequestLogs 
         apps.set(app, {
           tail: known?.tail ?? new LogTail(requestLogOf(settings, app)),
           byProcess: new Map(own.map(({ process }) => [process, known?.byProcess.get(process) ?? new RequestCounts()])),
+          metrics: null,
         });
+        if (known === undefined) due.add(app);
       }
     },
     rotate() {
       let mustReopen = false;
-      for (const [app, log] of apps) {
-        const size = read(log);
-        if (size > 0 && size < fullLogBytes) continue;
-        const path = requestLogOf(settings, app);
-        if (size > 0 && existsSync(path)) renameSync(path, `${path}.1`);
-        mustReopen ||= !existsSync(path) && (size > 0 || existsSync(`${path}.1`));
+      for (const [app, log] of dueLogs()) {
+        if (rotate(requestLogOf(settings, app), read(log))) mustReopen = true;
+        else due.delete(app);
       }
       return mustReopen;
     },
@@ -64,12 +80,30 @@ export function requestLogs(settings: Pick<HostSettings, 'state'>): RequestLogs 
       if (log === undefined || !catchUp(log)) return null;
       return log.byProcess.get(process)?.between(fromMs, toMs) ?? null;
     },
-    metrics: () => [...apps].flatMap(([app, log]) => (catchUp(log) ? metricsOf(app, log) : [])),
+    metrics() {
+      const unreadable = apps.size === 0 ? [] : dueLogs().flatMap(([, log]) => (catchUp(log) ? [] : log));
+      const all: OwnMetric[] = [];
+      for (const [app, log] of apps) {
+        log.metrics ??= metricsOf(app, log);
+        if (!unreadable.includes(log)) all.push(...log.metrics);
+      }
+      return all;
+    },
   };
 }
 
-function read({ tail, byProcess }: AppLog): number {
-  return tail.read((text) => countLines(text, byProcess));
+/** Returns whether nginx has to reopen the log. */
+function rotate(path: string, size: number): boolean {
+  if (size > 0 && size < fullLogBytes) return false;
+  if (size > 0 && existsSync(path)) renameSync(path, `${path}.1`);
+  return !existsSync(path) && (size > 0 || existsSync(`${path}.1`));
+}
+
+function read(log: AppLog): number {
+  return log.tail.read((text) => {
+    log.metrics = null;
+    countLines(text, log.byProcess);
+  });
 }
 
 function catchUp(log: AppLog): boolean {

@@ -6,7 +6,7 @@ import { startTimeOf } from '../../lithos/instance/process-identity.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { routerPath, routerSandbox } from './layout.ts';
-import { replacedFilesOf, stampOf, workersOf } from './masters.ts';
+import { hasManyOldWorkers, replacedFilesOf, stampOf, workersOf } from './masters.ts';
 import { nginxProblem } from './nginx.ts';
 import { firstRoster, type Master, processesOf, type Roster, step, upgradeFrom } from './upgrade-step.ts';
 
@@ -23,6 +23,7 @@ export interface Upgrader {
   follow(): Promise<void>;
   /** True while the configuration may be meant for another program than the one that serves. */
   isChanging(): boolean;
+  hasManyOldWorkers(): boolean;
   /** Returns whether the serving master has received the signal. */
   signal(name: NodeJS.Signals, whom: 'serving' | 'all'): Promise<boolean>;
   problem(): string | null;
@@ -98,6 +99,10 @@ export function upgrader(settings: HostSettings, program: string, { treeStatus, 
     processes: () => processesOf(state.roster),
     follow,
     isChanging: () => state.phase === 'settling' || loaded !== null,
+    hasManyOldWorkers() {
+      const pid = servingPid();
+      return pid !== null && hasManyOldWorkers(pid);
+    },
     async signal(name, whom) {
       await findContainers();
       if (whom === 'all') send(name, state.roster.retiring);
