@@ -55,7 +55,7 @@ export interface DaemonOptions {
 
 /** Far longer than any task of the event loop. A leader notices a blocked follower within seconds. */
 const longestStallMs = 60_000;
-const beatIntervalMs = 1_000;
+const beatIntervalMs = 5_000;
 /** Limits how long a hanging disk delays the shutdown. systemd kills the process after 90 s. */
 const longestStopMs = 20_000;
 

@@ -62,9 +62,9 @@ export interface FrontData {
   readonly exports: ExportFacts | null;
 }
 
-/** How often the control loop reports that it is running. */
-const beatMs = 1_000;
-/** Delay of a report after a change, so that several changes share one report. */
+/** How often the control loop reports that it is running. Usually a scan causes a report before that. */
+const beatMs = 2_500;
+/** The shortest time between reports, so that several changes share one. */
 const earlyBeatMs = 100;
 /** Delay before a restart after a failure. It doubles with each failure, up to the maximum. */
 const restarts: Backoff = { firstMs: 100, maxMs: 10_000 };
@@ -161,16 +161,22 @@ export async function startFront(options: FrontOptions): Promise<Front> {
   running = first;
   beat();
   const beats = setInterval(beat, beatMs).unref();
-  let early: NodeJS.Timeout | null = null;
+  let isDue = false;
+  let beatAtMs = 0;
+  const beatEarly = (): void => {
+    isDue = false;
+    if (stopping) return;
+    beatAtMs = performance.now();
+    beats.refresh();
+    beat();
+  };
   const quiet = options.onChange?.((what) => {
     running?.post({ kind: 'changed', what });
-    if (early !== null) return;
-    early = setTimeout(() => {
-      early = null;
-      if (stopping) return;
-      beats.refresh();
-      beat();
-    }, earlyBeatMs).unref();
+    if (isDue) return;
+    isDue = true;
+    // Without a timer, both threads wake up only once for a single change.
+    if (performance.now() - beatAtMs >= earlyBeatMs) setImmediate(beatEarly);
+    else setTimeout(beatEarly, earlyBeatMs).unref();
   });
 
   return {

@@ -11,7 +11,7 @@ export interface HealthBook {
   validity(): () => boolean;
 }
 
-/** The control loop reports once a second. A scan of a large host or a long render may delay it. */
+/** The control loop reports about every 2 s. A scan of a large host or a long render may delay it. */
 const longestSilenceMs = 10_000;
 
 /**

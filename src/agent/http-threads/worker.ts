@@ -69,11 +69,14 @@ const slow = slowest();
 let requests = 0;
 let answered = 0;
 let server: HttpServer | null = null;
+let toldCounts = '';
+let lookTimer: NodeJS.Timeout | undefined;
 
 control.on('message', (message: FromOwner | FromControl) => {
   switch (message.kind) {
     case 'beat':
       health.beat(message.told);
+      look();
       break;
     case 'changed':
       ofControl.changed();
@@ -155,7 +158,7 @@ async function serve(): Promise<void> {
       turn: turns(data.routes.filter(({ told }) => told).map(({ facts }) => facts.path)),
       audit: (entry) => tell({ kind: 'audit', entry }),
     });
-    tellCounts();
+    look();
     tell({ kind: 'listening', port: server.port, url: server.url });
   } catch (error) {
     tell({ kind: 'refused', error: listenFailure(error) });
@@ -163,17 +166,22 @@ async function serve(): Promise<void> {
 }
 
 void serve();
-setInterval(() => {
+
+/** At rest, the beats of the control loop come before the timer, which saves a wake-up of this thread. */
+function look(): void {
   ofControl.expire();
   ofReader?.expire();
-  tellCounts();
-}, 1_000).unref();
+  const isBusy = tellCounts() || requests > 0;
+  clearTimeout(lookTimer);
+  lookTimer = setTimeout(look, isBusy ? 1_000 : 3_000).unref();
+}
 
-function tellCounts(): void {
+/** Returns whether they have changed. */
+function tellCounts(): boolean {
   const [main, read] = [ofControl.counts(), ofReader?.counts()];
   const sum = (name: 'waiting' | 'shared' | 'refused' | 'cancelled'): number => main[name] + (read?.[name] ?? 0);
   if (read?.clients === 0) reader?.rest();
-  tell({
+  const message: ToControl = {
     kind: 'counts',
     counts: {
       ...backendStatus(),
@@ -188,7 +196,11 @@ function tellCounts(): void {
       reader: reader?.counts() ?? { running: false, starts: 0 },
     },
     peerTls: server?.peerTls() ?? null,
-  });
+  };
+  const before = toldCounts;
+  toldCounts = JSON.stringify(message);
+  if (toldCounts !== before) tell(message);
+  return toldCounts !== before;
 }
 
 function listenFailure(error: unknown): ListenFailure {
