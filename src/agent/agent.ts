@@ -59,7 +59,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       part: monitoring,
       records,
       verwalter,
-      treeStatus: node.tree.status,
+      treeStatus: node.tree.recentStatus,
       sync: () => sync.summary,
       apps: apps.facts,
       backups: backups.facts,

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AppHost } from '../../apps/host/app-host.ts';
 import { FactExchange } from '../../apps/host/exchange.ts';
 import type { AppFacts, HostFacts } from '../../apps/host/facts.ts';
+import { imageFacts } from '../../apps/host/images.ts';
 import { keepFileWriter } from '../../apps/host/keep-files.ts';
 import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
 import { PeerPaths } from '../../apps/host/paths/peer-paths.ts';
@@ -13,6 +14,7 @@ import { startRouter } from '../../apps/router/start.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
 import type { Keeper, KeeperList } from '../../apps/volumes/keeper/api.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
+import { onNews } from '../../base/on-news.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
@@ -46,7 +48,7 @@ export interface Apps {
   settings(): HostSettings | null;
   /** Its calls reject with the code `absent` on a host without one. */
   readonly keeper: Keeper;
-  /** The keeper's last answer to `list`, about 2 s old at most. Null: it does not answer. */
+  /** The keeper's last answer to `list`, about 2 s old at most if there are volumes. Null: it does not answer. */
   kept(): KeeperList | null;
   /** `input.hosts` of the scheduler. */
   hosts(): JsonObject;
@@ -85,6 +87,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     verwalter,
     router,
     tree: tree.client,
+    isTreeWatched: tree.isWatched,
     sync: () => sync.summary,
     writeKeepLists: keepFileWriter(() => hasDamagedSchedule(options.storageDir)),
     onChange: () => loop.wake(),
@@ -135,15 +138,19 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     if (scheduler === 'included') giveWay();
     return pass?.pauseMs ?? idleMs;
   }, warn);
+  const stopped = new AbortController();
+  tree.watch(() => settings() && loop.wake(), stopped.signal);
+  const wakeOnNews = onNews(() => groundsOfPass(verwalter, peers, sync), loop.wake);
   loop.wake();
   const changes = new AppChanges(state);
   stops.push(
     () => router.stop(),
     () => host.stop(),
+    () => exchange.stop(),
     loop.stop,
     pathTests.stop,
-    verwalter.onChange(loop.wake),
-    peers.onChange(loop.wake),
+    () => stopped.abort(),
+    ...[verwalter, peers, sync].map((source) => source.onChange(wakeOnNews)),
     hurryRounds(verwalter, sync),
     verwalter.onChange(() => queueMicrotask(() => changes.check())),
     // A host may have been drained.
@@ -184,6 +191,22 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       held: state(),
     }),
   };
+}
+
+/** What a pass reads from the other parts. They also report each round and each of its stamps as a change. */
+function groundsOfPass(verwalter: Verwalter, peers: Cluster, sync: Sync): unknown {
+  const { renderedHash, roles, scheduleStatus, phase } = verwalter.status();
+  const members = peers.members().map(({ id, hostname, addr, liveness }) => [id, hostname, addr, liveness]);
+  const scheduling = [
+    verwalter.schedule()?.hash,
+    renderedHash,
+    roles,
+    scheduleStatus,
+    phase,
+    verwalter.schedulerKind(),
+  ];
+  const leadership = { ...peers.leadership(), schedule: null };
+  return [scheduling, verwalter.metadata().machine, leadership, members, imageFacts(sync.summary)];
 }
 
 /** machine/capacity.yaml can correct the size of a host that also runs other things. */

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { formatProblem } from '../../config/problem.ts';
 import { switchConfig } from '../../lithos/commands/switch.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
@@ -14,6 +15,12 @@ export type HostTree = Pick<TreeClient, 'status' | 'restart' | 'exec'>;
 export interface TreeAccess extends HostTree {
   /** Never returns an earlier status. Throws if the master config cannot be used. */
   client(): TreeClient;
+  /** Like `status`, but returns an answer of the last seconds if the tree has announced no change since. */
+  recentStatus(): Promise<TreeStatus>;
+  /** Calls `changed` after changes of containers, until `signal` ends it. There may be only one such watch. */
+  watch(changed: () => void, signal: AbortSignal): void;
+  /** False while the tree does not run, or is too old to announce changes. */
+  isWatched(): boolean;
 }
 
 /** lithos is not set up on this host. */
@@ -24,6 +31,9 @@ const answerTimeoutMs = 700;
 const patientTimeoutMs = 5_000;
 /** How long the last answer of a busy tree remains valid. */
 const recentMs = 10_000;
+/** Exceeds the pause between the requests of a host with apps at rest. */
+const unchangedMs = 5_000;
+const watchAgainMs = 5_000;
 
 /**
  * Asks the tree of this host. The master config is read until it can be used, so that an agent may start before lithos
@@ -31,7 +41,7 @@ const recentMs = 10_000;
  */
 export function treeOf(masterFile: string): TreeAccess {
   let path: string | null = null;
-  let last: { readonly status: TreeStatus; readonly atMs: number } | null = null;
+  let last: { readonly status: TreeStatus; readonly atMs: number; readonly changes: number } | null = null;
   const socket = (): string => {
     if (path === null) {
       if (!existsSync(masterFile)) throw new NoMaster(`${masterFile} does not exist`);
@@ -41,20 +51,53 @@ export function treeOf(masterFile: string): TreeAccess {
     }
     return path;
   };
-  const connected = (): TreeClient => treeClient(socket(), answerTimeoutMs);
-  const client = (): TreeClient => treeClient(socket(), patientTimeoutMs);
+  let isWatched = false;
+  let changes = 0;
+
+  async function ask(timeoutMs: number): Promise<TreeStatus> {
+    const asked = changes;
+    const status = await treeClient(socket(), timeoutMs).status();
+    last = { status, atMs: performance.now(), changes: asked };
+    return status;
+  }
+
+  async function status(): Promise<TreeStatus> {
+    try {
+      return await ask(answerTimeoutMs);
+    } catch (error) {
+      if (error instanceof TreeBusy && last !== null && performance.now() - last.atMs < recentMs) return last.status;
+      throw error;
+    }
+  }
+
+  async function watch(changed: () => void, signal: AbortSignal): Promise<void> {
+    const announce = (isConnected: boolean): void => {
+      isWatched = isConnected;
+      changes += 1;
+      changed();
+    };
+    while (!signal.aborted) {
+      try {
+        await client().watch(() => announce(true), signal);
+      } catch {
+        // `status` reports why the master config cannot be used.
+      }
+      if (isWatched) announce(false);
+      await sleep(watchAgainMs, undefined, { ref: false });
+    }
+  }
+
+  const client = (): TreeClient => ({ ...treeClient(socket(), patientTimeoutMs), status: () => ask(patientTimeoutMs) });
   return {
     client,
-    async status() {
-      try {
-        const status = await connected().status();
-        last = { status, atMs: performance.now() };
-        return status;
-      } catch (error) {
-        if (error instanceof TreeBusy && last !== null && performance.now() - last.atMs < recentMs) return last.status;
-        throw error;
-      }
+    status,
+    async recentStatus() {
+      return isWatched && last?.changes === changes && performance.now() - last.atMs < unchangedMs
+        ? last.status
+        : status();
     },
+    watch: (changed, signal) => void watch(changed, signal),
+    isWatched: () => isWatched,
     restart: async (name, by) => client().restart(name, by),
     exec: async (name, by) => client().exec(name, by),
   };

@@ -29,6 +29,8 @@ export interface AppHostOptions {
   readonly verwalter: Pick<Verwalter, 'schedule' | 'status'>;
   /** Throws if lithos is not set up. */
   readonly tree: () => TreeClient;
+  /** Whether a change of a container causes a pass. */
+  readonly isTreeWatched: () => boolean;
   readonly router: Pick<Router, 'requests' | 'isServing'>;
   readonly sync: () => SyncView;
   readonly writeKeepLists: KeepFileWriter;
@@ -41,6 +43,8 @@ const beforeMs = 300_000;
 const gapMs = 2_000;
 /** Pauses between passes. The tree assumes that there is no agent after 6 s. */
 const pauses = { changing: 50, busy: 250, running: 1_000, idle: 4_000 } as const;
+/** After this time without a new schedule, events are enough to start the passes that matter. */
+const settleMs = 10_000;
 const changeMs = 5_000;
 
 /** Applies the apps' part of the schedule to this host, apart from rendering, and observes the result. */
@@ -225,7 +229,16 @@ export class AppHost {
     const isMoving = appsOf(state).some(({ identities = {} }) =>
       Object.values(identities).some(({ claim, moving }) => claim === 'promote' || (moving && moving.phase !== 'copy')),
     );
-    if (!isChanging && !isMoving && applied.routes >= state.serial) return pauses.running;
-    return nowMs - this.#schedule.sinceMs < changeMs ? pauses.changing : pauses.busy;
+    if (isChanging || isMoving || applied.routes < state.serial)
+      return nowMs - this.#schedule.sinceMs < changeMs ? pauses.changing : pauses.busy;
+    return !isSwitching && this.#isAtRest(state, instances ?? {}, nowMs) ? pauses.idle : pauses.running;
+  }
+
+  #isAtRest(state: AppsState, instances: NonNullable<AppFacts['instances']>, nowMs: number): boolean {
+    if (!this.#options.isTreeWatched() || this.#dead.size + this.problems.length > 0) return false;
+    const isUpdating = appsOf(state).some(({ updates: [update] }) => update?.outcome === 'running');
+    // A late pass would let the tree open the door of a failing instance.
+    const isFailing = Object.values(instances).some(({ failing }) => failing);
+    return !isUpdating && !isFailing && nowMs - this.#schedule.sinceMs >= settleMs;
   }
 }

@@ -68,6 +68,10 @@ export class FactExchange {
     void this.#send();
   }
 
+  stop(): void {
+    this.#own = null;
+  }
+
   #take(id: string, epoch: number, text: string): void {
     const before = this.#received.get(id);
     if (before?.epoch === epoch && before.text === text) return;
@@ -83,6 +87,7 @@ export class FactExchange {
     const leadership = peers.leadership();
     const { epoch } = leadership;
     const facts = this.#own;
+    if (facts === null) return;
     const text = JSON.stringify(facts);
     if (leadership.role === 'leader') this.#take(peers.self.id, epoch, text);
     if (leadership.role !== 'follower' || this.#isSending) return;
@@ -98,6 +103,8 @@ export class FactExchange {
     );
     this.#isSending = false;
     this.#sent = { key, untilMs: performance.now() + pauseMs };
+    // A host at rest does not publish often enough to repeat a failed request.
+    if (pauseMs === retryMs) setTimeout(() => void this.#send(), retryMs + 1).unref();
     if (this.#own !== facts) await this.#send();
   }
 }

@@ -1,6 +1,6 @@
 // Passes the schedule's wishes on to the keeper, and tells the scheduler what the keeper has.
 import { errorText } from '../../base/error-text.ts';
-import { type AppsState, storageOf } from '../model/state.ts';
+import { type AppsState, appsOf, storageOf } from '../model/state.ts';
 import { cleanupOf, dueOrders, replicasOf } from '../volumes/copies/plan.ts';
 import type { CopyProgress, Sender } from '../volumes/copies/sender.ts';
 import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from '../volumes/keeper/api.ts';
@@ -23,7 +23,7 @@ export type CopyNotes = Readonly<
   Record<string, { readonly sent: Readonly<Record<string, CopyProgress>>; readonly upTo: number | null }>
 >;
 
-const pauses = { waiting: 200, usual: 2_000, absent: 5_000 } as const;
+const pauses = { waiting: 200, usual: 2_000, absent: 5_000, unused: 10_000 } as const;
 
 /** It has its own loop, because the keeper may take long and must not delay the checks of instances. */
 export class HostStorage {
@@ -63,6 +63,8 @@ export class HostStorage {
     }
     this.problems = [...problems, ...[...this.#refused].map(([volume, { text }]) => `the volume ${volume}: ${text}`)];
     if (list === null) return pauses.absent;
+    const hasVolumes = appsOf(state()).some(({ volumes }) => Object.keys(volumes).length > 0);
+    if (!hasVolumes && Object.keys(list.volumes).length === 0) return pauses.unused;
     const isWaiting = promotions > this.#refused.size || orders.some(({ move }) => move?.phase === 'stop');
     return isWaiting ? pauses.waiting : pauses.usual;
   }
