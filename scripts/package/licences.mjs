@@ -16,7 +16,8 @@ export function bundledPackages() {
   for (const file of readdirSync(dist)) {
     // A bundle lists its sources in its source map, and in comments unless it is minified.
     if (!/\.(js|cjs|map)$/.test(file) || existsSync(join(dist, `${file}.map`))) continue;
-    const text = readFileSync(join(dist, file), 'utf8');
+    // The limit of the line length can break a string.
+    const text = readFileSync(join(dist, file), 'utf8').replaceAll('\\\n', '');
     for (const [, path] of text.matchAll(/(?:^\/\/ |"[./]*)node_modules\/([^"\n]+)/gm)) found.add(packageOf(path));
   }
   return found;
