@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { hashJson } from '../../src/base/canonical-json.ts';
+import { startLeading } from '../../src/verwalter/decide/lead.ts';
 import { type Effect, type Event, initialState } from '../../src/verwalter/decide/state.ts';
 import { step } from '../../src/verwalter/decide/step.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';
@@ -34,6 +35,11 @@ function answerTo(effect: Effect, succeeds: boolean): readonly Event[] {
 
 it('lets an idle node sleep for 5 s', () => {
   expect(tickDelayMs(initial, 0)).toBe(5000);
+});
+
+it('wakes a leader when its next round is due', () => {
+  const leading = startLeading(initial, 1, [], { nowMs: 1015, wallMs: 0, random: () => 0 });
+  expect(tickDelayMs(leading, 1000)).toBe(15);
 });
 
 it('skips only ticks that would have no effect', () => {

@@ -1,4 +1,4 @@
-import { appsStateOf } from '../../apps/model/state.ts';
+import { type AppState, appsOf, appsStateOf } from '../../apps/model/state.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { Member } from '../../verwalter/ports.ts';
@@ -9,6 +9,7 @@ const longestTimerMs = 3_600_000;
 /** Starts a round as soon as an update of an app can proceed. Returns a function that stops this. */
 export function hurryRounds(verwalter: Verwalter, sync: Pick<Sync, 'onChange' | 'summary'>): () => void {
   let images = sync.summary.ready;
+  let imagesOfRound = images;
   let actionId = 0;
   let lastWake: number | undefined;
   let timer: NodeJS.Timeout | undefined;
@@ -18,8 +19,10 @@ export function hurryRounds(verwalter: Verwalter, sync: Pick<Sync, 'onChange' | 
     if (state === null || verwalter.status().phase !== 'leading') return;
     const newestId = verwalter.pendingActions().at(-1)?.id ?? actionId;
     const hasNewImages = images !== sync.summary.ready;
-    const isDue = hasNewImages || newestId !== actionId;
     images = sync.summary.ready;
+    // Rounds for the images of an upload would only delay that for its action.
+    const isDue = newestId !== actionId || (images !== imagesOfRound && appsOf(state).some(mayAwaitImage));
+    if (isDue) imagesOfRound = images;
     actionId = newestId;
     // The watcher of the folder would notice a new release only after the action that names it.
     if (hasNewImages) verwalter.rereadMetadata();
@@ -38,6 +41,13 @@ export function hurryRounds(verwalter: Verwalter, sync: Pick<Sync, 'onChange' | 
     clearTimeout(timer);
     for (const end of subscriptions) end();
   };
+}
+
+function mayAwaitImage({ updates, processes, jobs }: AppState): boolean {
+  const isUnplaced = [...Object.values(processes), ...Object.values(jobs)].some(
+    ({ unplaced }) => unplaced !== undefined,
+  );
+  return isUnplaced || updates[0]?.outcome === 'running';
 }
 
 /**

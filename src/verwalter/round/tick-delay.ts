@@ -17,7 +17,7 @@ export function tickDelayMs({ phase, stable }: Pick<State, 'phase' | 'stable'>, 
     case 'leading': {
       const isFetching = phase.fetches.length > 0 || Object.values(phase.resting).some((untilMs) => untilMs > nowMs);
       if (isFetching) return busyMs;
-      return phase.running === null ? Math.min(idleMs, Math.max(busyMs, phase.dueMs - nowMs)) : idleMs;
+      return phase.running === null ? Math.min(idleMs, Math.max(1, phase.dueMs - nowMs)) : idleMs;
     }
     default:
       return phase satisfies never;
