@@ -1,7 +1,9 @@
-import { cpSync, existsSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { appSandboxText } from '../../src/apps/model/app-sandbox.ts';
+import { currentUse, ParsedConfigs } from '../../src/lithos/clean/current-use.ts';
+import { imageDirsOf } from '../../src/lithos/clean/image-dirs.ts';
 import { checkAll } from '../../src/lithos/config/check.ts';
 import { loadConfigs } from '../../src/lithos/config/load-desired.ts';
 import type { Share } from '../../src/sync/placer/config.ts';
@@ -105,5 +107,22 @@ describe('a sandbox pattern', () => {
     const { kept } = readUsage(share, host.master().path, 0);
     expect(kept.problems).toEqual([]);
     expect([kept.reason('/apps/a/app'), kept.reason('/apps/a/old')]).toEqual(['app@a: process web', null]);
+  });
+
+  it('resolves each path once and parses only changed configs to find the images in use', () => {
+    const names = Array.from({ length: 20 }, (_, index) => `a${index}`);
+    for (const name of names) app(name);
+    const parsed = new ParsedConfigs();
+    const first = currentUse(host.master(), parsed);
+    const resolve = vi.spyOn(realpathSync, 'native');
+    imageDirsOf(first.sandboxes, first.running, first.others);
+    const paths = resolve.mock.calls.map(([path]) => path);
+    resolve.mockRestore();
+    expect(paths.filter((path) => path === host.master().processesDir)).toHaveLength(1);
+
+    host.write('processes/app@a7.yaml', processText.replace('image: app', 'image: new'));
+    const { sandboxes } = currentUse(host.master(), parsed);
+    const changed = sandboxes.filter(({ images }, at) => images !== first.sandboxes[at]?.images);
+    expect(changed.map(({ sandbox, images }) => [sandbox.name, ...images.keys()])).toEqual([['app@a7', 'new']]);
   });
 });

@@ -377,6 +377,22 @@ describe('cleaning', () => {
     expect(visible(node.directory)).toEqual(['a', 'b']);
   });
 
+  it('reads the configs of lithos for an upload only if it would remove an image', async () => {
+    const node = new LocalPlacer();
+    node.configure(`auto-clean: true\nkeep-min-directories: 0\nkeep-recent: 0s\nkeep-list-file: ${node.dir}/keep`);
+    node.write('keep', 'a\n');
+    await node.push(node.tree({ a: 1 }), '/s/a');
+    node.write('master.yaml', 'unknown-key: 1');
+    const quickly = async () => {
+      await node.restart();
+      return node.call('survey', { tickets: [], grants: [], isQuick: true });
+    };
+    expect(await quickly()).toMatchObject({ shares: [{ problems: [], images: [{ state: 'ready' }] }], againMs: 3_000 });
+    node.write('keep', '');
+    expect((await quickly()).shares[0]?.problems).toEqual([expect.stringMatching(/^no image is removed: .*master/)]);
+    expect(visible(node.directory)).toEqual(['a']);
+  });
+
   it('fetches a deleted image again only if it is named, and delays a removal while it is', async () => {
     const node = new LocalPlacer();
     node.configure(`keep-list-file: ${node.dir}/keep`);

@@ -1,12 +1,19 @@
 import { dirname, join, resolve } from 'node:path';
-import type { RefusedConfig } from '../../config/load.ts';
+import { type RefusedConfig, readRegularFile } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { sandboxNames } from '../config/load-desired.ts';
 import type { MasterConfig } from '../config/master-config.ts';
+import { definingFile } from '../config/pattern.ts';
 import { loadProcesses } from '../config/process.ts';
 import { loadSandbox, type SandboxConfig } from '../config/sandbox.ts';
 import type { SandboxUse } from './image-dirs.ts';
-import { type CleanSandbox, imagesOfProcesses, type RunningImages, runningImages } from './used-images.ts';
+import {
+  type CleanSandbox,
+  imagesOfProcesses,
+  type RunningImages,
+  runningImages,
+  type UsedImages,
+} from './used-images.ts';
 
 /** The images and folders that the host uses now, ignoring history. */
 export interface CurrentUse {
@@ -18,8 +25,37 @@ export interface CurrentUse {
   readonly problems: readonly string[];
 }
 
+/** The results of the last call of `currentUse`, with the texts from which they follow. Parsing is most of its cost. */
+export class ParsedConfigs {
+  #last = new Map<string, { readonly text: string; readonly value: unknown }>();
+  #former = this.#last;
+
+  /** Forgets what has not been used since the last call. */
+  begin(): void {
+    [this.#former, this.#last] = [this.#last, new Map()];
+  }
+
+  /** `load` must depend only on the key and the file. Refusals are not kept. */
+  of<T extends object>(key: string, file: string, load: () => T | RefusedConfig): T | RefusedConfig {
+    const text = textOf(file);
+    const known = this.#former.get(key);
+    const isKnown = known !== undefined && known.text === text;
+    const value = isKnown ? (known.value as T) : load();
+    // The file may have changed while it was loaded.
+    if (text !== null && !('unreadable' in value) && (isKnown || textOf(file) === text))
+      this.#last.set(key, { text, value });
+    return value;
+  }
+}
+
+function textOf(file: string): string | null {
+  const bytes = readRegularFile(file);
+  return typeof bytes === 'string' ? null : Buffer.from(bytes).toString('latin1');
+}
+
 /** Reads sandboxes, processes and the state dir. Never throws. */
-export function currentUse(master: MasterConfig): CurrentUse {
+export function currentUse(master: MasterConfig, parsed = new ParsedConfigs()): CurrentUse {
+  parsed.begin();
   const others = new Map([
     [dirname(master.path), 'the master config'],
     [master.sandboxesDir, 'sandboxes-dir'],
@@ -40,12 +76,15 @@ export function currentUse(master: MasterConfig): CurrentUse {
   }
   const problems = found.problems.map(formatProblem);
   for (const name of found.names) {
-    const loaded = loadSandbox(join(master.sandboxesDir, `${name}.yaml`));
-    if (loaded.kind === 'refused') {
-      problems.push(...texts(loaded));
+    const own = join(master.sandboxesDir, `${name}.yaml`);
+    const value = parsed.of(own, definingFile(own), () => {
+      const loaded = loadSandbox(own);
+      return loaded.kind === 'refused' ? loaded : loaded.value;
+    });
+    if ('unreadable' in value) {
+      problems.push(...texts(value));
       continue;
     }
-    const { value } = loaded;
     const sandbox = cleanSandbox(master, name, value);
     const file = resolve(master.processesDir, value.configFile ?? `${name}.yaml`);
     others.set(file, `the process config of ${name}`);
@@ -53,12 +92,14 @@ export function currentUse(master: MasterConfig): CurrentUse {
     for (const folder of [...value.readonlyPaths.values(), ...value.writablePaths.values()]) {
       others.set(folder, `a volume of ${name}`);
     }
-    const processes = loadProcesses(file);
-    const use =
-      processes.kind === 'refused' || processes.refused.length > 0
-        ? { images: new Map<string, string>(), problems: texts(processes) }
+    const use = parsed.of(`${sandbox.imageDirLevels} ${file}`, file, (): UsedImages | RefusedConfig => {
+      const processes = loadProcesses(file);
+      if (processes.kind === 'refused') return processes;
+      return processes.refused.length > 0
+        ? { images: new Map(), problems: texts(processes) }
         : imagesOfProcesses(processes, sandbox.imageDirLevels);
-    sandboxes.push({ sandbox, ...use });
+    });
+    sandboxes.push({ sandbox, ...('unreadable' in use ? { images: new Map(), problems: texts(use) } : use) });
   }
   return { sandboxes, running, others, problems };
 }

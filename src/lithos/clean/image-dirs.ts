@@ -38,6 +38,10 @@ export function imageDirsOf(
     groups.set(dir, [...(groups.get(dir) ?? []), use]);
   }
   const known = new Set(uses.map(({ sandbox }) => sandbox.name));
+  // Each app has an image-dir, so resolving these for each of them would take quadratic time.
+  const roots = running.flatMap(({ name, roots }) => roots.map((root) => [root, `container ${name}`] as const));
+  const common = withRealPaths([...roots, ...others]);
+  const commonPaths = [...common.paths];
   return [...groups].map(([dir, group]) => {
     const names = group.map(({ sandbox }) => sandbox.name);
     // A container whose sandbox is no longer configured may have used any image-dir.
@@ -50,8 +54,9 @@ export function imageDirsOf(
     for (const { name, sandbox, image } of running) {
       if (image !== null && concerns(sandbox)) images.set(join(dir, image), `container ${name}`);
     }
-    const roots = running.flatMap(({ name, roots }) => roots.map((root) => [root, `container ${name}`] as const));
-    const real = withRealPaths([...images, ...roots, ...others]);
+    const real = withRealPaths([...images]);
+    const isInside = ([path]: readonly [string, string]): boolean =>
+      path.startsWith(dir) && isBelow(path, dir) && path !== dir;
     const ownUnresolved = unresolved.get(dir);
     return {
       dir,
@@ -59,7 +64,7 @@ export function imageDirsOf(
       autoClean: group.every(({ sandbox }) => sandbox.autoClean),
       sandboxes: names,
       images,
-      kept: new Map([...real.paths].filter(([path]) => isBelow(path, dir) && path !== dir)),
+      kept: new Map([...[...real.paths].filter(isInside), ...commonPaths.filter(isInside)]),
       problems: [
         ...(ownUnresolved === undefined ? [] : [ownUnresolved]),
         ...(dir === '/' ? ['the root folder cannot be an image-dir'] : []),
@@ -68,6 +73,7 @@ export function imageDirsOf(
         ...group.flatMap(({ sandbox, problems: own }) => own.map((problem) => `sandbox ${sandbox.name}: ${problem}`)),
         ...problems.filter(({ sandbox }) => concerns(sandbox)).map(({ message }) => message),
         ...real.problems,
+        ...common.problems,
       ],
     };
   });
@@ -111,7 +117,7 @@ function withRealPaths(paths: readonly (readonly [string, string])[]): {
 /** Both fields are null if the path does not exist. */
 function realPath(path: string): { readonly path: string | null; readonly problem: string | null } {
   try {
-    return { path: realpathSync(path), problem: null };
+    return { path: realpathSync.native(path), problem: null };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') return { path: null, problem: null };

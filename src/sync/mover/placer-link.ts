@@ -32,7 +32,8 @@ export class PlacerLink implements Caller<PlacerProtocol> {
         { mostBytes: mostLocalBytes, idleMs },
       );
       // A new placer knows no image before its first survey. If this fails, the request below fails too.
-      if (method !== 'survey') this.#channel.call('survey', { tickets: [], grants: this.grants }).catch(() => {});
+      if (method !== 'survey')
+        this.#channel.call('survey', { tickets: [], grants: this.grants, isQuick: true }).catch(() => {});
     }
     return this.#channel.call(method, request);
   }

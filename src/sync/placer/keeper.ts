@@ -13,7 +13,7 @@ import type { PathRecord } from './ledger.ts';
 import { wantedImages } from './retention.ts';
 import { type Authority, signerText } from './rules.ts';
 import { oldTreeMs, Store } from './store.ts';
-import { readUsage, type Usage } from './usage.ts';
+import { listedUsage, readUsage, type Usage } from './usage.ts';
 
 /** A node that has refused a tree serves it for a while, because other nodes may accept it. */
 const refusedTreeMs = 600_000;
@@ -22,8 +22,10 @@ const cleanEveryMs = 600_000;
 const saveAgainMs = 5_000;
 
 const recentMs = 10_000;
+/** A survey that has read only the keep list is repeated in full, after the update that follows an upload. */
+const completeAfterMs = 3_000;
 
-/** Reading all configs of lithos is slow. An upload may use a recent result, but a removal never does. */
+/** Reading all configs of lithos is slow. An upload may use a recent result or the keep list, but a removal never does. */
 export type UsageAge = 'current' | 'recent';
 
 export interface Judged extends Decision {
@@ -122,8 +124,13 @@ export class Keeper {
 
   /** Sets `judged`. */
   #judgeAgain(age: UsageAge): Usage {
-    const former = this.#applied;
-    if (age === 'recent' && former !== null && this.nowMs() - former.readMs < recentMs) {
+    const { share } = this.authority;
+    const isFresh = this.#applied !== null && this.nowMs() - this.#applied.readMs < recentMs;
+    const listed = () => ({ usage: listedUsage(share, this.#settings.lithosMaster), readMs: Number.NEGATIVE_INFINITY });
+    // The user waits for a new placer, which would have to parse the configs of all apps.
+    const former = age === 'current' ? null : isFresh ? this.#applied : share.keepListFile === null ? null : listed();
+    if (former !== null) {
+      this.#applied = former;
       this.judged = this.#judge(former.usage);
       if (![...this.judged.values()].some((each) => each.discard !== null || lingers(each))) return former.usage;
     }
@@ -151,10 +158,11 @@ export class Keeper {
     const all = [...this.judged.values()];
     const incoming = all.filter((each) => each.state === 'wanted' || this.servesRefused(each));
     const images = incoming.map(({ ticket }) => ticket);
-    store.keepOnly(images);
+    if (!usage.isPartial) store.keepOnly(images);
     void store.old.sweep(this.nowMs());
     const waits = !store.old.isEmpty || all.some((each) => lingers(each) || this.servesRefused(each));
     this.againMs = waits ? oldTreeMs : share.autoClean ? cleanEveryMs : null;
+    if (usage.isPartial) this.againMs = completeAfterMs;
     try {
       store.ledger.save();
     } catch (error) {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
 import { isBelow } from '../../config/paths.ts';
 import { formatProblem } from '../../config/problem.ts';
-import { currentUse } from '../../lithos/clean/current-use.ts';
+import { currentUse, ParsedConfigs } from '../../lithos/clean/current-use.ts';
 import { imageDirsOf, reasonToKeep } from '../../lithos/clean/image-dirs.ts';
 import { parseUsedImages, pastImages } from '../../lithos/clean/used-images.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
@@ -23,11 +23,26 @@ export interface Usage {
   /** Also everything else that `lithos clean` keeps, such as earlier versions for a rollback. */
   readonly kept: Use;
   readonly watch: readonly string[];
+  /** It lacks what lithos uses, so nothing may be removed. */
+  readonly isPartial?: true;
 }
 
 /** The defaults of `lithos clean`. */
 const history = { historyDays: null, versionsMin: 0, versionsMax: 1000 };
 const unused: Use = { reason: () => null, problems: [] };
+/** All shares read the same configs. */
+const parsed = new ParsedConfigs();
+
+/** Only what the keep list names, which is quick to read. */
+export function listedUsage(share: Share, lithosMaster: string): Usage {
+  const listed = keepList(share);
+  return {
+    current: listed,
+    kept: listed,
+    isPartial: true,
+    watch: [lithosMaster, ...(share.keepListFile === null ? [] : [share.keepListFile])],
+  };
+}
 
 export function readUsage(share: Share, lithosMaster: string, nowMs: number): Usage {
   const lithos = lithosUsage(share, lithosMaster, nowMs);
@@ -62,7 +77,7 @@ function lithosUsage(share: Share, masterFile: string, nowMs: number): Usage {
   }
   const { master } = loaded;
   const real = realpathSync(share.directory);
-  const { sandboxes, running, others, problems } = currentUse(master);
+  const { sandboxes, running, others, problems } = currentUse(master, parsed);
   const dirs = imageDirsOf(sandboxes, running, others);
   const now = dirs.find(({ dir }) => dir === real);
   const folderOf = (path: string): string => join(real, ...namesOf(path));
@@ -77,10 +92,18 @@ function lithosUsage(share: Share, masterFile: string, nowMs: number): Usage {
       ...roots.filter(([root]) => isBelow(root, real)),
       ...below.flatMap((each) => [...each.kept]),
     ]);
-    const reason = (path: string): string | null =>
-      reasonToKeep({ kept }, folderOf(path)) ??
-      below.find(({ dir }) => isBelow(folderOf(path), dir))?.problems[0] ??
-      null;
+    const troubled = below.filter((each) => each.problems.length > 0);
+    const reasons = new Map<string, string | null>();
+    const reason = (path: string): string | null => {
+      if (!reasons.has(path)) {
+        const folder = folderOf(path);
+        reasons.set(
+          path,
+          reasonToKeep({ kept }, folder) ?? troubled.find(({ dir }) => isBelow(folder, dir))?.problems[0] ?? null,
+        );
+      }
+      return reasons.get(path) ?? null;
+    };
     return {
       current: { reason, problems },
       kept: unused,

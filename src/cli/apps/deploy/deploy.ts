@@ -29,6 +29,9 @@ export interface DeployOptions extends ReleaseOptions, ComposeOptions {
   readonly verbose: boolean;
 }
 
+/** The nodes start their placers while the command builds and plans. An idle placer ends after twice this time. */
+const awakeMs = 5_000;
+
 export function deploy(named: string | undefined, options: DeployOptions): Promise<void> {
   return onRelease('deploy', options, async (connect) => {
     if (options.release !== undefined) {
@@ -82,8 +85,8 @@ async function deployProject(
   const isPlan = options.plan;
   const { app, cluster, report } = session;
   const connectedMs = performance.now();
-  // Makes the nodes start their placers during the build.
-  if (!isPlan) cluster.get('/v1/sync/ticket').catch(() => {});
+  const wakePlacers = (): void => void (isPlan || cluster.get('/v1/sync/ticket').catch(() => {}));
+  wakePlacers();
   const asked = Promise.all([secretsOf(session), hostsForBuild(session)]);
   asked.catch(() => {});
   // A missing key or secret is reported before a long build.
@@ -117,8 +120,9 @@ async function deployProject(
   };
   const packed = packRelease(release);
   const builtMs = performance.now();
+  if (builtMs - connectedMs > awakeMs) wakePlacers();
 
-  const view = await appView(cluster, app);
+  const view = await appView(cluster, app, '');
   const serving = view?.releases.find(({ number }) => number === view.release);
   // The old release only improves estimates and texts.
   const old = serving && (await storedRelease(session, serving.number).catch(() => undefined));
@@ -137,7 +141,12 @@ async function deployProject(
     });
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running' && !plan.takes)
-    return deployUnchanged(session, sign, { release, packed, images: built.images }, view);
+    return deployUnchanged(
+      session,
+      sign,
+      { release, packed, images: built.images },
+      (await appView(cluster, app)) ?? view,
+    );
 
   await confirmWarnings(plan, options, doubts.length > 0);
   const number = serving?.id === packed.id ? serving.number : plan.release;
