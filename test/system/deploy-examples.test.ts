@@ -278,7 +278,8 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       expect(await containersOf(app, 'db')).toEqual(database);
     });
 
-    it.skipIf(noDebian)('a worker with a job', slow, async () => {
+    // vagga-distro always tests a Debian root, and deploy-faults jobs.
+    it.skipIf(noDebian || !isThorough)('a worker with a job', slow, async () => {
       const [app, file] = ['worker', 'work.sh'];
       await copy(app, 'app');
       expect(await output(app, 'deploy')).toContain('no public address');
@@ -291,7 +292,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       await workerLog('report');
     });
 
-    // The worker always tests a Debian root, and the static site the files that the router serves.
+    // The static site always tests the files that the router serves.
     it.skipIf(noDebian || !isThorough)('Node.js', slow, async () => {
       const [app, file] = ['node', 'server.mjs'];
       await copy(app, 'app');

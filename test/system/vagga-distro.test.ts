@@ -272,7 +272,7 @@ containers:
   );
 });
 
-describe.skipIf(noUbuntu)('an Ubuntu root', () => {
+describe.skipIf(noUbuntu || !isThorough)('an Ubuntu root', () => {
   it(
     'is made from the archive, with universe where it is asked for',
     async () => {
