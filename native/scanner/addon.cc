@@ -1,4 +1,5 @@
 // Node-API bindings of the scanner. src/native/scanner.ts documents the interface.
+#include "scanner/addon_exchanges.hpp"
 #include "scanner/addon_objects.hpp"
 #include "scanner/addon_scanner.hpp"
 #include "scanner/addon_sockets.hpp"
@@ -52,6 +53,7 @@ Napi::Object init(Napi::Env env, Napi::Object exports) {
   env.SetInstanceData(data); // deleted with the environment
   exports.Set("createScanner", Napi::Function::New(env, createScanner));
   exports.Set("watchEventLoop", Napi::Function::New(env, watchEventLoop));
+  exports.Set("createExchanges", Napi::Function::New(env, createExchanges));
   exports.Set("freeBuffer", Napi::Function::New(env, freeBuffer));
   exports.Set("readSockets", Napi::Function::New(env, readSockets));
   exports.Set("readPss", Napi::Function::New(env, readPss));

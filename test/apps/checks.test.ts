@@ -90,6 +90,29 @@ describe('the checker', () => {
     expect([await resultAfter(6_000), state.runs]).toMatchObject([{ isFailing: true }, 1]);
   });
 
+  it('checks healthy ports together, and a failing one on its own', async () => {
+    const asked: string[] = [];
+    const checker = new Checker(
+      async ({ port }, isRoutine) => {
+        asked.push(`${Date.now() - checker.startedAtMs} ms: ${port}${isRoutine ? ' routine' : ''}`);
+        return port === 2 && asked.length > 2 ? { kind: 'failed', problem: 'closed' } : { kind: 'passed' };
+      },
+      () => {},
+    );
+    const targets = new Map<string, CheckTarget>();
+    for (const port of [1, 2]) {
+      const probe = { address: '10.82.1.1', port, check: 'tcp', domain: '' };
+      checker.watch(targets.set(`${port}`, { pid: port, probe, command: null, hasPassed: false }));
+      await vi.advanceTimersByTimeAsync(700);
+    }
+    await vi.advanceTimersByTimeAsync(3_000);
+    checker.watch(new Map());
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(asked.sort()).toEqual(
+      ['0 ms: 1', '700 ms: 2', '2000 ms: 1 routine', '2000 ms: 2 routine', '4000 ms: 1 routine', '4000 ms: 2'].sort(),
+    );
+  });
+
   it('reports no change for an output that differs only in numbers', async () => {
     const { state, resultAfter } = watching(ended(1, '12:00:01 request 4f2a failed'));
     await resultAfter(0);

@@ -1,18 +1,20 @@
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
-import type { AddressInfo, Server } from 'node:net';
+import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Probe, probe } from '../../src/apps/host/probe.ts';
+import { routineProbe } from '../../src/apps/host/routine-probe.ts';
+import { tcpExchanges } from '../../src/native/exchanges.ts';
 
 const visit = { host: 'shop.test', scheme: 'https' } as const;
 
-async function checking(server: Server) {
+async function checking(server: Server, ask: typeof probe = probe) {
   onTestFinished(() => void server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
   return (check: string, more: Partial<Probe> = {}) =>
-    probe({ address: '127.0.0.1', port, check, domain: 'shop.test', visit, timeoutMs: 30_000, ...more });
+    ask({ address: '127.0.0.1', port, check, domain: 'shop.test', visit, timeoutMs: 30_000, ...more });
 }
 
 /** `/A/B` answers A to a routed request, and B to another one. */
@@ -96,5 +98,78 @@ describe('the check of a program that speaks only HTTP/2', () => {
     const check = await checking(createHttp2Server((_, answer) => answer.writeHead(204).end()));
     expect(await check('/')).toMatchObject({ problem: expect.stringContaining('Set protocol: http2') });
     expect(await check('/', { http2: true })).toEqual({ kind: 'passed', answer: { status: 204 } });
+  });
+});
+
+describe('a routine check', () => {
+  function counted() {
+    const [exchange, count] = [tcpExchanges(), { exchanges: 0 }];
+    const ask = routineProbe((request) => {
+      count.exchanges += 1;
+      return exchange(request);
+    });
+    return { count, routine: (target: Probe) => ask(target, true) };
+  }
+
+  const answering = (text: string): Server =>
+    createTcpServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(text)));
+
+  it('sends the request of any other check', async () => {
+    const seen: IncomingHttpHeaders[] = [];
+    const { count, routine } = counted();
+    for (const ask of [probe, routine]) await (await checking(statusServer(seen), ask))('/200');
+    expect(seen[1]).toEqual({ ...seen[0], 'x-request-id': expect.stringMatching(/^[\da-f]{32}$/) });
+    expect(count.exchanges).toBe(1);
+  });
+
+  it.each(
+    [
+      'HTTP/1.1 302 Found\r\nLOCATION:  /login?a \r\nContent-Length: 0\r\n\r\n',
+      'HTTP/1.0 503 Busy\r\n\r\n',
+      'HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n',
+      `HTTP/1.1 200 OK\r\n\r\n${'x'.repeat(1_000_000)}`,
+      'SSH-2.0\r\n',
+      '',
+    ].map((text) => [JSON.stringify(text.slice(0, 20)), text]),
+  )('has the outcome of any other check for %s', async (_, text) => {
+    const outcomes = [];
+    for (const ask of [probe, counted().routine]) {
+      const check = await checking(answering(text), ask);
+      const both = [await check('/', { visit: undefined }), await check('tcp')];
+      outcomes.push(JSON.stringify(both, ['kind', 'answer', 'status', 'location', 'problem']).replace(/port \d+/, ''));
+    }
+    expect(outcomes[1]).toBe(outcomes[0]);
+  });
+
+  it('does not wait for silent instances, and reports them and closed ports', async () => {
+    const { routine } = counted();
+    const sockets: { destroy(): void }[] = [];
+    const silentServer = createTcpServer((socket) => sockets.push(socket));
+    const [silent, healthy] = [await checking(silentServer, routine), await checking(statusServer(), routine)];
+    let ended = 0;
+    const waiting = Array.from({ length: 40 }, () => silent('/', { visit: undefined }).finally(() => ended++));
+    expect([await healthy('/200'), ended]).toMatchObject([{ kind: 'passed' }, 0]);
+    expect(await silent('/', { timeoutMs: 50 })).toMatchObject({ problem: expect.stringContaining('within 0.05 s') });
+    silentServer.close();
+    for (const socket of sockets) socket.destroy();
+    expect(await Promise.all(waiting)).toEqual(
+      Array(40).fill({ kind: 'failed', problem: 'GET / fails with ECONNRESET' }),
+    );
+    expect(await silent('tcp')).toMatchObject({ problem: expect.stringContaining('ECONNREFUSED') });
+  });
+
+  it('leaves a server that keeps its connections open to the complete client', async () => {
+    const { count, routine } = counted();
+    const text = 'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n';
+    const server = createTcpServer((socket) => {
+      onTestFinished(() => void socket.destroy());
+      socket.on('error', () => {}).once('data', () => socket.write(text));
+    });
+    const check = await checking(server, routine);
+    expect([await check('/'), await check('/'), count.exchanges]).toMatchObject([
+      { kind: 'passed' },
+      { kind: 'passed' },
+      1,
+    ]);
   });
 });

@@ -3,6 +3,7 @@ import type { JsonObject } from '../../base/json.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
+import { tcpExchanges } from '../../native/exchanges.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Peers } from '../../verwalter/ports.ts';
@@ -20,7 +21,7 @@ import type { AppFacts, InstanceFacts, RequestCounts } from './facts.ts';
 import { imageFacts, keepLists } from './images.ts';
 import type { KeepFileWriter } from './keep-files.ts';
 import { publishingFacts, readinessChanges, withPorts } from './port-facts.ts';
-import { probe } from './probe.ts';
+import { routineProbe } from './routine-probe.ts';
 import { tunnelFacts } from './tunnel.ts';
 import { HostVolumes } from './volumes.ts';
 
@@ -67,7 +68,7 @@ export class AppHost {
 
   constructor(options: AppHostOptions) {
     this.#options = options;
-    this.#checker = new Checker(probe, options.onChange);
+    this.#checker = new Checker(routineProbe(tcpExchanges()), options.onChange);
   }
 
   /** Passes must not overlap. */

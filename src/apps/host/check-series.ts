@@ -6,7 +6,7 @@ import type { CommandEnd } from './run-command.ts';
 
 /** The result of one check. An `unknown` one counts neither as a success nor as a failure. */
 export type Outcome =
-  | { readonly kind: 'passed'; readonly answer?: HttpAnswer }
+  | { readonly kind: 'passed'; readonly answer?: HttpAnswer; readonly ms?: number | undefined }
   /** `isRefusal`: it refuses what the serving release accepts, with a status that a start does not explain. */
   | { readonly kind: 'failed' | 'unknown'; readonly problem: string; readonly isRefusal?: boolean };
 
@@ -41,7 +41,8 @@ export const portRetries = 3;
 /** About 2 s for an instance that has not passed yet. */
 const mostRefusals = 8;
 const firstPauseMs = 250;
-const portPauseMs = 2_000;
+export const portPauseMs = 2_000;
+const routineMs = 250;
 /** The longest pause while an instance is not healthy. Docker has the same one during the start period. */
 const unhealthyPauseMs = 5_000;
 /** The problem becomes part of the schedule, which all hosts fetch. */
@@ -54,10 +55,15 @@ export function newSeries(hasPassed: boolean): Series {
 }
 
 export function nextSeries(before: Series, outcome: Outcome, ms: number): Series {
-  if (outcome.kind === 'passed') return { ...newSeries(true), ms, answer: outcome.answer };
+  if (outcome.kind === 'passed') return { ...newSeries(true), ms: outcome.ms ?? ms, answer: outcome.answer };
   if (outcome.kind === 'unknown') return before.hasPassed ? before : { ...before, problem: outcome.problem };
   const refusals = outcome.isRefusal ? (before.refusals ?? 0) + 1 : 0;
   return { hasPassed: before.hasPassed, failures: before.failures + 1, problem: outcome.problem, ms, refusals };
+}
+
+/** Whether the next check of the port will probably pass at once, and may be made together with all others like it. */
+export function isRoutine({ hasPassed, problem, ms }: Series): boolean {
+  return hasPassed && problem === null && ms < routineMs;
 }
 
 export function portPauseAfter({ hasPassed }: Series): number {

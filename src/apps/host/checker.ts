@@ -3,10 +3,12 @@ import {
   type CheckResult,
   commandOutcome,
   commandPauseAfter,
+  isRoutine,
   newSeries,
   nextSeries,
   type Outcome,
   portPauseAfter,
+  portPauseMs,
   resultOf,
   type Series,
   withoutOutput,
@@ -32,6 +34,8 @@ export interface CheckTarget {
   readonly hasPassed: boolean;
 }
 
+type ProbePort = (target: Probe, isRoutine: boolean) => Promise<Outcome>;
+
 type Part = 'port' | 'command';
 
 interface Entry {
@@ -46,10 +50,13 @@ export class Checker {
   /** Containers that are older may have been checked by an earlier agent. */
   readonly startedAtMs = Date.now();
   readonly #entries = new Map<string, Entry>();
-  readonly #probe: (target: Probe) => Promise<Outcome>;
+  readonly #probe: ProbePort;
   readonly #onChange: () => void;
+  /** These ports are checked together, because waking the process costs more than a check. */
+  readonly #routine = new Map<Entry, Probe>();
+  #routineTimer: NodeJS.Timeout | undefined;
 
-  constructor(probe: (target: Probe) => Promise<Outcome>, onChange: () => void) {
+  constructor(probe: ProbePort, onChange: () => void) {
     this.#probe = probe;
     this.#onChange = onChange;
   }
@@ -85,14 +92,27 @@ export class Checker {
   async #checkPort(entry: Entry, probe: Probe): Promise<void> {
     const before = entry.series.port;
     const startMs = performance.now();
-    const outcome = await this.#probe(entry.target.probe ?? probe).catch(
+    const outcome = await this.#probe(entry.target.probe ?? probe, isRoutine(before)).catch(
       (error: Error): Outcome => ({ kind: 'failed', problem: error.message }),
     );
     const next = withStableAnswer(before, nextSeries(before, outcome, performance.now() - startMs));
     if (!this.#record(entry, 'port', next)) return;
-    entry.timers.port = setTimeout(() => void this.#checkPort(entry, probe), portPauseAfter(next)).unref();
+    if (isRoutine(next)) this.#addToRoutine(entry, probe);
+    else entry.timers.port = setTimeout(() => void this.#checkPort(entry, probe), portPauseAfter(next)).unref();
     const { command } = entry.target;
     if (command && next.hasPassed && !before.hasPassed) void this.#checkCommand(entry, command);
+  }
+
+  #addToRoutine(entry: Entry, probe: Probe): void {
+    this.#routine.set(entry, probe);
+    this.#routineTimer ??= setTimeout(() => this.#checkRoutine(), portPauseMs).unref();
+  }
+
+  #checkRoutine(): void {
+    const due = [...this.#routine].filter(([entry]) => this.#entries.get(entry.name) === entry);
+    this.#routine.clear();
+    this.#routineTimer = undefined;
+    for (const [entry, probe] of due) void this.#checkPort(entry, probe);
   }
 
   async #checkCommand(entry: Entry, command: CommandProbe, firstMs = performance.now()): Promise<void> {

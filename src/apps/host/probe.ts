@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { get, type OutgoingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
 import { doorAddress } from '../../lithos/doors/api.ts';
@@ -24,18 +24,22 @@ export interface Probe {
 }
 
 /** `mayBeGrpc`: a server that speaks only gRPC would answer like this. */
-type Answer = (HttpAnswer | { readonly problem: string }) & { readonly mayBeGrpc?: boolean };
+export type Answer = (HttpAnswer | { readonly problem: string }) & {
+  readonly mayBeGrpc?: boolean;
+  /** Set if the check has waited for others, which does not count. */
+  readonly ms?: number;
+};
 
-const usualTimeoutMs = 5_000;
+export const usualTimeoutMs = 5_000;
 /** Servers also give these answers while they start, so waiting may help. */
 const passingStatuses = [404, 408, 409, 423, 425, 429];
 const mostLocationLength = 200;
 
-/** Checks an instance once. */
-export async function probe(target: Probe): Promise<Outcome> {
+/** Checks an instance once. `askFirst` may be a cheaper way to get the answer. */
+export async function probe(target: Probe, askFirst: typeof ask = ask): Promise<Outcome> {
   const { check, port, statuses, visit, former } = target;
   if (check === 'none') return { kind: 'passed' };
-  const answer = await ask(target);
+  const answer = await askFirst(target);
   const subject = check.startsWith('/') ? `GET ${check}` : `port ${port}`;
   if (answer.mayBeGrpc && visit !== undefined && statuses === undefined) {
     const outcome = await grpcOutcome(http2RequestOf(target));
@@ -46,9 +50,9 @@ export async function probe(target: Probe): Promise<Outcome> {
     }
   }
   if ('problem' in answer) return { kind: 'failed', problem: `${subject} ${answer.problem}` };
-  if (!check.startsWith('/')) return { kind: 'passed' };
-  const { status, location } = answer;
-  const passed: Outcome = { kind: 'passed', answer: { status, location } };
+  const { status, location, ms } = answer;
+  if (!check.startsWith('/')) return { kind: 'passed', ms };
+  const passed: Outcome = { kind: 'passed', answer: { status, location }, ms };
   const text = `${subject} answers ${status}${location === undefined ? '' : ` (to ${location})`}`;
   if (statuses !== undefined) {
     return statuses.includes(`${status}`) || statuses.includes(`${Math.floor(status / 100)}xx`)
@@ -74,7 +78,7 @@ function yamlText(path: string): string {
   return /^[\w/.-]+$/.test(path) ? path : JSON.stringify(path);
 }
 
-function headersOf({ domain, visit }: Probe): OutgoingHttpHeaders {
+export function headersOf({ domain, visit }: Probe): OutgoingHttpHeaders {
   const plain = { host: domain, 'user-agent': 'stellwerk-check' };
   if (visit === undefined) return plain;
   return {
@@ -83,7 +87,7 @@ function headersOf({ domain, visit }: Probe): OutgoingHttpHeaders {
     accept: '*/*',
     'x-forwarded-for': doorAddress,
     'x-forwarded-proto': visit.scheme,
-    'x-request-id': randomBytes(16).toString('hex'),
+    'x-request-id': randomUUID().replaceAll('-', ''),
   };
 }
 
@@ -93,7 +97,7 @@ function http2RequestOf(target: Probe): Http2Request {
   return { address, port, timeoutMs, headers: { ...headers, ':authority': host, ':path': check } };
 }
 
-function lateText(timeoutMs: number, isHttp: boolean): string {
+export function lateText(timeoutMs: number, isHttp: boolean): string {
   return `does not answer within ${timeoutMs / 1000} s${isHttp ? ' (limit: check.timeout)' : ''}`;
 }
 
@@ -109,7 +113,7 @@ async function askInHttp2(request: Http2Request): Promise<Answer> {
 }
 
 /** A connection that is accepted has the status 0. */
-function ask(target: Probe): Promise<Answer> {
+export function ask(target: Probe): Promise<Answer> {
   const { address: host, port, check, timeoutMs = usualTimeoutMs } = target;
   const isHttp = check.startsWith('/');
   if (isHttp && target.http2) return askInHttp2(http2RequestOf(target));
@@ -128,15 +132,17 @@ function ask(target: Probe): Promise<Answer> {
       resolve({ problem: lateText(timeoutMs, isHttp) });
       connection.destroy();
     }, timeoutMs).unref();
-    connection.on('error', ({ code, message }: NodeJS.ErrnoException) =>
-      resolve({ problem: `fails with ${code ?? message}`, mayBeGrpc: isHttp && /^HPE_|^ECONNRESET/.test(code ?? '') }),
-    );
+    connection.on('error', ({ code, message }: NodeJS.ErrnoException) => resolve(failureOf(code ?? message, isHttp)));
     connection.on('close', () => clearTimeout(timer));
   });
 }
 
+export function failureOf(code: string, isHttp: boolean): Answer {
+  return { problem: `fails with ${code}`, mayBeGrpc: isHttp && /^HPE_|^ECONNRESET/.test(code) };
+}
+
 /** Omits the query of a redirect, which may hold a token. */
-function answerOf(status: number, location: string | undefined): HttpAnswer {
+export function answerOf(status: number, location: string | undefined): HttpAnswer {
   if (status < 300 || status >= 400 || location === undefined) return { status };
   return {
     status,
