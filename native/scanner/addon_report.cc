@@ -2,7 +2,6 @@
 
 #include "scanner/addon_options.hpp"
 
-#include <bit>
 #include <cmath>
 #include <string>
 
@@ -28,26 +27,23 @@ bool readLabels(const Napi::Value& given, std::map<std::string, std::string>& la
 }
 
 // False if the entry is not { group, name, labels, kind, value }, or if the value does not fit the kind.
-bool readMetric(std::map<Reported::Name, Reported::Value>& values, const Napi::Object& entry) {
+bool readMetric(std::vector<std::pair<Reported::Name, Reported::Value>>& values, const Napi::Object& entry) {
   const Napi::Value group = entry.Get("group");
   const Napi::Value name = entry.Get("name");
   const Napi::Value kind = entry.Get("kind");
   const Napi::Value value = entry.Get("value");
   const double number = value.IsNumber() ? value.As<Napi::Number>().DoubleValue() : std::nan("");
   const double code = kind.IsNumber() ? kind.As<Napi::Number>().DoubleValue() : -1;
-  constexpr double kMostWhole = 9'007'199'254'740'992; // 2^53
-  const bool isFloat = code == 2;
-  if (!group.IsString() || !name.IsString() || !(code == 0 || code == 1 || isFloat) ||
-      (!isFloat && !(number >= (code == 0 ? 0 : -kMostWhole) && number <= kMostWhole))) {
+  const bool isKind = code == 0 || code == 1 || code == 2;
+  const auto fitting = isKind ? Reported::valueOf(static_cast<Kind>(static_cast<int>(code)), number) : std::nullopt;
+  if (!group.IsString() || !name.IsString() || !fitting) {
     return false;
   }
   Reported::Name full{group.As<Napi::String>().Utf8Value(), name.As<Napi::String>().Utf8Value(), {}};
   if (!readLabels(entry.Get("labels"), full.labels)) {
     return false;
   }
-  values[std::move(full)] = {static_cast<Kind>(static_cast<int>(code)),
-                             isFloat ? std::bit_cast<std::uint64_t>(number)
-                                     : static_cast<std::uint64_t>(static_cast<std::int64_t>(number))};
+  values.emplace_back(std::move(full), *fitting);
   return true;
 }
 
@@ -55,12 +51,16 @@ bool readMetric(std::map<Reported::Name, Reported::Value>& values, const Napi::O
 
 Napi::Value reportNumbers(const Napi::CallbackInfo& info, Scan& scan) {
   const Napi::Env env = info.Env();
+  if (info[0].IsTypedArray() && info[0].As<Napi::TypedArray>().TypedArrayType() == napi_float64_array) {
+    const auto numbers = info[0].As<Napi::Float64Array>();
+    return Napi::Boolean::New(env, scan.reported().update({numbers.Data(), numbers.ElementLength()}));
+  }
   if (info.Length() < 1 || !info[0].IsArray()) {
     failScanner(env, "report: expected an array");
     return env.Undefined();
   }
   const auto metrics = info[0].As<Napi::Array>();
-  std::map<Reported::Name, Reported::Value> values;
+  std::vector<std::pair<Reported::Name, Reported::Value>> values;
   for (std::uint32_t i = 0; i < metrics.Length(); ++i) {
     const Napi::Value entry = metrics.Get(i);
     if (!readMetric(values, entry.IsObject() ? entry.As<Napi::Object>() : Napi::Object::New(env))) {

@@ -8,6 +8,7 @@
 namespace stellwerk {
 
 // reportNumbers([{ group, name, kind, value }]), for the scans from now on.
+// reportNumbers(Float64Array) → whether these new values fit the metrics of the last list.
 Napi::Value reportNumbers(const Napi::CallbackInfo& info, Scan& scan);
 
 } // namespace stellwerk

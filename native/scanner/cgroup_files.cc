@@ -6,6 +6,7 @@ namespace {
 using F = CgroupField;
 constexpr Kind C = Kind::Counter;
 constexpr Kind I = Kind::Integer;
+constexpr bool kSetting = true;
 // USER_HZ is 100 on x86_64 and arm64.
 constexpr std::uint32_t kMicrosPerTick = 10'000;
 
@@ -39,19 +40,19 @@ constexpr F kPsiIrq[] = {{"some", "psi.irq.some.total", C}, {"full", "psi.irq.fu
 constexpr CgroupFile kV2[] = {
     // cpu.stat exists even if the cpu controller is not enabled.
     {"", "cpu.stat", CgroupFormat::Pairs, kCpuStat},
-    {"cpu", "cpu.max", CgroupFormat::CpuMax, kCpuMax},
-    {"cpu", "cpu.weight", CgroupFormat::Number, kCpuWeight},
+    {"cpu", "cpu.max", CgroupFormat::CpuMax, kCpuMax, kSetting},
+    {"cpu", "cpu.weight", CgroupFormat::Number, kCpuWeight, kSetting},
     {"memory", "memory.current", CgroupFormat::Number, kMemoryCurrent},
     {"memory", "memory.peak", CgroupFormat::Number, kMemoryPeak},
-    {"memory", "memory.max", CgroupFormat::Number, kMemoryMax},
-    {"memory", "memory.high", CgroupFormat::Number, kMemoryHigh},
+    {"memory", "memory.max", CgroupFormat::Number, kMemoryMax, kSetting},
+    {"memory", "memory.high", CgroupFormat::Number, kMemoryHigh, kSetting},
     {"memory", "memory.stat", CgroupFormat::MemoryStat, {}},
     {"memory", "memory.events", CgroupFormat::Pairs, kMemoryEvents},
     {"memory", "memory.swap.current", CgroupFormat::Number, kSwapCurrent},
-    {"memory", "memory.swap.max", CgroupFormat::Number, kSwapMax},
+    {"memory", "memory.swap.max", CgroupFormat::Number, kSwapMax, kSetting},
     {"io", "io.stat", CgroupFormat::IoStat, kIoStat},
     {"pids", "pids.current", CgroupFormat::Number, kPidsCurrent},
-    {"pids", "pids.max", CgroupFormat::Number, kPidsMax},
+    {"pids", "pids.max", CgroupFormat::Number, kPidsMax, kSetting},
     {"pids", "pids.events", CgroupFormat::Pairs, kPidsEvents},
     {"", "cpu.pressure", CgroupFormat::Pressure, kPsiCpu},
     {"", "memory.pressure", CgroupFormat::Pressure, kPsiMemory},
@@ -83,21 +84,21 @@ constexpr CgroupFile kV1[] = {
     {"cpuacct", "cpuacct.usage", CgroupFormat::Number, kCpuUsageV1},
     {"cpuacct", "cpuacct.stat", CgroupFormat::Pairs, kCpuTicksV1},
     {"cpu", "cpu.stat", CgroupFormat::Pairs, kCpuStatV1},
-    {"cpu", "cpu.cfs_quota_us", CgroupFormat::Number, kQuotaV1},
-    {"cpu", "cpu.cfs_period_us", CgroupFormat::Number, kPeriodV1},
-    {"cpu", "cpu.shares", CgroupFormat::Number, kCpuWeight},
+    {"cpu", "cpu.cfs_quota_us", CgroupFormat::Number, kQuotaV1, kSetting},
+    {"cpu", "cpu.cfs_period_us", CgroupFormat::Number, kPeriodV1, kSetting},
+    {"cpu", "cpu.shares", CgroupFormat::Number, kCpuWeight, kSetting},
     {"memory", "memory.usage_in_bytes", CgroupFormat::Number, kMemoryCurrent},
     {"memory", "memory.max_usage_in_bytes", CgroupFormat::Number, kMemoryPeak},
-    {"memory", "memory.limit_in_bytes", CgroupFormat::Number, kMemoryMax},
+    {"memory", "memory.limit_in_bytes", CgroupFormat::Number, kMemoryMax, kSetting},
     {"memory", "memory.memsw.usage_in_bytes", CgroupFormat::Number, kMemsw},
-    {"memory", "memory.memsw.limit_in_bytes", CgroupFormat::Number, kMemswMax},
+    {"memory", "memory.memsw.limit_in_bytes", CgroupFormat::Number, kMemswMax, kSetting},
     {"memory", "memory.stat", CgroupFormat::MemoryStatV1, {}},
     {"memory", "memory.failcnt", CgroupFormat::Number, kFailures},
     {"memory", "memory.oom_control", CgroupFormat::Pairs, kOomControl},
     {"blkio", "blkio.throttle.io_service_bytes", CgroupFormat::Blkio, kBlkioBytes},
     {"blkio", "blkio.throttle.io_serviced", CgroupFormat::Blkio, kBlkioOperations},
     {"pids", "pids.current", CgroupFormat::Number, kPidsCurrent},
-    {"pids", "pids.max", CgroupFormat::Number, kPidsMax},
+    {"pids", "pids.max", CgroupFormat::Number, kPidsMax, kSetting},
     {"pids", "pids.events", CgroupFormat::Pairs, kPidsEvents},
 };
 

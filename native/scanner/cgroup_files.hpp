@@ -38,6 +38,7 @@ struct CgroupFile {
   std::string_view file;
   CgroupFormat format;
   std::span<const CgroupField> fields;
+  bool setting = false; // it changes only if somebody writes to it
 };
 
 std::span<const CgroupFile> cgroupFilesV2() noexcept;

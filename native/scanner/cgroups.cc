@@ -19,6 +19,8 @@ constexpr std::uint64_t kScansBetweenGroupLooks = 5;
 // If the kernel counts the groups, a search is needed only after the count has changed. This interval covers a group
 // that replaced another one.
 constexpr std::uint64_t kScansBetweenCountedLooks = 30;
+// A third of the files are limits and weights. Those of a new group are read at each scan, because they are being set.
+constexpr std::uint64_t kScansBetweenSettings = 5;
 constexpr std::size_t kMostGroups = 10'000;
 constexpr unsigned kDeepest = 16;
 // v1 reports "no limit" as the largest multiple of the page size.
@@ -70,6 +72,7 @@ void Cgroups::collect(ScanContext& context) {
       }
       refused = refused || file.absent == EACCES || file.absent == EPERM;
     }
+    ++group.scans;
     refused_ += refused ? 1 : 0;
     // The two files are read one after the other, so the part may exceed the whole.
     const auto difference = [&](CgroupPart whole, CgroupPart part, Slot& slot) {
@@ -181,12 +184,20 @@ void Cgroups::put(ScanContext& context, const Group& group, Slot& slot, std::uin
 }
 
 void Cgroups::read(ScanContext& context, Group& group, File& file, Parts& parts) {
+  if (!file.setting.empty() && group.scans > kScansBetweenSettings && group.scans % kScansBetweenSettings != 0) {
+    file.slots.restart();
+    return readNumbers({context, group, file, parts}, file.setting);
+  }
   std::string_view text;
   bool there = file.kept.read(context.reader, AT_FDCWD, file.path.c_str(), text);
   if (!there && errno == ENODEV) {
     // The group was removed. A new one may have the same name.
     due_ = true;
+    group.scans = 0;
     there = file.kept.read(context.reader, AT_FDCWD, file.path.c_str(), text);
+  }
+  if (file.what->setting) {
+    file.setting = there ? text : std::string_view();
   }
   if (!there) {
     file.absent = errno; // not enabled in this group, or not readable

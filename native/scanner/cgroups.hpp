@@ -46,6 +46,7 @@ private:
     KeptFile kept;
     int absent = 0; // errno of a missing file, kept until the next search for groups
     FlatNames<Slot> slots;
+    std::string setting = {}; // the last text, if the file is a setting
   };
   // Values of one group in one scan, from which metrics of two files are computed.
   using Parts = std::array<std::optional<std::uint64_t>, 6>; // by CgroupPart
@@ -53,6 +54,7 @@ private:
     CgroupIdentity identity;
     std::vector<File> files;
     std::uint32_t look = 0; // the last search that found the group
+    std::uint64_t scans = 0; // since it was created
     Slot workingSet{"cgroup.memory.working_set", {}, Kind::Integer};
     Slot swap{"cgroup.swap.current", {}, Kind::Integer};
     Slot swapMax{"cgroup.swap.max", {}, Kind::Integer};

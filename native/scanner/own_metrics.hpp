@@ -7,7 +7,10 @@
 
 #include <map>
 #include <mutex>
+#include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 namespace stellwerk {
 
@@ -26,27 +29,31 @@ public:
     auto operator<=>(const Name&) const = default;
   };
 
-  // Any thread may call this.
-  void set(std::map<Name, Value> values) {
-    std::lock_guard lock(mutex_);
-    std::erase_if(values_, [](const auto& entry) { return !entry.first.labels.empty(); });
-    values.merge(values_);
-    values_ = std::move(values);
-  }
-  std::map<Name, Value> all() const {
-    std::lock_guard lock(mutex_);
-    return values_;
-  }
+  // Any thread may call these.
+  void set(std::vector<std::pair<Name, Value>> values);
+  // Gives new values to the metrics of the last `set`, in its order. Returns false, and changes nothing, unless they fit.
+  bool update(std::span<const double> numbers);
+
+  // Empty if the number does not fit the kind.
+  static std::optional<Value> valueOf(Kind kind, double number) noexcept;
+  // Only the scanning thread may call this.
+  void put(SeriesTable& series);
 
 private:
-  mutable std::mutex mutex_;
-  std::map<Name, Value> values_;
+  struct Entry {
+    Value value;
+    SeriesRef ref = {};
+  };
+
+  std::mutex mutex_;
+  std::map<Name, Entry> entries_;
+  std::vector<Value*> order_; // into entries_
 };
 
 class OwnMetrics {
 public:
   // `before` describes the last scan, because the current one is not finished. Times are in µs.
-  void put(ScanContext& context, const Health& before, const Reported& reported);
+  void put(ScanContext& context, const Health& before, Reported& reported);
 
 private:
   struct Own {

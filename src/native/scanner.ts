@@ -346,6 +346,8 @@ export interface NativeScanner extends Omit<Scanner, 'report'> {
       readonly value: number;
     }[],
   ): void;
+  /** New values for the metrics of the last list. Returns false unless they fit. */
+  reportNumbers(values: Float64Array): boolean;
 }
 
 interface ScannerAddon {
@@ -373,8 +375,12 @@ export function createScanner(options: Partial<ScannerOptions> = {}): Scanner {
 }
 
 export function typedScanner(native: NativeScanner): Scanner {
+  let listed: readonly OwnMetric[] = [];
   return Object.assign(native, {
-    report: (metrics: readonly OwnMetric[]) =>
+    report(metrics: readonly OwnMetric[]): void {
+      // Passing the names and labels costs far more than passing the values.
+      const isListed = metrics.length === listed.length && metrics.every((each, at) => isSameSeries(each, listed[at]));
+      if (isListed && native.reportNumbers(new Float64Array(metrics.map(({ value }) => value)))) return;
       native.reportNumbers(
         metrics.map(({ group = 'cantal', name, labels, kind, value }) => ({
           group,
@@ -383,8 +389,16 @@ export function typedScanner(native: NativeScanner): Scanner {
           kind: SeriesKind[kind],
           value,
         })),
-      ),
+      );
+      listed = metrics;
+    },
   });
+}
+
+function isSameSeries(a: OwnMetric, b: OwnMetric | undefined): boolean {
+  if (a === b) return true;
+  if (a.name !== b?.name || a.group !== b.group || a.kind !== b.kind) return false;
+  return a.labels === b.labels || JSON.stringify(a.labels) === JSON.stringify(b.labels);
 }
 
 /** Frees a large buffer now; the garbage collector may take minutes. The buffer is empty afterwards. */

@@ -70,6 +70,19 @@ TEST(CgroupsV2, LeaveOutWhatHasNoLimit) {
   EXPECT_EQ(v2.value("cgroup.cpu.period"), 100'000u);
 }
 
+TEST(CgroupsV2, HaveTheirLimitsReadAtEveryFifthScanUnlessTheyAreNew) {
+  Unified v2;
+  std::vector<std::uint64_t> limits;
+  for (unsigned scan = 1; scan <= 12; ++scan) {
+    v2.write("memory.max", std::to_string(scan) + "\n");
+    v2.write("memory.current", std::to_string(scan) + "\n");
+    v2.rig->collect(v2.cgroups);
+    EXPECT_EQ(v2.value("cgroup.memory.current"), scan);
+    limits.push_back(v2.value("cgroup.memory.max").value_or(0));
+  }
+  EXPECT_EQ(limits, (std::vector<std::uint64_t>{1, 2, 3, 4, 5, 6, 6, 6, 6, 6, 11, 11}));
+}
+
 TEST(CgroupsV2, HaveAWorkingSetThatIsNeverNegative) {
   Unified v2;
   v2.write("memory.current", "100\n");

@@ -252,7 +252,10 @@ TEST(Scan, TellsOfItselfAndOfTheProgramAroundIt) {
   Host host;
   host.scan->reported().set({{{"cantal", "websocket.clients", {}}, {Kind::Integer, 3}}});
   host.scan->reported().set({{{"cantal", "carbon.dropped", {}}, {Kind::Counter, 7}}});
-  host.scan->reported().set({{{"global", "errors_occured", {}}, {Kind::Counter, 2}}});
+  host.scan->reported().set({{{"global", "errors_occured", {}}, {Kind::Counter, 1}}});
+  EXPECT_TRUE(host.scan->reported().update(std::vector<double>{2}));
+  EXPECT_FALSE(host.scan->reported().update(std::vector<double>{-1}));
+  EXPECT_FALSE(host.scan->reported().update(std::vector<double>{3, 4}));
   host.at(1000, 0);
   host.scan->missed();
   host.scan->notes().reject("bad-meta", "refused", true);
