@@ -50,6 +50,9 @@ const quote = 0x22;
 const backslash = 0x5c;
 
 class JsonWriter {
+  /** V8 discards the optimized code of a class at each full collection that finds no instance of it. */
+  static readonly specimen = new JsonWriter(new LuaHeap(Buffer.alloc(8)), {} as ReadMarks, {} as Reading);
+
   readonly #heap: LuaHeap;
   readonly #marks: ReadMarks;
   readonly #reading: Reading;
