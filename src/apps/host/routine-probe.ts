@@ -14,7 +14,8 @@ import {
   usualTimeoutMs,
 } from './probe.ts';
 
-const mostUnsuited = 1_000;
+/** A busy host can make any server look as if it kept its connections open. */
+const unsuitedMs = 60_000;
 
 /** Returns a function like `probe`. It uses `exchange` for instances whose last check has passed quickly. */
 export function routineProbe(
@@ -34,7 +35,7 @@ export function routineProbe(
     if (!isHttp) return { status: 0, ms };
     const status = head.endsWith('\r\n\r\n') ? /^HTTP\/1\.[01] (\d{3})[ \r]/.exec(head)?.[1] : undefined;
     if (status === undefined || lingers) {
-      if (unsuited.size >= mostUnsuited) unsuited.clear();
+      setTimeout(() => unsuited.delete(`${address}:${port}`), unsuitedMs).unref();
       unsuited.add(`${address}:${port}`);
     }
     if (status === undefined) return ask(target);
