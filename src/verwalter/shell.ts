@@ -58,6 +58,7 @@ export function startShell(
   let stamp: ScheduleStamp | null = state.lastKnown;
   let counts = noCounts;
   let isStopped = false;
+  let fetchedHash = '';
   const timer = earliestTimer(tick);
   const rounds = leaderRounds(options, {
     runner,
@@ -104,7 +105,9 @@ export function startShell(
   function perform(effect: Effect): void {
     switch (effect.kind) {
       case 'fetch':
-        void fetchSchedule(options.peerHttp, effect, dispatch);
+        // If a patch has not led to the schedule, the next request is for the whole.
+        void fetchSchedule(options.peerHttp, effect, effect.hash === fetchedHash ? null : state.lastKnown, dispatch);
+        fetchedHash = effect.hash;
         return;
       case 'start-round':
         void rounds.run(effect);

@@ -1,5 +1,6 @@
 import { isObject } from '../../base/json.ts';
 import { json, problem, type Route } from '../../http/route.ts';
+import { scheduleReplies } from '../schedule/fetch.ts';
 import type { Verwalter } from '../verwalter.ts';
 import { actionRoutes } from './action-routes.ts';
 import { healthRoutes } from './health-routes.ts';
@@ -20,6 +21,7 @@ export function verwalterRoutes(
     summary,
     handle,
   });
+  const scheduleReply = scheduleReplies();
   return [
     read('/v1/status', 'state of scheduling and rendering on this node', () => json(viewer.view())),
     ...healthRoutes(verwalter, viewer, context),
@@ -27,10 +29,16 @@ export function verwalterRoutes(
       const schedule = verwalter.schedule();
       return schedule === null ? problem(404, 'this node knows no schedule yet') : json(schedule);
     }),
-    read('/v1/schedule/:hash', 'a schedule of the last eight, by its hash', ({ params }) => {
-      const schedule = verwalter.scheduleByHash(params.hash ?? '');
-      return schedule === null ? problem(404, 'this node does not hold that schedule') : json(schedule);
-    }),
+    read(
+      '/v1/schedule/:hash',
+      'a schedule of the last eight, by its hash; ?since=HASH: as a patch',
+      ({ params, query }) => {
+        const schedule = verwalter.scheduleByHash(params.hash ?? '');
+        if (schedule === null) return problem(404, 'this node does not hold that schedule');
+        const since = query.get('since');
+        return json(scheduleReply(schedule, since === null ? null : verwalter.scheduleByHash(since)));
+      },
+    ),
     read('/v1/scheduler_input', 'input of the last round (leader only)', () => {
       const input = verwalter.lastInput();
       return input === null ? problem(404, 'this node has not led a round') : json(input);

@@ -1,0 +1,47 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import type { JsonObject } from '../../src/base/json.ts';
+import type { Event } from '../../src/verwalter/decide/state.ts';
+import { fetchSchedule, scheduleReplies } from '../../src/verwalter/schedule/fetch.ts';
+import { patched, patchOf } from '../../src/verwalter/schedule/patch.ts';
+
+const overTheWire = <T>(value: T): T => JSON.parse(JSON.stringify(value));
+
+it('a patch gives exactly the other object, with the order of its keys', () => {
+  const key = fc.constantFrom('a', 'b', 'c', '1', '0', '__proto__', 'constructor');
+  const object = fc
+    .object({ key, maxDepth: 3, values: [fc.constantFrom(null, 0, 1, '', 'x', false)] })
+    .map((each) => overTheWire(each) as JsonObject);
+  fc.assert(
+    fc.property(object, object, (before, after) => {
+      expect(JSON.stringify(patched(before, overTheWire(patchOf(before, after))))).toBe(JSON.stringify(after));
+    }),
+    { numRuns: 150 },
+  );
+});
+
+it('a follower gets only the changes if the peer still has its schedule, and otherwise the whole', async () => {
+  const roles = Object.fromEntries(Array.from({ length: 100 }, (_, index) => [`role${index}`, { version: 1 }]));
+  const scheduleOf = (hash: string, data: JsonObject) => ({ timestamp: 1, origin: 'leader', hash, data });
+  const [old, next] = [
+    scheduleOf('old', { roles }),
+    scheduleOf('next', { roles: { ...roles, role7: { version: 2 } } }),
+  ];
+  const reply = scheduleReplies();
+  const bytesOfFetch = async (answer: (since: string | null) => unknown) => {
+    const events: Event[] = [];
+    let bytes = 0;
+    const getJson = async (_: string, path: string) => {
+      const text = JSON.stringify(answer(new URL(path, 'http://leader').searchParams.get('since')));
+      bytes += text.length;
+      return JSON.parse(text);
+    };
+    await fetchSchedule({ getJson }, { kind: 'fetch', request: 1, addr: 'leader', hash: 'next' }, old, (event) =>
+      events.push(event),
+    );
+    expect(events).toEqual([{ kind: 'fetched', request: 1, body: next }]);
+    return bytes;
+  };
+  expect(await bytesOfFetch((since) => reply(next, since === 'old' ? old : null))).toBeLessThan(300);
+  expect(await bytesOfFetch(() => reply(next, null))).toBe(JSON.stringify(next).length);
+});
