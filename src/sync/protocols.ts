@@ -1,5 +1,6 @@
 import type { Signed } from '../ssh/signature.ts';
 import type { CleanLine, ClusterImage, ImageState, ImageView, ShareView, SyncView, Transfers } from './api.ts';
+import type { Selection } from './holders.ts';
 import { mostIndexBytes } from './trust/ticket.ts';
 
 /** The messages between uploader, movers and placer (channel.ts). Fields and methods are only ever added. */
@@ -53,6 +54,8 @@ export interface Catalog {
   readonly shares: readonly (readonly [string, string])[];
   /** Paths of the placed images. */
   readonly ready: readonly string[];
+  /** Those of the share of a selection. They are not in `ready`. */
+  readonly held?: readonly string[];
 }
 
 export interface Report {
@@ -67,12 +70,15 @@ export interface Report {
 }
 
 export type PeerProtocol = SourceProtocol & {
-  catalog: [Nothing, Catalog];
+  /** mover/catalog.ts describes the fields. */
+  catalog: [{ readonly known?: string }, Catalog & { readonly isAsKnown?: true }];
   tickets: [{ readonly share: string }, { readonly tickets: readonly Signed[] }];
   /** Also delivers the ticket. The reply waits up to `waitMs` while the node works on the image. */
   report: [{ readonly ticket: Signed } & Partial<Inquiry>, Report];
   /** Tells the leader a new digest sooner than gossip does. */
   announce: [Pick<Peer, 'host' | 'digest'>, Nothing];
+  /** Returns a secret with which the asker forwards an upload. Fails if the node cannot take the image. */
+  invite: [{ readonly ticket: Signed }, { readonly secret: string }];
   /** Starts the placer, because an upload will follow. */
   wake: [Nothing, Nothing];
 };
@@ -206,6 +212,7 @@ export type MoverProtocol = {
   peers: [{ readonly peers: readonly Peer[] }, Nothing];
   /** Also starts a survey. */
   grants: [{ readonly grants: readonly unknown[] }, Nothing];
+  select: [{ readonly selection: Selection | null }, Nothing];
   wake: PeerProtocol['wake'];
   /** `absent` names the nodes of the cluster that cannot be asked. */
   submit: [Submission & { readonly absent: readonly string[] }, Admission];

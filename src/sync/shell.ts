@@ -3,6 +3,7 @@ import { joinAddr, splitAddr } from '../base/address.ts';
 import type { Cluster } from '../cluster/shell.ts';
 import { threadProgram } from '../native/thread-program.ts';
 import { type Caller, Channel } from './channel.ts';
+import type { Selection } from './holders.ts';
 import {
   type AgentProtocol,
   type MoverProtocol,
@@ -44,7 +45,8 @@ export class Sync {
   readonly #timer: NodeJS.Timeout;
   readonly #unsubscribe: () => void;
   #running: { readonly worker: Worker; readonly channel: Channel<MoverProtocol, AgentProtocol> } | null = null;
-  #sent = { peers: '', grants: '' };
+  #sent = { peers: '', grants: '', select: '' };
+  #selection: Selection | null = null;
 
   constructor(options: SyncOptions) {
     this.#options = options;
@@ -73,6 +75,12 @@ export class Sync {
     if (this.#running !== null) this.#send('grants', { grants: this.#options.grants() });
   }
 
+  /** Null: this node takes all images. */
+  select(selection: Selection | null): void {
+    this.#selection = selection;
+    if (this.#running !== null) this.#send('select', { selection });
+  }
+
   /** The nodes that are dead or separated. */
   absent(): readonly string[] {
     const { cluster } = this.#options;
@@ -94,7 +102,7 @@ export class Sync {
     await this.#end();
   }
 
-  #send<M extends 'peers' | 'grants'>(method: M, request: MoverProtocol[M][0]): void {
+  #send<M extends 'peers' | 'grants' | 'select'>(method: M, request: MoverProtocol[M][0]): void {
     const text = JSON.stringify(request);
     if (text === this.#sent[method]) return;
     this.#sent[method] = text;
@@ -152,8 +160,9 @@ export class Sync {
       this.#update({ ...this.summary, problems: [`the mover has failed and starts again: ${error.message}`] });
     });
     this.#running = { worker, channel };
-    this.#sent = { peers: '', grants: '' };
+    this.#sent = { peers: '', grants: '', select: '' };
     this.#announce(starting);
+    this.select(this.#selection);
     this.sendGrants();
     this.#sendPeers();
   }

@@ -349,5 +349,13 @@ export const validateAppsState = validator(
     serial: number,
     wake: optional(number),
     side_door: optional(number),
+    images: optional(
+      record<At<AppsState, 'images'>>({
+        zones: table(text),
+        unable: table(oneOf(true)),
+        refusing: table(table(oneOf(true))),
+        awaited: table(table(number)),
+      }),
+    ),
   }),
 );

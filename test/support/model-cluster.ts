@@ -64,6 +64,7 @@ export class ModelCluster {
   releases: Record<string, Record<string, { release: Release }>> = {};
   sources: Readonly<Record<string, string>> = { 'main.lua': includedScheduler };
   parents: readonly JsonObject[] = [];
+  runner: Parameters<typeof runInput>[0]['runner'] = { run: runScheduler };
   leader = 'h1';
   /** 2027-01-15, 08:00 UTC. */
   nowMs = 1_800_000_000_000;
@@ -98,6 +99,11 @@ export class ModelCluster {
     return { role: app, action: 'deploy', release: image };
   }
 
+  /** Undefined: sync does not know the host. */
+  imagesOn(_host: string): readonly string[] | undefined {
+    return [...this.images];
+  }
+
   input(buttons: readonly object[]): JsonObject {
     const byHost = (value: (host: ModelHost, name: string) => unknown) =>
       Object.fromEntries([...this.hosts].map(([name, host]) => [name, value(host, name)]));
@@ -112,7 +118,7 @@ export class ModelCluster {
       ),
       timezones: timezonesFor(this.parents, this.nowMs),
       drained: byHost(({ drained }) => drained),
-      images: byHost(() => [...this.images]),
+      images: byHost((_, name) => this.imagesOn(name)),
       hosts: byHost((host, name) => ({
         cpu: 4,
         memory: host.memory,
@@ -127,7 +133,7 @@ export class ModelCluster {
   async round(...buttons: readonly object[]): Promise<readonly unknown[]> {
     this.nowMs += 1_000;
     const { outcome, log } = await runInput({
-      runner: { run: runScheduler },
+      runner: this.runner,
       sources: this.sources,
       input: this.input(buttons),
       strictScheduler: true,

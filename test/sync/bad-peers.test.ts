@@ -29,6 +29,7 @@ it.skipIf(cannotSync('peers that send wrong data'))(
           catalog: () => ({ shares: [], ready: [] }),
           tickets: none,
           announce: none,
+          invite: none,
           wake: none,
           report: () => ({ image: null, pieces: '' }),
           index: kind === 'index' ? () => ({ data: deflateSync('stellwerk-index 2\nd 0755 0 0 0 "/"\n') }) : none,

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { Caller } from '../../src/sync/channel.ts';
+import { catalogReply } from '../../src/sync/mover/catalog.ts';
 import { Catalogs } from '../../src/sync/mover/catalogs.ts';
 import { Inventory } from '../../src/sync/mover/inventory.ts';
 import { Peers } from '../../src/sync/mover/peers.ts';
@@ -47,4 +48,37 @@ it('the leader knows an announced image while gossip still has the former digest
   catalogs.announced('a', after);
   await gossip(before);
   expect(catalogs.of('a')?.ready).toEqual(['/s/a']);
+});
+
+it('nodes that hold different images are asked only for these, and only after they have changed', async () => {
+  const [empty, full] = [new LocalPlacer(), new LocalPlacer()];
+  const { ticket } = await full.push(full.tree({ file: 1 }), '/s/a');
+  await empty.survey(ticket);
+  const [own, theirs] = [new Inventory(empty, () => {}), new Inventory(full, () => {})];
+  for (const inventory of [own, theirs]) inventory.separate('s');
+  await Promise.all([own.refresh(), theirs.refresh()]);
+  const replies: object[] = [];
+  const peers = new Peers(undefined);
+  peers.at = () =>
+    ({
+      async call(_: string, { known }: { known?: string }) {
+        replies.push(catalogReply(theirs.catalog!, theirs.digest!, known));
+        return replies.at(-1);
+      },
+    }) as Caller<PeerProtocol>;
+  const catalogs = new Catalogs(peers, own, () => {});
+  const gossip = async () => {
+    await Promise.all([own.refresh(), theirs.refresh()]);
+    peers.all = [{ host: 'a', addr: 'a', digest: theirs.digest!, isLeader: false }];
+    catalogs.compare();
+    await setImmediate();
+  };
+  await gossip();
+  // A new ticket changes the digests of all nodes.
+  const next = full.ticket('/s/b');
+  await Promise.all([empty.survey(next), full.survey(next)]);
+  await gossip();
+  expect(replies).toEqual([{ shares: [], ready: [], held: ['/s/a'], isAsKnown: true }]);
+  expect(catalogs.of('a')).toEqual(theirs.catalog);
+  expect(catalogReply(theirs.catalog!, theirs.digest!, undefined).ready, 'for version 0.2.0').toEqual(['/s/a']);
 });

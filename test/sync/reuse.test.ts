@@ -63,6 +63,7 @@ async function transfer(
       counts,
       uploaders: () => new Map([['source', { call } as Caller<SourceProtocol>]]),
       expectsUploader: () => false,
+      sources: () => [],
       onPieces() {},
       onEnd: () => end(true),
       onFailure: () => end(false),
@@ -106,7 +107,7 @@ describe('a changed large file', () => {
 
   it('arrives intact after any edits', async () => {
     const node = new LocalPlacer();
-    let content = Buffer.concat([noise(300_000), Buffer.alloc(600_000), Buffer.alloc(200_000, 'ab')]);
+    let content: Buffer = Buffer.concat([noise(300_000), Buffer.alloc(600_000), Buffer.alloc(200_000, 'ab')]);
     await node.push(node.tree({ file: content }), '/s/0');
     const edit = fc.tuple(fc.nat(content.length), fc.nat(40_000), fc.nat(40_000));
     let version = 0;

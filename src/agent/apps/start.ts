@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AppHost } from '../../apps/host/app-host.ts';
 import { FactExchange } from '../../apps/host/exchange.ts';
 import type { AppFacts, HostFacts } from '../../apps/host/facts.ts';
+import { HostImages } from '../../apps/host/host-images.ts';
 import { imageFacts } from '../../apps/host/images.ts';
 import { keepFileWriter } from '../../apps/host/keep-files.ts';
 import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
@@ -50,6 +51,7 @@ export interface Apps {
   readonly keeper: Keeper;
   /** The keeper's last answer to `list`, about 2 s old at most if there are volumes. Null: it does not answer. */
   kept(): KeeperList | null;
+  readonly images: Pick<HostImages, 'borrow' | 'isSelective'>;
   /** `input.hosts` of the scheduler. */
   hosts(): JsonObject;
   /** Additional fields of `machine` for the templates of a role. */
@@ -82,7 +84,14 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     rerender: verwalter.recheckRender,
   });
   const exchange = new FactExchange({ peers, http, onChange: () => state() && verwalter.hurry() });
+  const images = new HostImages({
+    hostname: peers.self.hostname,
+    placed: () => sync.summary.ready,
+    select: (selection) => sync.select(selection),
+    onChange: () => loop.wake(),
+  });
   const host = new AppHost({
+    images,
     peers,
     verwalter,
     router,
@@ -161,6 +170,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     settings,
     keeper: storage.keeper,
     kept: storage.list,
+    images,
     hosts: () => exchange.all(),
     machine: (role) => (role === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [

@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { withBorrowedImage } from '../../apps/host/borrowed-image.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
 import { routerPath } from '../../apps/router/layout.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
@@ -34,6 +35,7 @@ export function startBackups(
     ...{ records, http, peers: cluster, settings: apps.settings, signal: stopped.signal, log: warn },
     state: () => appsStateOf(verwalter.schedule()?.data),
     sync: () => sync.summary,
+    withImage: (path, use) => withBorrowedImage({ images: apps.images, sync, signal: stopped.signal }, path, use),
     keeper: keeperOf(lithosMaster),
     tree: tree.client,
     secretsKeyFile: keyFileOf(configDir, 'secrets'),

@@ -4,7 +4,7 @@ import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings
 import { datacenterFindings } from './datacenters.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import { hostFaultFindings } from './host-faults.ts';
-import { missingImageFindings } from './images.ts';
+import { missingImageFindings, revokedImageFindings } from './images.ts';
 import { pathFindings } from './paths.ts';
 import type { Finding } from './problem.ts';
 import { receiverFindings } from './receivers.ts';
@@ -35,6 +35,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   appFindings,
   tunnelFindings,
   missingImageFindings,
+  revokedImageFindings,
   backupFindings,
   datacenterFindings,
 ];

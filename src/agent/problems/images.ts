@@ -31,3 +31,30 @@ export function missingImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 's
     ];
   });
 }
+
+/** In a large cluster, hosts fetch images long after their upload. They refuse those of a key that has lost its right. */
+export function revokedImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 'sync'>): readonly Finding[] {
+  if (apps?.state?.images === undefined) return [];
+  // Sync names a signer by the fingerprint only if neither a person nor a key file has the key.
+  const revoked = new Set(
+    sync?.shares.flatMap(({ images }) =>
+      images.filter(({ signer }) => signer.startsWith('SHA256:')).map(({ path }) => path),
+    ),
+  );
+  return appsOf(apps.state).flatMap(({ name, release, releases }): readonly Finding[] => {
+    const ids = releases.find(({ number }) => number === release)?.images.split(' ') ?? [];
+    if (!ids.some((id) => revoked.has(imagePath(name, id)))) return [];
+    return [
+      {
+        kind: 'image-key-revoked',
+        severity: 'warning',
+        host: null,
+        role: name,
+        subject: name,
+        message: `${name} r${release} was signed with a key that may no longer deploy it, so no further host accepts its images.`,
+        afterMs,
+        advice: `Deploy a new release of ${name}. Any change is enough.`,
+      },
+    ];
+  });
+}

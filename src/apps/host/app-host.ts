@@ -18,7 +18,8 @@ import { Checker } from './checker.ts';
 import { checkMetrics, containerFacts, type LocalInstance, localInstances, tendDoors } from './containers.ts';
 import { doorTable } from './door-table.ts';
 import type { AppFacts, InstanceFacts, RequestCounts } from './facts.ts';
-import { imageFacts, keepLists } from './images.ts';
+import type { HostImages } from './host-images.ts';
+import { imageFacts } from './images.ts';
 import type { KeepFileWriter } from './keep-files.ts';
 import { publishingFacts, readinessChanges, withPorts } from './port-facts.ts';
 import { routineProbe } from './routine-probe.ts';
@@ -35,6 +36,7 @@ export interface AppHostOptions {
   readonly router: Pick<Router, 'requests' | 'isServing'>;
   readonly sync: () => SyncView;
   readonly writeKeepLists: KeepFileWriter;
+  readonly images: Pick<HostImages, 'lists'>;
   /** Asks for the next pass. */
   readonly onChange: () => void;
 }
@@ -186,7 +188,7 @@ export class AppHost {
   }
 
   async #clean(state: AppsState, settings: HostSettings): Promise<void> {
-    await this.#options.writeKeepLists(settings.state, keepLists(state));
+    await this.#options.writeKeepLists(settings.state, this.#options.images.lists(state, performance.now()));
     for (const { name, wipe, instances, revision } of appsOf(state)) {
       if (!wipe || Object.keys(instances).length > 0 || this.#wiped[name] === revision) continue;
       await this.#options.tree().removeVolumes(sandboxOf(name));

@@ -1,22 +1,28 @@
 // What sync must keep for the apps, and what the scheduler must know about sync.
 import { type SyncView, stateText } from '../../sync/api.ts';
-import { type AppsState, appsOf, specOf } from '../model/state.ts';
+import { type AppsState, appsOf, type KeptRelease } from '../model/state.ts';
 import type { AppFacts } from './facts.ts';
+import { keptReleases } from './image-needs.ts';
 
 const share = '/apps/';
 
-/** The contents of the keep lists by file name. */
-export function keepLists(state: AppsState): Readonly<Record<string, string>> {
-  const kept = appsOf(state).flatMap((app) =>
-    app.releases
-      .filter(({ served, number }) => served || specOf(app, number))
-      .map((release) => ({ ...release, app: app.name })),
+function listOf(state: AppsState, idsOf: (release: KeptRelease) => readonly string[]): string {
+  const lines = appsOf(state).flatMap((app) =>
+    keptReleases(app)
+      .flatMap(idsOf)
+      .map((id) => `${app.name}/${id}\n`),
   );
-  const lines = (paths: readonly string[]): string => [...new Set(paths)].map((path) => `${path}\n`).join('');
-  return {
-    'keep-apps': lines(kept.flatMap(({ app, images }) => images.split(' ').map((id) => `${app}/${id}`))),
-    'keep-releases': lines(kept.map(({ app, id }) => `${app}/${id}`)),
-  };
+  return [...new Set(lines)].join('');
+}
+
+/** Each host keeps all releases, because it may become the leader. */
+export function releaseKeepList(state: AppsState): Readonly<Record<string, string>> {
+  return { 'keep-releases': listOf(state, ({ id }) => [id]) };
+}
+
+/** The contents of the keep lists by file name, for a host that keeps all images. */
+export function keepLists(state: AppsState): Readonly<Record<string, string>> {
+  return { 'keep-apps': listOf(state, ({ images }) => images.split(' ')), ...releaseKeepList(state) };
 }
 
 export function imageFacts({ shares }: SyncView): Pick<AppFacts, 'disk' | 'refused_images'> {

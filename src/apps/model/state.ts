@@ -19,6 +19,20 @@ export interface AppsState {
   readonly wake?: number;
   /** The number that a side door got last. */
   readonly side_door?: number;
+  /** Absent: each host keeps all images. */
+  readonly images?: ImagesState;
+}
+
+/** What a host must know, besides the apps and the names of the hosts, to decide which images it needs. */
+export interface ImagesState {
+  /** By host. */
+  readonly zones: Table<string>;
+  /** The hosts that are lost or drained. */
+  readonly unable: Table<true>;
+  /** By app: the hosts that do not take one of its images. */
+  readonly refusing: Table<Table<true>>;
+  /** By app and host: since when an instance waits until that host has its image. */
+  readonly awaited: Table<Table<number>>;
 }
 
 export interface HostState {

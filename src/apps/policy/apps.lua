@@ -4,6 +4,7 @@ local copies = require 'stellwerk/apps/copies'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
 local failover = require 'stellwerk/apps/failover'
+local images = require 'stellwerk/apps/images'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local releases = require 'stellwerk/apps/releases'
@@ -19,6 +20,7 @@ local apps = {}
 --- Returns `{ schedule, actions }`. Buttons of other roles are ignored.
 function apps.schedule(input)
   local round = rounds.begin(input)
+  images.begin(round)
   for _, app in pairs(round.apps) do
     volumes.observe(round, app)
     instances.observe(round, app)
@@ -37,6 +39,7 @@ function apps.schedule(input)
     end
   end
   domains.settle(round)
+  images.finish(round)
   doors.assign(round)
   tunnels.step(round)
   return { schedule = roles.schedule(round), actions = answers }

@@ -1,3 +1,4 @@
+import { mix } from '../../base/mix.ts';
 import { hasBit } from './bits.ts';
 
 /**
@@ -17,13 +18,6 @@ const gears = Int32Array.from({ length: 256 }, (_, byte) => mix(mix(byte + 1)));
 export interface Outlines {
   readonly groups: Buffer;
   readonly segments: Buffer;
-}
-
-/** The finalizer of MurmurHash3. */
-export function mix(value: number): number {
-  const first = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
-  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
-  return second ^ (second >>> 16);
 }
 
 function writeEntry(outline: Buffer, at: number, low: number, high: number, size: number): number {

@@ -30,6 +30,8 @@ export interface FetchContext {
   /** The connected uploaders of the image, by name. */
   uploaders(image: ImageRef): ReadonlyMap<string, Caller<SourceProtocol>>;
   expectsUploader(image: ImageRef): boolean;
+  /** The addresses of the trusted peers that may have the image. */
+  sources(image: ImageRef): readonly string[];
   /** The node has the index, or more pieces. */
   onPieces(): void;
   /** The placer has placed or refused the image. */
@@ -124,7 +126,7 @@ export class Fetch {
     if (isStalled(round.swarm, nowMs))
       this.#set('waits: source', `no reachable node has ${round.swarm.left} of its pieces`);
     else this.#set('fetching');
-    this.#step(round, { kind: 'tick', peers: this.#context.peers.trusted(), uploaders: this.#uploaders() });
+    this.#step(round, { kind: 'tick', peers: this.#context.sources(this.image), uploaders: this.#uploaders() });
   }
 
   progress(): Progress {
@@ -195,7 +197,7 @@ export class Fetch {
     if (this.#context.expectsUploader(this.image)) await this.#awaitUploader([], uploaderMs);
     for (const startMs = performance.now(); !this.#isCancelled; ) {
       const uploaders = this.#uploaders();
-      for (const name of [...uploaders, ...sample(env(), peers.trusted(), 3)]) {
+      for (const name of [...uploaders, ...sample(env(), this.#context.sources(this.image), 3)]) {
         const data = await this.#ask(name, async (source) =>
           Buffer.from((await source.call('index', this.image, limits)).data),
         );

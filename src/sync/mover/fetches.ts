@@ -1,6 +1,7 @@
-import type { ImageView, Progress } from '../api.ts';
+import { type ImageView, keptElsewhere, type Progress } from '../api.ts';
 import type { ImageRef, StoredImage } from '../protocols.ts';
 import { isAbandoned, mayBeWithdrawn, type Prospect } from './abandoned.ts';
+import type { Choice } from './choice.ts';
 import { Fetch, type FetchContext } from './fetch.ts';
 
 /** Further images wait, unless a container or an uploader is waiting for them. */
@@ -8,12 +9,17 @@ const mostAtOnce = 2;
 
 export interface FetchesContext extends FetchContext {
   isPlacedAtPeer(path: string): boolean;
+  readonly choice: Pick<Choice, 'covers' | 'takes'>;
 }
 
 /** A wanted image, by the time of its ticket. */
 interface Wanted extends Prospect {
   readonly time: number;
   readonly isWithdrawn: boolean;
+  /** An uploader has chosen this node, which may be the only source for the others. */
+  readonly hadUploader: boolean;
+  /** Other nodes take it. */
+  readonly isDeclined: boolean;
 }
 
 /**
@@ -40,6 +46,15 @@ export class Fetches {
     return this.#wanted.get(path)?.isWithdrawn === true;
   }
 
+  isDeclined(path: string): boolean {
+    return this.#wanted.get(path)?.isDeclined === true;
+  }
+
+  /** The node has the ticket of an image, and does not look for its content. */
+  isLeftOut(path: string): boolean {
+    return this.isWithdrawn(path) || this.isDeclined(path);
+  }
+
   /** The image may have a source again. Returns whether it was withdrawn; then call `update`. */
   expect(path: string): boolean {
     const wanted = this.#wanted.get(path);
@@ -54,7 +69,9 @@ export class Fetches {
     const prospect = { ...known, wasPlaced: known.wasPlaced || this.#context.isPlacedAtPeer(path) };
     const progress = this.of(image)?.progress();
     const isOver = known.isWithdrawn || (progress !== undefined && isAbandoned(progress, prospect, Date.now()));
-    return { ...prospect, isWithdrawn: isOver && mayBeWithdrawn(image, prospect) };
+    const hadUploader = (before?.time === time && before.hadUploader) || this.#context.uploaders(image).size > 0;
+    const isDeclined = !image.isUrgent && !hadUploader && !this.#context.choice.takes(path);
+    return { ...prospect, isWithdrawn: isOver && mayBeWithdrawn(image, prospect), hadUploader, isDeclined };
   }
 
   update(images: ReadonlyMap<string, StoredImage>): void {
@@ -62,12 +79,12 @@ export class Fetches {
     this.#wanted = new Map(wanted.map((image) => [image.path, this.#judge(image)]));
     for (const [path, fetch] of this.running) {
       const image = images.get(path);
-      if (image?.state === 'wanted' && image.id === fetch.image.id && !this.isWithdrawn(path)) continue;
+      if (image?.state === 'wanted' && image.id === fetch.image.id && !this.isLeftOut(path)) continue;
       fetch.cancel();
       this.running.delete(path);
     }
     const isUrgent = (image: StoredImage): boolean => image.isUrgent || this.#context.uploaders(image).size > 0;
-    const waiting = wanted.filter(({ path }) => !this.running.has(path) && !this.isWithdrawn(path));
+    const waiting = wanted.filter(({ path }) => !this.running.has(path) && !this.isLeftOut(path));
     // A fetch that is stuck does not hold up the others.
     let active = [...this.running.values()].filter((fetch) => fetch.progress().reason === null).length;
     for (const image of waiting.sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)) || b.time - a.time)) {
@@ -82,12 +99,15 @@ export class Fetches {
     return { path, id, bytes, time, signer, ...(this.of(image)?.progress() ?? this.#resting(image)) };
   }
 
-  #resting({ path, time, state, reason, since, isComplete }: StoredImage): Progress {
+  #resting({ path, id, time, state, reason, since, isComplete }: StoredImage): Progress {
     const known = this.#since.get(path);
     const current = known?.state === `${state} ${time}` ? known : { state: `${state} ${time}`, time: Date.now() };
     this.#since.set(path, current);
     const rest = { since: since ?? current.time, percent: isComplete ? 100 : 0, rate: 0 };
     if (this.isWithdrawn(path)) return { state: 'removed', reason: 'its upload was interrupted', ...rest };
+    const { choice, isPlacedAtPeer } = this.#context;
+    const isElsewhere = state === 'removed' && id !== '' && choice.covers(path) && isPlacedAtPeer(path);
+    if (isElsewhere || this.isDeclined(path)) return { state: 'removed', reason: keptElsewhere, ...rest };
     return state === 'wanted'
       ? { state: 'waits: limit', reason: 'other images are fetched first', ...rest }
       : { state, reason, ...rest };

@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto';
 import { type FSWatcher, statSync, watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { Signed } from '../../ssh/signature.ts';
 import { shareOf } from '../image/path.ts';
 import type { Catalog, StoredImage, StoredShare } from '../protocols.ts';
 import { isNews, readTickets, type Ticket } from '../trust/ticket.ts';
+import { catalogDigest, placedIn, shortDigest } from './catalog.ts';
 import type { PlacerLink } from './placer-link.ts';
 
 const retryMs = 3_000;
@@ -19,11 +19,6 @@ export interface Unstored {
   readonly since: number;
   /** Null: the placer has not seen it yet. */
   refusal: string | null;
-}
-
-/** Six bytes, which fit into a gossip record together with the port. */
-export function shortDigest(value: unknown): string {
-  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 12);
 }
 
 export function ticketsDigest(tickets: readonly Signed[]): string {
@@ -44,6 +39,7 @@ export class Inventory {
   readonly unstored = new Map<string, Unstored>();
   readonly #placer: Pick<PlacerLink, 'call' | 'grants'>;
   readonly #onChange: () => void;
+  #heldShare: string | null = null;
   #watchers: readonly FSWatcher[] = [];
   #timer: NodeJS.Timeout | undefined;
   #dueMs = never;
@@ -128,15 +124,28 @@ export class Inventory {
   #take(shares: readonly StoredShare[]): void {
     // The images of a share with a broken config are still there. The scheduler must not stop what runs on them.
     const broken = new Set(shares.filter(({ directory }) => directory === null).map(({ name }) => name));
-    const remaining = this.catalog?.ready.filter((path) => broken.has(shareOf(path))) ?? [];
+    const remaining = this.catalog === null ? [] : placedIn(this.catalog).filter((path) => broken.has(shareOf(path)));
     const all = shares.flatMap(({ images }) => images);
     this.shares = shares;
     this.images = new Map(all.map((image) => [image.path, image]));
-    this.catalog = {
-      shares: shares.map(({ name }) => [name, ticketsDigest(this.signedTickets(name))]),
-      ready: [...remaining, ...all.filter(({ isPlaced }) => isPlaced).map(({ path }) => path)].sort(),
-    };
-    this.digest = shortDigest(this.catalog);
+    this.#list(
+      shares.map(({ name }) => [name, ticketsDigest(this.signedTickets(name))]),
+      [...remaining, ...all.filter(({ isPlaced }) => isPlaced).map(({ path }) => path)],
+    );
+  }
+
+  #list(shares: Catalog['shares'], placed: readonly string[]): void {
+    const isHeld = (path: string): boolean => shareOf(path) === this.#heldShare;
+    const ready = placed.filter((path) => !isHeld(path)).sort();
+    this.catalog = this.#heldShare === null ? { shares, ready } : { shares, ready, held: placed.filter(isHeld).sort() };
+    this.digest = catalogDigest(this.catalog);
+  }
+
+  /** Lists the images of this share as `held`. */
+  separate(share: string | null): void {
+    if (share === this.#heldShare) return;
+    this.#heldShare = share;
+    if (this.catalog !== null) this.#list(this.catalog.shares, placedIn(this.catalog));
   }
 
   /** False: a path cannot be watched. `sinceMs`: when the placer has begun to read these paths. */

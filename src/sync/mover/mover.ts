@@ -22,8 +22,11 @@ import {
   type UploadProtocol,
 } from '../protocols.ts';
 import { readTicket, type Ticket } from '../trust/ticket.ts';
+import { catalogReply, placedIn } from './catalog.ts';
 import { Catalogs } from './catalogs.ts';
+import { Choice } from './choice.ts';
 import { Fetches } from './fetches.ts';
+import { forwardUpload } from './forward.ts';
 import { Inventory, type Unstored } from './inventory.ts';
 import { Peers } from './peers.ts';
 import { PlacerLink } from './placer-link.ts';
@@ -53,6 +56,7 @@ export class Mover {
   readonly #peers: Peers;
   readonly #inventory: Inventory;
   readonly #catalogs: Catalogs;
+  readonly #choice: Choice;
   readonly #supply: Supply;
   readonly #fetches: Fetches;
   readonly #port: Port;
@@ -78,15 +82,8 @@ export class Mover {
     this.#pace = settings.upRate === null ? undefined : pacer(settings.upRate, () => performance.now());
     this.#placer = new PlacerLink(settings);
     this.#peers = new Peers(settings.keys[0]);
-    this.#inventory = new Inventory(this.#placer, () => {
-      this.#fetches.update(this.#inventory.images);
-      this.#supply.restock();
-      this.#announce();
-      this.#reports.check();
-      this.#catalogs.compare();
-      this.#summaries.touch('digest', 'shares', 'problems', 'transfers', 'offenders', 'counts');
-      this.#keepTicking();
-    });
+    this.#inventory = new Inventory(this.#placer, () => this.#update());
+    this.#choice = new Choice(settings.hostname, (addr) => this.#catalogs.of(addr));
     this.#catalogs = new Catalogs(this.#peers, this.#inventory, () => {
       this.#summaries.touch('ready');
       this.#resume((path) => this.#fetches.isWithdrawn(path) && this.#catalogs.isPlacedAtPeer(path));
@@ -107,6 +104,8 @@ export class Mover {
           ),
         ),
       expectsUploader: (image) => this.#port.hasInvited(image),
+      sources: ({ path }) => this.#choice.sources(path, this.#peers.trusted()).map(({ addr }) => addr),
+      choice: this.#choice,
       isPlacedAtPeer: (path) => this.#catalogs.isPlacedAtPeer(path),
       onPieces: () => this.#supply.restock(),
       onEnd: () => this.#inventory.refresh('quick'),
@@ -132,6 +131,13 @@ export class Mover {
       this.#placer.grants = grants;
       return this.#inventory.refresh().then(() => ({}));
     },
+    select: ({ selection }) => {
+      const isAsBefore = selection === null && this.#choice.selection === null;
+      this.#choice.selection = selection;
+      this.#inventory.separate(selection?.share ?? null);
+      if (!isAsBefore) this.#update();
+      return {};
+    },
     wake: () => {
       for (const { addr } of this.#peers.all.slice(0, mostWoken)) this.#tell(addr, 'wake', {});
       return this.#wake();
@@ -146,6 +152,16 @@ export class Mover {
     clean: (request) => this.#placer.call('clean', request),
     stop: () => this.#placer.stop().then(() => ({})),
   };
+
+  #update(): void {
+    this.#fetches.update(this.#inventory.images);
+    this.#supply.restock();
+    this.#announce();
+    this.#reports.check();
+    this.#catalogs.compare();
+    this.#summaries.touch('digest', 'shares', 'problems', 'transfers', 'offenders', 'counts');
+    this.#keepTicking();
+  }
 
   /** Continues the withdrawn fetches of these paths, and keeps the running ones from being withdrawn. */
   #resume(isMeant: (path: string) => boolean): void {
@@ -204,7 +220,7 @@ export class Mover {
     const handlers: Handlers<PeerProtocol> = {
       ...supply,
       index: async (image, sent) => {
-        if (this.#port.hasInvited(image)) await this.#supply.awaitIndex(image);
+        if (this.#port.hasInvited(image) && !this.#fetches.isDeclined(image.path)) await this.#supply.awaitIndex(image);
         return supply.index(image, sent);
       },
       wake: () => this.#wake(),
@@ -212,7 +228,11 @@ export class Mover {
         this.#catalogs.announced(host, String(digest).slice(0, 12));
         return {};
       },
-      catalog: () => inventory.catalog ?? Promise.reject(new Error('this node is starting')),
+      catalog: ({ known }) => {
+        if (inventory.catalog === null) throw new Error('this node is starting');
+        return catalogReply(inventory.catalog, inventory.digest ?? '', known);
+      },
+      invite: (request) => this.#invite(readTicket(request.ticket)),
       tickets: ({ share }) => ({ tickets: inventory.signedTickets(share) }),
       report: (request) => {
         const ticket = readTicket(request.ticket);
@@ -227,8 +247,25 @@ export class Mover {
     this.#connections -= 1;
   }
 
+  async #invite(ticket: Ticket | null): Promise<{ readonly secret: string }> {
+    if (ticket === null) throw new Error('the ticket is malformed');
+    this.#inventory.learn([ticket]);
+    await this.#inventory.refresh('quick');
+    const image = this.#inventory.images.get(ticket.path);
+    const { freeBytes, keepFreeBytes = 0 } =
+      this.#inventory.shares.find(({ name }) => name === shareOf(ticket.path)) ?? {};
+    const hasRoom = image?.state === 'wanted' && (freeBytes ?? 0) - keepFreeBytes >= ticket.bytes;
+    // A node that declines the image would forward the upload again.
+    if (!this.#isComplete(ticket) && (image?.id !== ticket.id || !hasRoom || this.#fetches.isDeclined(ticket.path)))
+      throw new Error('this node does not take the image');
+    return { secret: this.#port.invite(ticket) };
+  }
+
   /** An uploader can only ask for the progress of its own ticket. It cannot read any content. */
   async #serveUploader(socket: TLSSocket, ticket: Ticket): Promise<void> {
+    const isForOthers = ticket.mode !== 'remove' && this.#fetches.isDeclined(ticket.path);
+    const candidates = isForOthers ? this.#choice.sources(ticket.path, this.#peers.trusted()) : [];
+    if (isForOthers && (await forwardUpload(socket, ticket, candidates, this.#peers))) return;
     const name = `uploader ${joinAddr(socket.remoteAddress ?? '', socket.remotePort ?? 0)}`;
     let firstMs: number | null = null;
     const progress = (): Promise<ClusterImage> => {
@@ -282,7 +319,7 @@ export class Mover {
     const isUnusable = shares.some(({ name, directory }) => name === shareOf(path) && directory === null);
     if (catalog === null || problem !== null || isUnusable) return false;
     const image = images.get(path);
-    if (this.#fetches.isWithdrawn(path)) return true;
+    if (this.#fetches.isLeftOut(path)) return true;
     return (
       image === undefined || (!image.isPlaced && !['placing', 'removed'].includes(this.#fetches.view(image).state))
     );
@@ -373,11 +410,12 @@ export class Mover {
   }
 
   #ready(): Summary['ready'] {
-    const catalogs = [
-      [this.#settings.hostname, this.#inventory.catalog] as const,
-      ...this.#peers.all.map(({ host, addr }) => [host, this.#catalogs.of(addr)] as const),
-    ];
-    return Object.fromEntries(catalogs.flatMap(([host, each]) => (each ? [[host, each.ready]] : [])));
+    const { catalog: own } = this.#inventory;
+    const ofPeers = this.#peers.all.flatMap(({ host, addr }) => {
+      const catalog = this.#catalogs.of(addr);
+      return catalog === undefined ? [] : [[host, this.#choice.listed(catalog)] as const];
+    });
+    return Object.fromEntries(own === null ? ofPeers : [[this.#settings.hostname, placedIn(own)], ...ofPeers]);
   }
 }
 

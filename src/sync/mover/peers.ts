@@ -48,8 +48,8 @@ export class Peers {
     return (this.#offenders.get(addr)?.until ?? 0) < Date.now();
   }
 
-  trusted(): readonly string[] {
-    return this.all.map(({ addr }) => addr).filter((addr) => this.isTrusted(addr));
+  trusted(): readonly Peer[] {
+    return this.all.filter(({ addr }) => this.isTrusted(addr));
   }
 
   offenders(): readonly Offender[] {

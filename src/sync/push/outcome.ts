@@ -1,4 +1,4 @@
-import { type ClusterImage, isPending, type NodeView, stateText } from '../api.ts';
+import { type ClusterImage, isPending, keptElsewhere, type NodeView, stateText } from '../api.ts';
 import type { TicketFields } from '../trust/ticket.ts';
 
 /** How many nodes must have the image. `safe`: every piece is on two nodes. */
@@ -22,7 +22,7 @@ export function outcomeOf({ nodes, safe }: Pick<ClusterImage, 'nodes' | 'safe'>,
   const [ready, pending, failed] = [count('ready'), count('pending'), count('failed')];
   const total = ready + pending + failed;
   const others = judged
-    .filter(({ kind, node }) => kind !== 'ready' || node.reason !== null)
+    .filter(({ kind, node }) => (kind !== 'ready' || node.reason !== null) && node.reason !== keptElsewhere)
     .map(({ node, text }) => `${node.host} ${text}`);
   const isDone =
     ready >= (typeof wait === 'number' ? wait : Math.max(1, total)) || (wait === 'safe' && safe && failed === 0);

@@ -5,6 +5,7 @@ import domains from '../../apps/policy/apps/domains.lua';
 import doors from '../../apps/policy/apps/doors.lua';
 import failover from '../../apps/policy/apps/failover.lua';
 import handover from '../../apps/policy/apps/handover.lua';
+import images from '../../apps/policy/apps/images.lua';
 import instances from '../../apps/policy/apps/instances.lua';
 import jobs from '../../apps/policy/apps/jobs.lua';
 import leftovers from '../../apps/policy/apps/leftovers.lua';
@@ -64,6 +65,7 @@ const appSteps = {
   doors,
   failover,
   handover,
+  images,
   instances,
   jobs,
   leftovers,

@@ -1,4 +1,5 @@
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { mix } from '../../base/mix.ts';
 import type { Member } from '../ports.ts';
 import { rolesOfNode } from '../render/variables.ts';
 import type { Schedule } from '../schedule/schedule.ts';
@@ -179,7 +180,5 @@ function containers(daemon: string, count: number): Json {
 function noiseOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < text.length; index++) hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return ((hash ^ (hash >>> 16)) >>> 0) / 2 ** 32;
+  return (mix(hash) >>> 0) / 2 ** 32;
 }

@@ -1,8 +1,16 @@
 --- Chooses the host for one more instance, or gives the reason of each host that cannot take it.
+local images = require 'stellwerk/apps/images'
 local place = {}
 
 --- How long the best host may take to get a new image. Otherwise the first host with it would get all instances.
 local image_wait_ms = 20000
+--- In a large cluster: how long an instance waits for the best host before one with the image gets it, and how long
+-- before a further host begins to fetch.
+local fetch_wait_ms, fetch_overdue_ms = 30000, 120000
+--- The reasons are part of the schedule, which has a size limit.
+local most_reasons = 10
+--- A search examines all hosts, and a round has a time limit. Further instances get their hosts in the next round.
+local most_searches = 500
 
 function place.size(bytes)
   return bytes >= 1 << 30 and ('%.1f GiB'):format(bytes / (1 << 30)) or ('%.0f MiB'):format(math.max(0, bytes) / (1 << 20))
@@ -72,14 +80,75 @@ local function is_less(a, b)
   return false
 end
 
---- Returns the host and the reason for it. Otherwise returns nil, the reasons by host, and whether a host lacks only
--- the image. `siblings` is a list of `{ host }` to keep away from, by zone first.
-function place.choose(round, app, program, siblings, ignores_images)
-  local by_host, by_zone, reasons = {}, {}, {}
+local function count_siblings(round, siblings)
+  local by_zone, by_host = {}, {}
   for _, sibling in ipairs(siblings) do
     local zone = round:host(sibling.host).labels.zone or ''
     by_host[sibling.host], by_zone[zone] = (by_host[sibling.host] or 0) + 1, (by_zone[zone] or 0) + 1
   end
+  return by_zone, by_host
+end
+
+local function reason_for(app, program, host, siblings)
+  local home, volume = place.home(app, program)
+  if home then return ('it has the volume "%s"'):format(volume) end
+  return ('fewest instances (%d), %s free'):format(siblings, place.size(host.free_memory))
+end
+
+--- The obstacles of the host of the volume, and of the first other hosts. Living ones come first.
+local function some_reasons(round, app, program)
+  local reasons, count, home = {}, 0, round.hosts[place.home(app, program) or '']
+  if home then reasons[home.name] = place.obstacle(app, program, home) end
+  for _, is_alive in ipairs { true, false } do
+    for _, host in ipairs(round.host_list) do
+      if count < most_reasons and host.alive == is_alive then reasons[host.name], count = place.obstacle(app, program, host), count + 1 end
+    end
+  end
+  return reasons
+end
+
+--- How soon a host without the image will have it, from 1 to 3.
+local function delay_of(round, app, host, runs)
+  local since = images.awaited_since(round, app, host)
+  if since and round:reached(since + fetch_overdue_ms) then return 3 end
+  return (since or runs[host.name]) and 1 or 2
+end
+
+--- `place.choose` for a cluster in which only some hosts have the image. It examines only the hosts that could win.
+local function choose_among_many(round, app, program, by_zone, by_host, ignores_images)
+  local runs, score, best, ready = {}, {}, {}, {}
+  for _, instance in pairs(app.instances) do runs[instance.host] = true end
+  local having = round:hosts_with(app, program.image)
+  for _, host in ipairs(round.host_list) do
+    local has_image = ignores_images or having[host.name]
+    score[1], score[2] = by_zone[host.labels.zone or ''] or 0, by_host[host.name] or 0
+    if has_image or not best.host or score[1] <= best[1] then
+      score[3] = has_image and 0 or delay_of(round, app, host, runs)
+      score[4] = ((host.promised or 0) - host.free_memory) / host.memory
+      local is_best, is_ready = not best.host or is_less(score, best), has_image and (not ready.host or is_less(score, ready))
+      if (is_best or is_ready) and not place.obstacle(app, program, host) then
+        local found = { score[1], score[2], score[3], score[4], host = host }
+        best, ready = is_best and found or best, is_ready and found or ready
+      end
+    end
+  end
+  if not best.host then return nil, some_reasons(round, app, program) end
+  if best ~= ready then
+    -- Otherwise all apps that have lost an instance would wait for the same host.
+    best.host.promised = (best.host.promised or 0) + program.memory
+    local has_waited = round:reached(images.await(round, app, best.host) + fetch_wait_ms)
+    if not (has_waited and ready.host) then return nil, { [best.host.name] = 'the image has not arrived' }, true, best.host end
+  end
+  round.searches = (round.searches or 0) + 1
+  return ready.host, reason_for(app, program, ready.host, ready[2])
+end
+
+--- Returns the host and the reason for it. Otherwise returns nil, the reasons by host, and whether a host lacks only
+-- the image. A fourth result is the host that fetches it on demand. `siblings` is a list of `{ host }` to keep away
+-- from, by zone first.
+function place.choose(round, app, program, siblings, ignores_images)
+  local reasons, by_zone, by_host = {}, count_siblings(round, siblings)
+  if round.state.images then return choose_among_many(round, app, program, by_zone, by_host, ignores_images) end
   local function is_patient() return app.updates[1] and not round:reached(app.updates[1].since + image_wait_ms) end
   local best, best_score, lacks_image
   for _, host in ipairs(round.host_list) do
@@ -92,9 +161,22 @@ function place.choose(round, app, program, siblings, ignores_images)
     end
   end
   if not best or reasons[best.name] then return nil, reasons, lacks_image end
-  local home, volume = place.home(app, program)
-  if home then return best, ('it has the volume "%s"'):format(volume) end
-  return best, ('fewest instances (%d), %s free'):format(best_score[2], place.size(best.free_memory))
+  return best, reason_for(app, program, best, best_score[2])
+end
+
+--- Whether the round has placed enough. Searches that fail do not count, so that they cannot starve later apps.
+function place.is_spent(round) return (round.searches or 0) >= most_searches and not round:reached(round.now + 1) end
+
+--- The next instance waits for `awaited`. Lets the hosts for the rest of `count` fetch the image at the same time.
+function place.await_more(round, app, program, siblings, awaited, count)
+  round.prefetches = round.prefetches or 0
+  local planned = table.move(siblings, 1, #siblings, 1, {})
+  while awaited and #planned + 1 < math.min(count, round.host_count) and round.prefetches < most_searches do
+    round.prefetches = round.prefetches + 1
+    planned[#planned + 1] = { host = awaited.name }
+    local host, _, _, next_awaited = place.choose(round, app, program, planned)
+    awaited = host or next_awaited
+  end
 end
 
 --- Whether the program would fit on the host after an instance of `old` has ended there.

@@ -70,8 +70,11 @@ end
 --- Starts instances until the list has `count`. Returns whether there was no room for one.
 local function fill(round, app, goal, list, count, report)
   while #list < count do
-    local host, reason, lacks_image = place.choose(round, app, sharing.demand(app, goal.spec, goal.program), list)
+    if place.is_spent(round) then return false end
+    local demand = sharing.demand(app, goal.spec, goal.program)
+    local host, reason, lacks_image, awaited = place.choose(round, app, demand, list)
     if not host then
+      if awaited then place.await_more(round, app, demand, list, awaited, count) end
       report.unplaced, report.lacks_image = reason, lacks_image
       return not lacks_image
     end

@@ -26,7 +26,7 @@ local function merged(parents)
       end
       for name, host in pairs(found.hosts) do state.hosts[name] = state.hosts[name] or host end
       state.serial, state.domain = math.max(state.serial, found.serial), state.domain or found.domain
-      state.side_door = state.side_door or found.side_door
+      state.side_door, state.images = state.side_door or found.side_door, state.images or found.images
     end
   end
   return func.copy(state)
@@ -96,6 +96,20 @@ function round:has_image(host, app, image)
     for _, path in ipairs((self.input.images or {})[host.name] or {}) do host.images[path] = true end
   end
   return host.images['/apps/' .. app.name .. '/' .. image] == true
+end
+
+--- The names of the hosts that have the image, as a set.
+function round:hosts_with(app, image)
+  if not self.placed then
+    self.placed = {}
+    for name, paths in pairs(self.input.images or {}) do
+      for _, path in ipairs(paths) do
+        self.placed[path] = self.placed[path] or {}
+        self.placed[path][name] = true
+      end
+    end
+  end
+  return self.placed['/apps/' .. app.name .. '/' .. image] or {}
 end
 
 --- Returns a mark for this schedule. Hosts report the newest mark that they have applied.

@@ -15,6 +15,8 @@ import type { Restic } from './restic.ts';
 export interface StateSources {
   readonly state: () => AppsState | null;
   readonly sync: () => SyncView;
+  /** Calls `use` while this host has the image, or without it if the image does not arrive. */
+  readonly withImage: <T>(path: string, use: () => Promise<T>) => Promise<T>;
   /** Folders with configuration and state. `stellwerk backup` finds them by itself only in their usual places. */
   readonly folders: () => readonly string[];
   /** The addresses of all agents, by host name. */
@@ -43,16 +45,22 @@ export async function saveState({ restic, cluster, host, workDir }: Writer, sour
     const images = new Map([...before, ...imagesOf(sources.state())]);
     const parts: [Part, ...Part[]] = [await savePart(restic, cluster, 'state.backup', createReadStream(file))];
     const missing: string[] = [];
-    const share = sources.sync().shares.find(({ name }) => name === 'apps');
-    for (const [path, isServing] of images) {
-      const placed = share?.images.find((each) => each.path === path && each.state === 'ready')?.id;
-      const id = placed ?? earlier?.parts.find(({ image }) => image === path)?.source ?? '';
+    const partOf = async (path: string): Promise<Part | undefined> => {
+      const share = sources.sync().shares.find(({ name }) => name === 'apps');
+      const image = share?.images.find((each) => each.path === path);
+      const placed = image?.state === 'ready' ? image.id : undefined;
+      const id = placed ?? earlier?.parts.find((part) => part.image === path)?.source ?? '';
       const known = reusablePart(catalog, earlier, id);
-      if (known !== undefined) parts.push({ ...known, image: path });
-      else if (placed !== undefined && share?.directory) {
-        const stream = outputOf(['backups', 'export-image', share.directory, path, id]);
-        parts.push({ ...(await savePart(restic, cluster, 'image', stream)), source: id, image: path });
-      } else if (isServing) missing.push(path);
+      if (known !== undefined) return { ...known, image: path };
+      if (placed === undefined || !share?.directory) return undefined;
+      const stream = outputOf(['backups', 'export-image', share.directory, path, id]);
+      return { ...(await savePart(restic, cluster, 'image', stream)), source: id, image: path };
+    };
+    for (const [path, isServing] of images) {
+      const isSaved = reusablePart(catalog, earlier, earlier?.parts.find(({ image }) => image === path)?.source ?? '');
+      const part = await (isSaved ? partOf(path) : sources.withImage(path, () => partOf(path)));
+      if (part !== undefined) parts.push(part);
+      else if (isServing) missing.push(path);
     }
     const agents = sources.agents();
     const backup = await saveReceipt(restic, { cluster, subject: stateSubject, atMs, host, parts, agents });
