@@ -74,6 +74,11 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'a recorded day of 100 nodes: bytes a round, and how fast another scheduler runs through it',
     load: () => import('./replay.ts'),
   },
+  scale: {
+    about: '1 000 apps on 200 simulated hosts: rounds, the schedule, and traffic and images per host',
+    flags: ['--max-semi-space-size=64'],
+    load: () => import('./scale.ts'),
+  },
   scheduler: {
     about: 'a round of the scheduler for 1 000 and for 20 nodes beside the same Lua under lua5.4',
     load: () => import('./scheduler.ts'),

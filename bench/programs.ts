@@ -15,6 +15,7 @@ const packages: Readonly<Record<string, string>> = {
   docker: 'docker.io',
   'docker-registry': 'docker-registry',
   etcd: 'etcd-server',
+  go: 'golang-go',
   ip: 'iproute2',
   'lua5.4': 'lua5.4',
   netdata: 'netdata-core',

@@ -1,6 +1,15 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,6 +24,7 @@ import { Network } from '../../test/support/network.ts';
 import { itself, Peers } from '../peers.ts';
 import { messageOf, need } from '../programs.ts';
 import { type BenchRow, benchRow, failedRow, median, type OwnFigure } from '../row.ts';
+import { builds } from './rebuilt.ts';
 import { rsyncSeconds } from './rsync.ts';
 
 const nodes = Number(process.env.SYNC_NODES ?? 20);
@@ -40,6 +50,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
   const parts = {
     swarm: () => inLab(nodes, mbit, 'memory', swarm),
     deploy: () => inLab(3, 1000, 'disk', deploy),
+    reuse: () => inLab(2, 1000, 'memory', reuse),
     single: () => inLab(1, 1000, 'memory', single),
     large: () => inLab(1, 10_000, 'disk', large),
     limit: () => inLab(2, 100, 'memory', limit),
@@ -98,12 +109,13 @@ function writeFiles(root: string, count: number, bytes: number, step = 1): void 
 async function push(
   { cluster, network, source }: Lab,
   name: string,
+  share = 'images',
 ): Promise<{ readonly seconds: number; readonly bytes: number; readonly busy: number }> {
   const ticks = (): readonly number[] => readFileSync('/proc/stat', 'utf8').split(/\s+/, 9).slice(1).map(Number);
   const [bytes, before, startMs] = [network.sentBytes(0), ticks(), performance.now()];
   const { code, output } = await cluster.push(
     source,
-    `/images/${name}`,
+    `/${share}/${name}`,
     '--wait',
     String(cluster.all.length),
     '--deadline',
@@ -223,6 +235,50 @@ async function deploy({ cluster, source }: Lab): Promise<readonly BenchRow[]> {
   writeFiles(source, 3_000, 20_000);
   await once();
   return [await series('running placers', 7, 1_000), await series('placers start', 3, 11_800)];
+}
+
+/** All figures are bytes on the wire in both directions, including the index, TLS and the questions about progress. */
+async function reuse(lab: Lab): Promise<readonly BenchRow[]> {
+  const { cluster, network } = lab;
+  const rows: BenchRow[] = [];
+  /** What the uploader and the second node have sent and received. */
+  const kilobytesOf = async (work: () => Promise<unknown>): Promise<readonly number[]> => {
+    const count = (): readonly number[] => [0, 2].map((host) => network.sentBytes(host) + network.receivedBytes(host));
+    const before = count();
+    await work();
+    return count().map((bytes, index) => (bytes - before[index]!) / 1000);
+  };
+  const measureBuild = async (what: string, name: string): Promise<void> => {
+    const [first = '', next = ''] = [false, true].map((isChanged) => {
+      const folder = join(cluster.dir, `${name}-${Number(isChanged)}`);
+      mkdirSync(folder);
+      builds[what]?.(folder, isChanged);
+      return folder;
+    });
+    const peers = new Peers();
+    for (const more of [[], ['-z']]) {
+      // --fuzzy lets rsync use a file with another name.
+      const rsync = (source: string): Promise<number> =>
+        rsyncSeconds(network, cluster.dir, 1, source, name + more, ['-I', '--fuzzy', '--delete-after', ...more]);
+      await peers.measure(['rsync', ...more].join(' '), async () => {
+        await rsync(first);
+        return (await kilobytesOf(() => rsync(next)))[0]!;
+      });
+    }
+    // Each pair has its own share, so that it cannot use the files of another one.
+    await push({ ...lab, source: first }, 'first', name);
+    const [uploaded = 0, passedOn = 0] = await kilobytesOf(() => push({ ...lab, source: next }, 'next', name));
+    const size = `${(statSync(join(next, readdirSync(next)[0]!)).size / 1e6).toFixed(1)} MB`;
+    rows.push(
+      peers.row(own(`${what} (${size}): to the first node`, uploaded, 'kB'), 'rsync -z', itself),
+      peers.row(own(`${what} (${size}): between nodes`, passedOn, 'kB'), 'rsync', itself),
+    );
+  };
+  const names = Object.keys(builds).map((what, index) => [what, `build${index}`] as const);
+  for (const [, name] of names) cluster.share(name);
+  for (const [what, name] of names)
+    await measureBuild(what, name).catch((error) => rows.push(failedRow('sync', what, messageOf(error))));
+  return rows;
 }
 
 async function single(lab: Lab): Promise<readonly BenchRow[]> {
