@@ -176,13 +176,21 @@ export function hasOwnNetwork({ bridgedNetwork, doorNetwork }: SandboxConfig): b
   return bridgedNetwork !== null || doorNetwork !== null;
 }
 
+/** One switch of a process config reads its sandbox four times, and parsing is most of its cost. */
+let last: { readonly file: string; readonly bytes: Uint8Array; readonly loaded: LoadedConfig<SandboxConfig> | RefusedConfig } | undefined;
+
+function parseSandbox(file: string, bytes: Uint8Array): LoadedConfig<SandboxConfig> | RefusedConfig {
+  if (last?.file !== file || Buffer.compare(last.bytes, bytes) !== 0) last = { file, bytes, loaded: readConfig(file, bytes, sandboxSchema) };
+  return last.loaded;
+}
+
 /** Fills in the name and the range of ids. */
 function readSandbox(file: string, name: string): LoadedConfig<SandboxConfig> | RefusedConfig {
   const bytes = readRegularFile(file);
   if (typeof bytes === 'string') {
     return { kind: 'refused', file, unreadable: true, problems: [makeProblem(file, null, '', bytes)] };
   }
-  const loaded = readConfig(file, fillName(bytes, name), sandboxSchema);
+  const loaded = parseSandbox(file, fillName(bytes, name));
   if (loaded.kind === 'refused') return loaded;
   const { idRanges: ranges, recordsDir } = loaded.value;
   if (ranges === null || recordsDir === null) return loaded;
