@@ -109,3 +109,10 @@ it('removed nodes do not count among those known before a restart', () => {
   expect(knownSize(state, 2_000)).toBe(4);
   expect(neededVotes(state, 2_000)).toBe(3);
 });
+
+it('the only node of a cluster still leads after a stall', () => {
+  const at = (nowMs: number) => ({ ...env, nowMs });
+  const known = stepElection(startElection(election, 'a', 1, env), { kind: 'peers', peers: new Map() }, at(10_000));
+  const { state } = stepElection(known.state, { kind: 'tick' }, at(10_000));
+  expect(stepElection(state, { kind: 'tick' }, at(20_000)).state).toMatchObject({ role: { kind: 'leader' }, epoch: 1 });
+});

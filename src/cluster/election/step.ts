@@ -87,7 +87,9 @@ function timers(draft: Draft): void {
     resend(draft, role);
     return;
   }
-  if (!peersAreFresh(state, env.nowMs)) {
+  // While the only node of a cluster is stalled, no other one can take its place.
+  const leadsAlone = role.kind === 'leader' && state.peers.size === 0;
+  if (!leadsAlone && !peersAreFresh(state, env.nowMs)) {
     restart(draft);
     return;
   }
