@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { commandOutcome } from '../../src/apps/host/check-series.ts';
+import { commandOutcome, newSeries, portPauseAfter } from '../../src/apps/host/check-series.ts';
 import { Checker, type CheckTarget } from '../../src/apps/host/checker.ts';
 import { type CheckedProcess, instanceFacts } from '../../src/apps/host/instance-facts.ts';
 import type { CommandEnd } from '../../src/apps/host/run-command.ts';
@@ -192,4 +192,11 @@ describe('the facts of an instance', () => {
     const network = { listens: ['[::]:3000', '0.0.0.0:22', '127.0.0.1:9'], port: 22, door };
     expect(factsOf({ hasRoutes, check: 'tcp' }, passed, { network })).toEqual(facts);
   });
+});
+
+it('checks a port that is still closed again sooner, but not one that refuses its check', () => {
+  const pauses = (refusals: number) =>
+    [1, 2, 3, 4, 5, 2000].map((failures) => portPauseAfter({ ...newSeries(false), failures, refusals }));
+  expect(pauses(0)).toEqual([30, 60, 120, 240, 250, 250]);
+  expect(new Set(pauses(1))).toEqual(new Set([250]));
 });

@@ -66,8 +66,10 @@ export function isRoutine({ hasPassed, problem, ms }: Series): boolean {
   return hasPassed && problem === null && ms < routineMs;
 }
 
-export function portPauseAfter({ hasPassed }: Series): number {
-  return hasPassed ? portPauseMs : firstPauseMs;
+/** The first check often comes a moment before the program listens, so the first pauses are short. */
+export function portPauseAfter({ hasPassed, failures, refusals = 0 }: Series): number {
+  if (hasPassed) return portPauseMs;
+  return failures === 0 || refusals > 0 ? firstPauseMs : Math.min(firstPauseMs, 15 * 2 ** failures);
 }
 
 /**
