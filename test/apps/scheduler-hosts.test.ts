@@ -33,6 +33,20 @@ describe('placement of apps', { timeout: 60_000 }, () => {
     expect(shop.hostsOf('web')).toEqual(['h1', 'h2']);
   });
 
+  it('asks to repeat a deployment for which only a host that has not reported has room', async () => {
+    const shop = new Shop(1);
+    await shop.deploy(web('a', {}));
+    const buttons = [{ role: 'shop', action: 'plan', release: web('b', {}), bytes: 0 }, shop.upload(web('b', {}))];
+    const input = shop.input.bind(shop);
+    shop.input = (given) => ({ ...input(given), hosts: {} });
+    expect(await shop.round(...buttons)).toMatchObject([{ retry: true }, { retry: true }]);
+    shop.input = input;
+    shop.host('h1').drained = '';
+    const [refusal] = await shop.round(...buttons);
+    expect(refusal).toMatchObject({ refusal: expect.stringContaining('drained') });
+    expect(refusal).not.toHaveProperty('retry');
+  });
+
   it('limits instances by cores only if they reserve some', async () => {
     const shop = new Shop(1);
     const small = { memory: 2 ** 24, instances: 50 };

@@ -303,6 +303,8 @@ export interface PlanRequest {
 }
 
 export interface PlanAnswer {
+  /** The refusal may end as soon as all hosts have reported to a new leader. */
+  readonly retry?: true;
   /** Why the release would be refused; possibly several lines. */
   readonly refusal: string | null;
   /** The number that it would get. */

@@ -177,10 +177,13 @@ export function hasOwnNetwork({ bridgedNetwork, doorNetwork }: SandboxConfig): b
 }
 
 /** One switch of a process config reads its sandbox four times, and parsing is most of its cost. */
-let last: { readonly file: string; readonly bytes: Uint8Array; readonly loaded: LoadedConfig<SandboxConfig> | RefusedConfig } | undefined;
+let last:
+  | { readonly file: string; readonly bytes: Uint8Array; readonly loaded: LoadedConfig<SandboxConfig> | RefusedConfig }
+  | undefined;
 
 function parseSandbox(file: string, bytes: Uint8Array): LoadedConfig<SandboxConfig> | RefusedConfig {
-  if (last?.file !== file || Buffer.compare(last.bytes, bytes) !== 0) last = { file, bytes, loaded: readConfig(file, bytes, sandboxSchema) };
+  if (last?.file !== file || Buffer.compare(last.bytes, bytes) !== 0)
+    last = { file, bytes, loaded: readConfig(file, bytes, sandboxSchema) };
   return last.loaded;
 }
 

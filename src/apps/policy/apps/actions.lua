@@ -52,7 +52,7 @@ end
 local function admit(round, app, spec, sender)
   if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end
   local planned = plan.of(round, app, spec, 0, sender)
-  if planned.refusal then return { error = planned.refusal } end
+  if planned.refusal then return { error = planned.refusal, retry = planned.retry } end
   for _, image in ipairs(releases.images(spec)) do
     if #func.filter(round.host_list, function(host) return round:has_image(host, app, image) end) == 0 then
       return not_yet('No host has the image /apps/%s/%s.', app.name, image)

@@ -106,7 +106,15 @@ local function with_existing(round, app, spec, warnings)
   return planned, refusal
 end
 
---- Returns `{ [refusal], release, urls, processes, warnings, unused, [takes] }`. `bytes` is the size of the new images.
+--- Whether a living host for apps has still to report to this leader, as after an election.
+local function awaits_report(round)
+  for _, host in ipairs(round.host_list) do
+    if host.alive and not host.has_reported and round.state.hosts[host.name] then return true end
+  end
+  return false
+end
+
+--- Returns `{ [refusal, retry], release, urls, processes, warnings, unused, [takes] }`. `bytes` is the size of the new images.
 -- apps/domains describes `sender`.
 function plan.of(round, app, spec, bytes, sender)
   local result = { release = app.numbered + 1, urls = json.array {}, processes = json.array {}, warnings = json.array {} }
@@ -135,6 +143,7 @@ function plan.of(round, app, spec, bytes, sender)
     result.refusal = secrets.refusal(app.name, spec) or naming.problem(app, spec) or addresses.refusal or publish.conflict(round, app, spec)
       or door_problem(round, spec) or ambiguity or separation or no_place
       or failover.refusal(round, spec) or one_off_problem(round, app, spec) or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
+    result.retry = no_place and result.refusal == no_place and awaits_report(round) or nil
   end
   return result
 end

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { buildProject, packRelease } from '../../../apps/project/build.ts';
@@ -31,6 +32,8 @@ export interface DeployOptions extends ReleaseOptions, ComposeOptions {
 
 /** The nodes start their placers while the command builds and plans. An idle placer ends after twice this time. */
 const awakeMs = 5_000;
+/** For the hosts to report to a new leader. */
+const reportsMs = 15_000;
 
 export function deploy(named: string | undefined, options: DeployOptions): Promise<void> {
   return onRelease('deploy', options, async (connect) => {
@@ -161,11 +164,12 @@ async function deployProject(
 }
 
 async function planOf({ app, cluster, report, options }: Session, request: PlanRequest): Promise<PlanAnswer> {
-  const plan = accepted(
-    await patiently(() =>
-      cluster.post(`/v1/apps/${app}/plan`, { ...request, takeFrom: options.takeFrom }, { timeoutMs: 30_000 }),
-    ),
-  ) as PlanAnswer;
+  const body = { ...request, takeFrom: options.takeFrom };
+  const ask = async (): Promise<PlanAnswer> =>
+    accepted(await patiently(() => cluster.post(`/v1/apps/${app}/plan`, body, { timeoutMs: 30_000 }))) as PlanAnswer;
+  let plan = await ask();
+  for (const endMs = performance.now() + reportsMs; plan.retry && performance.now() < endMs; plan = await ask())
+    await sleep(250);
   for (const warning of plan.warnings) report.warn(warning);
   return plan;
 }
