@@ -221,7 +221,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
     workerUrl: pathToFileURL(join(packageRoot(), 'dist', 'scheduler-worker.cjs')),
     limits,
     // As in the agent.
-    inlineMs: 100,
+    inlineMs: 200,
   });
   try {
     const first = await lap(runner, clusterOf(large), {});

@@ -34,8 +34,8 @@ export function startServices(
   const { hostname, id } = options.peers.self;
   const worker = options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl };
   const limits = options.schedulerLimits === undefined ? {} : { limits: options.schedulerLimits };
-  // 100 ms are well below the time in which other nodes expect answers.
-  const runner = startRunner({ inlineMs: 100, ...worker, ...limits });
+  // 200 ms are well below the time in which other nodes expect answers.
+  const runner = startRunner({ inlineMs: 200, ...worker, ...limits });
   // Queries have their own thread, so that they do not wait for a round.
   const queryRunner = startRunner({ ...worker, limits: queryLimits });
   const ownQueries = queries({ runner: queryRunner, sources: () => configuration().sources(), hostname });

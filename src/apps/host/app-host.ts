@@ -232,8 +232,10 @@ export class AppHost {
     const isMoving = appsOf(state).some(({ identities = {} }) =>
       Object.values(identities).some(({ claim, moving }) => claim === 'promote' || (moving && moving.phase !== 'copy')),
     );
-    if (isChanging || isMoving || applied.routes < state.serial)
-      return nowMs - this.#schedule.sinceMs < changeMs ? pauses.changing : pauses.busy;
+    const isNew = nowMs - this.#schedule.sinceMs < changeMs;
+    if (isMoving || applied.routes < state.serial) return isNew ? pauses.changing : pauses.busy;
+    // Starts, ports, checks and ends of instances cause a pass by themselves.
+    if (isChanging) return isNew && !this.#options.isTreeWatched() ? pauses.changing : pauses.busy;
     return !isSwitching && this.#isAtRest(state, instances ?? {}, nowMs) ? pauses.idle : pauses.running;
   }
 

@@ -1,5 +1,6 @@
 // The router and the certificates as a part of the agent. Without sites it has no timer, process or open file.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '../../base/json.ts';
 import type { Route } from '../../http/route.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
@@ -9,8 +10,8 @@ import type { RouterRole } from '../model/sites.ts';
 import type { ControlOptions } from './control.ts';
 import { type HostRouter, hostRouter } from './host-router.ts';
 import type { Requests } from './request-counts.ts';
-import { routingOf } from './routing.ts';
-import { routerVariables } from './variables.ts';
+import { type Routing, routingOf } from './routing.ts';
+import { type RouterFacts, routerVariables } from './variables.ts';
 
 export interface RouterOptions extends ControlOptions, CertificateOptions {
   /** Also on a host without a router, which may have to order certificates. Null: not known. */
@@ -39,6 +40,8 @@ export function startRouter(options: RouterOptions): Router {
   let host: HostRouter | null = null;
   let routing = routingOf({});
   let seen = { settings: 'null', role: null as RouterRole | null, text: '' };
+  /** Most schedules change no site. */
+  let made: { readonly routing: Routing; readonly facts: RouterFacts; readonly variables: JsonObject } | null = null;
   let isStopped = false;
   const certificates = startCertificates(options, () => host?.isAnswering() ?? true);
 
@@ -79,7 +82,10 @@ export function startRouter(options: RouterOptions): Router {
       // The strict template fails without these values, so nginx keeps the sites that it has.
       if (host === null || seen.role === null) return {};
       const thumbprint = certificates.thumbprint();
-      return routerVariables(routing, { features: host.features(), certificates: certificates.files(), thumbprint });
+      const facts = { features: host.features(), certificates: certificates.files(), thumbprint };
+      if (made?.routing !== routing || !isDeepStrictEqual(made.facts, facts))
+        made = { routing, facts, variables: routerVariables(routing, facts) };
+      return made.variables;
     },
     isServing() {
       refresh();

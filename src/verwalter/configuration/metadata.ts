@@ -24,7 +24,10 @@ const keySuffix = /\.(yaml|yml|json|txt|d)$/;
 const fileSuffix = /\.(yaml|yml|json|txt)$/;
 
 /** The last valid value of each file, by path. */
-export type GoodValues = Map<string, { readonly text: string; readonly value: Json }>;
+export type GoodValues = Map<string, { readonly text: string; readonly value: Json; readonly stamp: string | null }>;
+
+/** A file can change again without a new time stamp only within the resolution of its file system. */
+const settledMs = 3_000;
 
 /**
  * Reads a metadata tree. A missing folder is an empty tree. An unreadable file falls back to its value in `good`, if
@@ -79,9 +82,7 @@ export function readMetadata(root: string, good: GoodValues = new Map()): Metada
         seen.add(path);
         try {
           if (stat.size > maxFileBytes) throw new Error(`larger than ${maxFileBytes} bytes`);
-          const text = textOf(path, name, readFileSync(path));
-          // Most files are the same as at the last reading.
-          if (good.get(path)?.text !== text) good.set(path, { text, value: parse(path, name, text) });
+          update(good, path, name, stat);
         } catch (error) {
           report(path, error);
         }
@@ -94,6 +95,15 @@ export function readMetadata(root: string, good: GoodValues = new Map()): Metada
   const data = walk(root, 0);
   for (const path of good.keys()) if (!seen.has(path)) good.delete(path);
   return { data, problems };
+}
+
+/** Most files are the same as at the last reading. */
+function update(good: GoodValues, path: string, name: string, { ino, size, ctimeMs }: Stats): void {
+  const [known, stamp] = [good.get(path), `${ino} ${size} ${ctimeMs}`];
+  if (known?.stamp === stamp) return;
+  const text = textOf(path, name, readFileSync(path));
+  const value = known?.text === text ? known.value : parse(path, name, text);
+  good.set(path, { text, value, stamp: Date.now() - ctimeMs > settledMs ? stamp : null });
 }
 
 function textOf(path: string, name: string, bytes: Buffer): string {

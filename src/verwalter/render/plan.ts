@@ -93,6 +93,22 @@ export function fingerprintOf(plan: PlannedRole, treeHash: string, machine: Json
   return hashJson({ variables: plan.variables, removed: plan.removed, tree: treeHash, machine });
 }
 
+/** Returns a function like `fingerprintOf`. A role that has not changed costs only a comparison of two texts. */
+export function fingerprinter(): { of: typeof fingerprintOf; forgetUnused(): void } {
+  let [earlier, used] = [new Map<string, string>(), new Map<string, string>()];
+  return {
+    of(plan, treeHash, machine) {
+      const text = JSON.stringify([plan.variables, plan.removed, treeHash, machine]);
+      const fingerprint = earlier.get(text) ?? fingerprintOf(plan, treeHash, machine);
+      used.set(text, fingerprint);
+      return fingerprint;
+    },
+    forgetUnused() {
+      [earlier, used] = [used, new Map()];
+    },
+  };
+}
+
 /** The variables that a template sees. */
 export function templateVariables(
   plan: PlannedRole,

@@ -7,7 +7,14 @@ import { type DeploymentLog, openIndexedLog, type RoleLog } from '../log/indexed
 import type { LogKeep } from '../log/retention.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import { fileDiff } from './file-diff.ts';
-import { fingerprintOf, type PlannedRole, type RoleRecord, type RolesData, templateVariables } from './plan.ts';
+import {
+  fingerprinter,
+  fingerprintOf,
+  type PlannedRole,
+  type RoleRecord,
+  type RolesData,
+  templateVariables,
+} from './plan.ts';
 import { preview } from './preview.ts';
 import { redactor } from './redact.ts';
 import { expand, innerCommands, type RenderCommand } from './render-command.ts';
@@ -116,6 +123,7 @@ export function startRenderer(options: RendererOptions): Renderer {
   const trees = new Map<string, TemplateTree>();
   /** By template. A round reads each folder once, however many roles share it. */
   const treesOfRound = new Map<string, TemplateTree>();
+  const fingerprints = fingerprinter();
   const sandboxes = new Map<string, readonly string[]>();
   let listed: ({ readonly records: unknown } & Pick<RenderStatus, 'roles' | 'failedRoles'>) | null = null;
   let underWay: Promise<void> = Promise.resolve();
@@ -161,7 +169,7 @@ export function startRenderer(options: RendererOptions): Renderer {
       listed = null;
       sandboxes.set(plan.role, sandboxesIn(tree, { role: plan.role, node: options.hostname }));
       const content = tree.usesFullSchedule ? `${tree.hash} ${schedule.hash}` : tree.hash;
-      dispatch({ kind: 'looked', fingerprint: fingerprintOf(plan, content, machine), error: null });
+      dispatch({ kind: 'looked', fingerprint: fingerprints.of(plan, content, machine), error: null });
     } catch (error) {
       dispatch({ kind: 'looked', fingerprint: fingerprintOf(plan, '', machine), error: (error as Error).message });
     }
@@ -172,6 +180,7 @@ export function startRenderer(options: RendererOptions): Renderer {
       case 'begin':
         clearTimeout(retryTimer);
         treesOfRound.clear();
+        fingerprints.forgetUnused();
         sandbox.reread();
         return;
       case 'ask-roles': {

@@ -116,7 +116,7 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
     const inline = isSmall ? runIfSmall(request, inlineMs) : null;
     if (inline !== null) return inline;
     const run = await once(request);
-    isSmall = run.ok && run.durationMs < inlineMs / 2 && run.memoryBytes === leastMemoryBytes;
+    isSmall = run.ok && run.durationMs < 0.75 * inlineMs && run.memoryBytes === leastMemoryBytes;
     return run;
   };
 
