@@ -16,6 +16,7 @@ import {
 import { run } from '../../../apps/volumes/keeper/programs.ts';
 import { serveKeeper } from '../../../apps/volumes/keeper/serve.ts';
 import { formatBytes } from '../../../base/quantities.ts';
+import { keepHeapSmall } from '../../../base/small-heap.ts';
 import { exits } from '../../../client/exits.ts';
 import type { MasterConfig } from '../../../lithos/config/master.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
@@ -53,6 +54,7 @@ export function becomeKeeper({ runtimeDir }: MasterConfig): number {
 
 /** Never returns. Any signal may end it, because the next keeper completes its work. */
 export async function keep(options: PoolOptions): Promise<number> {
+  keepHeapSmall();
   const { master, machineId } = await hostOf(options);
   becomeKeeper(master);
   for (const name of readdirSync(master.runtimeDir).filter((each) => each.startsWith('keeper-')))
