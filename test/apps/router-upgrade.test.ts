@@ -1,6 +1,9 @@
-import { expect, it } from 'vitest';
-import { deletedCodeIn } from '../../src/apps/router/masters.ts';
+import { spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { deletedCodeIn, hasManyOldWorkers, workersOf } from '../../src/apps/router/masters.ts';
 import { firstRoster, step, type Upgrade, upgradeFrom } from '../../src/apps/router/upgrade-step.ts';
+import { until } from '../support/until.ts';
 
 /** Each row has the second, the stamp of the new files, and the workers by process. */
 function after(rows: readonly (readonly [number, string | null, Record<string, number[]>])[], from?: Upgrade): Upgrade {
@@ -15,6 +18,21 @@ const starting = after([
   [0, 'a', old],
   [2, 'a', old],
 ]);
+
+it('counts the workers of one earlier configuration as few, and those of two as many', async () => {
+  const withOld = async (count: number): Promise<boolean> => {
+    const titles = ['nginx: worker process', ...Array(count).fill('nginx: worker process is shutting down')];
+    const script = `${titles.map((title) => `(exec -a '${title}' cat) <&0 &`).join(' ')} wait`;
+    const master = spawn('bash', ['-c', script]);
+    onTestFinished(() => void master.stdin.end());
+    const pid = master.pid ?? 0;
+    const named = () =>
+      workersOf(pid).filter((each) => readFileSync(`/proc/${each}/cmdline`, 'utf8').startsWith('nginx'));
+    await until(() => named().length === titles.length);
+    return hasManyOldWorkers(pid);
+  };
+  expect([await withOld(0), await withOld(1), await withOld(2)]).toEqual([false, false, true]);
+});
 
 it('finds replaced programs and libraries, but not shared memory', () => {
   const maps = `55d0c0a00000-55d0c0b00000 r-xp 00025000 fe:01 1234      /usr/sbin/nginx
