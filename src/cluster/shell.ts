@@ -274,7 +274,8 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       }
     }
     clearTimeout(timer);
-    timer = setTimeout(step, Math.max(0, nodeWakeMs(state) - clock.nowMs()), { kind: 'tick' });
+    // Timers count whole milliseconds. One that fires early would cause a step without effect, and another wake-up.
+    timer = setTimeout(step, Math.max(0, Math.ceil(nodeWakeMs(state) - clock.nowMs()) + 1), { kind: 'tick' });
   }
 
   function send(addr: string, packet: Packet): void {
