@@ -55,7 +55,7 @@ async function run(name: string, args: readonly string[]): Promise<void> {
   }
   // The help needs none of the code that builds and runs containers.
   if (name === 'vagga' && args.length === 1 && (args[0] === '--help' || args[0] === '-h')) {
-    process.stdout.write((await import('../vagga/command-line/global-options.ts')).globalCommand().helpInformation());
+    process.stdout.write((await import('../vagga/command-line/help.ts')).helpText(process.stdout.columns || undefined));
     return;
   }
   // vagga parses its own command line, because most of its commands are defined by the project.

@@ -6,7 +6,8 @@ import { Refusal } from './base/refusal.ts';
 import { containersOf } from './build/ready.ts';
 import type { Workplace } from './build/workplace.ts';
 import { findCommand } from './command-line/find-command.ts';
-import { type GlobalOptions, globalCommand, parseGlobal } from './command-line/global-options.ts';
+import { type GlobalOptions, parseGlobal } from './command-line/global-options.ts';
+import { helpText } from './command-line/help.ts';
 import { overview } from './command-line/listing.ts';
 import { containersOfCommand } from './config/references.ts';
 import { compatibleVersion } from './config/vagga-version.ts';
@@ -41,8 +42,7 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
     return exitCodes.ok;
   }
   if (options.help) {
-    const help = globalCommand();
-    print(help.helpInformation());
+    print(helpText(process.stdout.columns || undefined));
     return exitCodes.ok;
   }
   if (ownCapsule() !== null && words[0] !== '_capsule') {

@@ -1,4 +1,5 @@
 import { Command, type CommanderError, Option } from 'commander';
+import { description, optionTexts, usage } from './help.ts';
 
 /** Options that come before the command. */
 export interface GlobalOptions {
@@ -59,24 +60,15 @@ interface Raw {
 
 export function globalCommand(): Command {
   const collect = (value: string, before: string[] = []): string[] => [...before, value];
-  return new Command('vagga')
-    .description('development environments in rootless containers; without a command, lists the commands')
-    .usage('[options] COMMAND [ARGS…]')
-    .option('-V, --version', 'print the version')
-    .option('-E, --env <NAME=VALUE>', 'set a variable for the command; without =: unset it (also --environ)', collect)
+  const command = new Command('vagga').description(description).usage(usage);
+  for (const [flags, text] of optionTexts) {
+    const option = new Option(flags, text);
+    command.addOption(option.required ? option.argParser(collect) : option);
+  }
+  return command
     .addOption(new Option('--environ <NAME=VALUE>').argParser(collect).hideHelp())
-    .option('-e, --use-env <VAR>', 'pass a variable from this shell to the command', collect)
-    .option('--ignore-owner-check', 'skip the check of the project’s owner')
-    .option('--no-prerequisites', 'run the command without its prerequisites')
-    .option('--containers-only', 'build the containers of the command and run nothing')
-    .option('--isolate-network', 'run with loopback only (also --no-network, --no-net)')
     .addOption(new Option('--no-network').hideHelp())
     .addOption(new Option('--no-net').hideHelp())
-    .option('--no-image-download', 'build even if image-cache-url has an image')
-    .option('--no-build', 'fail if a container must be built first')
-    .option('--no-version-check', 'use the last build of the container, even if it is out of date')
-    .option('-m, --run-multi', 'run several commands one after the other: vagga -m CMD CMD…')
-    .option('-h, --help', 'this text')
     .helpOption(false)
     .helpCommand(false)
     .allowExcessArguments()
@@ -90,6 +82,8 @@ export function globalCommand(): Command {
 export function parseGlobal(args: readonly string[]): ParsedGlobal {
   // Skip Commander if possible. Loading it takes half as long as the rest of the start.
   if (args[0]?.startsWith('-') !== true) return { kind: 'parsed', words: args, options: noOptions };
+  if (args.length === 1 && args[0] === '--help')
+    return { kind: 'parsed', words: [], options: { ...noOptions, help: true } };
   const command = globalCommand();
   try {
     command.parse(args, { from: 'user' });
