@@ -22,6 +22,7 @@ import type { HostImages } from './host-images.ts';
 import { imageFacts } from './images.ts';
 import type { KeepFileWriter } from './keep-files.ts';
 import { publishingFacts, readinessChanges, withPorts } from './port-facts.ts';
+import { RouteProgress } from './route-progress.ts';
 import { routineProbe } from './routine-probe.ts';
 import { tunnelFacts } from './tunnel.ts';
 import { HostVolumes } from './volumes.ts';
@@ -33,7 +34,7 @@ export interface AppHostOptions {
   readonly tree: () => TreeClient;
   /** Whether a change of a container causes a pass. */
   readonly isTreeWatched: () => boolean;
-  readonly router: Pick<Router, 'requests' | 'isServing'>;
+  readonly router: Pick<Router, 'requests' | 'isServing' | 'versions'>;
   readonly sync: () => SyncView;
   readonly writeKeepLists: KeepFileWriter;
   readonly images: Pick<HostImages, 'lists'>;
@@ -59,6 +60,7 @@ export class AppHost {
   /** As the tree has last reported. A host whose tree is down must not keep the others from the image mode. */
   #isStrict = false;
   readonly #volumes = new HostVolumes();
+  readonly #routes = new RouteProgress();
   #dead: ReadonlyMap<string, number> = new Map();
   #reachedAt: ReadonlyMap<string, string> = new Map();
   #applied = { doors: 0, roles: 0, routes: 0 };
@@ -82,6 +84,7 @@ export class AppHost {
     const isRendered = renderedHash === hash;
     const isServing = isRendered && (settings.router === undefined || router.isServing());
     const state = appsStateOf(data);
+    const lagging = this.#routes.see(router.versions(), state?.serial ?? 0);
     this.#follow(state, data ?? {}, hash, nowMs, settings);
 
     const { status, problem } = await this.#askTree();
@@ -89,10 +92,11 @@ export class AppHost {
     const hasDoors = status !== null && status.doors?.version === this.table?.version;
     this.status = status;
     if (status !== null) this.#isStrict = status.strictPatterns?.includes(sandboxOf('')) ?? true;
+    const doors = hasDoors ? serial : this.#applied.doors;
     this.#applied = {
-      doors: hasDoors ? serial : this.#applied.doors,
+      doors,
       roles: isRendered && status !== null ? serial : this.#applied.roles,
-      routes: hasDoors && isServing ? serial : this.#applied.routes,
+      routes: hasDoors && isServing ? serial : Math.max(this.#applied.routes, Math.min(doors, lagging)),
     };
     // A stored schedule may be out of date, so nothing is deleted until a leader has confirmed it.
     const confirmed = scheduleStatus === 'ok' ? state : null;

@@ -1,6 +1,8 @@
 // Keeps the nginx of this host in step with the role `router`.
+
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { repeater } from '../../base/repeater.ts';
+import type { SiteVersions } from '../host/route-progress.ts';
 import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import type { RouterRole } from '../model/sites.ts';
 import { isRestricted } from './blocks.ts';
@@ -25,6 +27,7 @@ export interface HostRouter extends Pick<RequestLogs, 'requests' | 'metrics'> {
   wake(): void;
   isAnswering(): boolean;
   isServing(): boolean;
+  versions(): SiteVersions;
   problem(): string | null;
   stop(): void;
 }
@@ -77,8 +80,12 @@ export function hostRouter(
     return isIdle() || answered === wanted?.routing.version;
   }
 
+  function hasFiles(): boolean {
+    return wanted === written && !missingImages.some(({ isCurrent }) => isCurrent);
+  }
+
   function isServing(): boolean {
-    return wanted === written && hasSites() && !missingImages.some(({ isCurrent }) => isCurrent);
+    return hasFiles() && hasSites();
   }
 
   async function step(): Promise<number | null> {
@@ -122,6 +129,7 @@ export function hostRouter(
     wake: loop.wake,
     isAnswering: () => answered !== null,
     isServing,
+    versions: () => ({ prepared: (hasFiles() && wanted?.routing.version) || null, answered }),
     problem() {
       if (loop.problem() !== null) return `The router cannot be updated: ${loop.problem()}.`;
       if (omitted.length > 0 && isServing())

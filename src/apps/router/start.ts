@@ -5,6 +5,7 @@ import type { JsonObject } from '../../base/json.ts';
 import type { Route } from '../../http/route.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import { type CertificateOptions, startCertificates } from '../certificates/start.ts';
+import type { SiteVersions } from '../host/route-progress.ts';
 import type { CertificateView } from '../model/api.ts';
 import type { RouterRole } from '../model/sites.ts';
 import type { ControlOptions } from './control.ts';
@@ -31,6 +32,7 @@ export interface Router {
   machine(): JsonObject;
   /** Whether nginx answers with the current sites and files. True if this host needs no nginx. */
   isServing(): boolean;
+  versions(): SiteVersions;
   /** Complete sentences. */
   problems(): readonly string[];
   stop(): void;
@@ -90,6 +92,10 @@ export function startRouter(options: RouterOptions): Router {
     isServing() {
       refresh();
       return host?.isServing() ?? true;
+    },
+    versions() {
+      refresh();
+      return host?.versions() ?? { prepared: null, answered: null };
     },
     problems: () => [routing.problems, host?.problem() ?? [], certificates.warnings()].flat(),
     stop() {
