@@ -114,7 +114,9 @@ interface Story {
 async function changeBreakAndRollBack({ app, file, options = [], damage, code = 1, complaint }: Story): Promise<void> {
   await expectGreeting(app, 'Hello');
   edit(app, file, 'Hello from', 'Howdy from');
-  expect(await output(app, 'deploy', ...options)).toMatch(/^\S+ r2 +after r1\n {2}build +\d files? changed/m);
+  expect(await output(app, 'deploy', ...options)).toMatch(
+    /^\S+ r2 +after r1\n {2}connect .*\n {2}build +\d files? changed/m,
+  );
   await expectGreeting(app, 'Howdy');
   damage();
   expect(await run(app, 'deploy', ...options)).toMatchObject({ code, output: expect.stringMatching(complaint) });
