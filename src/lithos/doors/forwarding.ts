@@ -34,12 +34,8 @@ function replace(key: string, from: string, to: string): boolean {
  * The tree enables forwarding by interface and leaves `ip_forward` alone. That setting therefore still tells whether
  * the operator, or a program such as Docker, wants the host to forward other traffic.
  */
-export function isForwardingAll(): boolean {
-  return read('ip_forward') === '1';
-}
-
 export function findUplinks(before: readonly Uplink[]): readonly Uplink[] {
-  if (isForwardingAll()) return [];
+  if (read('ip_forward') === '1') return [];
   return readdirSync(`${root}/conf`)
     .filter((name) => !['all', 'default', 'lo', gatewayInterface].includes(name) && !name.startsWith(linkPrefix))
     .flatMap((name) => {

@@ -8,7 +8,7 @@ import { isTestDoorTaken, testDoor } from '../paths/api.ts';
 import { guestLease, guestLinks } from '../paths/guests.ts';
 import type { Tunnel } from '../tunnel/tunnel.ts';
 import type { DoorsStatus, DoorTable, PublishingStatus } from './api.ts';
-import { enableForwarding, findUplinks, isForwardingAll, restoreForwarding } from './forwarding.ts';
+import { enableForwarding, findUplinks, restoreForwarding } from './forwarding.ts';
 import { type HostNetwork, openHostNetwork } from './host-network.ts';
 import type { Lease } from './lease.ts';
 import type { LeaseTable } from './lease-table.ts';
@@ -77,7 +77,6 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
   let isChanged = true;
   let sizes = usualSizes;
   let measureAtMs = 0;
-  let inspected = { forwardsAll: false, atMs: Number.NEGATIVE_INFINITY };
   /** While nothing is published, the ports of the host only serve to warn before a deployment. */
   let listPortsAtMs = 0;
   const nextRound = reuseByRounds();
@@ -101,15 +100,6 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
     sightings = sightingsAfter(sightings, isAllowed ? network.usedPorts() : [], performance.now());
     used = publishablePorts(allowed, lastingPorts(sightings, performance.now()));
     return judgePublications(table?.published ?? [], allowed, [...sightings.keys()]);
-  }
-
-  /** The list of interfaces grows with the containers, so it is read less often than the setting. */
-  function hasOtherUplinks(): boolean {
-    const last = inspected;
-    const forwardsAll = isForwardingAll();
-    if (forwardsAll === last.forwardsAll && performance.now() < last.atMs + measureEveryMs) return false;
-    inspected = { forwardsAll, atMs: performance.now() };
-    return !isDeepStrictEqual(uplinks, findUplinks(uplinks));
   }
 
   /** A failure must not stop the starts of containers, which are isolated without this. */
@@ -198,7 +188,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       isChanged ||=
         !isCurrent ||
         !isDeepStrictEqual(publishing, currentPublishing(host)) ||
-        hasOtherUplinks() ||
+        !isDeepStrictEqual(uplinks, findUplinks(uplinks)) ||
         !isDeepStrictEqual(resolvers, currentResolvers());
       if (!isChanged) enableForwarding(uplinks, links());
       const counts = host.counts(refusedSet.name).toSorted((a, b) => b.packets - a.packets);
