@@ -58,13 +58,15 @@ describe.skipIf(noBrowser('the page Cluster in a browser'))(
       }
       agents = await startAgents(hostnames, config);
       try {
-        const [agent] = agents.all;
+        const { all } = agents;
+        const [agent] = all;
+        // The first agent may have a schedule from before the second one joined, and an election refuses actions.
         await until(
           async () => {
-            const overview = (await agent?.get('/v1/overview')) as { schedule: unknown };
-            return overview.schedule !== null;
+            const answers = await Promise.all(all.map((each) => each.get('/v1/ready') as Promise<{ ready: boolean }>));
+            return answers.every(({ ready }) => ready);
           },
-          { what: 'there is a schedule' },
+          { what: 'all agents have the schedule of the leader' },
         );
         const watched = await openPage(browser, `${agent?.origin}/#token=${token}`);
         await watched.page.getByRole('heading', { name: 'Schedule' }).waitFor();
@@ -92,7 +94,8 @@ describe.skipIf(noBrowser('the page Cluster in a browser'))(
         await buttons.getByText('load × 1').waitFor();
         expect(await buttons.getByRole('button').allTextContents()).toEqual(['Double the load', 'Back to normal']);
         await buttons.getByRole('button', { name: 'Double the load' }).click();
-        await page.getByRole('status', { name: 'Pressed buttons' }).getByText('factor 2').waitFor();
+        const pressed = page.getByRole('status', { name: 'Pressed buttons' });
+        await expect.poll(() => pressed.textContent()).toContain('factor 2');
         await buttons.getByText('load × 2').waitFor();
         await page.locator('.u-wrap').nth(1).waitFor();
         expect(await page.locator('.plot figcaption b').allTextContents()).toEqual([
