@@ -31,9 +31,10 @@ function hostOomKills(): number {
 export async function measureSmallHost(lab: Lab, deb: string, seconds: number): Promise<readonly BenchRow[]> {
   const host = await lab.add('small');
   limit(host);
-  // The agent offers the memory that this file states.
+  // The agent offers the memory that this file states. A mount for the whole host would keep containers from mounting /proc.
   await host.booted.must(`sed -E 's/^(MemTotal|MemFree|MemAvailable):.*/\\1: ${hostMib * 1024} kB/' /proc/meminfo > /run/meminfo
-    mount --bind /run/meminfo /proc/meminfo`);
+    unit=/etc/systemd/system/stellwerk-agent.service.d; mkdir -p $unit
+    printf '[Service]\\nBindReadOnlyPaths=/run/meminfo:/proc/meminfo\\n' > $unit/small.conf`);
   const killsBefore = hostOomKills();
   const cluster = await FleetCluster.form(lab, [host], deb);
   await cluster.growTo(apps);
