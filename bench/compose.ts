@@ -10,6 +10,7 @@ import { configFileOf, type OneLayerImage, serveImages } from '../test/support/c
 import { follow, succeed } from '../test/support/running.ts';
 import { missingPrograms } from '../test/support/skipped.ts';
 import { busyboxImage, postgresImage, redisImage } from '../test/support/stack-images.ts';
+import { secondsOf } from './elapsed.ts';
 import { itself, Peers } from './peers.ts';
 import { need } from './programs.ts';
 import { type BenchRow, median } from './row.ts';
@@ -125,10 +126,4 @@ async function loadIntoDocker(image: OneLayerImage): Promise<void> {
     { name: 'layer.tar', content: image.layer },
   ]);
   await docker(['load'], archive);
-}
-
-async function secondsOf(work: () => Promise<unknown>): Promise<number> {
-  const startMs = performance.now();
-  await work();
-  return (performance.now() - startMs) / 1000;
 }

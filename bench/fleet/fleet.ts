@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cannotBoot } from '../../test/packages/booted.ts';
 import { architecture, debianPackage, repository } from '../../test/packages/place.ts';
+import { secondsOf } from '../elapsed.ts';
 import { itself, Peers } from '../peers.ts';
 import { messageOf, must } from '../programs.ts';
 import { type Aim, type BenchRow, benchRow, failedRow } from '../row.ts';
@@ -12,7 +13,7 @@ import { type Cost, costOver, costText } from './cost.ts';
 import { DockerHost } from './docker.ts';
 import { Lab, type Machine } from './lab.ts';
 import { measureSmallHost } from './small-host.ts';
-import { measureWaits, secondsOf, type Waits } from './waits.ts';
+import { measureWaits, type Waits } from './waits.ts';
 
 const hostCount = Number(process.env.FLEET_HOSTS ?? 3);
 const [few, many] = [10, Number(process.env.FLEET_APPS ?? 100)];

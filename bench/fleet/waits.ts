@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { launchBeside, logIn } from '../../test/packages/browser.ts';
 import { until } from '../../test/support/until.ts';
+import { secondsOf } from '../elapsed.ts';
 import { median } from '../row.ts';
 import { type FleetCluster, patiently } from './cluster.ts';
 
@@ -16,12 +17,6 @@ export interface Waits {
 const rounds = Number(process.env.FLEET_ROUNDS ?? 5);
 /** The old instances of the previous deployment have ended by then. */
 const pauseMs = 4_000;
-
-export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
-  const startMs = performance.now();
-  await work();
-  return (performance.now() - startMs) / 1000;
-}
 
 async function medianOf(what: string, measure: (round: number) => Promise<number>): Promise<number> {
   const values: number[] = [];
