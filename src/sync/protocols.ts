@@ -153,10 +153,16 @@ export interface Needs {
 export type PlacerProtocol = {
   /**
    * Reads configs and folders again, stores valid tickets and applies the retention rules.
-   * `isQuick`: no watched file has changed, so only the tickets need work.
+   * `isQuick`: no watched file has changed, so only the tickets need work. `isAfterChange`: only a watched file has
+   * caused the request, so a large share may postpone its retention rules.
    */
   survey: [
-    { readonly tickets: readonly Signed[]; readonly grants: readonly unknown[]; readonly isQuick?: boolean },
+    {
+      readonly tickets: readonly Signed[];
+      readonly grants: readonly unknown[];
+      readonly isQuick?: boolean;
+      readonly isAfterChange?: boolean;
+    },
     Survey,
   ];
   admit: [Submission & { readonly grants: readonly unknown[] }, Accepted | Refusal];

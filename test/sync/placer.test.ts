@@ -393,6 +393,31 @@ describe('cleaning', () => {
     expect(visible(node.directory)).toEqual(['a']);
   });
 
+  it('leaves the configs of lithos and the retention rules of a large share to a later survey', async () => {
+    const node = new LocalPlacer();
+    node.configure(`auto-clean: true\nkeep-min-directories: 0\nkeep-recent: 0s\nkeep-list-file: ${node.dir}/keep`);
+    const names = Array.from({ length: 21 }, (_, at) => `i${at}`);
+    node.write('keep', names.join('\n'));
+    for (const name of names) await node.push(node.tree({ name }), `/s/${name}`);
+    const survey = (depth: object) => node.call('survey', { tickets: [], grants: [], ...depth });
+    expect((await survey({})).againMs).toBe(6 * 3_600_000);
+
+    node.write('keep', names.slice(1).join('\n'));
+    for (const depth of [{ isQuick: true }, { isAfterChange: true }]) {
+      await node.restart();
+      const { shares, againMs } = await survey(depth);
+      expect([new Set(shares[0]?.images.map(({ state }) => state)), againMs]).toEqual([new Set(['ready']), 60_000]);
+    }
+    await node.admit(node.ticket('/s/i0', { mode: 'remove' }));
+    expect(visible(node.directory)).toEqual(names.slice(1).sort());
+
+    node.write('keep', names.slice(2).join('\n'));
+    await survey({ isAfterChange: true });
+    expect(visible(node.directory)).toContain('i1');
+    await survey({});
+    expect(visible(node.directory)).toEqual(names.slice(2).sort());
+  });
+
   it('fetches a deleted image again only if it is named, and delays a removal while it is', async () => {
     const node = new LocalPlacer();
     node.configure(`keep-list-file: ${node.dir}/keep`);

@@ -13,6 +13,10 @@ const settleMs = 300;
 const mostRefused = 1_000;
 const never = Number.POSITIVE_INFINITY;
 
+/** Of a survey, in ascending order. `changed` follows a change of a watched file. */
+const depths = ['quick', 'changed', 'full'] as const;
+type Depth = (typeof depths)[number];
+
 /** A ticket from a peer that the placer has not stored. */
 export interface Unstored {
   readonly ticket: Ticket;
@@ -45,7 +49,7 @@ export class Inventory {
   #dueMs = never;
   #settling: NodeJS.Timeout | undefined;
   #running: Promise<void> = Promise.resolve();
-  #isNextQuick = true;
+  #nextDepth: Depth = 'quick';
   #next: Promise<void> | null = null;
 
   constructor(placer: Pick<PlacerLink, 'call' | 'grants'>, onChange: () => void) {
@@ -80,17 +84,18 @@ export class Inventory {
   }
 
   /** Resolves after a survey that has started after this call. Never rejects. */
-  refresh(depth: 'full' | 'quick' = 'full'): Promise<void> {
-    this.#isNextQuick = depth === 'quick' && this.problem === null && (this.#next === null || this.#isNextQuick);
+  refresh(depth: Depth = 'full'): Promise<void> {
+    if (this.#next === null || depths.indexOf(depth) > depths.indexOf(this.#nextDepth)) this.#nextDepth = depth;
+    if (this.problem !== null) this.#nextDepth = 'full';
     this.#next ??= this.#running.then(() => {
       this.#next = null;
-      this.#running = this.#survey(this.#isNextQuick);
+      this.#running = this.#survey(this.#nextDepth);
       return this.#running;
     });
     return this.#next;
   }
 
-  async #survey(isQuick: boolean): Promise<void> {
+  async #survey(depth: Depth): Promise<void> {
     clearTimeout(this.#timer);
     const presented = [...this.unstored];
     const startMs = Date.now();
@@ -99,7 +104,8 @@ export class Inventory {
       const survey = await this.#placer.call('survey', {
         tickets: presented.map(([, { ticket }]) => ticket.signed),
         grants: this.#placer.grants,
-        isQuick,
+        isQuick: depth === 'quick',
+        isAfterChange: depth === 'changed',
       });
       this.#take(survey.shares);
       for (const [index, [key, entry]] of presented.entries()) {
@@ -114,9 +120,9 @@ export class Inventory {
     } catch (error) {
       this.problem = `the placer does not work: ${(error as Error).message}`;
     }
-    // A quick survey does not postpone the next full one.
+    // Only a full survey postpones the next one.
     const nowMs = performance.now();
-    this.#dueMs = Math.min(isQuick ? this.#dueMs : never, nowMs + (againMs ?? never));
+    this.#dueMs = Math.min(depth === 'full' ? never : this.#dueMs, nowMs + (againMs ?? never));
     if (this.#dueMs !== never) this.#timer = setTimeout(() => this.refresh(), Math.max(0, this.#dueMs - nowMs));
     this.#onChange();
   }
@@ -153,7 +159,7 @@ export class Inventory {
     const changed = (): void => {
       this.#settling ??= setTimeout(() => {
         this.#settling = undefined;
-        void this.refresh();
+        void this.refresh('changed');
       }, settleMs);
     };
     const former = this.#watchers;

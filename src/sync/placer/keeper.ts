@@ -24,9 +24,17 @@ const saveAgainMs = 5_000;
 const recentMs = 10_000;
 /** A survey that has read only the keep list is repeated in full, after the update that follows an upload. */
 const completeAfterMs = 3_000;
+/** With more paths than this in its ledger, a share with a keep list reads the configs of lithos once a minute at most. */
+const fewPaths = 20;
+const completeLargeAfterMs = 60_000;
+/** While the keep list names all placed images, only a change of that watched file can release one. */
+const reviewListedMs = 6 * 3_600_000;
 
-/** Reading all configs of lithos is slow. An upload may use a recent result or the keep list, but a removal never does. */
-export type UsageAge = 'current' | 'recent';
+/**
+ * Reading all configs of lithos is slow. An upload may use a `recent` result or the keep list, but a removal never does.
+ * After a watched file has `changed`, a large share reads its keep list, and a small one reads everything.
+ */
+export type UsageAge = 'current' | 'changed' | 'recent';
 
 export interface Judged extends Decision {
   readonly record: PathRecord;
@@ -83,7 +91,11 @@ export class Keeper {
     this.store.ledger.paths.set(ticket.path, record);
   }
 
-  #judge({ current, kept }: Usage): ReadonlyMap<string, Judged> {
+  get #isLarge(): boolean {
+    return this.authority.share.keepListFile !== null && this.store.ledger.paths.size > fewPaths;
+  }
+
+  #judge({ current, kept, isPartial }: Usage): ReadonlyMap<string, Judged> {
     const { share } = this.authority;
     // Records from before a change of the share's name or levels could name folders that are no images now.
     const records = [...this.store.ledger.paths].filter(
@@ -97,7 +109,8 @@ export class Keeper {
     });
     const wanted = wantedImages(candidates, share, this.nowMs());
     const [useProblem = null] = current.problems;
-    const [retentionProblem = null] = kept.problems;
+    // The complete survey that follows applies the retention rules.
+    const [retentionProblem = isPartial && this.#isLarge ? 'its use is not examined yet' : null] = kept.problems;
     return new Map(
       records.map(([path, record]) => {
         const facts = { wanted: wanted.get(path) ?? null, use: current.reason(path), useProblem, retentionProblem };
@@ -128,7 +141,8 @@ export class Keeper {
     const isFresh = this.#applied !== null && this.nowMs() - this.#applied.readMs < recentMs;
     const listed = () => ({ usage: listedUsage(share, this.#settings.lithosMaster), readMs: Number.NEGATIVE_INFINITY });
     // The user waits for a new placer, which would have to parse the configs of all apps.
-    const former = age === 'current' ? null : isFresh ? this.#applied : share.keepListFile === null ? null : listed();
+    const recent = () => (isFresh ? this.#applied : share.keepListFile === null ? null : listed());
+    const former = age === 'current' ? null : this.#isLarge ? listed() : age === 'recent' ? recent() : null;
     if (former !== null) {
       this.#applied = former;
       this.judged = this.#judge(former.usage);
@@ -161,8 +175,10 @@ export class Keeper {
     if (!usage.isPartial) store.keepOnly(images);
     void store.old.sweep(this.nowMs());
     const waits = !store.old.isEmpty || all.some((each) => lingers(each) || this.servesRefused(each));
-    this.againMs = waits ? oldTreeMs : share.autoClean ? cleanEveryMs : null;
-    if (usage.isPartial) this.againMs = completeAfterMs;
+    const placed = all.filter(({ record }) => record.placed !== undefined);
+    const isListed = this.#isLarge && placed.every(({ ticket }) => usage.listed.reason(ticket.path) !== null);
+    this.againMs = waits ? oldTreeMs : !share.autoClean ? null : isListed ? reviewListedMs : cleanEveryMs;
+    if (usage.isPartial) this.againMs = this.#isLarge ? completeLargeAfterMs : completeAfterMs;
     try {
       store.ledger.save();
     } catch (error) {
@@ -171,7 +187,6 @@ export class Keeper {
       this.againMs = saveAgainMs;
     }
     this.problems = store.old.problem === null ? problems : [...problems, store.old.problem];
-    const placed = all.filter(({ record }) => record.placed !== undefined);
     this.watch = [...usage.watch, ...placed.map(({ ticket }) => dirname(store.folderOf(ticket.path)))];
     return images;
   }

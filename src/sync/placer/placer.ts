@@ -157,7 +157,7 @@ export class Placer {
     return { kind: 'accepted', signer: signerText(ticket, authority) };
   }
 
-  #survey({ tickets, grants, isQuick = false }: PlacerProtocol['survey'][0]): Survey {
+  #survey({ tickets, grants, isQuick = false, isAfterChange = false }: PlacerProtocol['survey'][0]): Survey {
     if (!isQuick || tickets.length > 0 || this.#configs.size === 0) this.#configure(grants);
     const changed = new Set<string>();
     const refusals = tickets.map((signed) => {
@@ -169,7 +169,7 @@ export class Placer {
     });
     for (const [name, builder] of this.#builders) {
       if (!isQuick || changed.has(name) || !builder.keeper.hasApplied)
-        this.#isolated(name, () => builder.apply(isQuick ? 'recent' : 'current'));
+        this.#isolated(name, () => builder.apply(isQuick ? 'recent' : isAfterChange ? 'changed' : 'current'));
     }
     const keepers = [...this.#builders.values()].map(({ keeper }) => keeper);
     const delays = [

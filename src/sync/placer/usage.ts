@@ -22,6 +22,8 @@ export interface Usage {
   readonly current: Use;
   /** Also everything else that `lithos clean` keeps, such as earlier versions for a rollback. */
   readonly kept: Use;
+  /** The keep list alone. */
+  readonly listed: Use;
   readonly watch: readonly string[];
   /** It lacks what lithos uses, so nothing may be removed. */
   readonly isPartial?: true;
@@ -39,6 +41,7 @@ export function listedUsage(share: Share, lithosMaster: string): Usage {
   return {
     current: listed,
     kept: listed,
+    listed,
     isPartial: true,
     watch: [lithosMaster, ...(share.keepListFile === null ? [] : [share.keepListFile])],
   };
@@ -46,9 +49,10 @@ export function listedUsage(share: Share, lithosMaster: string): Usage {
 
 export function readUsage(share: Share, lithosMaster: string, nowMs: number): Usage {
   const lithos = lithosUsage(share, lithosMaster, nowMs);
-  const current = either(lithos.current, keepList(share));
+  const listed = keepList(share);
+  const current = either(lithos.current, listed);
   const watch = share.keepListFile === null ? lithos.watch : [...lithos.watch, share.keepListFile];
-  return { current, kept: either(current, lithos.kept), watch };
+  return { current, kept: either(current, lithos.kept), listed, watch };
 }
 
 function either(a: Use, b: Use): Use {
@@ -69,7 +73,7 @@ function keepList({ keepListFile: file, numLevels }: Share): Use {
 }
 
 /** Also protects a share that names the image folder of a sandbox with `directory`, as configs of ciruela do. */
-function lithosUsage(share: Share, masterFile: string, nowMs: number): Usage {
+function lithosUsage(share: Share, masterFile: string, nowMs: number): Omit<Usage, 'listed'> {
   if (!existsSync(masterFile) || !existsSync(share.directory)) return { current: unused, kept: unused, watch: [] };
   const loaded = loadMaster(masterFile);
   if (loaded.kind === 'refused') {
