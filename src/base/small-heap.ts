@@ -6,11 +6,17 @@ import { setFlagsFromString } from 'node:v8';
  * crash the process if they change.
  */
 export function keepHeapSmall(): void {
+  const major = Number.parseInt(process.versions.node, 10);
   // Newer versions have not been tried.
-  if (Number.parseInt(process.versions.node, 10) > 24) return;
+  if (major > 24) return;
   // Collects the old generation before it has doubled, and shrinks the young one.
   setFlagsFromString('--optimize-for-size');
-  // Each of the two middle compilers takes about 3 MiB. Hot functions are still optimized, by TurboFan.
-  setFlagsFromString('--no-sparkplug');
+  // Alone, that flag causes a full collection after every few MiB, however large the heap and thus the cost is.
+  setFlagsFromString('--heap-growing-percent=25');
+  // This middle compiler takes about 3 MiB. Hot functions are still optimized, by TurboFan.
   setFlagsFromString('--no-maglev');
+  // Each full collection discards much optimized code. With the default, a tenth of this, compiling the functions that run
+  // once for each container takes longer than running them. Until then they run as the baseline code of Sparkplug, which
+  // also takes 3 MiB. Node.js 20 lacks the flag.
+  setFlagsFromString(major >= 22 ? '--invocation-count-for-turbofan=30000' : '--no-sparkplug');
 }
