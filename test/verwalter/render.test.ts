@@ -14,12 +14,14 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { directSwitch } from '../../src/agent/containers/tree.ts';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { compileTemplates } from '../../src/verwalter/render/handlebars.ts';
 import { retryDelayMs, retryInMs } from '../../src/verwalter/render/plan.ts';
 import { runCommand } from '../../src/verwalter/render/process.ts';
 import { type Renderer, startRenderer } from '../../src/verwalter/render/renderer.ts';
+import type { DirectSwitch } from '../../src/verwalter/render/role-job.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
@@ -45,7 +47,7 @@ const put = (path: string, text: string, mode = 0o644): void => {
 };
 const get = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-const start = (): Renderer => {
+const start = (directSwitch?: DirectSwitch): Renderer => {
   // Replaces `lithos switch`: refuses a file that contains "bad", stores others and counts the calls.
   put(
     'switch',
@@ -59,6 +61,7 @@ const start = (): Renderer => {
     storageDir: join(root, 'storage'),
     logDir: join(root, 'log'),
     lithosSwitch: [join(root, 'switch')],
+    directSwitch,
     machine: () => ({}),
     logKeep: { ms: 1e9, bytes: 1e9 },
     onChange: () => {},
@@ -242,6 +245,30 @@ describe('rendering a role', () => {
     expect(get('live-r')).toBe('removed 0');
     await settled(scheduleOf({ x: 1 }));
     expect(get('switched')).toBe('x\nx\n');
+  });
+
+  it('repeats no switch of a pattern after a restart, unless its file has changed or is not installed', async () => {
+    put(
+      'master.yaml',
+      ['runtime-dir', 'sandboxes-dir', 'processes-dir'].map((key) => `${key}: ${root}/${key}\n`).join(''),
+    );
+    put('sandboxes-dir/app@.yaml', `image-dir: ${root}/images/@{name}\nallow-users: [1]\nallow-groups: [1]\n`);
+    put('processes-dir/.keep', '');
+    put('config/templates/t/conf.hbs', '{} # {{n}}');
+    renderYaml('- !Lithos { sandbox: "app@{{ role }}", src: "{{ files.conf }}" }\n');
+    const installed = join(root, 'processes-dir/app@r.yaml');
+    const afterRestart = async (n: number) => {
+      await renderer?.stop();
+      start(directSwitch(join(root, 'master.yaml')));
+      expect((await settled(oneRole({ n }))).failedRoles).toEqual([]);
+      expect(readFileSync(installed, 'utf8')).toBe(`{} # ${n}`);
+      return statSync(installed).ino;
+    };
+    const first = await afterRestart(1);
+    expect(await afterRestart(1)).toBe(first);
+    await afterRestart(2);
+    rmSync(installed);
+    await afterRestart(2);
   });
 
   it('reports an unremovable role as orphaned or failed, unless it never ran a command', async () => {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatProblem } from '../../config/problem.ts';
-import { switchConfig } from '../../lithos/commands/switch.ts';
+import { isInstalled, switchConfig } from '../../lithos/commands/switch.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { patternOf } from '../../lithos/config/pattern.ts';
 import { TreeBusy, type TreeClient, treeClient } from '../../lithos/tree/client.ts';
@@ -108,8 +108,10 @@ export function treeOf(masterFile: string): TreeAccess {
  * only that sandbox, which is short enough for the control loop.
  */
 export function directSwitch(master: string): DirectSwitch {
-  return async (sandbox, file) => {
+  return async (sandbox, file, isRepeated) => {
     if (patternOf(sandbox) === null) return null;
+    if (isRepeated && isInstalled({ sandbox, file, master }))
+      return { ok: true, problem: '', output: 'it is installed already' };
     const parts: string[] = [];
     const stream = { write: (text: string) => parts.push(text) };
     const code = await switchConfig(

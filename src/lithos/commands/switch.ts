@@ -1,7 +1,8 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { readRegularFile } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { checkAll } from '../config/check.ts';
 import { loadOneSandbox, treeStarter } from '../config/load-desired.ts';
@@ -46,6 +47,15 @@ export async function switchConfig(options: SwitchOptions, output: Output = proc
     return 1;
   }
   return tell(loaded.master, verbose, only, output);
+}
+
+/** Whether the process config of a pattern's sandbox has the content of `file`. */
+export function isInstalled({ sandbox, file, master }: Pick<SwitchOptions, 'sandbox' | 'file' | 'master'>): boolean {
+  const loaded = loadMaster(resolve(master));
+  // A file of its own may name another process config.
+  if (loaded.kind === 'refused' || existsSync(join(loaded.master.sandboxesDir, `${sandbox}.yaml`))) return false;
+  const installed = readRegularFile(join(loaded.master.processesDir, `${sandbox}.yaml`));
+  return typeof installed !== 'string' && readFileSync(file).equals(installed);
 }
 
 function targetOf(master: MasterConfig, sandbox: string): string | null {

@@ -15,8 +15,11 @@ export interface RoleJob {
   readonly tree: TemplateTree;
 }
 
-/** Does the work of `lithosSwitch` in this process. Null: not for this sandbox. */
-export type DirectSwitch = (sandbox: string, file: string) => Promise<CommandResult | null>;
+/**
+ * Does the work of `lithosSwitch` in this process. Null: not for this sandbox. `isRepeated`: the last switch that has
+ * completed had the same file, so nothing needs to be done if that is still installed.
+ */
+export type DirectSwitch = (sandbox: string, file: string, isRepeated: boolean) => Promise<CommandResult | null>;
 
 export interface RoleTools {
   readonly configDir: string;

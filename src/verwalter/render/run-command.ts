@@ -277,9 +277,13 @@ async function switchLithos(sandbox: string, src: string, run: Run): Promise<Fai
   const { tools } = run;
   if (!sandboxPattern.test(sandbox)) return { code: 20, error: `!Lithos ${sandbox}: not the name of a sandbox` };
   const kept = keptProcessConfig(sandbox, tools);
-  const result = await switchSandbox(sandbox, src, run);
+  const before = readIfThere(kept);
+  const isSame = before !== null && readIfThere(resolve(tools.configDir, src))?.equals(before) === true;
+  // A new agent renders all roles again. After a reboot, that would compete with the starts of their containers.
+  const result = await switchSandbox(sandbox, src, run, isSame && run.job.previous === null);
   if (!result.ok) return { code: 20, error: `!Lithos ${sandbox}: ${result.problem}${refusalOf(result)}` };
-  if (!run.switched.has(sandbox)) run.switched.set(sandbox, readIfThere(kept));
+  if (!run.switched.has(sandbox)) run.switched.set(sandbox, before);
+  if (isSame) return null;
   try {
     mkdirSync(dirname(kept), { recursive: true, mode: 0o700 });
     replaceDurably(kept, readFileSync(src), 0o600);
@@ -296,9 +300,9 @@ export async function switchBack(sandbox: string, bytes: Buffer, run: Run): Prom
   return switchSandbox(sandbox, kept, run);
 }
 
-async function switchSandbox(sandbox: string, file: string, run: Run): Promise<CommandResult> {
+async function switchSandbox(sandbox: string, file: string, run: Run, isRepeated = false): Promise<CommandResult> {
   const { tools } = run;
-  const direct = await tools.directSwitch?.(sandbox, resolve(tools.configDir, file));
+  const direct = await tools.directSwitch?.(sandbox, resolve(tools.configDir, file), isRepeated);
   if (direct) tools.log(`!Lithos ${sandbox}: ${direct.output.trimEnd()}`);
   return direct ?? start([...lithosProgram(tools), sandbox, file], run, { asUser: false });
 }
