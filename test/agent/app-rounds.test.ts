@@ -17,12 +17,38 @@ it.each([-5, 300])('starts one round for a wake time that is %i ms away', async 
     status: () => ({ phase: 'leading' }),
     pendingActions: () => [],
   };
-  hurryRounds({ ...leader, onChange, hurry } as unknown as Verwalter, { onChange, summary: {} } as unknown as Sync);
+  hurryRounds(
+    { ...leader, onChange, hurry } as unknown as Verwalter,
+    { onChange, summary: {} } as unknown as Sync,
+    'a',
+  );
   listeners[0]?.();
   await vi.advanceTimersByTimeAsync(0);
   expect(hurry).toHaveBeenCalledTimes(awayMs < 0 ? 1 : 0);
   await vi.advanceTimersByTimeAsync(5_000);
   expect(hurry).toHaveBeenCalledTimes(1);
+});
+
+it('reads the metadata again only for a release that this host has received', async () => {
+  const listeners: (() => void)[] = [];
+  const onChange = (listener: () => void) => listeners.push(listener);
+  const rereadMetadata = vi.fn();
+  const leader = {
+    schedule: () => ({ data: { state: { 'stellwerk/apps': { apps: {}, hosts: {} } } } }),
+    status: () => ({ phase: 'leading' }),
+    pendingActions: () => [],
+  };
+  const sync = { onChange, summary: { ready: {} } };
+  hurryRounds({ ...leader, onChange, rereadMetadata } as unknown as Verwalter, sync as unknown as Sync, 'a');
+  const [image, release] = ['/apps/shop/1', '/releases/shop/1'];
+  const counts = [];
+  for (const ready of [{ a: [image] }, { a: [image], b: [release] }, { a: [image, release], b: [release] }]) {
+    sync.summary = { ready };
+    listeners[0]?.();
+    await Promise.resolve();
+    counts.push(rereadMetadata.mock.calls.length);
+  }
+  expect(counts).toEqual([0, 0, 1]);
 });
 
 it('gives way only once to a host of version 0.1.0, which may have no scheduler', () => {

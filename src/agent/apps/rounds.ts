@@ -7,25 +7,31 @@ import type { Verwalter } from '../../verwalter/verwalter.ts';
 const longestTimerMs = 3_600_000;
 
 /** Starts a round as soon as an update of an app can proceed. Returns a function that stops this. */
-export function hurryRounds(verwalter: Verwalter, sync: Pick<Sync, 'onChange' | 'summary'>): () => void {
+export function hurryRounds(
+  verwalter: Verwalter,
+  sync: Pick<Sync, 'onChange' | 'summary'>,
+  hostname: string,
+): () => void {
   let images = sync.summary.ready;
   let imagesOfRound = images;
   let actionId = 0;
   let lastWake: number | undefined;
   let timer: NodeJS.Timeout | undefined;
+  const releasesIn = (placed: typeof images): string =>
+    (placed[hostname] ?? []).filter((path) => !path.startsWith('/apps/')).join();
   function look(): void {
     clearTimeout(timer);
     const state = appsStateOf(verwalter.schedule()?.data);
     if (state === null || verwalter.status().phase !== 'leading') return;
     const newestId = verwalter.pendingActions().at(-1)?.id ?? actionId;
-    const hasNewImages = images !== sync.summary.ready;
+    const hasNewRelease = images !== sync.summary.ready && releasesIn(images) !== releasesIn(sync.summary.ready);
     images = sync.summary.ready;
     // Rounds for the images of an upload would only delay that for its action.
     const isDue = newestId !== actionId || (images !== imagesOfRound && appsOf(state).some(mayAwaitImage));
     if (isDue) imagesOfRound = images;
     actionId = newestId;
     // The watcher of the folder would notice a new release only after the action that names it.
-    if (hasNewImages) verwalter.rereadMetadata();
+    if (hasNewRelease) verwalter.rereadMetadata();
     if (isDue) verwalter.hurry();
     // The time may have passed during the round that set it.
     if (state.wake === undefined || state.wake === lastWake) return;

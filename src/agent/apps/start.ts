@@ -160,7 +160,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     pathTests.stop,
     () => stopped.abort(),
     ...[verwalter, peers, sync].map((source) => source.onChange(wakeOnNews)),
-    hurryRounds(verwalter, sync),
+    hurryRounds(verwalter, sync, peers.self.hostname),
     verwalter.onChange(() => queueMicrotask(() => changes.check())),
     // A host may have been drained.
     records.onChange(() => state() && verwalter.hurry()),
