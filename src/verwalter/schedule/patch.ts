@@ -11,7 +11,10 @@ export type Patch = {
   readonly changed: readonly (readonly [key: string, patch: Patch])[];
 };
 
-export function patchOf(before: JsonObject, after: JsonObject): Patch {
+/** The objects down to this level, such as `state.stellwerk/apps.apps`, hold most of a schedule and change with each. */
+const outerLevels = 3;
+
+export function patchOf(before: JsonObject, after: JsonObject, level = 1): Patch {
   const kept = new Set<string>();
   const added: Patch['added'][number][] = [];
   const changed: Patch['changed'][number][] = [];
@@ -22,7 +25,8 @@ export function patchOf(before: JsonObject, after: JsonObject): Patch {
     const former = positions.get(key) ?? -1;
     const old = former > last ? before[key] : undefined;
     if (isObject(old) && isObject(value)) {
-      if (!isSame(old, value)) changed.push([key, patchOf(old, value)]);
+      const inner = level > outerLevels && isSame(old, value) ? null : patchOf(old, value, level + 1);
+      if (inner !== null && !isEmpty(inner)) changed.push([key, inner]);
     } else if (old === undefined || !isSame(old, value)) {
       added.push([position, key, value]);
       continue;
@@ -31,6 +35,10 @@ export function patchOf(before: JsonObject, after: JsonObject): Patch {
     last = former;
   }
   return { removed: keys.filter((key) => !kept.has(key)), added, changed };
+}
+
+function isEmpty({ removed, added, changed }: Patch): boolean {
+  return removed.length + added.length + changed.length === 0;
 }
 
 /** Shares the unchanged parts with `before`. A malformed patch throws or gives an object with another hash. */
