@@ -22,8 +22,13 @@ export function agentRoutes({ overview, scheduleData, remote, nowMs }: AgentRout
       method: 'GET',
       path: '/v1/overview',
       access: 'read',
-      summary: 'the cluster: nodes with their containers, who leads, the schedule',
-      handle: async () => json(await overview()),
+      summary:
+        'the cluster: nodes with their containers, who leads, the schedule; ?brief omits the data of the schedule',
+      async handle({ query }) {
+        const whole = await overview();
+        const { schedule } = whole;
+        return json(query.has('brief') && schedule ? { ...whole, schedule: { ...schedule, data: null } } : whole);
+      },
     },
     {
       method: 'GET',

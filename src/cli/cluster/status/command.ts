@@ -57,7 +57,7 @@ async function statusOf(
   // The failure of the overview explains more.
   measured.catch(() => {});
   const [reply, datacenters] = await Promise.all([
-    cluster.get('/v1/overview'),
+    cluster.get('/v1/overview?brief'),
     app === null ? datacentersOf(cluster) : null,
   ]);
   const overview = accepted(reply) as Overview;
