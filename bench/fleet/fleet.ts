@@ -88,6 +88,8 @@ async function measureApps(lab: Lab, deb: string): Promise<readonly BenchRow[]> 
     return rebootSeconds(peer.machine, () => peer.untilServing()).finally(() => peer.machine.powerOff());
   });
   const crowded = await measureWaits(cluster);
+  // Like Docker's host, this one gets both cores. The others would use them to replace its instances.
+  await Promise.all(others.map((machine) => machine.powerOff()));
   const reboot = await rebootSeconds(first, () => cluster.untilServing());
   return [
     ...restRows({ none, some, all }, costs),
