@@ -1,7 +1,9 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import type { JsonObject } from '../src/base/json.ts';
+import { packageRoot } from '../src/native/load.ts';
 import type { RoundToRecord } from '../src/verwalter/recording/body-of-round.ts';
 import { openRecordings, roundsOf } from '../src/verwalter/recording/recordings.ts';
 import { replay } from '../src/verwalter/replay/replay.ts';
@@ -39,6 +41,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
         settings: { sources: changedSources.files, chain: false, diff: true },
         fromMs: Number.NEGATIVE_INFINITY,
         toMs: Number.POSITIVE_INFINITY,
+        processUrl: pathToFileURL(join(packageRoot(), 'dist/replay-process.js')),
       },
       {
         round(round) {

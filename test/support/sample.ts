@@ -1,6 +1,15 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findProgram } from '../../src/apps/setup/find-program.ts';
 import { packageRoot } from '../../src/native/load.ts';
@@ -69,8 +78,8 @@ function writeImage(folder: string): void {
   );
   const busybox = findProgram('busybox');
   if (busybox === null) return;
-  cpSync(busybox, join(folder, 'bin', 'busybox'), { dereference: true });
+  cpSync(realpathSync(busybox), join(folder, 'bin', 'busybox'));
   for (const name of applets) symlinkSync('busybox', join(folder, 'bin', name));
   const libraries = spawnSync('ldd', [busybox], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
-  for (const library of libraries) cpSync(library, join(folder, library), { dereference: true });
+  for (const library of libraries) cpSync(realpathSync(library), join(folder, library));
 }

@@ -1,6 +1,6 @@
 // The app of the soak: a CGI program that stores numbers in this machine's PostgreSQL.
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { ensureText } from '../../../src/apps/setup/files.ts';
@@ -70,7 +70,7 @@ export function writeImage(folder: string, version: string): void {
     cpSync(path, join(folder, path), { recursive: true, dereference: true });
   for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp', 'usr/share/zoneinfo'])
     mkdirSync(join(folder, name), { recursive: true });
-  cpSync(busybox, join(folder, 'bin/busybox'), { dereference: true });
+  cpSync(realpathSync(busybox), join(folder, 'bin/busybox'));
   for (const name of ['sh', 'httpd', 'mv', 'rm']) symlinkSync('busybox', join(folder, 'bin', name));
   ensureText(join(folder, 'etc/passwd'), 'nobody:x:65534:65534::/tmp:/bin/sh\n');
   ensureText(join(folder, 'database.sh'), databaseScript);

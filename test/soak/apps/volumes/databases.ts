@@ -1,6 +1,6 @@
 // Two apps that store numbers, each in a volume named `data`: one with PostgreSQL, one with SQLite.
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import type { StorageView } from '../../../../src/apps/model/api.ts';
@@ -49,9 +49,9 @@ fi
 function writeSqliteImage(folder: string): void {
   const programs = { busybox: findProgram('busybox') ?? '', sqlite3: findProgram('sqlite3') ?? '' };
   const linked = spawnSync('ldd', Object.values(programs), { encoding: 'utf8' }).stdout;
-  for (const path of new Set(linked.match(/\/\S+(?= \()/g))) cpSync(path, join(folder, path), { dereference: true });
+  for (const path of new Set(linked.match(/\/\S+(?= \()/g))) cpSync(realpathSync(path), join(folder, path));
   for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp']) mkdirSync(join(folder, name), { recursive: true });
-  for (const [name, path] of Object.entries(programs)) cpSync(path, join(folder, 'bin', name), { dereference: true });
+  for (const [name, path] of Object.entries(programs)) cpSync(realpathSync(path), join(folder, 'bin', name));
   for (const name of ['sh', 'httpd']) symlinkSync('busybox', join(folder, 'bin', name));
   ensureText(join(folder, 'www/index.html'), 'notes\n');
   ensureText(join(folder, 'www/cgi-bin/sql'), sqliteScript, 0o755);
