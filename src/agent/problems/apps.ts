@@ -43,6 +43,7 @@ function ofCopies(state: AppsState): readonly Finding[] {
         severity: 'warning',
         host: null,
         role: app.name,
+        app: app.name,
         subject,
         message: text,
         afterMs,
@@ -56,6 +57,7 @@ function ofApp(app: AppState): readonly Finding[] {
   const common = {
     host: null,
     role: app.name,
+    app: app.name,
     advice: `See stellwerk status ${app.name} and stellwerk logs ${app.name}`,
   };
   const warnings = appWarnings(app).map(

@@ -20,11 +20,12 @@ function findingsOf(name: string, { failure, isOverdue, last, obstacle }: TaskVi
   const title = titles[name] ?? `The backup of the volume ${name}`;
   const command = `stellwerk backups ${name === 'verify' || name === 'prune' ? name : 'run'}`;
   const age = last === null ? 'It has never succeeded' : `It last succeeded ${formatDuration(nowMs - last.atMs)} ago`;
+  const app = name.includes('/') ? name.slice(0, name.indexOf('/')) : null;
   const common = {
     severity: name === 'prune' ? 'warning' : 'error',
     host: null,
     subject: name,
-    ...(name.includes('/') && { role: name.slice(0, name.indexOf('/')) }),
+    ...(app !== null && { role: app, app }),
   } as const;
   if (failure !== null && !failure.isWaiting) {
     const advice = `${age}. It is repeated every few minutes. Correct the cause, then try it at once with: ${command}`;

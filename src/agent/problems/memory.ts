@@ -1,4 +1,6 @@
+import { appOfSandbox } from '../../apps/model/names.ts';
 import { redactCredentials } from '../../base/credentials.ts';
+import { pageOf } from './pages.ts';
 import type { Finding, Problem } from './problem.ts';
 
 /** The times at which a finding was observed. */
@@ -44,6 +46,7 @@ export function remember(
       lastMs: nowMs,
     };
     next.set(key, seen);
+    const app = finding.app ?? appOfSandbox(finding.sandbox ?? '');
     return {
       key,
       labels: finding.labels ?? {},
@@ -57,9 +60,12 @@ export function remember(
         instance: finding.instance ?? null,
         role: finding.role ?? null,
         file: finding.file ?? null,
+        app,
+        page: finding.page ?? pageOf({ ...finding, host, app }),
         since: seen.firstMs,
         output: finding.output ?? [],
         advice: finding.advice,
+        symptoms: [],
       },
     };
   });

@@ -1,5 +1,7 @@
+import { appOfSandbox } from '../../apps/model/names.ts';
 import { redactCredentials } from '../../base/credentials.ts';
 import { bySeverity, type Severity, severities } from '../../base/severity.ts';
+import { isPage } from './pages.ts';
 
 /** Something in the cluster that needs attention, as GET /v1/problems shows it. */
 export interface Problem {
@@ -15,12 +17,17 @@ export interface Problem {
   readonly instance: string | null;
   readonly role: string | null;
   readonly file: string | null;
+  readonly app: string | null;
+  /** The page of the web UI that shows the cause, as a path with its query: `/app?name=shop`. */
+  readonly page: string | null;
   /** Milliseconds since the epoch. */
   readonly since: number;
   /** The last lines that the failing program printed. */
   readonly output: readonly string[];
   /** What to do. */
   readonly advice: string;
+  /** The problems that this one explains. They are not listed separately, and have no symptoms of their own. */
+  readonly symptoms: readonly Problem[];
   /** Absent: its notifications are not silenced. */
   readonly silencedUntil?: number;
 }
@@ -28,7 +35,7 @@ export interface Problem {
 /** The result of a check. Omitted fields become null or empty. */
 export interface Finding
   extends Pick<Problem, 'kind' | 'severity' | 'message' | 'advice'>,
-    Partial<Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'output'>> {
+    Partial<Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'app' | 'page' | 'output'>> {
   /** Default: the node that runs the check; null: the whole cluster. */
   readonly host?: string | null;
   /** Distinguishes findings of one kind and host, such as by process or receiver. Unlike the message, it is stable. */
@@ -74,9 +81,12 @@ function readProblem(value: unknown): readonly Problem[] {
       instance: textOf('instance'),
       role: textOf('role'),
       file: textOf('file'),
+      app: textOf('app') ?? appOfSandbox(textOf('sandbox') ?? ''),
+      page: isPage(places.page) ? places.page : null,
       since,
       output: Array.isArray(output) ? output.filter((line) => typeof line === 'string') : [],
       advice: typeof advice === 'string' ? advice : '',
+      symptoms: readProblems(places.symptoms),
     },
   ];
 }

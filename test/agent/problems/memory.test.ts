@@ -64,7 +64,7 @@ describe('a list of problems', () => {
     expect(readProblems(JSON.parse(JSON.stringify([mine])))).toEqual([mine]);
     const odd = { kind: 'new', severity: 'dreadful', message: 'm', since: 1, host: 7, more: [] };
     expect(readProblems([null, 3, {}, odd])).toEqual([
-      problem({ kind: 'new', severity: 'error', message: 'm', since: 1, host: null, advice: '' }),
+      problem({ kind: 'new', severity: 'error', message: 'm', since: 1, host: null, page: null, advice: '' }),
     ]);
     expect(readProblems(undefined)).toEqual([]);
   });
