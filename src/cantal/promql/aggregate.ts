@@ -29,12 +29,13 @@ export function aggregate(
     }
   }
   const all = [...groups.values()];
+  const count = Math.max(0, Math.trunc(number));
   switch (op) {
     case 'topk':
     case 'bottomk':
-      return all.flatMap(({ members }) => largest(members, op === 'topk' ? 1 : -1).slice(0, Math.trunc(number)));
+      return all.flatMap(({ members }) => largest(members, op === 'topk' ? 1 : -1).slice(0, count));
     case 'limitk':
-      return all.flatMap(({ members }) => members.slice(0, Math.trunc(number)));
+      return all.flatMap(({ members }) => members.slice(0, count));
     case 'count_values':
       return all.flatMap(({ tags, members }) => countsOf(members, tags, String(parameter)));
     default:

@@ -101,7 +101,7 @@ const ofRange = { takes: ['range'], gives: 'vector' } as const;
 const ofVector = { takes: ['vector'], gives: 'vector' } as const;
 const ofTimes = { takes: ['vector'], optional: 1, gives: 'vector' } as const;
 const constant = { takes: [], gives: 'scalar' } as const;
-const sortsByLabel = { takes: ['vector', 'string'], repeats: true, gives: 'vector' } as const;
+const sortsByLabel = { takes: ['vector', 'string'], optional: 1, repeats: true, gives: 'vector' } as const;
 
 /** Functions of one sample. */
 const elementwise = {

@@ -266,6 +266,8 @@ function evaluator(storage: Storage, notes: Notes) {
         return changed;
       });
     };
+    if (name.startsWith('sort') && inner.fromMs < inner.toMs)
+      notes.warn(`${name}() has no effect in a range query, whose result is ordered by labels`, places[0] ?? '');
     if (isElementwise(name)) return mapped(first, () => elementwise[name]);
     if (isCalendar(name)) {
       if (first !== undefined) return mapped(first, () => (value) => partOfTime(name, value));

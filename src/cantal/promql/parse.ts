@@ -45,7 +45,7 @@ class Bad extends Error {}
 
 /** Parses an expression. Refuses unsupported parts of PromQL by name. */
 export function parsePromql(written: string, times: QueryTimes = noTimes): Parsed {
-  const text = withPlainNumbers(written);
+  const text = normalized(written);
   if (text.length > mostCharacters) return { kind: 'bad', reason: `longer than ${mostCharacters} characters` };
   const top = parser.parse(text).topNode;
   try {
@@ -67,10 +67,15 @@ export function parseSelector(text: string): { readonly kind: 'ok'; readonly sel
   return { kind: 'bad', reason: 'a series selector is expected, as in {__name__="cantal_uptime"}' };
 }
 
-/** The grammar does not know numbers that end with a point, as "2.". A space in its place keeps all positions. */
-function withPlainNumbers(text: string): string {
-  return text.replace(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|\b\d+\.(?![\w.])/g, (found) =>
-    /^\d/.test(found) ? `${found.slice(0, -1)} ` : found,
+/**
+ * The grammar knows neither numbers that end with a point, as "2.", nor the keywords of durations in capitals. The
+ * replacements keep all positions.
+ */
+function normalized(text: string): string {
+  const tokens =
+    /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|(\b\d+)\.(?![\w.])|\b(step|range|m(?:in|ax)_of)(?=\s*\()/gi;
+  return text.replace(tokens, (found, whole?: string, keyword?: string) =>
+    whole === undefined ? (keyword?.toLowerCase() ?? found) : `${whole} `,
   );
 }
 

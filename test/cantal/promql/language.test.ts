@@ -54,11 +54,24 @@ eval instant at 5m max_over_time(sum(rate(jobs_total[20s]))[1m:10s])
 
 eval instant at 5m jobs_total * on () jobs_total
   expect fail
+
+eval instant at 5m topk(-1, jobs_total) or bottomk(-1, jobs_total) or limitk(-1, jobs_total)
+
+eval range from 0s to 10s step 10s sort_desc(jobs_total{node="a"})
+  expect warn
+  jobs_total{node="a"} 2 4
+
+eval instant at 0s sort_by_label(level)
+  expect no_warn
+  level{node="a"} 5
+
+eval range from 10s to 20s step 10s jobs_total{node="a"} offset STEP()
+  jobs_total{node="a"} 2 4
 `;
 
 test('queries are worth what the language says', () => {
   const outcomes = runTestFile('cases', cases);
-  expect(outcomes).toHaveLength(12);
+  expect(outcomes).toHaveLength(16);
   expect(outcomes.filter(({ kind }) => kind !== 'passed')).toEqual([]);
 });
 
