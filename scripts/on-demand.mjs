@@ -12,6 +12,7 @@ const optional = [
   'cborg',
   'diff',
   'graphql',
+  'nodemailer',
   'protobufjs/minimal.js',
   'snappyjs',
   'ws',

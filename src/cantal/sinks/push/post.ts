@@ -20,8 +20,11 @@ export type Outcome =
 const usualTimeoutMs = 10_000;
 const mostReplyBytes = 64 * 1024;
 
-/** Sends one request to a receiver. Never rejects. A reason has no credentials, even if the receiver repeats them. */
-export async function post(options: PostOptions, body: Uint8Array, stopped: AbortSignal): Promise<Outcome> {
+/**
+ * Sends one request to a receiver, with GET if there is no body. Never rejects. A reason has no credentials, even if the
+ * receiver repeats them.
+ */
+export async function post(options: PostOptions, body: Uint8Array | null, stopped: AbortSignal): Promise<Outcome> {
   const { protocol, userAgent, hasSecretPath, timeoutMs = usualTimeoutMs } = options;
   const hidden: string[] = [];
   const safe = (text: string): string => printable(redactCredentials(text, hidden));
@@ -29,7 +32,7 @@ export async function post(options: PostOptions, body: Uint8Array, stopped: Abor
     const { url, headers, secrets } = requestTo(options);
     hidden.push(...secrets, ...(hasSecretPath ? [new URL(url).pathname.slice(1)] : []));
     const reply = await fetch(url, {
-      method: 'POST',
+      method: body === null ? 'GET' : 'POST',
       headers: { 'user-agent': userAgent, ...protocol.headers, ...headers },
       body,
       // A redirect could send the token to another host.
