@@ -21,6 +21,8 @@ export interface TreeAccess extends HostTree {
   watch(changed: () => void, signal: AbortSignal): void;
   /** False while the tree does not run, or is too old to announce changes. */
   isWatched(): boolean;
+  /** Passes on each status that any caller gets from the tree. Returns a function that unsubscribes. */
+  onStatus(listener: (status: TreeStatus) => void): () => void;
 }
 
 /** lithos is not set up on this host. */
@@ -53,11 +55,13 @@ export function treeOf(masterFile: string): TreeAccess {
   };
   let isWatched = false;
   let changes = 0;
+  const listeners = new Set<(status: TreeStatus) => void>();
 
   async function ask(timeoutMs: number): Promise<TreeStatus> {
     const asked = changes;
     const status = await treeClient(socket(), timeoutMs).status();
     last = { status, atMs: performance.now(), changes: asked };
+    for (const listener of listeners) listener(status);
     return status;
   }
 
@@ -98,6 +102,10 @@ export function treeOf(masterFile: string): TreeAccess {
     },
     watch: (changed, signal) => void watch(changed, signal),
     isWatched: () => isWatched,
+    onStatus(listener) {
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
+    },
     restart: async (name, by) => client().restart(name, by),
     exec: async (name, by) => client().exec(name, by),
   };

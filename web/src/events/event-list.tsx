@@ -1,0 +1,77 @@
+import './events.css';
+import type { ClusterEvent, EventsAnswer } from '../../../src/agent/events/api.ts';
+import { groupBy } from '../../../src/base/group-by.ts';
+import { appHref } from '../apps/address.ts';
+import { formatCount, formatDuration } from '../format.ts';
+import { Link } from '../link.tsx';
+import { Mark } from '../mark.tsx';
+import { eventLogHref } from './address.ts';
+import { tones } from './marks.ts';
+
+const day = new Intl.DateTimeFormat('en', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' });
+const clock = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h23' });
+
+/** Newest first, by day. `app` is the app whose name the page already shows. */
+export function EventList({ answer, app }: { answer: EventsAnswer; app: string | null }) {
+  const days = groupBy([...answer.events].reverse(), ({ at }) => day.format(at));
+  return (
+    <>
+      {answer.notes.map((note) => (
+        <p key={note} class="event-note muted">
+          {note}
+        </p>
+      ))}
+      {days.size === 0 && <p class="muted">No events.</p>}
+      {[...days].map(([title, events]) => (
+        <div key={title} class="event-day">
+          <h3>{title}</h3>
+          <ul>
+            {events.map((event) => (
+              <Entry key={event.id} event={event} namesApp={event.app !== app} />
+            ))}
+          </ul>
+        </div>
+      ))}
+    </>
+  );
+}
+
+function Entry({ event, namesApp }: { event: ClusterEvent; namesApp: boolean }) {
+  const { at, level, app, by, text, changes = [], count = 1, lastAt = at, since } = event;
+  const output = eventLogHref(event);
+  const details = [
+    ...(count > 1 ? [`${formatCount(count)} times until ${clock.format(lastAt)}`] : []),
+    ...(since === undefined ? [] : [`after ${formatDuration(at - since)}`]),
+    ...(by === null ? [] : [`by ${by}`]),
+  ];
+  return (
+    <li>
+      <time class="muted" dateTime={new Date(at).toISOString()}>
+        {clock.format(at)}
+      </time>
+      <Mark tone={tones[level] ?? 'idle'} />
+      <div>
+        <p>
+          {app !== null && namesApp && (
+            <>
+              <Link href={appHref(app)}>{app}</Link>:{' '}
+            </>
+          )}
+          {text} <span class="muted">{details.join(', ')}</span> {output !== null && <Link href={output}>output</Link>}
+        </p>
+        <Changes changes={changes} />
+      </div>
+    </li>
+  );
+}
+
+export function Changes({ changes }: { changes: readonly string[] }) {
+  if (changes.length === 0) return null;
+  return (
+    <ul class="changes">
+      {changes.map((change) => (
+        <li key={change}>{change}</li>
+      ))}
+    </ul>
+  );
+}

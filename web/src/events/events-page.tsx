@@ -1,0 +1,65 @@
+import { type EventsAnswer, eventsPath, mostEvents, usualEvents } from '../../../src/agent/events/api.ts';
+import type { AppsView } from '../../../src/apps/model/api.ts';
+import { Frame } from '../cantal/frame.tsx';
+import { usePoll } from '../cantal/poll.ts';
+import type { PageProps } from '../lazy-page.tsx';
+import { Link } from '../link.tsx';
+import { setParams } from '../place.ts';
+import { EventList } from './event-list.tsx';
+import { PeriodFields, periodOf } from './period-fields.tsx';
+import { eventsEveryMs } from './timeline.tsx';
+
+const namesEveryMs = 60_000;
+
+/** The timeline: ?app=APP&host=HOST&since=MS&until=MS&limit=N. */
+export function EventsPage({ place: { params } }: PageProps) {
+  const [app, host] = [params.get('app'), params.get('host')];
+  const period = periodOf(params);
+  const limit = Math.min(mostEvents, Math.max(1, Math.trunc(Number(params.get('limit'))) || usualEvents));
+  const { value, problem } = usePoll<EventsAnswer>(eventsPath({ app, host, ...period, limit }), eventsEveryMs);
+  const known = usePoll<AppsView>('/v1/apps?only=', namesEveryMs).value;
+  const events = value?.events ?? [];
+  const apps = [...(known?.names ?? []), ...events.map((event) => event.app)];
+  const hosts = [...Object.keys(known?.architectures ?? {}), ...events.map((event) => event.host)];
+  const older = limit < mostEvents ? { limit: `${2 * limit}` } : { until: `${events[0]?.at}`, limit: null };
+  return (
+    <Frame title="Events" of={[app, host].filter(Boolean).join(' on ') || 'all apps and hosts'} problem={problem}>
+      <section aria-label="Events">
+        <div class="filters">
+          <Choice name="app" title="App" chosen={app} names={apps} />
+          <Choice name="host" title="Host" chosen={host} names={hosts} />
+          <PeriodFields {...period} />
+          {(app ?? host ?? period.since ?? period.until) !== null && <Link href="/events">All events</Link>}
+        </div>
+        {value !== null && <EventList answer={value} app={app} />}
+        {value?.more && (
+          <button type="button" class="press event-older" onClick={() => setParams(older)}>
+            Older events
+          </button>
+        )}
+      </section>
+    </Frame>
+  );
+}
+
+interface ChoiceProps {
+  readonly name: string;
+  readonly title: string;
+  readonly chosen: string | null;
+  readonly names: readonly (string | null)[];
+}
+
+function Choice({ name, title, chosen, names }: ChoiceProps) {
+  const all = [...new Set([chosen, ...names])].filter((each) => each !== null).sort();
+  return (
+    <label>
+      {title}
+      <select value={chosen ?? ''} onChange={(event) => setParams({ [name]: event.currentTarget.value })}>
+        <option value="">all</option>
+        {all.map((each) => (
+          <option key={each}>{each}</option>
+        ))}
+      </select>
+    </label>
+  );
+}
