@@ -3,6 +3,7 @@ import { type CommandNotes, withNotes } from '../base/command-notes.ts';
 import { version } from '../base/version.ts';
 import type { CantalAgentOptions } from './options/cantal-agent.ts';
 import {
+  archiveSizeOption,
   collectLabels,
   collectTargets,
   keepHistory,
@@ -71,6 +72,7 @@ export function cantalAgentCommand(): Command {
     )
     .option('-i, --interval <ms>', 'scan period, 100 to 60000', number('interval', 100, 60_000), 2000)
     .option('--keep-history <duration>', 'how long samples are kept (default: "1 hour")', keepHistory, 3_600_000)
+    .addOption(archiveSizeOption())
     .option('--override-machine-id <hex>', 'use this instead of /etc/machine-id', machineId)
     .option('-d, --storage-dir <dir>', 'folder of the snapshots that survive a restart (default: none)')
     .option(

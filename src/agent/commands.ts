@@ -9,6 +9,7 @@ import { defaultRecordKeep } from '../verwalter/recording/record-keep.ts';
 import type { AgentOptions } from './options/agent.ts';
 import {
   advertisedIp,
+  archiveSizeOption,
   collectLabels,
   collectTargets,
   datacenterName,
@@ -165,6 +166,7 @@ export function agentCommand(): Command {
       keepHistory,
       3_600_000,
     )
+    .addOption(archiveSizeOption())
     .option(
       '--max-metrics <n>',
       'maximum number of time series; further ones are refused and counted',

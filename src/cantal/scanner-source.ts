@@ -1,4 +1,5 @@
 import { type Scanner, SeriesKind, type Snapshot, type StateValue } from '../native/scanner.ts';
+import type { Archive } from './archive/reader.ts';
 import { type KeyFollower, type KeyTable, keyFollower } from './key-follower.ts';
 import type { LabelIndex } from './query/label-index.ts';
 import { type NumberKind, type Sample, small } from './query/sample.ts';
@@ -13,7 +14,7 @@ type Narrow = KeyTable & Pick<Scanner, 'snapshot' | 'scanTimes' | 'history' | 'f
  * Makes the scanner's data available to queries. Call `now()` for each query, and do not keep the result. `inSlices`:
  * see keyFollower().
  */
-export function scannerSource(scanner: Narrow, inSlices = false): { now(): SeriesSource } {
+export function scannerSource(scanner: Narrow, inSlices = false, archive?: Archive): { now(): SeriesSource } {
   const { index, kinds, follow } = keyFollower(scanner, inSlices);
   let times: { readonly generation: number; readonly scanTimes: readonly number[] } | null = null;
 
@@ -29,7 +30,7 @@ export function scannerSource(scanner: Narrow, inSlices = false): { now(): Serie
     now() {
       follow();
       const snapshot = scanner.snapshot();
-      return new ScannedMoment(scanner, index, kinds, snapshot, scanTimes(snapshot));
+      return new ScannedMoment(scanner, index, kinds, snapshot, scanTimes(snapshot), archive);
     },
   };
 }
@@ -42,6 +43,7 @@ class ScannedMoment implements SeriesSource {
   readonly index: LabelIndex;
   readonly scanTimes: readonly number[];
   readonly movedMs: number;
+  readonly archive: Archive | undefined;
   readonly #scanner: Narrow;
   readonly #kinds: KeyFollower['kinds'];
   readonly #snapshot: Snapshot;
@@ -55,7 +57,9 @@ class ScannedMoment implements SeriesSource {
     kinds: KeyFollower['kinds'],
     snapshot: Snapshot,
     scanTimes: readonly number[],
+    archive: Archive | undefined,
   ) {
+    this.archive = archive;
     this.index = index;
     this.scanTimes = scanTimes;
     this.movedMs = snapshot.movedMs;

@@ -3,6 +3,8 @@ import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { type Exported, type ExportRequest, exportMetrics } from '../native/export.ts';
 import type { ProcessRow, Scanner, ScannerHealth } from '../native/scanner.ts';
+import { archiveIn } from './archive/reader.ts';
+import { type ArchiveStatus, startRecorder } from './archive/recorder.ts';
 import type { Budget } from './query/cost.ts';
 import type { Labels, TipJson } from './query/dataset.ts';
 import { type Evaluated, evaluate } from './query/evaluate.ts';
@@ -40,6 +42,8 @@ export interface CantalOptions {
   readonly procRoot?: string;
   /** Where the history is stored to survive a restart; default: nowhere. */
   readonly store?: { readonly folder: string; readonly keepHistoryMs: number; readonly ended?: (error: Error) => void };
+  /** Where the long history is; default: nowhere. Without `mostBytes`, another thread writes it. */
+  readonly archive?: { readonly folder: string; readonly mostBytes?: number } | undefined;
   /** Whether consumers() has a record; default: no. */
   readonly recordsConsumers?: boolean;
   /** A burst of new series may take a moment to appear, but does not block this thread; default: no. */
@@ -86,6 +90,8 @@ export interface CantalStatus {
   readonly scan_time: number;
   /** The last snapshot of the history on disk; null: none yet, or the history is not stored. */
   readonly storage: StorageStatus | null;
+  /** The long history; null: there is none. */
+  readonly archive: ArchiveStatus | null;
   readonly self_report: SelfReport;
   readonly threads_report: ThreadsReport;
   readonly processes: number;
@@ -148,11 +154,14 @@ export function startCantal({
   version,
   procRoot = '/proc',
   store,
+  archive,
   recordsConsumers = false,
   onControlLoop = false,
   log = () => {},
 }: CantalOptions): Cantal {
-  const source = scannerSource(scanner, onControlLoop);
+  const source = scannerSource(scanner, onControlLoop, archive && archiveIn(archive.folder, log));
+  const { folder = '', mostBytes } = archive ?? {};
+  const recorder = mostBytes === undefined ? null : startRecorder({ folder, mostBytes, moment: source.now, log });
   const listeners = new Set<(generation: number) => void>();
   const startupTime = Date.now();
   const bootTime = bootTimeMs(procRoot);
@@ -189,6 +198,7 @@ export function startCantal({
 
   scanner.start((generation) => {
     void storage?.scanned();
+    void recorder?.scanned(scanner.snapshot().timestamp);
     if (recordsConsumers) consumers.scanned(generation, observe);
     for (const message of scanner.messages()) log(message);
     for (const listener of [...listeners]) listener(generation);
@@ -222,6 +232,7 @@ export function startCantal({
         scan_duration: health.lastScanMs,
         scan_time: scanner.snapshot().timestamp,
         storage: storage?.status() ?? null,
+        archive: recorder?.status() ?? null,
         self_report: report(),
         threads_report: threads(),
         processes: processes().rows.length,
@@ -275,7 +286,7 @@ export function startCantal({
     async stop() {
       listeners.clear();
       scanner.stop();
-      await storage?.stop();
+      await Promise.all([storage?.stop(), recorder?.stop()]);
     },
   };
 }

@@ -7,6 +7,7 @@ export interface ReaderFacts {
   readonly intervalMs: number;
   readonly version: string;
   readonly procRoot: string;
+  readonly archive: { readonly folder: string } | undefined;
   readonly node: NodeName;
 }
 

@@ -25,7 +25,9 @@ const { own, routes, streams } = workerData as ReaderData;
 const { scanner, node, ...facts } = own as ReaderFacts;
 
 yieldToOthers();
-const cantal = startCantal({ ...facts, scanner: openScanner(scanner) });
+const report = (what: string, error: unknown) =>
+  port.postMessage({ kind: 'report', what, error: String(error) } satisfies ReaderReport);
+const cantal = startCantal({ ...facts, scanner: openScanner(scanner), log: (line) => report('a query', line) });
 const cost = costLimit();
 const known: readonly Route[] = [...cantalRoutes(cantal, null, node, cost), ...promqlRoutes(cantal, cost)];
 const pages = sharedMessages(queryStream({ onScan: cantal.onScan, follow: sharedFollow(cantal) }, cost));
@@ -42,7 +44,7 @@ const answers = owner(
     routes: routes.map((name) => known.find(({ method, path }) => `${method} ${path}` === name) ?? elsewhere),
     streams: streams.map((path): Stream => (path === pages.path ? pages : { ...pages, path })),
     peerStreams: [],
-    report: (what, error) => port.postMessage({ kind: 'report', what, error: String(error) } satisfies ReaderReport),
+    report,
   },
   poster(port),
 );

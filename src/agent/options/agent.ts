@@ -43,6 +43,8 @@ export interface AgentOptions {
   readonly interval: number;
   /** ms */
   readonly keepHistory: number;
+  /** Bytes; 0: no long history. */
+  readonly archiveSize: number;
   readonly maxMetrics: number;
   readonly processMetrics: ProcessMetrics;
   readonly perCpuMetrics: boolean;

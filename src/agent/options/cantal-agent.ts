@@ -20,6 +20,8 @@ export interface CantalAgentOptions {
   readonly interval: number;
   /** ms */
   readonly keepHistory: number;
+  /** Bytes; 0: no long history. */
+  readonly archiveSize: number;
   readonly overrideMachineId?: string;
   readonly storageDir?: string;
   readonly configDir: string;

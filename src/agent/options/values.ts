@@ -30,6 +30,21 @@ export function keepHistory(text: string): number {
   throw new InvalidArgumentError('keep-history is from "1 minute" to "7 days".');
 }
 
+export function archiveSizeOption(): Option {
+  return new Option('--archive-size <size>', 'disk space for 30 days of coarse history; 0 keeps none')
+    .argParser((text) => {
+      const bytes = bytesOf(text);
+      if (bytes !== null && (bytes === 0 || bytes >= 2 ** 20)) return bytes;
+      throw new InvalidArgumentError('archive-size is 0, or a size of at least 1MiB, such as 500MiB.');
+    })
+    .default(200 * 2 ** 20, '200MiB');
+}
+
+function bytesOf(text: string): number | null {
+  const bytes = parseInteger(text.replaceAll(' ', '').replace(/(?<=[kKMGT]i?)B$/, ''));
+  return bytes === null ? null : Number(bytes);
+}
+
 export function roundInterval(text: string): number {
   const duration = parseHumanDuration(text);
   if ('problem' in duration) throw new InvalidArgumentError(duration.problem);
@@ -41,9 +56,9 @@ export function roundInterval(text: string): number {
 export function logKeep(text: string): LogKeep {
   let keep = defaultLogKeep;
   for (const part of text.split(',').map((each) => each.trim())) {
-    const bytes = parseInteger(part.replaceAll(' ', '').replace(/(?<=[kKMGT]i?)B$/, ''));
+    const bytes = bytesOf(part);
     const duration = parseHumanDuration(part);
-    if (bytes !== null && /[kKMGT]/.test(part)) keep = { ...keep, bytes: Number(bytes) };
+    if (bytes !== null && /[kKMGT]/.test(part)) keep = { ...keep, bytes };
     else if (!('problem' in duration)) keep = { ...keep, ms: duration.ms };
     else
       throw new InvalidArgumentError(`${JSON.stringify(part)}: expected a duration as "30 days" or a size as "1 GiB".`);

@@ -55,6 +55,8 @@ export interface CantalPartOptions {
   readonly interval: number;
   /** ms */
   readonly keepHistory: number;
+  /** Bytes; 0: no long history. */
+  readonly archiveSize: number;
   readonly maxMetrics: number;
   readonly processMetrics: ProcessMetrics;
   readonly perCpuMetrics: boolean;
@@ -137,6 +139,7 @@ export async function startCantalPart(
     procRoot,
     sysRoot,
   });
+  const archive = options.historyDir === null || options.archiveSize === 0 ? undefined : { folder: options.historyDir };
   const cantal = startCantal({
     scanner,
     intervalMs: interval,
@@ -151,6 +154,7 @@ export async function startCantalPart(
             ended: (error: Error) => fatal('storage', error),
           },
         }),
+    archive: archive && { ...archive, mostBytes: options.archiveSize },
     recordsConsumers: true,
     onControlLoop: true,
     log: warn,
@@ -170,6 +174,7 @@ export async function startCantalPart(
   const bulk = {
     program: threadProgram(new URL('./bulk-worker.cjs', import.meta.url)),
     scanner: shareScanner(scanner),
+    archive: archive?.folder,
   };
   const encoding = bulkThread({ ...bulk, limitMs: 120_000 });
   stops.push(() => encoding.stop());
@@ -314,7 +319,14 @@ export async function startCantalPart(
         exports: { scanner: shareScanner(scanner), hostname, cluster: clusterName },
         reader: {
           program: threadProgram(new URL('./reader-worker.cjs', import.meta.url)),
-          data: { scanner: shareScanner(scanner), intervalMs: interval, version, procRoot, node } satisfies ReaderFacts,
+          data: {
+            scanner: shareScanner(scanner),
+            intervalMs: interval,
+            version,
+            procRoot,
+            archive,
+            node,
+          } satisfies ReaderFacts,
           paths: readerPaths,
         },
         // Clients do not share GraphQL operations, so each one adds work.

@@ -9,10 +9,15 @@ export interface JobMessage {
   readonly argument: unknown;
 }
 
-export interface BulkThreadOptions {
+export interface BulkData {
+  readonly scanner: ScannerHandle;
+  /** The folder of the long history. */
+  readonly archive?: string | undefined;
+}
+
+export interface BulkThreadOptions extends BulkData {
   /** The bundled worker.ts as returned by threadProgram(). */
   readonly program: string;
-  readonly scanner: ScannerHandle;
   /** A job that takes longer fails. */
   readonly limitMs: number;
 }
@@ -27,7 +32,7 @@ const mostHeapMb = 1_024;
 const idleMs = 150_000;
 
 /** Runs one job at a time on a thread that starts with the first job, and again after a failure. */
-export function bulkThread({ program, scanner, limitMs }: BulkThreadOptions): BulkThread {
+export function bulkThread({ program, limitMs, ...data }: BulkThreadOptions): BulkThread {
   const inTurn = pLimit(1);
   let worker: Worker | null = null;
   let running: AbortController | null = null;
@@ -37,7 +42,7 @@ export function bulkThread({ program, scanner, limitMs }: BulkThreadOptions): Bu
   const start = (): Worker => {
     const resourceLimits = { maxOldGenerationSizeMb: mostHeapMb, maxYoungGenerationSizeMb: 16 };
     // The running job reports the error. Without a listener, a late one would end the process.
-    return new Worker(program, { eval: true, workerData: scanner, resourceLimits }).on('error', () => {});
+    return new Worker(program, { eval: true, workerData: data, resourceLimits }).on('error', () => {});
   };
   const end = async (): Promise<void> => {
     const old = worker;

@@ -17,7 +17,7 @@ import { elementwise, partOfTime, roundedTo } from './elementwise.ts';
 import { labelJoin, labelReplace, sortedByLabels } from './label-functions.ts';
 import type { Notes } from './notes.ts';
 import { overTime } from './over-time.ts';
-import { type Series, type Storage, searcher } from './storage.ts';
+import { type Series, type Storage, searcher, stepAt } from './storage.ts';
 import { labelValue, nameLabel, narrowed, noTags, remembered, type Tags, tagsOf, unnamed, withLabel } from './tags.ts';
 import { calculate, checkDistinct, ofVectors, tagRules, Unanswerable, type Vector, withNumber } from './vector.ts';
 
@@ -25,6 +25,16 @@ import { calculate, checkDistinct, ofVectors, tagRules, Unanswerable, type Vecto
 const lookBackMs = 5 * 60_000;
 /** Limit of samples read, counted for each window of each step. 40 million take about 200 ms. */
 const mostWork = 40_000_000;
+/** These functions have no value for a single sample. */
+const ofTwoSamples: ReadonlySet<string> = new Set([
+  'rate',
+  'irate',
+  'increase',
+  'delta',
+  'idelta',
+  'deriv',
+  'predict_linear',
+]);
 
 /** The value at each step, as a function of the time in ms. */
 export type AtTime =
@@ -40,13 +50,15 @@ export interface Part {
   /** Index of the first sample, and the index after the last. */
   readonly from: number;
   readonly to: number;
+  /** Longer than the expression asks for if the step of the archive demands it. */
+  readonly rangeMs: number;
 }
 
 interface Ranges {
   /** The end of the range that belongs to a time of the evaluation. */
   endOf(ms: number): number;
-  /** Calls `use` for each series with samples in that range, and joins the results. */
-  at<Result>(ms: number, use: (part: Part) => readonly Result[]): Result[];
+  /** Calls `use` for each series with samples in that range, and joins the results. A range in the archive has at least `steps` steps. */
+  at<Result>(ms: number, use: (part: Part) => readonly Result[], steps?: number): Result[];
 }
 
 /**
@@ -84,7 +96,7 @@ function evaluator(storage: Storage, notes: Notes) {
       return all.flatMap((series) => {
         const index = indexAt(series.times, wanted);
         const time = series.times[index];
-        if (time === undefined || wanted - time >= lookBackMs) return [];
+        if (time === undefined || wanted - time >= Math.max(lookBackMs, stepAt(series, time))) return [];
         const hasEnded = series.ends !== null && (series.ends[endAt(series.ends, wanted)] ?? time) > time;
         return hasEnded ? [] : [{ series, index }];
       });
@@ -105,13 +117,14 @@ function evaluator(storage: Storage, notes: Notes) {
     const endAt = searcher();
     return {
       endOf: (ms) => shiftedTime(shift, ms),
-      at(ms, use) {
+      at(ms, use, steps = 0) {
         const end = shiftedTime(shift, ms);
         return map((series) => {
-          const from = startAt(series.times, end - expr.ms) + 1;
+          const rangeMs = Math.max(expr.ms, steps * stepAt(series, end));
+          const from = startAt(series.times, end - rangeMs) + 1;
           const to = endAt(series.times, end) + 1;
           spend(1 + to - from);
-          return to > from ? use({ series, from, to }) : [];
+          return to > from ? use({ series, from, to, rangeMs }) : [];
         }).flat();
       },
     };
@@ -336,7 +349,7 @@ function evaluator(storage: Storage, notes: Notes) {
         const of = rangeOf(first);
         const tags = tagsOfAbsent(of.kind === 'range' ? of.selector.matchers : []);
         const found = ranges(of, inner.fromMs, inner.toMs);
-        return giving((ms) => (found.at(ms, () => [true]).length === 0 ? [{ tags, value: 1 }] : []));
+        return giving((ms) => (found.at(ms, () => [true], 1).length === 0 ? [{ tags, value: 1 }] : []));
       }
       case 'sort':
       case 'sort_desc': {
@@ -410,13 +423,15 @@ function evaluator(storage: Storage, notes: Notes) {
       const given = numbers.map((number) => number(ms));
       if (name === 'quantile_over_time') checkShare(given[0], places[0] ?? '');
       const endMs = found.endOf(ms);
-      return found.at(ms, ({ series, from, to }) => {
+      const resultOf = ({ series, from, to, rangeMs }: Part): Vector => {
         const { times, values } = series;
-        const value = overTime(name, { endMs, rangeMs: range.ms, nowMs: ms, numbers: given, times, values, from, to });
+        const value = overTime(name, { endMs, rangeMs, nowMs: ms, numbers: given, times, values, from, to });
         if (value === null) return [];
         if (counts) checkCounter(series.tags, places[rangeIndex] ?? '');
-        return [{ tags: keepsName ? series.tags : unnamed(series.tags), value }];
-      });
+        const share = name === 'increase' || name === 'delta' ? range.ms / rangeMs : 1;
+        return [{ tags: keepsName ? series.tags : unnamed(series.tags), value: value * share }];
+      };
+      return found.at(ms, resultOf, ofTwoSamples.has(name) ? 2 : 1);
     };
   };
 

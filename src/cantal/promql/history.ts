@@ -1,8 +1,10 @@
+import { levels } from '../archive/files.ts';
+import { isArchived, needsArchive, readTable } from '../archive/table.ts';
 import type { Budget } from '../query/cost.ts';
 import { mostSamplesPerQuery } from '../query/extract.ts';
-import type { SeriesSource } from '../query/source.ts';
+import { plainHistory, type SeriesSource } from '../query/source.ts';
 import type { Matcher } from './ast.ts';
-import type { Catalog } from './catalog.ts';
+import { type Catalog, selectionOf, tagsAlone } from './catalog.ts';
 import { lastAtOrBefore, type Series, type Storage } from './storage.ts';
 import type { Tags } from './tags.ts';
 import { Unanswerable } from './vector.ts';
@@ -13,14 +15,31 @@ export interface Moment {
   readonly budget: Budget;
 }
 
+/** Ranges in the archive grow to two of its steps. */
+const marginMs = 2 * levels.day.stepMs;
+const advice = 'narrow the selector or the time';
+
 /** The history of this agent. A scan that has not seen a series ends it. */
 export function historyStorage({ source, catalog, budget }: Moment): Storage {
   const times = new Float64Array(source.scanTimes).reverse();
 
-  /** Newest first, and valid only until the next call. */
-  const read = (id: number, samples: number): Float64Array =>
-    source.floats(id, samples) ??
-    Float64Array.from(source.history(id, samples), (value) => (value === null ? Number.NaN : Number(value)));
+  /** Returns null if the archive has nothing for that time. */
+  const withArchive = (matchers: readonly Matcher[], fromMs: number, toMs: number): readonly Series[] | null => {
+    const span = { fromMs: fromMs - marginMs, toMs, stepMs: 0 };
+    if (!needsArchive(source, fromMs) || !isArchived(source, span.fromMs)) return null;
+    const live = catalog.find(matchers);
+    const ids = live.map(({ id }) => id);
+    const table = readTable(source, { ...span, ids, selection: selectionOf(matchers) }, budget);
+    if (table === null)
+      throw new Unanswerable(`this is more than the ${mostSamplesPerQuery} samples that a query may read: ${advice}`);
+    const shared = Float64Array.from(table.times);
+    const liveTags = new Map(live.map(({ id, tags }) => [JSON.stringify(source.index.labels(id)), tags]));
+    return Array.from(table.series.values(), (series) => {
+      const tags = liveTags.get(JSON.stringify(series.labels)) ?? tagsAlone(series);
+      const values = Float64Array.from(series.values);
+      return { ...seriesOf(tags, shared, values.toReversed(), values), tiers: table.tiers };
+    });
+  };
 
   const each = <Result>(
     matchers: readonly Matcher[],
@@ -29,19 +48,21 @@ export function historyStorage({ source, catalog, budget }: Moment): Storage {
     isKept: boolean,
     use: (series: Series) => Result,
   ): Result[] => {
+    const joined = withArchive(matchers, fromMs, toMs);
+    if (joined !== null) return joined.map((series) => use(series));
     const oldest = lastAtOrBefore(times, fromMs) + 1;
     const samples = toMs < (times[oldest] ?? Number.POSITIVE_INFINITY) ? 0 : times.length - oldest;
     const found = samples === 0 ? [] : catalog.find(matchers);
     budget.samples -= found.length * samples;
     if (budget.samples < 0) {
       throw new Unanswerable(
-        `${found.length} series of ${samples} samples are more than the ${mostSamplesPerQuery} that a query may read: narrow the selector or the time`,
+        `${found.length} series of ${samples} samples are more than the ${mostSamplesPerQuery} that a query may read: ${advice}`,
       );
     }
     const shared = times.subarray(oldest);
     const reused = isKept ? null : new Float64Array(samples);
     return found.map(({ id, tags }) =>
-      use(seriesOf(tags, shared, read(id, samples), reused ?? new Float64Array(samples))),
+      use(seriesOf(tags, shared, plainHistory(source, id, samples), reused ?? new Float64Array(samples))),
     );
   };
 
@@ -52,7 +73,7 @@ export function historyStorage({ source, catalog, budget }: Moment): Storage {
 }
 
 /** Copies the samples that exist into `values`. NaN is a missing sample. */
-function seriesOf(tags: Tags, times: Float64Array, newestFirst: Float64Array, values: Float64Array): Series {
+export function seriesOf(tags: Tags, times: Float64Array, newestFirst: Float64Array, values: Float64Array): Series {
   const last = newestFirst.length - 1;
   let count = 0;
   for (let at = last; at >= 0; at--) {

@@ -1,3 +1,4 @@
+import type { Tier } from '../archive/table.ts';
 import type { Matcher } from './ast.ts';
 import type { Tags } from './tags.ts';
 
@@ -9,6 +10,13 @@ export interface Series {
   readonly values: Float64Array;
   /** When the series was seen to have ended, ascending. It has no value until its next sample. Null: never. */
   readonly ends: Float64Array | null;
+  /** The parts that come from the archive. */
+  readonly tiers?: readonly Tier[];
+}
+
+/** The step of the archive at that time; 0 if the series has all scans. */
+export function stepAt({ tiers }: Series, ms: number): number {
+  return tiers?.find(([untilMs, stepMs]) => ms < untilMs + stepMs)?.[1] ?? 0;
 }
 
 /** What an expression reads. */

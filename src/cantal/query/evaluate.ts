@@ -2,6 +2,7 @@ import type { Budget } from './cost.ts';
 import { type Dataset, type Result, toDataset } from './dataset.ts';
 import { extract, mostSamplesPerQuery, TooMuch } from './extract.ts';
 import { fold } from './fold.ts';
+import { pastSource } from './past.ts';
 import { extractRates } from './rates.ts';
 import { ratio } from './ratio.ts';
 import type { Fold, Rule } from './rule.ts';
@@ -63,7 +64,8 @@ export function resultsOf(
 }
 
 /** Reads the series of the rule, and applies as many of its first functions as possible while reading. */
-function begin(rule: Rule, now: SeriesSource, budget: Budget): Summed {
+function begin(rule: Rule, present: SeriesSource, budget: Budget): Summed {
+  const now = pastSource(rule, present, budget) ?? present;
   const { at } = rule;
   const skipped = at === undefined ? 0 : now.scanTimes.findIndex((time) => time <= at);
   if (skipped < 0) return { result: { kind: 'series', series: [] }, functions: rule.functions.length };

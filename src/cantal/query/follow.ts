@@ -27,9 +27,10 @@ export type Following =
 const momentary: ReadonlySet<Fold['kind']> = new Set(['derivative', 'across', 'sumBy', 'quantile']);
 
 /** Whether older results stay valid when new samples arrive. */
-export function appendable({ source, extract, functions, at }: Rule): boolean {
+export function appendable({ source, extract, functions, at, step }: Rule): boolean {
   return (
     at === undefined &&
+    step === undefined &&
     source === 'Fine' &&
     (extract.kind === 'byNum' || extract.kind === 'byTime') &&
     functions.every(({ kind }) => momentary.has(kind))

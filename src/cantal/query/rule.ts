@@ -8,6 +8,8 @@ export interface Rule {
   readonly functions: readonly Fold[];
   /** Ignores scans after this time, in milliseconds since the epoch. */
   readonly at?: number;
+  /** Reads one sample for each part of the clock of this length, in ms: its peak. */
+  readonly step?: number;
 }
 
 export type Condition =
@@ -66,7 +68,8 @@ const mostConditions = 200;
 const deepestCondition = 32;
 /** More than an hour at the shortest scan interval of 100 ms. */
 const mostSamples = 100_000;
-const longestMs = 7 * 24 * 3_600_000;
+/** The archive, with room for a step before it. */
+const longestMs = 61 * 24 * 3_600_000;
 
 class Bad extends Error {
   readonly path: string;
@@ -129,8 +132,8 @@ function checkRatios(rules: ReadonlyMap<string, Rule>, path: string): void {
 }
 
 function ruleOf(value: unknown, path: string): Rule {
-  const rule = record(value, path, ['series', 'extract', 'functions', 'at']);
-  const { at } = rule;
+  const rule = record(value, path, ['series', 'extract', 'functions', 'at', 'step']);
+  const { at, step } = rule;
   if (at !== undefined && !Number.isSafeInteger(at))
     fail(`${path}.at`, `milliseconds since the epoch, not ${shown(at)}`);
   const series = record(rule.series, `${path}.series`, ['source', 'condition']);
@@ -141,6 +144,7 @@ function ruleOf(value: unknown, path: string): Rule {
   if (functions.length > mostFunctions) fail(`${path}.functions`, `more than ${mostFunctions} functions`);
   return {
     ...(typeof at === 'number' && { at }),
+    ...(step !== undefined && { step: whole(step, `${path}.step`, longestMs) }),
     source,
     condition: conditionOf(series.condition, `${path}.series.condition`, left, 1),
     // The source Tip ignores `extract`, so it may be missing.

@@ -1,4 +1,5 @@
 import type { StateValue } from '../../native/scanner.ts';
+import type { Archive } from '../archive/reader.ts';
 import type { LabelIndex } from './label-index.ts';
 import type { NumberKind, Sample } from './sample.ts';
 
@@ -15,6 +16,8 @@ export interface SeriesSource {
    * the difference.
    */
   readonly movedMs: number;
+  /** The coarse history of the time before `scanTimes`. */
+  readonly archive?: Archive | undefined;
   /** The kind of a numeric series; undefined if there is no numeric series with this id. */
   kind(this: SeriesSource, id: number): NumberKind | undefined;
   /** The value in the newest scan; null if the scan has not seen the series. */
@@ -27,6 +30,14 @@ export interface SeriesSource {
    */
   floats(this: SeriesSource, id: number, samples: number): Float64Array | null;
   states(this: SeriesSource): readonly StateValue[];
+}
+
+/** Like floats(), but rounds integers beyond 2^53. */
+export function plainHistory(source: SeriesSource, id: number, samples: number): Float64Array {
+  return (
+    source.floats(id, samples) ??
+    Float64Array.from(source.history(id, samples), (value) => (value === null ? Number.NaN : Number(value)))
+  );
 }
 
 /** The data as it was at the scan `scanTimes[index]`. States have no history. */
