@@ -19,7 +19,7 @@ it('counts by second for ten minutes, and leaves WebSockets out of the time', ()
   expect(web.between(101_000, 102_000)).toMatchObject({ requests: 1, errors: 1 });
   count('701.000 web 200 0.000');
   expect(web.between(0, 800_000)).toMatchObject({ requests: 2, errors: 1 });
-  expect({ ...web }).toEqual({ requests: 4, errors: 1, timeMs: 1012 });
+  expect(web).toMatchObject({ requests: 4, errors: 1, timeMs: 1012 });
 });
 
 it('counts a refusal only if that kind of request has succeeded before', () => {

@@ -109,9 +109,12 @@ describe('the usage of an app', () => {
     expect(shop7?.processes.web).toMatchObject({ requestsPerSecond: [7], memoryBytes: null });
   });
 
-  it.each(['seconds=x', 'seconds=3601', 'seconds=', 'points=0', 'points=16', 'points=1.5'])('refuses %s', (query) => {
-    expect(parsePeriod(new URLSearchParams(query))).toEqual({
-      error: expect.stringMatching(`^${query.split('=')[0]}`),
-    });
-  });
+  it.each(['seconds=x', 'seconds=2592001', 'until=x', 'seconds=', 'points=0', 'points=16', 'points=1.5'])(
+    'refuses %s',
+    (query) => {
+      expect(parsePeriod(new URLSearchParams(query))).toEqual({
+        error: expect.stringMatching(`^${query.split('=')[0]}`),
+      });
+    },
+  );
 });

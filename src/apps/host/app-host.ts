@@ -1,5 +1,6 @@
 import { splitAddr } from '../../base/address.ts';
 import type { JsonObject } from '../../base/json.ts';
+import type { SeriesSource } from '../../cantal/query/source.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
@@ -22,6 +23,7 @@ import type { HostImages } from './host-images.ts';
 import { imageFacts } from './images.ts';
 import type { KeepFileWriter } from './keep-files.ts';
 import { publishingFacts, readinessChanges, withPorts } from './port-facts.ts';
+import { ResourceMetrics } from './resource-metrics.ts';
 import { RouteProgress } from './route-progress.ts';
 import { routineProbe } from './routine-probe.ts';
 import { tunnelFacts } from './tunnel.ts';
@@ -38,6 +40,8 @@ export interface AppHostOptions {
   readonly sync: () => SyncView;
   readonly writeKeepLists: KeepFileWriter;
   readonly images: Pick<HostImages, 'lists'>;
+  /** The newest scan, from which the memory and CPU of processes are summed. */
+  readonly moment?: () => SeriesSource;
   /** Asks for the next pass. */
   readonly onChange: () => void;
 }
@@ -60,6 +64,7 @@ export class AppHost {
   /** As the tree has last reported. A host whose tree is down must not keep the others from the image mode. */
   #isStrict = false;
   readonly #volumes = new HostVolumes();
+  readonly #resources = new ResourceMetrics();
   readonly #routes = new RouteProgress();
   #dead: ReadonlyMap<string, number> = new Map();
   #reachedAt: ReadonlyMap<string, string> = new Map();
@@ -139,8 +144,11 @@ export class AppHost {
     return { facts, pauseMs: this.#pauseMs(state, facts, nowMs) };
   }
 
+  /** Must be called after each scan. */
   metrics(): readonly OwnMetric[] {
-    return checkMetrics(this.#locals, this.#checker);
+    const source = this.#locals.length === 0 ? undefined : this.#options.moment?.();
+    const resources = source === undefined ? [] : this.#resources.metrics(this.#locals, source);
+    return [...checkMetrics(this.#locals, this.#checker), ...resources];
   }
 
   stop(): void {

@@ -1,3 +1,5 @@
+import { RequestDetails } from './request-details.ts';
+
 export interface Requests {
   readonly requests: number;
   /** Answers with a status of 500 or more. */
@@ -29,6 +31,7 @@ export class RequestCounts {
   requests = 0;
   errors = 0;
   timeMs = 0;
+  readonly details = new RequestDetails();
   readonly #seconds = new Map<number, Counts>();
   /** The kinds of requests that were accepted, the most recent last. */
   readonly #kinds = new Set<string>();
@@ -83,14 +86,14 @@ export class RequestCounts {
 
 /**
  * Counts lines that begin with `TIME PROCESS STATUS DURATION`, both times in seconds. Ignores other processes. Refusals
- * are counted only if `CLIENT HOST "METHOD PATH` follows.
+ * and paths are counted only if `CLIENT HOST "METHOD PATH` follows.
  */
 export function countLines(text: string, byProcess: ReadonlyMap<string, RequestCounts>): void {
   const fields = /(\d+)\.\d+ (\S+) (\d+) (\d+\.\d+)/y;
   const request = / \S+ (\S+) "(\S+ [^\s?"]+)/y;
+  let asked: RegExpExecArray | null = null;
   const kindOf = (): string | null => {
-    request.lastIndex = fields.lastIndex;
-    const [, host, target] = request.exec(text) ?? [];
+    const [, host, target] = asked ?? [];
     // Pages that differ only in an id are of one kind.
     return target ? `${host} ${target.slice(0, mostKindLength).replace(/[\da-f-]{16,}|\d+/g, '0')}` : null;
   };
@@ -98,9 +101,13 @@ export function countLines(text: string, byProcess: ReadonlyMap<string, RequestC
   do {
     fields.lastIndex = start;
     const found = fields.exec(text);
-    if (found !== null) {
-      const timeMs = Math.round(Number(found[4]) * 1000);
-      byProcess.get(found[2] ?? '')?.add(Number(found[1]), Number(found[3]), timeMs, kindOf);
+    const counts = byProcess.get(found?.[2] ?? '');
+    if (found !== null && counts !== undefined) {
+      const [second, status, timeMs] = [Number(found[1]), Number(found[3]), Math.round(Number(found[4]) * 1000)];
+      request.lastIndex = fields.lastIndex;
+      asked = request.exec(text);
+      counts.add(second, status, timeMs, kindOf);
+      counts.details.add(second, asked?.[2] ?? null, status, timeMs);
     }
     start = text.indexOf('\n', start) + 1;
   } while (start > 0);

@@ -117,12 +117,13 @@ function catchUp(log: AppLog): boolean {
 }
 
 function metricsOf(app: string, { byProcess }: AppLog): readonly OwnMetric[] {
-  return [...byProcess].flatMap(([process, { requests, errors, timeMs }]) => {
+  return [...byProcess].flatMap(([process, { requests, errors, timeMs, details }]) => {
     const series = { group: 'http', kind: 'counter', labels: { app, process } } as const;
     return [
       { ...series, name: 'http.requests', value: requests },
       { ...series, name: 'http.errors', value: errors },
       { ...series, name: 'http.time', value: timeMs },
+      ...details.metrics(series.labels),
     ];
   });
 }

@@ -2,23 +2,35 @@
 export interface Period {
   readonly seconds: number;
   readonly points: number;
+  /** Its end in ms since the epoch; default: now. */
+  readonly until?: number;
 }
 
-/** The length of cantal's history. */
+/** The length of cantal's history in memory. */
 export const historySeconds = 3_600;
+const longestSeconds = 30 * 86_400;
+const mostPoints = 1_000;
 /** Two scans, so that every host has a sample in every interval. */
 const shortestIntervalSeconds = 4;
 
 /** Reads the query of GET /v1/apps/APP/usage. */
 export function parsePeriod(query: URLSearchParams): Period | { readonly error: string } {
   const seconds = Number(query.get('seconds') ?? 60);
-  if (!Number.isInteger(seconds) || seconds < shortestIntervalSeconds || seconds > historySeconds)
-    return { error: `seconds must be a whole number from ${shortestIntervalSeconds} to ${historySeconds}` };
+  if (!Number.isInteger(seconds) || seconds < shortestIntervalSeconds || seconds > longestSeconds)
+    return { error: `seconds must be a whole number from ${shortestIntervalSeconds} to ${longestSeconds}` };
   const points = Number(query.get('points') ?? 1);
-  const most = Math.floor(seconds / shortestIntervalSeconds);
+  const most = Math.min(mostPoints, Math.floor(seconds / shortestIntervalSeconds));
   if (!Number.isInteger(points) || points < 1 || points > most)
     return { error: `points must be a whole number from 1 to ${most} for ${seconds} seconds` };
-  return { seconds, points };
+  const until = query.get('until');
+  if (until === null) return { seconds, points };
+  if (!/^\d{1,15}$/.test(until)) return { error: 'until must be a time in milliseconds since 1970' };
+  return { seconds, points, until: Number(until) };
+}
+
+/** Whether the period needs the archive, which agents of version 0.2.0 do not have. */
+export function isLong({ seconds, until }: Period): boolean {
+  return seconds > historySeconds || until !== undefined;
 }
 
 export function intervalMsOf({ seconds, points }: Period): number {
@@ -27,11 +39,14 @@ export function intervalMsOf({ seconds, points }: Period): number {
 
 /**
  * The end of each interval, oldest first. A single interval ends now. Several are aligned to the clock like those of
- * cantal's `Step`, which also keeps a plot from changing its shape at each refresh.
+ * cantal's `Step`, which also keeps a plot from changing its shape at each refresh. In a long period, the last one is
+ * included although it is not over.
  */
 export function intervalEnds(period: Period, nowMs: number): readonly number[] {
-  if (period.points === 1) return [nowMs];
+  const { points, until = nowMs } = period;
+  const endMs = Math.min(until, nowMs);
+  if (points === 1) return [endMs];
   const intervalMs = intervalMsOf(period);
-  const last = nowMs - (nowMs % intervalMs);
-  return Array.from({ length: period.points }, (_, index) => last - (period.points - 1 - index) * intervalMs);
+  const last = (isLong(period) ? Math.ceil : Math.floor)(endMs / intervalMs) * intervalMs;
+  return Array.from({ length: points }, (_, index) => Math.min(endMs, last - (points - 1 - index) * intervalMs));
 }

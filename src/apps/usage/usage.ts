@@ -1,27 +1,37 @@
 import { groupBy } from '../../base/group-by.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
-import type { ProcessUsage, UsageView } from '../model/api.ts';
+import type { ProcessUsage } from '../model/api.ts';
+import type { DetailedUsageView } from '../model/usage.ts';
 import { type Keyed, type Points, seriesOf } from './answer-series.ts';
-import { intervalEnds, intervalMsOf } from './period.ts';
+import { detailRules, detailsOf } from './details.ts';
+import { boundsOf, type Column, known, meansIn, sum } from './intervals.ts';
+import { intervalEnds, intervalMsOf, isLong } from './period.ts';
 import { cgroupPattern, type UsageQuery, usageRules } from './rules.ts';
-
-type Column = readonly (number | null)[];
 
 /** Hosts that answer later are reported as missing. */
 const deadlineMs = 2_000;
+const longDeadlineMs = 6_000;
 const microsPerSecond = 1_000_000;
 const cgroupName = new RegExp(cgroupPattern('[^:]+'));
 
 /**
  * Asks each host once what the processes of these apps use. Rejects with a RefusedQuery if there are too many series.
+ * A single app also gets details.
  */
 export async function measureUsage(
   remote: Pick<Remote, 'queryByHost' | 'members'>,
   query: UsageQuery,
   nowMs: number,
-): Promise<Readonly<Record<string, UsageView>>> {
+): Promise<Readonly<Record<string, DetailedUsageView>>> {
   // A stream would send the series of all apps after each scan, for minutes after the last question.
-  const { byHost, missing } = await remote.queryByHost(usageRules(query), deadlineMs, 'ask');
+  const ask = (rules: Readonly<Record<string, unknown>>) =>
+    remote.queryByHost(rules, isLong(query) ? longDeadlineMs : deadlineMs, 'ask');
+  const [only, ...others] = query.isTrafficOnly ? [] : Object.keys(query.apps);
+  // Older agents refuse the details, and must still answer the rest.
+  const [{ byHost, missing }, detailed] = await Promise.all([
+    ask(usageRules(query)),
+    only === undefined || others.length > 0 ? null : ask(detailRules(only, query)),
+  ]);
   const answers = (rule: string): readonly Keyed[] => Object.values(byHost).flatMap((host) => seriesOf(host[rule]));
   const byProcess = (rule: string) =>
     groupBy(
@@ -34,6 +44,11 @@ export async function measureUsage(
     );
   const [memory, cpu, peak] = [byProcess('memory'), byProcess('cpu'), byProcess('peak')];
   const times = intervalEnds(query, nowMs);
+  const bounds = boundsOf(times, intervalMsOf(query));
+  const columnOf = (points: Points): Column => {
+    if (isLong(query)) return meansIn(points, bounds);
+    return query.points === 1 ? points.values : byInterval(points, times, intervalMsOf(query));
+  };
   const http = groupBy(
     answers('http').filter(({ key }) => (key.stat ?? 'avg') === 'avg'),
     ({ key }) => key.app ?? '',
@@ -43,7 +58,7 @@ export async function measureUsage(
     const rates = (metric: string): Column => {
       const hosts = (http.get(app) ?? [])
         .filter(({ key }) => key.process === process && key.metric === metric)
-        .map(({ points }) => (query.points === 1 ? points.values : byInterval(points, times, intervalMsOf(query))));
+        .map(({ points }) => columnOf(points));
       return times.map((_, index) => sum(hosts.map((column) => column[index] ?? null)));
     };
     const name = `${app}/${process}`;
@@ -63,13 +78,16 @@ export async function measureUsage(
     };
   }
 
-  const silent = missing.map((id) => remote.members().find((member) => member.id === id)?.hostname ?? id);
+  const namesOf = (ids: readonly string[]) =>
+    ids.map((id) => remote.members().find((member) => member.id === id)?.hostname ?? id);
+  const silent = namesOf(missing);
+  const more = detailed && { details: { ...detailsOf(detailed.byHost, bounds), missing: namesOf(detailed.missing) } };
   return Object.fromEntries(
     Object.entries(query.apps).map(([app, own]) => {
       // The router also counts requests for static files and for processes of earlier releases.
       const names = new Set([...own, ...(http.get(app) ?? []).flatMap(({ key }) => key.process ?? [])]);
       const processes = Object.fromEntries([...names].map((name) => [name, usageOf(app, name)]));
-      return [app, { times, processes, missing: silent }];
+      return [app, { times, processes, missing: silent, ...more }];
     }),
   );
 }
@@ -85,14 +103,6 @@ function sumOfInstances(series: readonly Keyed[]): number | null {
   for (const { key, points } of series)
     if (typeof points.values[0] === 'number') byCgroup.set(key.cgroup, mean(points.values));
   return sum([...byCgroup.values()]);
-}
-
-function known(values: Column): readonly number[] {
-  return values.filter((value) => value !== null);
-}
-
-function sum(values: Column): number | null {
-  return known(values).reduce<number | null>((total, value) => (total ?? 0) + value, null);
 }
 
 function mean(values: Column): number | null {

@@ -8,8 +8,9 @@ import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { remove, scale, setPause } from './change.ts';
 import { type MoveOptions, move } from './move.ts';
-import { measuredApps } from './requests.ts';
+import { measuredApps, usageOf } from './requests.ts';
 import { topLines } from './status-text.ts';
+import { detailLines, detailSeconds } from './top-details.ts';
 import type { RollbackOptions } from './volume/rollback.ts';
 
 function forApp(name: string, description: string): Command {
@@ -93,8 +94,11 @@ export function topCommand(): Command {
     onCluster('top', options, async ({ cluster, ownApp }) => {
       const only = named ?? (options.all ? null : await ownApp());
       const text = async (): Promise<string> => {
-        const { apps } = await measuredApps(cluster, only, 10);
-        if (!options.json) return plainText(topLines(apps));
+        const [{ apps }, longer] = await Promise.all([
+          measuredApps(cluster, only, 10),
+          only === null || options.json ? null : usageOf(cluster, only, detailSeconds),
+        ]);
+        if (!options.json) return plainText([...topLines(apps), ...detailLines(longer)]);
         return apps.map(({ name, usage }) => `${JSON.stringify({ app: name, usage })}\n`).join('');
       };
       if (process.stdout.isTTY && !options.once) return watch(text, options.json);
@@ -103,7 +107,10 @@ export function topCommand(): Command {
     }),
   );
   return withNotes(command, {
-    text: ['The figures cover all hosts and the last 10 s. For the processes of one host, use "cantal top".'],
+    text: [
+      'The table covers all hosts and the last 10 s. For one app, the percentiles of the response time, the status classes, and the slowest and most failing paths of the last 5 minutes follow.',
+      'For the processes of one host, use "cantal top".',
+    ],
     exitStatus: exitStatus('success'),
   });
 }

@@ -1,0 +1,43 @@
+// The details in the answer of GET /v1/apps/APP/usage. Not in version 0.2.0.
+import type { UsageView } from './api.ts';
+
+/** One value for each of `times`; null: not measured. */
+export type UsageColumn = readonly (number | null)[];
+
+export interface DetailedUsageView extends UsageView {
+  readonly details?: UsageDetails;
+}
+
+/** Over all hosts. */
+export interface UsageDetails {
+  /** Answers per second by `2xx`, `4xx` and so on. Classes that did not occur are absent. */
+  readonly statuses: Readonly<Record<string, UsageColumn>>;
+  /** Response times in ms, estimated from buckets. */
+  readonly percentiles: Readonly<Record<'p50' | 'p95' | 'p99', UsageColumn>>;
+  /** Of the whole period: the paths with the longest mean time, and those with the most errors. */
+  readonly slowest: readonly PathUsage[];
+  readonly failing: readonly PathUsage[];
+  /** By process or job, whatever its release. */
+  readonly resources: Readonly<Record<string, ResourceUsage>>;
+  /** Hosts that did not answer, or whose version has no details. */
+  readonly missing: readonly string[];
+}
+
+export interface PathUsage {
+  /** `GET /orders/:id`, or `other` for the paths that are not counted on their own. */
+  readonly path: string;
+  readonly requests: number;
+  /** Answers with a status of 500 or more. */
+  readonly errors: number;
+  readonly meanMs: number;
+}
+
+/** Memory is the peak of each interval, and CPU its mean. */
+export interface ResourceUsage {
+  /** Of all instances. */
+  readonly memoryBytes: UsageColumn;
+  /** Of the largest instance, and the limit of one instance. */
+  readonly largestBytes: UsageColumn;
+  readonly limitBytes: UsageColumn;
+  readonly cores: UsageColumn;
+}
