@@ -6,6 +6,7 @@ import { builtInRules } from '../../src/cantal/alerts/built-in.ts';
 import { alertConfigReader } from '../../src/cantal/alerts/config.ts';
 import { evaluator } from '../../src/cantal/alerts/evaluate.ts';
 import { expand } from '../../src/cantal/alerts/rule.ts';
+import { trafficRules } from '../../src/cantal/alerts/traffic-rules.ts';
 import { scannerSource } from '../../src/cantal/scanner-source.ts';
 import { formatProblem } from '../../src/config/problem.ts';
 import { SeriesKind } from '../../src/native/scanner.ts';
@@ -18,8 +19,14 @@ const examples: Record<string, [Record<string, string>, number, number, number][
   'io-pressure': [[{ metric: 'psi.io.full.total' }, counter, 300_000, 700_000]],
   'cpu-pressure': [[{ metric: 'psi.cpu.some.total' }, counter, 500_000, 900_000]],
   swapping: [[{ metric: 'vm.pswpin' }, counter, 10, 5_000]],
-  'oom-kills': [[{ metric: 'vm.oom_kill' }, counter, 0, 0.002]],
-  'restart-loop': [[{ metric: 'containers.failures', group: 'lithos' }, counter, 0.002, 0.01]],
+  'oom-kills': [
+    [{ metric: 'vm.oom_kill' }, counter, 0.002, 0.002],
+    [{ metric: 'containers.oom_kills', group: 'lithos' }, counter, 0.002, 0],
+  ],
+  'restart-loop': [
+    [{ metric: 'containers.failures', group: 'lithos' }, counter, 0.102, 0.01],
+    [{ metric: 'containers.app_failures', group: 'lithos' }, counter, 0.1, 0],
+  ],
   'process-limit': [
     [{ metric: 'cgroup.pids.current', cgroup: 'web' }, integer, 50, 95],
     [{ metric: 'cgroup.pids.max', cgroup: 'web' }, integer, 100, 100],
@@ -63,9 +70,9 @@ describe('files of rules', () => {
 
   it('replace and disable built-in rules', () => {
     const { rules, own } = reader()(
-      'disable: [cpu-pressure]\nrules:\n  swapping: {expr: x > 1, for: 5m, message: m}\n',
+      'disable: [cpu-pressure, app-slow]\nrules:\n  swapping: {expr: x > 1, for: 5m, message: m}\n',
     );
-    expect(rules).toHaveLength(builtInRules.length - 1);
+    expect(rules).toHaveLength(builtInRules.length + trafficRules.length - 2);
     expect(own).toMatchObject([{ name: 'swapping', forMs: 300_000, severity: 'warning' }]);
   });
 

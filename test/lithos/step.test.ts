@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { restartLimits } from '../../src/lithos/config/restart-limits.ts';
 import { encodeDefinition, parseDefinition } from '../../src/lithos/instance/definition.ts';
 import type { DesiredInstance, DesiredState, InstanceLimits } from '../../src/lithos/instance/desired.ts';
 import type { KnotStatus } from '../../src/lithos/instance/knot-status.ts';
@@ -7,6 +8,7 @@ import { stillFailing } from '../../src/lithos/supervise/failing.ts';
 import { keptInstances } from '../../src/lithos/supervise/keep.ts';
 import { type Effect, type Event, initialState, type LiveKnot, type State } from '../../src/lithos/supervise/state.ts';
 import { nextDeadlineMs, step } from '../../src/lithos/supervise/step.ts';
+import { failedEnd } from '../../src/lithos/tree/status.ts';
 
 const noLimits: InstanceLimits = {
   memoryBytes: null,
@@ -210,10 +212,10 @@ describe('an exit is not a failure', () => {
 
 describe('an OOM kill', () => {
   it('is reported while the container runs, and counted once', () => {
-    const killed: Event = { kind: 'out-of-memory', name, kills: 2 };
+    const killed: Event = { kind: 'out-of-memory', name, kills: 2, nowMs: 15 };
     const told = play(configured(), spawned(), reported, killed);
     expect(told.effects).toMatchObject([{ kind: 'say', level: 'error' }]);
-    expect(told.state.instances.get(name)).toMatchObject({ phase: 'running', oomKills: 2 });
+    expect(told.state.instances.get(name)).toMatchObject({ phase: 'running', oomKills: 2, oomKillAtMs: 15 });
     expect(counts(told.state)?.oomKills).toBe(1);
     const after = step(told.state, ended(20, { exitCode: 1, oomKills: 2 })).state;
     expect(counts(after)?.oomKills).toBe(1);
@@ -251,6 +253,59 @@ describe('a change of config', () => {
     const { effects } = play(configured(), configured('b', 5), spawned('a', 6));
     expect(acts(effects)).toEqual([`stop ${name}`]);
     expect(acts(play(configured(), empty(5), spawned('a', 6)).effects)).toEqual([`stop ${name}`]);
+  });
+});
+
+describe('an instance of an app', () => {
+  const limits = restartLimits({ restartTimeout: restartTimeoutMs, restartTimeoutMax: null }, 'app@shop');
+  const defined = (definition: string, nowMs: number): Event => ({
+    kind: 'configured',
+    desired: desired([{ ...wanted(name, definition), ...limits }]),
+    nowMs,
+  });
+  const crashes = (runMs: number) => (nowMs: number) => [spawned('a', nowMs), ended(nowMs + runMs)];
+  /** The state after these starts, and the seconds from each to the next. */
+  function run(...starts: readonly ((nowMs: number) => readonly Event[])[]) {
+    let [{ state }, nowMs] = [play(defined('a', 0)), 0];
+    const gaps = starts.map((eventsAt) => {
+      for (const event of [{ kind: 'tick', nowMs } as const, ...eventsAt(nowMs)]) state = step(state, event).state;
+      const { nextStartAtMs, lastStartMs } = state.instances.get(name) ?? {};
+      const before = nowMs;
+      nowMs = nextStartAtMs ?? lastStartMs ?? 0;
+      return (nowMs - before) / 1_000;
+    });
+    return { state, gaps };
+  }
+  const loop = Array.from({ length: 8 }, () => crashes(10));
+
+  it('starts with growing pauses, and at once after a stable run', () => {
+    expect(run(...loop, crashes(61_000), crashes(10)).gaps).toEqual([1, 2, 4, 8, 16, 32, 60, 60, 61, 2]);
+  });
+
+  it('needs a longer run to count as working after long pauses', () => {
+    expect(run(...loop).state.instances.get(name)?.failing).toMatchObject({ ends: 8, settledMs: 29_500 });
+  });
+
+  it('ends its pause when its definition changes', () => {
+    const { state } = run(...loop);
+    const nowMs = (state.instances.get(name)?.lastStartMs ?? 0) + 2_000;
+    expect(acts(step(state, defined('a', nowMs)).effects)).toEqual([]);
+    expect(acts(step(state, defined('b', nowMs)).effects)).toEqual([`start ${name}`]);
+  });
+
+  it('is tried every second while its host prevents the start', () => {
+    const refused = (nowMs: number): Event[] => [
+      { kind: 'not-spawned', name, end: failedEnd(name, 'no lease', nowMs), nowMs },
+    ];
+    expect(run(refused, refused, refused).gaps).toEqual([1, 1, 1]);
+  });
+
+  it.each([
+    ['shop', 1_000, null, 1_000],
+    ['app@shop', 1_000, 2_000, 2_000],
+    ['app@shop', 90_000, null, 90_000],
+  ])('keeps the limits of its config in %s: %i, %s', (sandbox, restartTimeout, restartTimeoutMax, mostMs) => {
+    expect(restartLimits({ restartTimeout, restartTimeoutMax }, sandbox).restartTimeoutMaxMs).toBe(mostMs);
   });
 });
 

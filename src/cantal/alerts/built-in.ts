@@ -41,7 +41,8 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
   },
   {
     name: 'oom-kills',
-    expr: 'increase(cantal_vm_oom_kill_total[15m]) > 0',
+    // The problem out-of-memory reports kills in containers.
+    expr: 'increase(cantal_vm_oom_kill_total[15m]) > 0 unless on () increase(cantal_containers_oom_kills_total{group="lithos"}[15m]) > 0',
     forMs: 2 * minuteMs,
     severity: 'warning',
     message: 'The kernel killed a process for lack of memory in the last 15 minutes',
@@ -49,7 +50,8 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
   },
   {
     name: 'restart-loop',
-    expr: 'sum(increase(cantal_containers_failures_total{group="lithos"}[10m])) >= 3',
+    // The problems of apps name the cause and end with it. This rule would outlast them by ten minutes.
+    expr: 'sum(increase(cantal_containers_failures_total{group="lithos"}[10m])) - (sum(increase(cantal_containers_app_failures_total{group="lithos"}[10m])) or vector(0)) >= 3',
     forMs: 15 * minuteMs,
     severity: 'error',
     message: 'Containers keep failing: about {{ $value }} times in 10 minutes',

@@ -11,6 +11,7 @@ import { parsePromql } from '../promql/parse.ts';
 import { type Endpoint, endpointFields, loadEndpoint } from '../sinks/push/endpoint.ts';
 import { builtInRules } from './built-in.ts';
 import { type AlertRule, templateProblem } from './rule.ts';
+import { trafficRules } from './traffic-rules.ts';
 
 export interface AlertReceiver extends Endpoint {
   readonly kind: 'webhook' | 'alertmanager';
@@ -31,6 +32,7 @@ interface FileContent extends AlertConfig {
 export const alertNamePattern = /^[A-Za-z][\w-]{0,63}$/;
 const fileKinds = ['alerts', 'webhook', 'alertmanager'] as const;
 export const alertSuffixes: readonly string[] = fileKinds.map((kind) => `.${kind}.yaml`);
+const included = [...trafficRules, ...builtInRules];
 const empty: FileContent = { rules: [], receivers: [], problems: [], disable: [] };
 
 const duration = checked<string, number>(text, (written) => {
@@ -52,7 +54,7 @@ const rulesSchema = record('alert rules', {
     ),
     null,
   ),
-  disable: optional(list(oneOf(builtInRules.map(({ name }) => name))), []),
+  disable: optional(list(oneOf(included.map(({ name }) => name))), []),
 });
 
 const receiverSchema = record('alert receiver', {
@@ -78,7 +80,7 @@ export function alertConfigReader(folder: string): () => AlertConfig {
     const all = [...files.values()];
     const disabled = new Set(all.flatMap(({ disable }) => disable));
     const rules = [
-      ...builtInRules.filter(({ name }) => !disabled.has(name)).map((rule) => ({ ...rule, file: null })),
+      ...included.filter(({ name }) => !disabled.has(name)).map((rule) => ({ ...rule, file: null })),
       ...all.flatMap((content) => content.rules),
     ];
     return {

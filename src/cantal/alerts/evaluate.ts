@@ -7,6 +7,7 @@ import { Unanswerable } from '../promql/vector.ts';
 import type { Labels } from '../query/dataset.ts';
 import { mostSamplesPerQuery } from '../query/extract.ts';
 import type { SeriesSource } from '../query/source.ts';
+import { trafficEvaluator } from './traffic-rules.ts';
 
 /** A series that fulfils the expression of a rule. */
 export interface Match {
@@ -21,11 +22,18 @@ export type Evaluation =
 /** Of one rule, so that it cannot displace all other problems of a host. */
 const mostMatches = 20;
 
+function limited(all: readonly Match[]): Evaluation {
+  return { kind: 'matches', matches: all.slice(0, mostMatches), leftOut: Math.max(0, all.length - mostMatches) };
+}
+
 /** Returns a function that evaluates an expression at the time of the newest scan. */
 export function evaluator(): (expression: string, source: SeriesSource) => Evaluation {
   const catalogOf = catalogs();
   const known = new Map<string, Parsed>();
+  const traffic = trafficEvaluator();
   return (expression, source) => {
+    const ofApps = traffic(expression, source);
+    if (ofApps !== null) return limited(ofApps);
     const ms = source.scanTimes[0] ?? 0;
     const parsed = known.get(expression) ?? parsePromql(expression, { startMs: ms, endMs: ms, stepMs: 0 });
     // The parser replaces start() and end() by the time.

@@ -5,7 +5,7 @@ import type { Match } from './evaluate.ts';
 
 export interface AlertRule {
   readonly name: string;
-  /** PromQL. Each series of the result is one alert. */
+  /** PromQL. Each series of the result is one alert. The rules for the requests of apps have a comment instead. */
   readonly expr: string;
   /** How long a series must be in the result before the alert fires. */
   readonly forMs: number;

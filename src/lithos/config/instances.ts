@@ -18,6 +18,7 @@ import { networkWish, permissionProblems } from './permissions.ts';
 import { planPorts } from './ports.ts';
 import { imageNameProblem, instanceJson, type ProcessConfig } from './process.ts';
 import { viewProblems } from './program-problems.ts';
+import { restartLimits } from './restart-limits.ts';
 import { hasOwnNetwork, type SandboxConfig } from './sandbox.ts';
 import { planSecrets } from './secrets.ts';
 import { substitute, variableProblem } from './variables.ts';
@@ -314,7 +315,7 @@ function planInstance(
       logFile: logFileOf(master, sandboxName, sandbox.value),
       restartTimeoutMs: value.restartTimeout,
       killTimeoutMs: value.killTimeout,
-      restartTimeoutMaxMs: value.restartTimeoutMax ?? value.restartTimeout,
+      ...restartLimits(value, sandboxName),
       restartsInPlace: !mayEnd && value.restartProcessOnly,
       ...(process.restart === 'on-failure' && { mayFinish: true }),
       sockets: ports.treeSockets,

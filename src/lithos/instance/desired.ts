@@ -144,6 +144,8 @@ export interface DesiredInstance {
   readonly restartTimeoutMs: number;
   /** While the program keeps exiting early, the interval between starts doubles up to this value. */
   readonly restartTimeoutMaxMs: number;
+  /** A lower limit for starts that the host prevents, for example because a volume has no lease. */
+  readonly retryTimeoutMaxMs?: number;
   /** The knot starts the program again by itself. */
   readonly restartsInPlace: boolean;
   /** It is not restarted after it has exited with 0 by itself. */

@@ -40,6 +40,7 @@ export function containerStatus(sources: StatusSources, state: State, instance: 
     waitsFor: blockerOf(state, instance) ?? undefined,
     image: instance.desired?.image ?? '',
     oomKills: instance.oomKills,
+    oomKillAtMs: instance.oomKillAtMs,
     configRefused: configs.isKept(instance.name),
     allowsExec: allowsExec(configs.loaded(), instance.sandbox),
     cgroup: instance.knot === null ? null : leaves.folderOf(instance.name),

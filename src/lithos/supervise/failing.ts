@@ -24,6 +24,14 @@ export function failedAgain(before: Failing | null, atMs: number, runMs: number,
   };
 }
 
+/**
+ * An instance whose pause has grown has failed many times, so it needs a longer run to count as working. Otherwise its
+ * problem would end with each run that is a little longer than the last.
+ */
+export function withGap(failing: Failing, grownMs: number): Failing {
+  return { ...failing, settledMs: Math.min(mostSettledMs, Math.max(failing.settledMs, Math.round(grownMs / 2))) };
+}
+
 /** Returns null if it never failed or has run long enough since. `startedAtMs` is null if it is not running. */
 export function stillFailing(failing: Failing | null, startedAtMs: number | null, nowMs: number): Failing | null {
   if (failing === null || startedAtMs === null) return failing;

@@ -151,7 +151,8 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
     },
     lookForOomKills() {
       const running = [...state().instances.values()].filter(({ phase }) => phase === 'running');
-      for (const [name, kills] of leaves.newOomKills(running)) dispatch({ kind: 'out-of-memory', name, kills });
+      for (const [name, kills] of leaves.newOomKills(running))
+        dispatch({ kind: 'out-of-memory', name, kills, nowMs: nowMs() });
     },
     timeoutKills: () => recentKills(timeoutKills, nowMs()),
   };

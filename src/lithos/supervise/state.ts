@@ -45,6 +45,8 @@ export interface Instance {
   readonly failing: Failing | null;
   /** OOM kills reported while this knot's container ran. */
   readonly oomKills: number;
+  /** When the last such kill was noticed, also in an earlier run. */
+  readonly oomKillAtMs?: number;
 }
 
 export interface Counts {
@@ -122,7 +124,7 @@ export type Event =
       readonly nowMs: number;
     }
   /** The container survived OOM kills of some processes. `kills` counts those since the last event. */
-  | { readonly kind: 'out-of-memory'; readonly name: string; readonly kills: number }
+  | { readonly kind: 'out-of-memory'; readonly name: string; readonly kills: number; readonly nowMs: number }
   /** A user requests a restart of a running instance, or an earlier start of a waiting one. */
   | { readonly kind: 'restart'; readonly name: string; readonly nowMs: number }
   | { readonly kind: 'tick'; readonly nowMs: number }

@@ -2,7 +2,7 @@ import { nextBackoffMs } from '../../base/backoff.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
 import type { KnotStatus } from '../instance/knot-status.ts';
 import type { ContainerEnd } from '../tree/status.ts';
-import { failedAgain } from './failing.ts';
+import { failedAgain, withGap } from './failing.ts';
 import { blockerOf } from './holders.ts';
 import { isRefused } from './keep.ts';
 import {
@@ -49,7 +49,7 @@ export function step(state: State, event: Event): Step {
     case 'ended':
       return then(ended(state, event.name, event.status, event.nowMs), event.nowMs);
     case 'out-of-memory':
-      return outOfMemory(state, event.name, event.kills);
+      return outOfMemory(state, event.name, event.kills, event.nowMs);
     case 'restart':
       return then(restart(state, event.name, event.nowMs), event.nowMs);
     case 'tick':
@@ -189,11 +189,14 @@ function configured(state: State, event: Event & { readonly kind: 'configured' }
       effects.push(...added.effects);
     } else if (instance.phase === 'ended' && !staysEnded(instance, wanted)) {
       next = put(next, newInstance(wanted, undefined, nowMs));
+    } else if (instance.phase === 'waiting' && isRedefined(instance, wanted)) {
+      const nextStartAtMs = earliestStart(wanted, instance.lastStartMs, null, nowMs);
+      next = put(next, { ...instance, desired: wanted, gapMs: null, nextStartAtMs });
     } else if (instance.knot === null || instance.knot.instanceJson === wanted.instanceJson) {
       next = put(next, { ...instance, desired: wanted });
     } else {
       effects.push({ kind: 'say', level: 'info', text: `${wanted.name}: its definition has changed` });
-      const stopped = stop({ ...instance, desired: wanted }, nowMs);
+      const stopped = stop({ ...instance, desired: wanted, gapMs: null }, nowMs);
       next = put(next, stopped.instance);
       effects.push(...stopped.effects);
     }
@@ -206,6 +209,10 @@ function configured(state: State, event: Event & { readonly kind: 'configured' }
     effects.push(...retired.effects);
   }
   return { state: { ...next, remembered: new Map() }, effects };
+}
+
+function isRedefined({ desired }: Instance, wanted: DesiredInstance): boolean {
+  return desired !== null && desired.instanceJson !== wanted.instanceJson;
 }
 
 function staysEnded({ desired }: Instance, wanted: DesiredInstance): boolean {
@@ -252,7 +259,7 @@ function earliestStart(
 
 /**
  * Returns the interval between starts. It doubles from restart-timeout to restart-timeout-max while runs are shorter
- * than the latter, and resets after a longer run. By default the two settings are equal.
+ * than the latter, and resets after a longer run.
  */
 function nextGapMs({ gapMs, lastStartMs }: Instance, wanted: DesiredInstance, nowMs: number): number {
   const { restartTimeoutMs, restartTimeoutMaxMs } = wanted;
@@ -309,15 +316,16 @@ function notSpawned(state: State, name: string, end: ContainerEnd, nowMs: number
   const text = `${name}: cannot be started: ${end.failure?.message ?? 'unknown reason'}`;
   const failing = failedAgain(instance.failing, end.atMs, 0);
   const counted = count(state, instance, { deaths: 1, failures: 1 });
-  const after = afterEnd(counted, { ...instance, lastEnd: end, failing }, nowMs);
+  const after = afterEnd(counted, { ...instance, lastEnd: end, failing }, nowMs, instance.desired?.retryTimeoutMaxMs);
   return { ...after, effects: [{ kind: 'say', level: 'error', text }, ...after.effects] };
 }
 
-function outOfMemory(state: State, name: string, kills: number): Step {
+function outOfMemory(state: State, name: string, kills: number, nowMs: number): Step {
   const instance = state.instances.get(name);
   if (instance === undefined || instance.knot === null || kills <= 0) return done(state);
   const text = `${name}: out of memory: the kernel has killed ${kills} of its processes; the container runs on`;
-  const next = put(count(state, instance, { oomKills: 1 }), { ...instance, oomKills: instance.oomKills + kills });
+  const hit = { ...instance, oomKills: instance.oomKills + kills, oomKillAtMs: nowMs };
+  const next = put(count(state, instance, { oomKills: 1 }), hit);
   return { state: next, effects: [{ kind: 'say', level: 'error', text }] };
 }
 
@@ -363,7 +371,7 @@ function describeEnd(end: ContainerEnd, status: KnotStatus | null): string {
   return status === null ? 'its knot left no status' : 'its knot was killed, and the container with it';
 }
 
-function afterEnd(state: State, instance: Instance, nowMs: number): Step {
+function afterEnd(state: State, instance: Instance, nowMs: number, mostGapMs = Infinity): Step {
   const { desired, lastEnd: end } = instance;
   const record = desired?.jobRecord;
   const effects: readonly Effect[] = record === undefined || end === null ? [] : [{ kind: 'record-job', record, end }];
@@ -386,12 +394,13 @@ function afterEnd(state: State, instance: Instance, nowMs: number): Step {
   if (record !== undefined || hasFinished) {
     return { state: put(state, { ...idle, phase: 'ended', nextStartAtMs: null, failing: null }), effects };
   }
-  const gapMs = nextGapMs(instance, desired, nowMs);
+  const gapMs = Math.min(nextGapMs(instance, desired, nowMs), mostGapMs);
   return done(
     put(state, {
       ...idle,
       phase: 'waiting',
       gapMs,
+      failing: idle.failing && withGap(idle.failing, gapMs - desired.restartTimeoutMs),
       nextStartAtMs: earliestStart(desired, instance.lastStartMs ?? 0, gapMs, nowMs),
     }),
   );

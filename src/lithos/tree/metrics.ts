@@ -34,6 +34,10 @@ export function metricsOf(state: State, totals: Totals, node: string | null): re
     running.set(key, (running.get(key) ?? 0) + (phase === 'running' ? 1 : 0));
   }
   const sum = (pick: keyof Counts): number => [...state.counts.values()].reduce((all, counts) => all + counts[pick], 0);
+  const appFailures = [...state.counts].reduce(
+    (all, [key, { failures }]) => all + (key.includes('@') ? failures : 0),
+    0,
+  );
   const keys = [...new Set([...running.keys(), ...state.counts.keys()])].sort();
   return [
     counter('master.restarts', totals.restarts),
@@ -43,6 +47,7 @@ export function metricsOf(state: State, totals: Totals, node: string | null): re
     counter('containers.started', sum('started')),
     counter('containers.deaths', sum('deaths')),
     counter('containers.failures', sum('failures')),
+    counter('containers.app_failures', appFailures),
     counter('containers.oom_kills', sum('oomKills')),
     level('containers.unknown', totals.unknown),
     level('containers.running', instances.filter(({ phase }) => phase === 'running').length),

@@ -89,6 +89,8 @@ export interface ContainerStatus {
   readonly image: string;
   /** Number of OOM kills in the running container. */
   readonly oomKills: number;
+  /** When the kernel last killed one of its processes without ending the container. */
+  readonly oomKillAtMs?: number | undefined;
   /** Its config is refused, so it runs and restarts with its last valid definition. */
   readonly configRefused: boolean;
   /** Whether its sandbox had `allow-exec` when last loaded. Older trees omit the field. */
