@@ -31,8 +31,10 @@ export interface SiteFigures {
   /** In cores. Null, like `memory`: not measured yet. */
   readonly cpu: Usage | null;
   readonly memory: Usage | null;
-  /** Errors and failed roles of all nodes. */
+  /** The number of its problems that are errors or critical. */
   readonly errors: number;
+  /** The message of the most serious one. Version 0.2.0 omits it. */
+  readonly first_error?: string;
   readonly roles: ByName<RoleFigures>;
 }
 
@@ -61,6 +63,7 @@ const namePattern = /^[A-Za-z0-9][\w.-]{0,127}$/;
 const leaseMs = { least: 15_000, usual: 60_000, most: 3_600_000 } as const;
 const mostInstances = 1_000_000;
 const mostDataBytes = 4 * 1024;
+export const mostErrorLength = 200;
 export const mostReportBytes = 16 * 1024;
 
 /** Gets the path of an invalid value and what was expected there. The value is then left out. */
@@ -156,6 +159,7 @@ export function readReport(given: Data): Report {
     cpu: readUsage(given.cpu),
     memory: readUsage(given.memory),
     errors: isAmount(given.errors) ? given.errors : 0,
+    ...(typeof given.first_error === 'string' && { first_error: given.first_error.slice(0, mostErrorLength) }),
     roles: readRoles(given.roles, ignore),
     stale: given.stale === true,
     requests: byName(given.requests, '', ignore, (value) => readRequest(value, '', ignore)),

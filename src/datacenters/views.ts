@@ -22,8 +22,8 @@ export function dealKey({ lender, borrower, role }: Pick<DealView, 'lender' | 'b
   return `${lender} ${borrower} ${role}`;
 }
 
-function figuresOf({ leader, nodes, cpu, memory, errors, roles }: SiteFigures): SiteFigures {
-  return { leader, nodes, cpu, memory, errors, roles };
+function figuresOf({ leader, nodes, cpu, memory, errors, first_error, roles }: SiteFigures): SiteFigures {
+  return { leader, nodes, cpu, memory, errors, ...(first_error !== undefined && { first_error }), roles };
 }
 
 export function linksView(sources: ViewSources): Omit<DatacentersView, 'refused'> {

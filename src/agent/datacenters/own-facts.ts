@@ -1,10 +1,11 @@
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
-import type { SiteFigures } from '../../datacenters/report.ts';
+import { mostErrorLength, type SiteFigures } from '../../datacenters/report.ts';
 import type { OwnFacts } from '../../datacenters/state.ts';
 import { verdictsOf } from '../../datacenters/verdicts.ts';
 import { instancesByRole } from '../../verwalter/decide/guard.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
+import type { Problem } from '../problems/problem.ts';
 import { usageOf, usageRules } from './usage.ts';
 
 const queryMs = 2_000;
@@ -13,6 +14,9 @@ const queryMs = 2_000;
 export class OwnSite {
   /** Null until verwalter has started. */
   verwalter: Pick<Verwalter, 'schedule' | 'status' | 'hurry'> | null = null;
+  /** The problems of all hosts, most serious first. Null until the alerts have started. */
+  problems: (() => Promise<readonly Pick<Problem, 'severity' | 'host' | 'message'>[]>) | null = null;
+  #errors: readonly string[] = [];
   readonly #cluster: Cluster;
   #usage: Pick<SiteFigures, 'cpu' | 'memory'> = { cpu: null, memory: null };
   /** Counting is slow for a large schedule. */
@@ -26,7 +30,11 @@ export class OwnSite {
   }
 
   async measure(remote: Pick<Remote, 'queryByHost'>): Promise<void> {
-    this.#usage = usageOf((await remote.queryByHost(usageRules, queryMs)).byHost);
+    const [{ byHost }, problems = []] = await Promise.all([remote.queryByHost(usageRules, queryMs), this.problems?.()]);
+    this.#usage = usageOf(byHost);
+    this.#errors = problems
+      .filter(({ severity }) => severity !== 'warning')
+      .map(({ host, message }) => `${host === null ? '' : `${host}: `}${message}`.slice(0, mostErrorLength));
   }
 
   lost(): readonly string[] {
@@ -43,6 +51,12 @@ export class OwnSite {
     const living = members.filter(({ liveness }) => liveness !== 'dead');
     const leads = this.#cluster.leadership().role === 'leader';
     const { errors = {}, failedRoles = [] } = this.verwalter?.status() ?? {};
+    // Gossip knows of these sooner, and also from agents of version 0.1.0.
+    const gossiped = living.reduce(
+      (sum, member) => sum + member.errors,
+      Object.keys(errors).length + failedRoles.length,
+    );
+    const [first] = this.#errors;
     return {
       leads,
       members: new Set(members.map(({ id }) => id)),
@@ -50,7 +64,8 @@ export class OwnSite {
         leader: leads ? this.#cluster.self.hostname : '',
         nodes: { known: members.length + 1, alive: living.length + 1 },
         ...this.#usage,
-        errors: living.reduce((sum, member) => sum + member.errors, Object.keys(errors).length + failedRoles.length),
+        errors: this.#errors.length || gossiped,
+        ...(first !== undefined && { first_error: first }),
         roles: this.#counted.roles,
       },
       expected: verdictsOf(schedule?.data).expected,

@@ -34,6 +34,8 @@ export interface DatacenterSources {
 export interface DatacenterPart extends Datacenters {
   name(): string | null;
   serve(verwalter: OwnSite['verwalter']): void;
+  /** Sets the source of the errors that other sites are told. */
+  reportProblems(problems: OwnSite['problems']): void;
   /** Lists no site unless this node keeps the links. */
   ownView(): DatacentersView;
   /** Asks the node that keeps the links. */
@@ -156,6 +158,9 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
     name: () => settings?.name ?? null,
     serve(verwalter) {
       site.verwalter = verwalter;
+    },
+    reportProblems(problems) {
+      site.problems = problems;
     },
     input() {
       chooseKeeper();

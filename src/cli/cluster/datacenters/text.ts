@@ -2,9 +2,14 @@ import { type DatacentersView, dealText, isOutdated, roleText, type SiteView } f
 import { aligned } from '../../../terminal/table.ts';
 import { durationText } from '../status/text.ts';
 
-/** A line for each data centre, then one for each request or grant. */
+/** A line for each data centre, then one for the errors of each other one, and one for each request or grant. */
 export function datacenterLines({ sites, deals }: DatacentersView): readonly string[] {
-  return [...aligned(sites.map(cellsOf)), ...deals.map(dealText)];
+  const errors = sites.flatMap(({ name, state, figures }) =>
+    state === 'reachable' && figures?.first_error
+      ? `${name}: ${figures.first_error}${figures.errors > 1 ? ` (and ${figures.errors - 1} more)` : ''}`
+      : [],
+  );
+  return [...aligned(sites.map(cellsOf)), ...errors, ...deals.map(dealText)];
 }
 
 function stateText({ state, link, lost }: SiteView): string {
