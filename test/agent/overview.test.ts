@@ -70,6 +70,15 @@ describe('overview', () => {
     expect(nodes[2]).toMatchObject({ hostname: 'node3', reachable: false, cpuShare: null, liveness: 'dead' });
   });
 
+  it('counts no containers of a dead node', async () => {
+    const containers = [{ name: 'shop/web.0', phase: 'running' }] as unknown as NodeReport['containers'];
+    const base = sources([member('a', 'node1')], { role: 'leader', epoch: 1 }, new Set(['node1']));
+    await collectOverview({ ...base, reportOf: async (addr) => ({ ...(await base.reportOf(addr)), containers }) });
+    const peers = { ...base.peers, members: () => [member('a', 'node1', 'dead')] };
+    const { nodes } = await collectOverview({ ...base, peers });
+    expect(nodes[0]).toMatchObject({ hostname: 'node1', containers: [], lastContainers: containers, cpuShare: null });
+  });
+
   it('asks a node again that has missed one question, and takes its last problems for a while', async () => {
     const all = sources([member('a', 'node1')], { role: 'leader', epoch: 1 }, new Set(['node1']));
     const asked: (string | null)[] = [];

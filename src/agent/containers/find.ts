@@ -27,7 +27,11 @@ export function nodeWith(
   const asked = host === null ? nodes : nodes.filter(({ id, hostname }) => id === host || hostname === host);
   if (asked.length === 0) return { refusal: problem(404, `there is no host ${host}`) };
   const [node, ...others] = asked.filter(({ containers }) => containers.some((each) => each.name === name));
-  if (node === undefined) return { refusal: problem(404, `${host ?? 'no host'} has no ${name}`) };
+  if (node === undefined) {
+    const dead = asked.find(({ lastContainers }) => lastContainers?.some((each) => each.name === name));
+    if (dead !== undefined) return { refusal: problem(503, `${dead.hostname} does not answer`) };
+    return { refusal: problem(404, `${host ?? 'no host'} has no ${name}`) };
+  }
   if (others.length > 0) {
     const names = [node, ...others].map(({ hostname }) => hostname).join(', ');
     return { refusal: problem(409, `${name} is on ${names}: choose one with ?host=`) };

@@ -43,9 +43,11 @@ export interface OverviewNode extends Omit<NodeReport, 'version' | 'problems'> {
   readonly addr: string;
   readonly liveness: 'alive' | 'suspect' | 'dead';
   readonly leader: boolean;
-  /** The node answered this agent's last request. If false, its figures are empty. */
+  /** The node answered this agent's last request. If false, its figures are the last ones, or empty if it is dead. */
   readonly reachable: boolean;
   readonly version: string | null;
+  /** Only of a dead node, whose `containers` are empty: what it ran when it last answered. */
+  readonly lastContainers?: readonly ContainerReport[];
 }
 
 export interface Overview {

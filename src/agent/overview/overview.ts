@@ -25,10 +25,11 @@ export interface LastAnswer {
 
 /** A briefly unresponsive node keeps its previous problems for this long. */
 const recentMs = 10_000;
+const noUsage = { cpuShare: null, memoryUsedBytes: null, memoryTotalBytes: null };
 
 /**
  * Queries every node that gossip has not declared dead. A node that does not answer is shown with its last report,
- * because its containers are probably still running.
+ * because its containers are probably still running. Those of a dead node count nowhere.
  */
 export async function collectOverview(sources: OverviewSources): Promise<Overview> {
   const leadership = sources.peers.leadership();
@@ -53,7 +54,8 @@ export async function collectOverview(sources: OverviewSources): Promise<Overvie
     sources.lastAnswers.set(member.id, { ...last, isSilent: true });
     const recent = Date.now() - last.atMs < recentMs ? last.report : null;
     const node = last.report === null ? unknownReport(member.id, hostname) : shown(last.report);
-    return { asked: { ...asked, report: recent }, node: { ...node, ...known, reachable: false } };
+    const ended = liveness === 'dead' && { ...noUsage, containers: [], lastContainers: node.containers };
+    return { asked: { ...asked, report: recent }, node: { ...node, ...known, ...ended, reachable: false } };
   });
   const collected = await Promise.all([own, ...others]);
   return {
@@ -111,9 +113,7 @@ function unknownReport(id: string, hostname: string): Omit<OverviewNode, 'addr' 
     hostname,
     version: null,
     scanMs: null,
-    cpuShare: null,
-    memoryUsedBytes: null,
-    memoryTotalBytes: null,
+    ...noUsage,
     scheduleHash: null,
     renderedHash: null,
     scheduleTimestamp: null,
