@@ -19,7 +19,7 @@ export interface UiOptions {
   readonly browser: boolean;
 }
 
-export async function serveUi({ cluster, print }: Session, options: UiOptions): Promise<number> {
+export async function serveUi({ cluster, print }: Session, options: UiOptions, page = '/'): Promise<number> {
   const reply = await cluster.post('/v1/ui', {});
   if (reply.status === 404 || reply.status === 405) throw new Error('the agent is too old for this; upgrade it');
   const { name, role } = accepted(reply) as { readonly name: string; readonly role: string };
@@ -40,7 +40,7 @@ export async function serveUi({ cluster, print }: Session, options: UiOptions): 
       else if (verdict.kind === 'enter') {
         if (verdict.key === browserKey) keys = [printedKey];
         const cookie = `${cookieName(authority)}=${session}; Path=/; HttpOnly; SameSite=Strict`;
-        answer.writeHead(303, { location: '/', 'set-cookie': cookie, 'cache-control': 'no-store' }).end();
+        answer.writeHead(303, { location: page, 'set-cookie': cookie, 'cache-control': 'no-store' }).end();
       } else if (asked.method === 'POST' && asked.url === '/v1/logout') answer.end('{}', logOut);
       else withProxy(asked, ({ pass }) => pass(asked, answer));
     });
