@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { readProblems } from '../../src/agent/problems/problem.ts';
 import type { InstanceView, ProcessView } from '../../src/apps/model/api.ts';
 import { countsOf } from '../../src/cli/apps/arguments.ts';
 import { instanceOf } from '../../src/cli/apps/programs.ts';
@@ -119,7 +120,7 @@ describe('the status of all apps', () => {
   const healthy = ['a', 'b', 'c', 'd', 'e'].map((name) => ({ ...shop, name, hints: ['is no problem'] }));
 
   it('has the details of each while there are few', () => {
-    expect(appListLines(healthy, now, 0)).toEqual(healthy.flatMap((app) => ['', ...appLines(app, now)]));
+    expect(appListLines(healthy, now, [])).toEqual(healthy.flatMap((app) => ['', ...appLines(app, now)]));
   });
 
   it('has one line for each healthy app, and the details of the others first', () => {
@@ -127,7 +128,9 @@ describe('the status of all apps', () => {
       { ...shop, processes: [full] },
       { ...shop, paused: { message: '', since: now } },
     ];
-    expect(appListLines([...healthy, ...others], now, 1)).toEqual([
+    expect(
+      appListLines([...healthy, ...others], now, readProblems([{ kind: 'disk-full', message: 'full', since: 0 }])),
+    ).toEqual([
       ...others.flatMap((app) => ['', ...appLines(app, now)]),
       '',
       'APP  RELEASE  SINCE   READY   ADDRESS            TRAFFIC',

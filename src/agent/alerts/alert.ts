@@ -1,9 +1,14 @@
 import { createHash } from 'node:crypto';
 import { redactCredentials } from '../../base/credentials.ts';
+import { appGroupOf, groupByCause, symptomLines } from '../problems/causes.ts';
 import type { Problem } from '../problems/problem.ts';
 
-/** A problem as receivers get it. The output of programs is not part of it, because it may contain secrets. */
-export interface Alert extends Pick<Problem, 'kind' | 'severity' | 'host' | 'message' | 'advice' | 'since'> {
+/** A problem as receivers get it. Version 0.2.0 omits the optional fields. */
+export interface Alert
+  extends Pick<Problem, 'kind' | 'severity' | 'host' | 'message' | 'advice' | 'since' | 'lostHosts'>,
+    Partial<Pick<Problem, 'app' | 'page' | 'output'>> {
+  /** A line for each problem that it explains. */
+  readonly symptoms?: readonly string[];
   /** The same on all nodes and after restarts. */
   readonly id: string;
   /** Machine id of the only node that can see it; null: each node can. */
@@ -17,19 +22,24 @@ export function shortId(...parts: readonly unknown[]): string {
 }
 
 /** Applications choose labels, and agents exchange alerts in messages of a limited size. */
-const most = { text: 500, labels: 12, label: 120 } as const;
+const most = { text: 500, labels: 12, label: 120, lines: 10, line: 200 } as const;
 
 /** `key` identifies the problem. Another severity makes another alert, so that receivers learn of it. */
 export function alertOf(key: string, problem: Problem, labels: Alert['labels'], origin: string | null): Alert {
-  const { kind, severity, host, since } = problem;
+  const { kind, severity, host, since, app, page, output, lostHosts } = problem;
   const pairs = Object.entries(labels).filter(([name]) => name !== '__name__');
   return {
-    id: shortId(key, severity, origin),
+    // Only the leader sees these problems of apps. They stay the same under the next one.
+    id: shortId(key, severity, app !== null && host === null ? null : origin),
     origin,
     kind,
     severity,
     host,
     since,
+    app,
+    page,
+    output: output.slice(-most.lines).map((line) => redactCredentials(line).slice(0, most.line)),
+    ...(lostHosts !== undefined && { lostHosts }),
     message: problem.message.slice(0, most.text),
     advice: problem.advice.slice(0, most.text),
     labels: Object.fromEntries(
@@ -41,6 +51,21 @@ export function alertOf(key: string, problem: Problem, labels: Alert['labels'], 
 /** For an alert from a file or from another node. Version 0.2.0 has left credentials in its messages. */
 export function redactedAlert(alert: Alert): Alert {
   return { ...alert, message: redactCredentials(alert.message) };
+}
+
+/** The id under which receivers know it. For a failing app, it stays while its symptoms and hosts change. */
+export function groupIdOf(alert: Alert): string {
+  const group = appGroupOf(alert);
+  return group === null ? alert.id : shortId('app', group);
+}
+
+/** One alert for each cause. That of an app has no origin, because it must not stay open when one host is lost. */
+export function groupedAlerts(alerts: readonly Alert[]): readonly Alert[] {
+  return groupByCause(alerts).map(({ cause, symptoms }) => ({
+    ...cause,
+    ...(cause.app && { id: groupIdOf(cause), origin: null }),
+    ...(symptoms.length > 0 && { symptoms: symptomLines(cause, symptoms).slice(0, most.lines) }),
+  }));
 }
 
 export function isAlert(value: unknown): value is Alert {

@@ -1,8 +1,17 @@
-import type { AlertReceiver } from '../../cantal/alerts/config.ts';
 import type { Member } from '../../verwalter/ports.ts';
-import { shortId } from './alert.ts';
-import { type ClusterAlerts, deliveriesAfter, dueNotifications, type NodeAlerts, type Notification } from './decide.ts';
+import { type Alert, shortId } from './alert.ts';
+import {
+  activeIn,
+  type ClusterAlerts,
+  deliveriesAfter,
+  dueNotifications,
+  type NodeAlerts,
+  type Notification,
+  reportedIn,
+} from './decide.ts';
 import type { Delivery, Ledger } from './ledger.ts';
+import { noPatience, patienceAfter } from './patience.ts';
+import { isForPeople, type Receiver } from './receivers/receiver.ts';
 import type { Silence } from './silence.ts';
 
 /** The alert state that agents exchange. */
@@ -10,21 +19,25 @@ export interface PeerAlerts extends NodeAlerts {
   /** Ids of the receivers that it offers to serve. */
   readonly receivers: readonly string[];
   readonly deliveries: readonly Delivery[];
+  /** By file or key: why its last request to a receiver failed. Version 0.2.0 omits it. */
+  readonly failures?: Readonly<Record<string, string>>;
 }
 
 export interface NotifierOptions {
   readonly id: string;
   readonly own: () => Pick<NodeAlerts, 'firing' | 'active' | 'complete'>;
   readonly members: () => readonly Pick<Member, 'id' | 'addr' | 'liveness'>[];
-  readonly receivers: () => readonly AlertReceiver[];
+  readonly receivers: () => readonly Receiver[];
   readonly silences: () => readonly Silence[];
+  /** Those that have ended recently. */
+  readonly deployments: () => readonly Alert[];
   readonly ledger: Ledger;
   /** Null: no answer. */
   readonly ask: (addr: string) => Promise<PeerAlerts | null>;
   /** Passes new deliveries to another node. Never rejects. */
   readonly share: (addr: string, deliveries: readonly Delivery[]) => Promise<void>;
   /** Returns the error; null: accepted. */
-  readonly send: (receiver: AlertReceiver, notifications: readonly Notification[]) => Promise<string | null>;
+  readonly send: (receiver: Receiver, notifications: readonly Notification[]) => Promise<string | null>;
   readonly nowMs: () => number;
 }
 
@@ -33,7 +46,7 @@ export interface Notifier {
   round(): Promise<void>;
   /** This node's answer to `ask`. */
   state(): PeerAlerts;
-  gather(): Promise<ClusterAlerts>;
+  gather(): Promise<ClusterAlerts & { readonly others: readonly PeerAlerts[] }>;
   /** By file: why the last request of this node to a receiver failed. */
   failures(): ReadonlyMap<string, string>;
 }
@@ -48,6 +61,10 @@ const rounds = {
 } as const;
 /** Per request. Their deliveries must fit into one request to a peer. */
 const mostNotifications = 20;
+/** People get a message for each of this many notifications, and a list of more. */
+const mostSeparate = 4;
+const mostListed = 10;
+const heartbeatMs = 60_000;
 
 /**
  * Sends each alert once per cluster. Of the nodes that have a receiver, the one with the lowest machine id serves it.
@@ -59,6 +76,9 @@ export function notifier(options: NotifierOptions): Notifier {
   const offers = new Map<string, { readonly node: string; readonly round: number }>();
   const sending = new Set<string>();
   const failures = new Map<string, string>();
+  /** By receiver: when it last accepted a heartbeat of this node. */
+  const beats = new Map<string, number>();
+  let patience = noPatience;
   let round = 0;
 
   const living = () => options.members().filter(({ liveness }) => liveness !== 'dead');
@@ -68,6 +88,7 @@ export function notifier(options: NotifierOptions): Notifier {
     away: options.members().flatMap((member) => (member.liveness === 'alive' ? [] : [member.id])),
     receivers: round < rounds.beforeOffer ? [] : options.receivers().map(idOf),
     deliveries: ledger.all(),
+    failures: Object.fromEntries(failures),
   });
   const ask = async (addr: string): Promise<readonly PeerAlerts[]> => {
     const answer = await options.ask(addr);
@@ -76,34 +97,60 @@ export function notifier(options: NotifierOptions): Notifier {
     void ledger.merge(answer.deliveries);
     return [answer];
   };
-  const gather = async (): Promise<ClusterAlerts> => {
+  const gather: Notifier['gather'] = async () => {
     const others = (await Promise.all(living().map(({ addr }) => ask(addr)))).flat();
     return { own: state(), others, members: options.members().map((member) => member.id) };
   };
   /** The address of the node that serves the receiver; undefined: this node does. */
-  const otherSender = (receiver: AlertReceiver): string | undefined => {
+  const otherSender = (receiver: Receiver): string | undefined => {
     const offer = offers.get(idOf(receiver));
     if (offer === undefined || round - offer.round >= rounds.beforeTakeover) return undefined;
     return living().find((member) => member.id === offer.node)?.addr;
   };
 
-  const serve = async (receiver: AlertReceiver, cluster: ClusterAlerts): Promise<void> => {
+  /** Returns the error; null: the receiver has all that is due. */
+  const deliver = async (receiver: Receiver, cluster: ClusterAlerts): Promise<string | null> => {
+    const key = idOf(receiver);
+    const deliveries = ledger.all().filter((each) => each.receiver === key);
+    const due = dueNotifications({
+      cluster,
+      receiver,
+      deliveries,
+      silences: options.silences(),
+      deployments: receiver.deployments ? options.deployments() : [],
+      patience,
+      round,
+      nowMs: nowMs(),
+    });
+    const size = isForPeople(receiver) ? (due.length > mostSeparate ? mostListed : 1) : mostNotifications;
+    for (let at = 0; at < due.length && otherSender(receiver) === undefined; at += size) {
+      const part = due.slice(at, at + size);
+      const error = await options.send(receiver, part);
+      if (error !== null) return error;
+      const done = deliveriesAfter(key, part, deliveries, nowMs());
+      // A disk that hangs must not stop the alert about it.
+      void ledger.merge(done);
+      await Promise.all(living().map(({ addr }) => options.share(addr, done)));
+    }
+    return null;
+  };
+
+  const beat = async (receiver: Receiver): Promise<string | null> => {
+    const startMs = nowMs();
+    if (Math.abs(startMs - (beats.get(idOf(receiver)) ?? -Infinity)) < heartbeatMs) return null;
+    const error = await options.send(receiver, []);
+    if (error === null) beats.set(idOf(receiver), startMs);
+    return error;
+  };
+
+  const serve = async (receiver: Receiver, cluster: ClusterAlerts): Promise<void> => {
     const key = idOf(receiver);
     if (sending.has(key)) return;
-    const deliveries = ledger.all().filter((each) => each.receiver === key);
-    const due = dueNotifications({ cluster, receiver, deliveries, silences: options.silences(), nowMs: nowMs() });
     sending.add(key);
     try {
-      for (let at = 0; at < due.length && otherSender(receiver) === undefined; at += mostNotifications) {
-        const part = due.slice(at, at + mostNotifications);
-        const error = await options.send(receiver, part);
-        if (error !== null) return void failures.set(receiver.file, error);
-        const done = deliveriesAfter(key, part, deliveries, nowMs());
-        // A disk that hangs must not stop the alert about it.
-        void ledger.merge(done);
-        await Promise.all(living().map(({ addr }) => options.share(addr, done)));
-      }
-      failures.delete(receiver.file);
+      const error = await (receiver.kind === 'heartbeat' ? beat(receiver) : deliver(receiver, cluster));
+      if (error === null) failures.delete(receiver.file);
+      else failures.set(receiver.file, error);
     } finally {
       sending.delete(key);
     }
@@ -115,11 +162,14 @@ export function notifier(options: NotifierOptions): Notifier {
       const own = () => options.receivers().filter((receiver) => otherSender(receiver) === undefined);
       for (const file of failures.keys()) if (!own().some((each) => each.file === file)) failures.delete(file);
       if (own().length === 0) {
+        patience = noPatience;
         // Only senders ask all nodes, so that the traffic grows linearly with the cluster.
         await Promise.all([...new Set(options.receivers().flatMap((each) => otherSender(each) ?? []))].map(ask));
         return;
       }
       const cluster = await gather();
+      const delivered = ledger.all().flatMap(({ alert }) => alert ?? []);
+      patience = patienceAfter(patience, { firing: reportedIn(cluster), active: activeIn(cluster), delivered }, round);
       if (round >= rounds.beforeSending) await Promise.all(own().map((receiver) => serve(receiver, cluster)));
     },
     state,
@@ -129,6 +179,6 @@ export function notifier(options: NotifierOptions): Notifier {
 }
 
 /** A hash, because the URL of a webhook is often its secret. */
-function idOf({ kind, url }: AlertReceiver): string {
+function idOf({ kind, url }: Receiver): string {
   return shortId(kind, url);
 }

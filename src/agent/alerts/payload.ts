@@ -1,16 +1,17 @@
 import type { AlertReceiver } from '../../cantal/alerts/config.ts';
 import { type Notification, repeatMs } from './decide.ts';
+import { linkTo } from './links.ts';
+import { type Context, headline } from './receivers/message.ts';
 
 /** Alertmanager ends an alert after this time without a repetition. A change of the sender takes much less. */
 const validMs = 4 * repeatMs;
 const alertmanagerPath = '/api/v2/alerts';
 
-/** The HTTP request that carries notifications to a receiver. */
+/** The HTTP request that carries notifications to a webhook or to Alertmanager. */
 export function requestOf(
   { kind, url }: Pick<AlertReceiver, 'kind' | 'url'>,
   notifications: readonly Notification[],
-  cluster: string | null,
-  nowMs: number,
+  { cluster, links, nowMs }: Context,
 ): { readonly url: string; readonly body: unknown } {
   const common = ({ alert }: Notification) => ({
     labels: {
@@ -19,9 +20,16 @@ export function requestOf(
       alert_id: alert.id,
       severity: alert.severity,
       host: alert.host ?? undefined,
+      app: alert.app ?? alert.labels.app,
       cluster: cluster ?? undefined,
     },
-    annotations: { summary: alert.message, description: alert.advice },
+    annotations: {
+      summary: alert.message,
+      description: alert.advice,
+      symptoms: alert.symptoms?.join('\n') || undefined,
+      output: alert.output?.join('\n') || undefined,
+    },
+    generatorURL: linkTo(links, alert.page) ?? undefined,
     // Alertmanager refuses a start after the end, and the clock of the other host may be ahead.
     startsAt: new Date(Math.min(alert.since, nowMs)).toISOString(),
   });
@@ -39,10 +47,6 @@ export function requestOf(
     ...common(each),
     endsAt: each.status === 'firing' ? null : new Date(nowMs).toISOString(),
   }));
-  const status = alerts.some((each) => each.status === 'firing') ? 'firing' : 'resolved';
-  return { url, body: { status, text: notifications.map(lineOf).join('\n'), alerts } };
-}
-
-function lineOf({ status, alert: { severity, host, message } }: Notification): string {
-  return `[${status === 'firing' ? severity : status}] ${host === null ? '' : `${host}: `}${message}`;
+  const status = ['firing', 'resolved', 'event'].find((each) => alerts.some((alert) => alert.status === each));
+  return { url, body: { status, text: notifications.map(headline).join('\n'), alerts } };
 }

@@ -1,17 +1,23 @@
+import { appNamePattern } from '../../apps/model/names.ts';
 import { isObject } from '../../base/json.ts';
 import { alertNamePattern } from '../../cantal/alerts/config.ts';
 import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { failable, type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { RecordStore } from '../records/store.ts';
-import type { AlertsAnswer } from './api.ts';
+import { type AlertsAnswer, storedKeyOf, storedNameOf } from './api.ts';
 import { firingIn } from './decide.ts';
-import type { Notifier } from './notifier.ts';
+import type { Notifier, PeerAlerts } from './notifier.ts';
+import { originOf } from './receivers/address.ts';
+import type { StoredEntry } from './receivers/stored.ts';
 import { activeSilences, silencedUntil, silenceKey } from './silence.ts';
 
 export interface AlertRoutesOptions {
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
-  readonly notifier: Pick<Notifier, 'gather' | 'failures'>;
+  readonly notifier: Pick<Notifier, 'gather'>;
+  readonly stored: () => readonly StoredEntry[];
+  /** By file or key: why this node cannot use a receiver. */
+  readonly failures: () => ReadonlyMap<string, string>;
   readonly records: Pick<RecordStore, 'all' | 'set'>;
   readonly hostnames: () => readonly string[];
   readonly nowMs: () => number;
@@ -35,14 +41,26 @@ export function alertRoutes(options: AlertRoutesOptions): readonly Route[] {
       path: '/v1/silence',
       access: 'act',
       summary:
-        '{"kind"?, "host"?, "for": "2h", "reason"?} → suppresses notifications; {"kind"?, "host"?, "undo": true} → ends that',
+        '{"kind"?, "host"?, "app"?, "for": "2h", "reason"?} → suppresses notifications; {"kind"?, "host"?, "app"?, "undo": true} → ends that',
       handle: failable((request) => changeSilence(options, request)),
     },
   ];
 }
 
-async function alertsAnswer({ rules, notifier, records, nowMs }: AlertRoutesOptions): Promise<AlertsAnswer> {
-  const firing = firingIn(await notifier.gather());
+/** Another host may serve a receiver of the cluster. */
+export function withFailuresOf(
+  others: readonly Pick<PeerAlerts, 'failures'>[],
+  own: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  const told = others.flatMap(({ failures = {} }) => Object.entries(failures));
+  return new Map([...told.filter(([file]) => storedNameOf(file) !== null), ...own]);
+}
+
+async function alertsAnswer(options: AlertRoutesOptions): Promise<AlertsAnswer> {
+  const { rules, notifier, records, stored, nowMs } = options;
+  const cluster = await notifier.gather();
+  const firing = firingIn(cluster);
+  const failures = withFailuresOf(cluster.others, options.failures());
   const now = nowMs();
   const silences = activeSilences(records, now);
   const results = new Map(rules.results().map((result) => [result.rule.name, result]));
@@ -50,16 +68,15 @@ async function alertsAnswer({ rules, notifier, records, nowMs }: AlertRoutesOpti
     now,
     alerts: firing.map((alert) => ({ ...alert, silencedUntil: silencedUntil(silences, alert, now) })),
     silences,
+    silencesApps: true,
     rules: rules.config().rules.map((rule) => {
       const { matches = [], leftOut = 0, error = null } = results.get(rule.name) ?? {};
       return { ...rule, matches: matches.length + leftOut, error };
     }),
-    receivers: rules.config().receivers.map(({ kind, file, url }) => ({
-      kind,
-      file,
-      origin: new URL(url).origin,
-      error: notifier.failures().get(file) ?? null,
-    })),
+    receivers: [
+      ...stored().map(({ name, record: { kind, origin } }) => ({ kind, file: storedKeyOf(name), origin })),
+      ...rules.config().receivers.map(({ kind, file, url }) => ({ kind, file, origin: originOf(url) })),
+    ].map((receiver) => ({ ...receiver, error: failures.get(receiver.file) ?? null })),
   };
 }
 
@@ -67,15 +84,20 @@ async function changeSilence(
   { records, hostnames, nowMs }: AlertRoutesOptions,
   { body, principal }: HttpRequest,
 ): Promise<HttpReply> {
-  const { kind = null, host = null, for: length, reason = '', undo } = isObject(body) ? body : {};
+  const { kind = null, host = null, app: named = null, for: length, reason = '', undo } = isObject(body) ? body : {};
   if (kind !== null && (typeof kind !== 'string' || !alertNamePattern.test(kind))) {
     return problem(400, 'kind: expected the name of a rule or a kind of problem, such as disk-full');
   }
   if (host !== null && typeof host !== 'string') return problem(400, 'host: expected a host name');
-  if (kind === null && host === null) return problem(400, 'name a kind, a host, or both');
-  const key = silenceKey(kind, host);
+  if (named !== null && (typeof named !== 'string' || !appNamePattern.test(named)))
+    return problem(400, 'app: expected the name of an app');
+  if (kind === null && host === null && named === null) return problem(400, 'name a kind, a host or an app');
+  const app = named ?? undefined;
+  const key = silenceKey(kind, host, app);
   if (undo === true) {
-    const exists = activeSilences(records, nowMs()).some((each) => each.kind === kind && each.host === host);
+    const exists = activeSilences(records, nowMs()).some(
+      (each) => each.kind === kind && each.host === host && each.app === app,
+    );
     if (!exists) return problem(404, 'there is no such silence; "stellwerk alerts" lists them');
     return json({ silence: null, untold: await records.set({ [key]: null }) });
   }
@@ -90,6 +112,13 @@ async function changeSilence(
   if (duration.ms < 1_000 || duration.ms > longestSilenceDays * 86_400_000) {
     return problem(400, `for: a silence lasts from 1 second to ${longestSilenceDays} days`);
   }
-  const silence = { kind, host, until: nowMs() + duration.ms, reason, by: principal };
+  const silence = {
+    kind,
+    host,
+    ...(app !== undefined && { app }),
+    until: nowMs() + duration.ms,
+    reason,
+    by: principal,
+  };
   return json({ silence, untold: await records.set({ [key]: silence }) });
 }

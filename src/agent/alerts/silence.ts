@@ -8,34 +8,47 @@ export interface Silence {
   readonly kind: string | null;
   /** Null: all hosts. */
   readonly host: string | null;
+  /** Absent: all apps, and problems without one. */
+  readonly app?: string;
   /** Milliseconds since the epoch. */
   readonly until: number;
   readonly reason: string;
   readonly by: string;
 }
 
-/** A silence for the same alerts replaces the former one, which limits the number of records. */
-export function silenceKey(kind: string | null, host: string | null): string {
-  return `silence/${shortId(kind, host)}`;
+/**
+ * A silence for the same alerts replaces the former one, which limits the number of records. That of an app is a record
+ * of another kind, because version 0.2.0 would apply it to all apps.
+ */
+export function silenceKey(kind: string | null, host: string | null, app?: string): string {
+  return app === undefined ? `silence/${shortId(kind, host)}` : `app-silence/${shortId(kind, host, app)}`;
 }
 
 export function activeSilences(records: Pick<RecordStore, 'all'>, nowMs: number): readonly Silence[] {
   const textOf = (value: unknown): string | null => (typeof value === 'string' ? value : null);
-  return [...records.all('silence').values()].flatMap((value) => {
-    const { kind, host, until, reason, by } = isObject(value) ? value : {};
+  return [...records.all('silence').values(), ...records.all('app-silence').values()].flatMap((value) => {
+    const { kind, host, app, until, reason, by } = isObject(value) ? value : {};
     if (typeof until !== 'number' || until <= nowMs) return [];
-    return [{ kind: textOf(kind), host: textOf(host), until, reason: textOf(reason) ?? '', by: textOf(by) ?? '' }];
+    const scope = { kind: textOf(kind), host: textOf(host), ...(typeof app === 'string' && { app }) };
+    return [{ ...scope, until, reason: textOf(reason) ?? '', by: textOf(by) ?? '' }];
   });
 }
 
 /** Null: no silence applies. */
 export function silencedUntil(
   silences: readonly Silence[],
-  { kind, host }: Pick<Alert, 'kind' | 'host'>,
+  alert: Pick<Alert, 'kind' | 'host' | 'app'>,
   nowMs: number,
 ): number | null {
   const ends = silences
-    .filter((silence) => (silence.kind ?? kind) === kind && (silence.host ?? host) === host && silence.until > nowMs)
+    .filter((silence) => isCovered(alert, silence) && silence.until > nowMs)
     .map(({ until }) => until);
   return ends.length === 0 ? null : Math.max(...ends);
+}
+
+export function isCovered(
+  { kind, host, app }: Pick<Alert, 'kind' | 'host' | 'app'>,
+  silence: Pick<Silence, 'kind' | 'host' | 'app'>,
+): boolean {
+  return (silence.kind ?? kind) === kind && (silence.host ?? host) === host && (silence.app ?? app) === app;
 }

@@ -3,17 +3,23 @@ import { join } from 'node:path';
 import { isObject } from '../../base/json.ts';
 import { keptFilesIn } from '../../base/stored-file.ts';
 import { version } from '../../base/version.ts';
-import { post } from '../../cantal/sinks/push/post.ts';
 import { json, type Route } from '../../http/route.ts';
 import type { Stops } from '../daemon.ts';
 import type { CantalPart } from '../parts/cantal.ts';
 import { type ProblemWatch, type WatchOptions, watchProblems } from '../problems/watch.ts';
 import type { RecordStore } from '../records/store.ts';
-import { isAlert, redactedAlert } from './alert.ts';
+import { type Alert, isAlert, redactedAlert } from './alert.ts';
+import { storedKeyOf } from './api.ts';
+import { firingIn, type Notification } from './decide.ts';
+import { recentDeployments, testAlert } from './events.ts';
 import { openLedger } from './ledger.ts';
+import { linkKey, linksOf } from './links.ts';
 import { notifier as createNotifier, type Notifier, type PeerAlerts } from './notifier.ts';
-import { requestOf } from './payload.ts';
-import { alertRoutes } from './routes.ts';
+import type { Receiver } from './receivers/receiver.ts';
+import { notifyRoutes } from './receivers/routes.ts';
+import { pacedSender, sendOnce } from './receivers/send.ts';
+import { storedReceivers } from './receivers/stored.ts';
+import { alertRoutes, withFailuresOf } from './routes.ts';
 import { activeSilences } from './silence.ts';
 
 export interface AlertingOptions
@@ -25,6 +31,8 @@ export interface AlertingOptions
   readonly records: RecordStore;
   readonly clusterName: string | null;
   readonly storageDir: string | null;
+  /** Opens the receivers of the cluster. Absent: the agent only monitors. */
+  readonly secretsKeyFile?: string;
   /** Scan period. */
   readonly intervalMs: number;
 }
@@ -34,14 +42,19 @@ const storeFolders = ['', 'schedule', 'render', 'history'];
 const peerPath = '/v1/peer/alerts';
 const peerTimeoutMs = 2_000;
 const mostPeerBytes = 16 * 1024 * 1024;
-/** Each failure is tried again in the next round. */
-const protocol = { headers: { 'content-type': 'application/json' }, retries: () => true };
+
+export interface Alerting {
+  readonly problems: ProblemWatch;
+  readonly routes: readonly Route[];
+  /** Asks all hosts. One alert for each cause, most serious first. */
+  firing(): Promise<readonly Alert[]>;
+}
 
 /** Watches for problems and sends them to the receivers of alerts. */
 export function startAlerting(
-  { part, records, clusterName, storageDir, intervalMs, ...node }: AlertingOptions,
+  { part, records, clusterName, storageDir, secretsKeyFile, intervalMs, ...node }: AlertingOptions,
   { stops, warn }: Stops,
-): { readonly problems: ProblemWatch; readonly routes: readonly Route[] } {
+): Alerting {
   const { cantal, cluster, http, rules } = part;
   const nowMs = Date.now;
   const periodMs = Math.min(5_000, Math.max(1_000, 2.5 * intervalMs));
@@ -51,6 +64,16 @@ export function startAlerting(
   // All stores have read their files by now, so no more are moved aside.
   const kept = storageDir === null ? [] : storeFolders.flatMap((name) => keptFilesIn(join(storageDir, name)));
   const stopped = new AbortController();
+  const stored = storedReceivers(records, secretsKeyFile ?? null, nowMs);
+  const ofFiles = () => rules.config().receivers;
+  const failures = (): ReadonlyMap<string, string> =>
+    new Map([
+      ...stored().flatMap(({ name, problem }) => (problem === null ? [] : [[storedKeyOf(name), problem] as const])),
+      ...notifier.failures(),
+    ]);
+  const links = () => linksOf(records.get(linkKey), cluster?.self.addr ?? null);
+  const send = (receiver: Receiver, notifications: readonly Notification[]) =>
+    sendOnce(receiver, notifications, { cluster: clusterName, links: links(), nowMs: nowMs() }, stopped.signal);
 
   const problems = watchProblems({
     ...node,
@@ -60,7 +83,7 @@ export function startAlerting(
     receivers: part.receivers,
     stored: () => ({ records: records.facts(), keptFiles: kept.filter(({ path }) => existsSync(path)) }),
     rules,
-    alertFailures: () => notifier.failures(),
+    alertFailures: failures,
     silences,
     periodMs,
     nowMs,
@@ -70,7 +93,8 @@ export function startAlerting(
     id: node.id,
     own: problems.alerts,
     members,
-    receivers: () => rules.config().receivers,
+    receivers: () => [...stored().flatMap(({ receiver }) => receiver ?? []), ...ofFiles()],
+    deployments: () => recentDeployments(node.apps?.().held ?? null, nowMs()),
     silences,
     ledger,
     nowMs,
@@ -79,17 +103,7 @@ export function startAlerting(
       // A node that misses them gets them with its next question.
       await http.postJson(addr, peerPath, { deliveries }, peerTimeoutMs, mostPeerBytes).catch(() => {});
     },
-    async send(receiver, notifications) {
-      const { url, body } = requestOf(receiver, notifications, clusterName, nowMs());
-      const target = {
-        ...receiver,
-        url,
-        hasSecretPath: receiver.kind === 'webhook',
-        protocol,
-        userAgent: `cantal/${version}`,
-      };
-      return (await post(target, Buffer.from(JSON.stringify(body)), stopped.signal)).reason;
-    },
+    send: pacedSender(send, () => performance.now()),
   });
   const timer = setInterval(
     () => notifier.round().catch((error: Error) => warn(`alerts: ${error.stack}`)),
@@ -121,8 +135,24 @@ export function startAlerting(
       },
     },
   ];
-  const routes = alertRoutes({ rules, notifier, records, hostnames, nowMs });
-  return { problems, routes: cluster === null ? routes : [...routes, ...forPeers] };
+  const routes = [
+    ...alertRoutes({ rules, notifier, records, stored, failures, hostnames, nowMs }),
+    ...(secretsKeyFile === undefined
+      ? []
+      : notifyRoutes({
+          records,
+          stored,
+          ofFiles,
+          keyFile: secretsKeyFile,
+          links,
+          failures: async () => withFailuresOf((await notifier.gather()).others, failures()),
+          test: async (receiver, by) =>
+            (await send(receiver, [{ status: 'event', alert: testAlert(node.hostname, by, nowMs()) }])).error,
+          nowMs,
+        })),
+    ...(cluster === null ? [] : forPeers),
+  ];
+  return { problems, routes, firing: async () => firingIn(await notifier.gather()) };
 }
 
 /** Null: not understood, as the answer of another version. */

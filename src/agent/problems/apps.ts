@@ -1,13 +1,17 @@
-import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
+import { type AppState, type AppsState, appsOf, identityOf, volumesOf } from '../../apps/model/state.ts';
 import { storageWarnings } from '../../apps/model/storage-view.ts';
 import { appWarnings, reasonsText } from '../../apps/model/view.ts';
 import type { NodeFacts } from './facts.ts';
+import { killedJobFindings } from './out-of-memory.ts';
 import type { Finding } from './problem.ts';
 
 const afterMs = 10_000;
 
 /** What keeps this host from running apps. The leader also reports the problems of the apps themselves. */
-export function appFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
+export function appFindings({
+  apps,
+  nowMs = 0,
+}: Pick<NodeFacts, 'apps'> & Partial<Pick<NodeFacts, 'nowMs'>>): readonly Finding[] {
   if (apps === undefined) return [];
   return [
     ...apps.host.map(
@@ -30,7 +34,7 @@ export function appFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding
         advice: 'See docs/deploy-routing.md.',
       }),
     ),
-    ...appsOf(apps.state).flatMap(ofApp),
+    ...appsOf(apps.state).flatMap((app) => [...ofApp(app), ...killedJobFindings(app, nowMs)]),
     ...(apps.state === null ? [] : ofCopies(apps.state)),
   ];
 }
@@ -38,9 +42,10 @@ export function appFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding
 function ofCopies(state: AppsState): readonly Finding[] {
   return appsOf(state).flatMap((app) =>
     storageWarnings(state, app).map(
-      ({ kind, subject, text }): Finding => ({
+      ({ kind, subject, text, lostHost }): Finding => ({
         kind,
         severity: 'warning',
+        lostHosts: lostHost === undefined ? [] : [lostHost],
         host: null,
         role: app.name,
         app: app.name,
@@ -67,6 +72,7 @@ function ofApp(app: AppState): readonly Finding[] {
       severity: kind === 'job-failing' ? 'warning' : 'error',
       subject,
       message: text,
+      lostHosts: lostHostsOf(app, subject.slice(app.name.length + 1)),
     }),
   );
   // An update has its own time limits, and reports its own failure.
@@ -81,9 +87,24 @@ function ofApp(app: AppState): readonly Finding[] {
     const reasons =
       unplaced ?? Object.fromEntries(instances.flatMap(({ host, detail }) => (detail ? [[host, detail]] : [])));
     const message = `${subject} has ${ready} of ${wanted} instances ready. ${reasonsText(reasons)}`.trimEnd();
+    const severity = ready === 0 ? 'error' : 'warning';
     return [
-      { ...common, kind: 'app-degraded', severity: ready === 0 ? 'error' : 'warning', subject, message, afterMs },
+      { ...common, kind: 'app-degraded', severity, subject, message, afterMs, lostHosts: lostHostsOf(app, name) },
     ];
   });
   return [...warnings, ...lacking];
+}
+
+/** The lost hosts that have instances or volumes of a process or job, or that could have taken an instance. */
+function lostHostsOf(app: AppState, name: string): readonly string[] {
+  const { release = app.release ?? 0 } = app.processes[name] ?? {};
+  const unplaced = (app.processes[name] ?? app.jobs[name])?.unplaced ?? {};
+  const volumes = volumesOf(app, { process: name, release }).flatMap((volume) => identityOf(app, volume) ?? []);
+  const hosts = [
+    ...volumes.flatMap(({ away, host }) => (away ? host : [])),
+    ...Object.values(app.instances).flatMap(({ process, lost, host }) => (process === name && lost ? host : [])),
+    // Another host cannot replace that of a volume.
+    ...Object.keys(unplaced).filter((host) => unplaced[host] === 'lost' && volumes.length === 0),
+  ];
+  return [...new Set(hosts)];
 }

@@ -67,6 +67,7 @@ export type ContainerFacts = Pick<
   | 'waitsFor'
   | 'failing'
   | 'lastOutput'
+  | 'oomKillAtMs'
 >;
 
 /** A limited resource of a host. */

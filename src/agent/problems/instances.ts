@@ -1,10 +1,13 @@
 import { endText as appEndText } from '../../apps/host/instance-facts.ts';
 import { hintsFor } from '../../apps/model/hints.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
 import { appContainerOf, programIn } from '../../apps/model/programs.ts';
+import type { Program } from '../../apps/model/release.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { ContainerEnd } from '../../lithos/tree/status.ts';
 import type { ContainerFacts } from './facts.ts';
+import { recentOomKillMs, shortageAdvice, shortageText } from './out-of-memory.ts';
 import type { Finding } from './problem.ts';
 
 /** An image may have to be read from a slow disk first. */
@@ -18,10 +21,55 @@ export function instanceFindings(
   nowMs: number,
   apps: AppsState | null = null,
 ): readonly Finding[] {
-  return [...groupBy(containers, ({ sandbox, process }) => `${sandbox}/${process}`)].flatMap(([name, all]) => [
-    ...failing(name, all, nowMs, apps),
-    ...missing(name, all, nowMs),
-  ]);
+  // Most containers have never ended.
+  const isNotable = ({ phase, lastEnd, oomKillAtMs }: ContainerFacts): boolean =>
+    phase !== 'running' || lastEnd !== null || oomKillAtMs !== undefined;
+  if (!containers.some(isNotable)) return [];
+  return [...groupBy(containers, processName)].flatMap(([name, all]) => {
+    const failures = failing(name, all, nowMs, apps);
+    return [...(failures.length > 0 ? failures : killed(name, all, nowMs, apps)), ...missing(name, all, nowMs)];
+  });
+}
+
+/** Each instance of an app is a process of lithos, but people know `shop/web`. */
+function processName({ sandbox, process }: ContainerFacts): string {
+  const found = appContainerOf(null, sandbox, process);
+  return found === null ? `${sandbox}/${process}` : `${found.app}/${found.name}`;
+}
+
+function programOf({ sandbox, process }: ContainerFacts, apps: AppsState | null): Program | undefined {
+  const found = appContainerOf(apps, sandbox, process);
+  return found === null ? undefined : programIn(found.release, found.name);
+}
+
+function killed(
+  name: string,
+  all: readonly ContainerFacts[],
+  nowMs: number,
+  apps: AppsState | null,
+): readonly Finding[] {
+  const kills = all.flatMap((container) => {
+    const atMs = recentOomKillMs(container, nowMs);
+    return atMs === null ? [] : [{ container, atMs }];
+  });
+  const [newest] = kills.sort((a, b) => b.atMs - a.atMs);
+  if (newest === undefined) return [];
+  const { container, atMs } = newest;
+  const program = programOf(container, apps);
+  const hasEnded = container.lastEnd?.atMs === atMs;
+  return [
+    {
+      kind: 'out-of-memory',
+      severity: 'error',
+      subject: name,
+      message: `${hasEnded ? 'An instance' : 'A process in an instance'} of ${name} ${shortageText(program)}${hasEnded ? ' and restarted' : ''}`,
+      sandbox: container.sandbox,
+      instance: container.name,
+      sinceMs: atMs,
+      output: container.lastOutput ?? [],
+      advice: shortageAdvice(appOfSandbox(container.sandbox), name, program),
+    },
+  ];
 }
 
 function failing(
@@ -40,17 +88,22 @@ function failing(
   );
   if (newest === undefined) return [];
   const { container } = newest;
-  const who = all.length === 1 ? container.name : `${found.length} of ${all.length} instances of ${name}`;
+  const counted = all.length === 1 ? container.name : `${found.length} of ${all.length} instances of ${name}`;
+  // The hosts of an app use the same words, because their problems become one.
+  const isApp = appOfSandbox(container.sandbox) !== null;
+  const who = isApp ? `${name} keeps` : `${counted} ${found.length === 1 ? 'keeps' : 'keep'}`;
+  const starts = found.flatMap((each) => each.container.nextStartAtMs ?? []);
   return [
     {
       kind: 'instance-failing',
       severity: 'error',
       subject: name,
-      message: `${who} ${found.length === 1 ? 'keeps' : 'keep'} failing: ${endText(container.lastEnd, hasNoMemoryLimit(container, apps))}`,
+      message: `${who} failing: ${endText(container.lastEnd, programOf(container, apps))}`,
       sandbox: container.sandbox,
       instance: container.name,
       sinceMs: Math.min(...found.map(({ since }) => since)),
       output: container.lastOutput ?? [],
+      ...(starts.length > 0 && { nextStartAt: Math.min(...starts) }),
       advice: appHints(container, apps).join(' ') || adviceFor(container.lastEnd, name),
     },
   ];
@@ -78,16 +131,10 @@ function isFailure({ exitCode, signal, failure, oomKilled }: ContainerEnd): bool
   return signal === null ? exitCode !== 0 : signal !== sigterm;
 }
 
-function hasNoMemoryLimit({ sandbox, process }: ContainerFacts, apps: AppsState | null): boolean {
-  const found = appContainerOf(apps, sandbox, process);
-  return found !== null && programIn(found.release, found.name)?.memoryLimit === 'none';
-}
-
-function endText(end: ContainerEnd | null, isUnlimited: boolean): string {
+function endText(end: ContainerEnd | null, program: Program | undefined): string {
   if (end === null) return 'unknown reason';
   if (end.failure !== null) return `it cannot be started: ${end.failure.message}`;
-  if (end.oomKilled)
-    return isUnlimited ? 'its host has run out of memory' : 'it needs more memory than its memory-limit';
+  if (end.oomKilled) return `it ${shortageText(program)}`;
   if (end.signal !== null) return `ended by signal ${end.signal}`;
   return end.exitCode === null ? 'it was killed' : `exit code ${end.exitCode}`;
 }
@@ -113,8 +160,7 @@ function appHints(
 
 function adviceFor(end: ContainerEnd | null, name: string): string {
   if (end?.failure != null) return 'Correct what the message names. lithos tries again by itself.';
-  if (end?.oomKilled === true)
-    return 'Raise memory-limit in the container config, or make the program use less memory.';
+  if (end?.oomKilled === true) return shortageAdvice(null, name, undefined);
   return `Correct the program or its variables. Its log: stellwerk logs ${name}`;
 }
 

@@ -65,6 +65,8 @@ export function remember(
         since: seen.firstMs,
         output: finding.output ?? [],
         advice: finding.advice,
+        ...(finding.nextStartAt !== undefined && { nextStartAt: finding.nextStartAt }),
+        ...(finding.lostHosts?.length ? { lostHosts: finding.lostHosts } : {}),
         symptoms: [],
       },
     };

@@ -16,6 +16,9 @@ const byKind: readonly (readonly [RegExp, string])[] = [
   [/^alert-/, '/alerts'],
 ];
 
+/** Such a host cannot show its own pages. */
+const ofSilentHost = /^(node-gone|agent-silent|path-.*)$/;
+
 export function appPage(app: string): string {
   return `/app?${new URLSearchParams({ name: app })}`;
 }
@@ -25,7 +28,15 @@ export function pageOf({ kind, app, host, instance, role }: Place): string {
   if (app !== null) return appPage(app);
   if (instance && host !== null) return `/container-log?${new URLSearchParams({ name: instance, host })}`;
   const page = byKind.find(([kinds]) => kinds.test(kind))?.[1];
-  return page ?? (role ? `/role?${new URLSearchParams({ name: role })}` : '/');
+  if (page !== undefined) return page;
+  if (role && kind === 'render-failed') return `${onHost(host)}/logs?${new URLSearchParams({ role })}`;
+  if (role) return `/role?${new URLSearchParams({ name: role })}`;
+  return host === null || ofSilentHost.test(kind) ? '/' : `${onHost(host)}/local/status`;
+}
+
+/** Any agent relays the pages of the other hosts. */
+function onHost(host: string | null): string {
+  return host === null ? '' : `/on/${encodeURIComponent(host)}`;
 }
 
 /** A link that is made from it cannot lead to another site. */

@@ -26,7 +26,14 @@ export interface Problem {
   readonly output: readonly string[];
   /** What to do. */
   readonly advice: string;
-  /** The problems that this one explains. They are not listed separately, and have no symptoms of their own. */
+  /** When an instance that keeps failing starts again. Absent: it does not wait. */
+  readonly nextStartAt?: number;
+  /** The lost hosts that it follows from. */
+  readonly lostHosts?: readonly string[];
+  /**
+   * The problems that this one explains. They are not listed separately, and have no symptoms of their own. Those of a
+   * lost host can belong to apps.
+   */
   readonly symptoms: readonly Problem[];
   /** Absent: its notifications are not silenced. */
   readonly silencedUntil?: number;
@@ -35,7 +42,9 @@ export interface Problem {
 /** The result of a check. Omitted fields become null or empty. */
 export interface Finding
   extends Pick<Problem, 'kind' | 'severity' | 'message' | 'advice'>,
-    Partial<Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'app' | 'page' | 'output'>> {
+    Partial<
+      Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'app' | 'page' | 'output' | 'nextStartAt' | 'lostHosts'>
+    > {
   /** Default: the node that runs the check; null: the whole cluster. */
   readonly host?: string | null;
   /** Distinguishes findings of one kind and host, such as by process or receiver. Unlike the message, it is stable. */
@@ -84,9 +93,15 @@ function readProblem(value: unknown): readonly Problem[] {
       app: textOf('app') ?? appOfSandbox(textOf('sandbox') ?? ''),
       page: isPage(places.page) ? places.page : null,
       since,
-      output: Array.isArray(output) ? output.filter((line) => typeof line === 'string') : [],
+      output: textsIn(output),
       advice: typeof advice === 'string' ? advice : '',
+      ...(typeof places.nextStartAt === 'number' && { nextStartAt: places.nextStartAt }),
+      ...(places.lostHosts !== undefined && { lostHosts: textsIn(places.lostHosts) }),
       symptoms: readProblems(places.symptoms),
     },
   ];
+}
+
+export function textsIn(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
 }

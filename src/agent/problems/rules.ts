@@ -1,6 +1,8 @@
+import type { AppsState } from '../../apps/model/state.ts';
 import { expand } from '../../cantal/alerts/rule.ts';
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import { formatProblem } from '../../config/problem.ts';
+import { storedNameOf } from '../alerts/api.ts';
 import type { NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';
 
@@ -8,9 +10,9 @@ import type { Finding } from './problem.ts';
 const patienceMs = 15_000;
 
 /** Alert rules that match, and faults of the alerting itself. */
-export function alertFindings({ alerts }: Pick<NodeFacts, 'alerts'>): readonly Finding[] {
+export function alertFindings({ alerts, apps }: Pick<NodeFacts, 'alerts' | 'apps'>): readonly Finding[] {
   return [
-    ...alerts.results.flatMap(ruleFindings),
+    ...alerts.results.flatMap((result) => ruleFindings(result, apps?.held ?? null)),
     ...alerts.mistakes.map(
       (mistake): Finding => ({
         kind: 'alert-config-error',
@@ -21,21 +23,24 @@ export function alertFindings({ alerts }: Pick<NodeFacts, 'alerts'>): readonly F
         advice: 'Correct the file, then reload the agent (SIGHUP).',
       }),
     ),
-    ...[...alerts.failures].map(
-      ([file, error]): Finding => ({
-        kind: 'alert-receiver-failing',
-        severity: 'error',
-        subject: file,
-        message: `The receiver in ${file} does not accept alerts: ${error}`,
-        file,
-        afterMs: patienceMs,
-        advice: 'Check the receiver and its file. The agent tries again by itself.',
-      }),
-    ),
+    ...[...alerts.failures].map(([file, error]) => receiverFinding(file, error)),
   ];
 }
 
-function ruleFindings({ rule, matches, leftOut, error }: RuleResult): readonly Finding[] {
+function receiverFinding(file: string, error: string): Finding {
+  const name = storedNameOf(file);
+  return {
+    kind: 'alert-receiver-failing',
+    severity: 'error',
+    subject: file,
+    message: `The receiver ${name ?? `in ${file}`} does not accept alerts: ${error}`,
+    file: name === null ? file : null,
+    afterMs: patienceMs,
+    advice: `Check the receiver${name === null ? ' and its file' : `: stellwerk notify test ${name}`}. The agent tries again by itself.`,
+  };
+}
+
+function ruleFindings({ rule, matches, leftOut, error }: RuleResult, state: AppsState | null): readonly Finding[] {
   const { name, severity, file } = rule;
   const more = leftOut === 0 ? '' : ` (${matches.length} of ${matches.length + leftOut} matching series are listed)`;
   const findings = matches.map(
@@ -44,6 +49,7 @@ function ruleFindings({ rule, matches, leftOut, error }: RuleResult): readonly F
       severity,
       subject: JSON.stringify(match.labels),
       labels: match.labels,
+      app: deployedApp(match.labels.app, state),
       message: expand(rule.message, match) + more,
       advice: expand(rule.advice, match),
       file,
@@ -54,4 +60,9 @@ function ruleFindings({ rule, matches, leftOut, error }: RuleResult): readonly F
   const message = `The alert rule ${name} cannot be evaluated: ${error}`;
   const advice = 'Correct its expression, then reload the agent (SIGHUP).';
   return [...findings, { kind: 'alert-config-error', severity: 'error', subject: name, message, file, advice }];
+}
+
+/** Any program can export a label of this name. */
+function deployedApp(name: string | undefined, state: AppsState | null): string | null {
+  return name !== undefined && Object.hasOwn(state?.apps ?? {}, name) ? name : null;
 }

@@ -6,10 +6,11 @@ import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
-import { type Alert, alertOf } from '../alerts/alert.ts';
+import { type Alert, alertOf, groupIdOf } from '../alerts/alert.ts';
 import type { NodeAlerts } from '../alerts/decide.ts';
 import { type Silence, silencedUntil } from '../alerts/silence.ts';
 import { NoMaster } from '../containers/tree.ts';
+import { groupByCause } from './causes.ts';
 import { clusterFindings, nodeFindings } from './checks.ts';
 import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
 import { type Memory, remember } from './memory.ts';
@@ -45,7 +46,7 @@ export interface WatchOptions {
 export interface ProblemWatch {
   /** The problems of this node, given the latest answer of its tree. */
   ofNode(tree: TreeFacts): readonly Problem[];
-  /** The problems of all nodes, most serious first. */
+  /** The problems of all nodes, one for each cause, most serious first. */
   ofAll(nodes: readonly AskedNode[]): readonly Problem[];
   /** The result of the last periodic check. */
   alerts(): Pick<NodeAlerts, 'firing' | 'active' | 'complete'>;
@@ -118,7 +119,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     for (const { kind, message } of ownWithout(firing, alerts.firing)) log(`problem ${kind}: ${message}`);
     for (const { kind, message } of ownWithout(alerts.firing, firing)) log(`resolved ${kind}: ${message}`);
     const complete = rules.results().length === rules.config().rules.length;
-    alerts = { firing, active: all.map(({ alert }) => alert.id), complete };
+    alerts = { firing, active: [...new Set(all.flatMap(({ alert }) => [alert.id, groupIdOf(alert)]))], complete };
   };
   const timer = setInterval(() => look().catch((error: Error) => log(`problems: ${error.stack}`)), options.periodMs);
   timer.unref();
@@ -129,10 +130,12 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       const told = nodes.flatMap(({ report }) => readProblems(report?.problems));
       const { problems } = known([...ofCluster(), ...reportFindings(nodes, nowMs())]);
       const silences = options.silences();
-      return sortProblems([...told, ...problems]).map((problem) => {
-        const until = silencedUntil(silences, problem, nowMs());
-        return until === null ? problem : { ...problem, silencedUntil: until };
-      });
+      return sortProblems(
+        groupByCause([...told, ...problems]).map(({ cause, symptoms }) => {
+          const until = silencedUntil(silences, cause, nowMs());
+          return { ...cause, symptoms, ...(until !== null && { silencedUntil: until }) };
+        }),
+      );
     },
     alerts: () => alerts,
     stop() {

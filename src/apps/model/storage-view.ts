@@ -8,6 +8,7 @@ export interface StorageWarning {
   /** `APP/VOLUME` */
   readonly subject: string;
   readonly text: string;
+  readonly lostHost?: string;
 }
 
 /** `notes` is by host. */
@@ -70,7 +71,14 @@ export function storageWarnings(state: AppsState, app: AppState): readonly Stora
     const late = Object.entries(identity.copies ?? {}).flatMap(([host, copyState]): readonly StorageWarning[] => {
       const isLost = state.hosts[host]?.lost !== undefined;
       if (isLost)
-        return [{ kind: 'copy-missing', subject, text: `The copy of ${subject} is on ${host}, which is lost.` }];
+        return [
+          {
+            kind: 'copy-missing',
+            subject,
+            text: `The copy of ${subject} is on ${host}, which is lost.`,
+            lostHost: host,
+          },
+        ];
       const text = `The copy of ${subject} on ${host} is more than a minute behind.`;
       return copyState === 'behind' ? [{ kind: 'copy-behind', subject, text }] : [];
     });

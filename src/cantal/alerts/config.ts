@@ -5,7 +5,7 @@ import { parseHumanDuration } from '../../config/duration.ts';
 import { loadConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
-import { checked, matching, oneOf, text } from '../../config/schema.ts';
+import { boolean, checked, matching, oneOf, text } from '../../config/schema.ts';
 import { typeOf } from '../promql/ast.ts';
 import { parsePromql } from '../promql/parse.ts';
 import { type Endpoint, endpointFields, loadEndpoint } from '../sinks/push/endpoint.ts';
@@ -17,6 +17,10 @@ export interface AlertReceiver extends Endpoint {
   readonly kind: 'webhook' | 'alertmanager';
   readonly file: string;
   readonly minSeverity: Severity;
+  /** Whether it gets a notification when a deployment ends. */
+  readonly deployments?: boolean;
+  /** False: it does not get the last output of programs. */
+  readonly output?: boolean;
 }
 
 export interface AlertConfig {
@@ -60,6 +64,8 @@ const rulesSchema = record('alert rules', {
 const receiverSchema = record('alert receiver', {
   ...endpointFields,
   'min-severity': optional(oneOf(severities), 'warning'),
+  deployments: optional(boolean, false),
+  output: optional(boolean, true),
 });
 
 /**

@@ -1,3 +1,4 @@
+import { ungrouped } from '../../agent/problems/causes.ts';
 import { readProblems } from '../../agent/problems/problem.ts';
 import type { AppView } from '../../apps/model/api.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -20,7 +21,8 @@ export class KillWatch {
     const ended = [...this.#seen].flatMap(([key, instance]) => (this.#current.has(key) ? [] : [instance]));
     if (ended.length === 0) return [];
     const reply = await cluster.get('/v1/problems').catch(() => null);
-    return readProblems((reply?.value as { readonly problems?: unknown } | null | undefined)?.problems)
+    const listed = (reply?.value as { readonly problems?: unknown } | null | undefined)?.problems;
+    return ungrouped(readProblems(listed))
       .filter(({ kind }) => kind === 'instance-killed')
       .filter(({ host, instance }) => ended.some((each) => each.host === host && each.container === instance))
       .map(({ host, message, advice }) => `On ${host}, ${message}. ${advice}`);

@@ -1,4 +1,6 @@
 // What `stellwerk status` prints about all apps of a cluster.
+import { ungrouped } from '../../agent/problems/causes.ts';
+import type { Problem } from '../../agent/problems/problem.ts';
 import { busiestOf, totalReadyText } from '../../apps/model/process-text.ts';
 import { aligned } from '../../terminal/table.ts';
 import { durationText, mostDetailed } from '../cluster/status/text.ts';
@@ -6,15 +8,20 @@ import { counted } from './deploy/report.ts';
 import type { MeasuredApp } from './requests.ts';
 import { appLines, hasProblem, notesOf, trafficText } from './status-text.ts';
 
-/** `problems` is the number of those that are printed before these lines. */
-export function appListLines(apps: readonly MeasuredApp[], now: number, problems: number): readonly string[] {
+/** `problems` are printed before these lines. */
+export function appListLines(
+  apps: readonly MeasuredApp[],
+  now: number,
+  problems: readonly Problem[],
+): readonly string[] {
   const details = (some: readonly MeasuredApp[]) => some.flatMap((app) => ['', ...appLines(app, now)]);
   if (apps.length <= mostDetailed) return details(apps);
-  const notable = apps.filter((app) => needsAttention(app, now));
+  const troubled = new Set(ungrouped(problems).map(({ app }) => app));
+  const notable = apps.filter((app) => troubled.has(app.name) || needsAttention(app, now));
   const rows = apps.filter((app) => !notable.includes(app)).map((app) => rowOf(app, now));
   // The first lines of a long list may have left the screen.
   const above = [
-    ...(problems > 0 ? [counted(problems, 'problem')] : []),
+    ...(problems.length > 0 ? [counted(problems.length, 'problem')] : []),
     ...(notable.length > 0 ? [`the details of ${counted(notable.length, 'app')}`] : []),
   ];
   return [

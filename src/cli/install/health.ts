@@ -1,4 +1,5 @@
 // Decides whether a cluster is as healthy as before an upgrade.
+import { ungrouped } from '../../agent/problems/causes.ts';
 import type { ClusterStatus } from './status.ts';
 
 export interface Fault {
@@ -27,7 +28,8 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
       .flatMap(({ name, processes }) => processes.map((each) => ({ ...each, name: `${name}/${each.name}` })))
       .filter(({ ready, wanted }) => ready < wanted)
       .map(({ name, ready, wanted }) => error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`)),
-    ...problems
+    // Older agents do not group problems, and a group can change while its members stay.
+    ...ungrouped(problems)
       .filter(({ kind }) => kind !== 'version-difference')
       .map(({ kind, severity, message, host, sandbox, role }) => ({
         key: [kind, severity, host, sandbox, role].join(' '),

@@ -1,14 +1,17 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
-import type { Alert } from '../../../src/agent/alerts/alert.ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type Alert, groupIdOf } from '../../../src/agent/alerts/alert.ts';
+import type { Notification } from '../../../src/agent/alerts/decide.ts';
+import { recentDeployments } from '../../../src/agent/alerts/events.ts';
 import { openLedger } from '../../../src/agent/alerts/ledger.ts';
 import { type Notifier, notifier } from '../../../src/agent/alerts/notifier.ts';
+import type { Receiver } from '../../../src/agent/alerts/receivers/receiver.ts';
 import type { Silence } from '../../../src/agent/alerts/silence.ts';
-import type { AlertReceiver } from '../../../src/cantal/alerts/config.ts';
+import type { AppsState } from '../../../src/apps/model/state.ts';
 
-const hook: AlertReceiver = { kind: 'webhook', file: 'f', url: 'u', tokenFile: null, minSeverity: 'warning' };
+const hook: Receiver = { kind: 'webhook', file: 'f', url: 'u', tokenFile: null, minSeverity: 'warning' };
 
 function alert(id: string, origin: string | null): Alert {
   return { id, origin, kind: id, host: origin, severity: 'error', message: '', advice: '', since: 0, labels: {} };
@@ -20,6 +23,8 @@ function cluster(receiver = hook, configured = 'abc') {
     ids: ['a', 'b', 'c'],
     alerts: [] as Alert[],
     silences: [] as Silence[],
+    deployments: [] as readonly Alert[],
+    requests: [] as (readonly Notification[])[],
     dead: '',
     starting: '',
     error: null as string | null,
@@ -35,7 +40,7 @@ function cluster(receiver = hook, configured = 'abc') {
       own() {
         const complete = world.starting !== id;
         const firing = world.alerts.filter(({ origin }) => complete && (origin ?? id) === id);
-        return { firing, active: firing.map((each) => each.id), complete };
+        return { firing, active: firing.flatMap((each) => [each.id, groupIdOf(each)]), complete };
       },
       members: () =>
         world.ids
@@ -43,10 +48,12 @@ function cluster(receiver = hook, configured = 'abc') {
           .map((other) => ({ id: other, addr: other, liveness: world.dead.includes(other) ? 'dead' : 'alive' })),
       receivers: () => (configured.includes(id) ? [receiver] : []),
       silences: () => world.silences,
+      deployments: () => world.deployments,
       ask: async (addr) => running.get(addr)?.state() ?? null,
       share: async (addr, deliveries) => running.get(addr)?.merge(deliveries),
       async send(_, all) {
-        if (world.error === null) sent.push(...all.map((each) => `${id}: ${each.status} ${each.alert.id}`));
+        world.requests.push(all);
+        if (world.error === null) sent.push(...all.map((each) => `${id}: ${each.status} ${each.alert.kind}`));
         return world.error;
       },
       nowMs: () => world.now,
@@ -138,6 +145,114 @@ it('repeats alerts to Alertmanager every minute', async () => {
   world.alerts = [alert('disk', 'c')];
   await run();
   expect(await run(36)).toEqual(Array(3).fill('a: firing disk'));
+});
+
+describe('an app', () => {
+  const ofApp = (kind: string, origin: string, part: Partial<Alert> = {}): Alert => ({
+    ...alert(`${kind} ${origin}`, origin),
+    ...{ kind, message: kind, app: 'shop', ...part },
+  });
+
+  it('causes one notification while its symptoms change, move to other hosts and pause', async () => {
+    const { world, running, run } = cluster();
+    world.alerts = [ofApp('instance-failing', 'b', { output: ['no table'] }), ofApp('instance-failing', 'c')];
+    expect(await run()).toEqual(['a: firing instance-failing']);
+    expect(world.requests[0]?.[0]?.alert).toMatchObject({ host: null, output: ['no table'], symptoms: ['on b, c'] });
+    expect(JSON.stringify(running.get('c')?.state().deliveries)).not.toContain('no table');
+    for (const alerts of [
+      [ofApp('app-degraded', 'a')],
+      [],
+      [ofApp('app-errors', 'c')],
+      [],
+      [ofApp('out-of-memory', 'b')],
+    ]) {
+      world.alerts = alerts;
+      expect(await run(4)).toEqual([]);
+    }
+    running.delete('b');
+    world.dead = 'b';
+    expect(await run()).toEqual(['a: resolved instance-failing']);
+  });
+
+  it('is sent again if it gets worse, and not if it gets better', async () => {
+    const { world, run } = cluster();
+    const slow = ofApp('app-slow', 'b', { severity: 'warning' });
+    world.alerts = [slow];
+    expect(await run()).toEqual(['a: firing app-slow']);
+    world.alerts = [slow, ofApp('app-errors', 'b')];
+    expect(await run()).toEqual(['a: firing app-errors']);
+    world.alerts = [slow];
+    expect(await run()).toEqual([]);
+  });
+
+  it('that misses a lost host is named in the notification about that host', async () => {
+    const { world, run } = cluster();
+    await run();
+    const [lost, errors] = [ofApp('volume-lost', 'b', { host: null, lostHosts: ['c'] }), ofApp('app-errors', 'b')];
+    const gone: Alert = { ...alert('node-gone', null), host: 'c', severity: 'critical' };
+    world.alerts = [lost];
+    expect(await run(1)).toEqual([]);
+    world.alerts = [lost, errors, gone];
+    expect(await run()).toEqual(['a: firing node-gone']);
+    expect(world.requests[0]?.[0]?.alert.symptoms).toEqual(['also: volume-lost', 'also on b: app-errors']);
+    world.alerts = [errors];
+    expect(await run()).toEqual(['a: resolved node-gone']);
+    expect(await run()).toEqual(['a: firing app-errors']);
+  });
+
+  it('can be silenced alone', async () => {
+    const { world, run } = cluster();
+    world.silences = [{ kind: 'app-errors', host: null, app: 'shop', until: 1e9, reason: '', by: '' }];
+    world.alerts = [ofApp('app-errors', 'b'), ofApp('app-errors', 'c', { app: 'wiki' })];
+    await run();
+    expect(world.requests.flat().map((each) => each.alert.app)).toEqual(['wiki']);
+  });
+
+  it('announces each deployment once, from the time at which the receiver was added', async () => {
+    const update = (id: number, outcome: string, part = {}) => {
+      return { id, release: id, outcome, since: id, entered: id, steps: [{ from: id, to: id * 10 }], ...part };
+    };
+    const updates = [
+      update(5, 'running'),
+      update(4, 'done', { release: 1, from: 2 }),
+      update(3, 'failed', { failure: { text: 'web.0 has ended' } }),
+      update(2, 'done'),
+      update(1, 'done'),
+    ];
+    const releases = [{ number: 2, by: 'alice', commit: 'abcdef123456', note: 'Fix the cart' }];
+    const state = { apps: { shop: { name: 'shop', updates, releases } } } as unknown as AppsState;
+    expect(recentDeployments(state, 3_600_000)).toEqual([]);
+    const [asked, other] = [cluster({ ...hook, deployments: true, addedAt: 15 }), cluster()];
+    for (const { world } of [asked, other]) world.deployments = recentDeployments(state, 100);
+    await asked.run();
+    expect(asked.world.requests.flat().map((each) => each.alert.message)).toEqual([
+      'shop r2 was deployed by alice: abcdef1 Fix the cart',
+      'shop r3 was not deployed: web.0 has ended',
+      'shop was rolled back from r2 to r1',
+    ]);
+    asked.running.delete('a');
+    expect([...(await asked.run()), ...(await other.run())]).toEqual([]);
+  });
+});
+
+it('sends people a message for each of a few alerts, and lists of many', async () => {
+  const { world, run } = cluster({ ...hook, kind: 'slack' });
+  for (const count of [2, 14]) {
+    world.alerts = Array.from({ length: count }, (_, index) => alert(`x${index}`, 'b'));
+    await run();
+  }
+  expect(world.requests.map(({ length }) => length)).toEqual([1, 1, 10, 2]);
+});
+
+it('requests a heartbeat URL every minute from one host, for as long as any host runs', async () => {
+  const { world, running, run } = cluster({ ...hook, kind: 'heartbeat' });
+  world.alerts = [alert('disk', 'c')];
+  await run(36);
+  expect(world.requests.splice(0)).toEqual([[], [], []]);
+  for (const id of 'ab') running.delete(id);
+  world.dead = 'ab';
+  await run(12);
+  expect(world.requests).toEqual([[]]);
 });
 
 it('stores valid deliveries, and names a damaged file', async () => {

@@ -1,5 +1,7 @@
 // The person who runs commands in the soak, and who knows which hosts are broken on purpose.
+
 import { join } from 'node:path';
+import { ungrouped } from '../../../src/agent/problems/causes.ts';
 import type { ProcessView } from '../../../src/apps/model/api.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import type { DeployCluster } from '../../support/cluster/deploy-cluster.ts';
@@ -96,7 +98,7 @@ export class Operator {
 
   /** Waits until `status` lists a problem of this kind. */
   async awaitProblem(kind: string): Promise<void> {
-    const look = async () => (await this.status())?.problems.some((problem) => problem.kind === kind);
+    const look = async () => ungrouped((await this.status())?.problems ?? []).some((problem) => problem.kind === kind);
     await this.cluster.until(`the problem ${kind}`, look, { intervalMs: 1_000 });
   }
 }

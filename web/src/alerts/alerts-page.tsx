@@ -1,10 +1,11 @@
 import './alerts.css';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AlertsAnswer } from '../../../src/agent/alerts/api.ts';
+import { type AlertsAnswer, storedNameOf } from '../../../src/agent/alerts/api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import { formatAge, formatDuration } from '../format.ts';
+import { Link } from '../link.tsx';
 import { Mark } from '../mark.tsx';
 import { PressButton, PressedList } from '../verwalter/roles/press-button.tsx';
 
@@ -29,36 +30,44 @@ export function AlertsPage() {
       {value !== null && (
         <>
           <List title="Firing" none="No alert fires.">
-            {value.alerts.map(({ id, kind, host, severity, message, advice, since, silencedUntil }) => (
-              <li key={id}>
-                <div>
-                  <p>
-                    <Mark tone={severity === 'warning' ? 'warn' : 'bad'} />
-                    <b>{host}</b> {message} {silencedUntil !== null && <span class="badge">silenced</span>}
-                  </p>
-                  <p class="muted">
-                    {kind}, {severity}, for {formatAge(since, value.now)}. {advice}
-                  </p>
-                </div>
-                {silencedUntil === null && (
-                  <div class="presses">
-                    {silenceLengths.map((length) =>
-                      button(`Silence ${length}`, { kind, host, for: length }, 'silenced'),
-                    )}
+            {value.alerts.map(
+              ({ id, kind, host, app, page, severity, message, advice, since, silencedUntil, symptoms }) => (
+                <li key={id}>
+                  <div>
+                    <p>
+                      <Mark tone={severity === 'warning' ? 'warn' : 'bad'} />
+                      <b>{host}</b> {message} {silencedUntil !== null && <span class="badge">silenced</span>}
+                    </p>
+                    {symptoms?.map((line) => (
+                      <p key={line} class="muted">
+                        {line}
+                      </p>
+                    ))}
+                    <p class="muted">
+                      {kind}, {severity}, for {formatAge(since, value.now)}. {advice}{' '}
+                      {app && page && <Link href={page}>App {app}</Link>}
+                    </p>
                   </div>
-                )}
-              </li>
-            ))}
+                  {silencedUntil === null && (
+                    <div class="presses">
+                      {silenceLengths.map((length) =>
+                        button(`Silence ${length}`, { kind, ...(app ? { app } : { host }), for: length }, 'silenced'),
+                      )}
+                    </div>
+                  )}
+                </li>
+              ),
+            )}
           </List>
           <List title="Silences" none="Nothing is silenced.">
-            {value.silences.map(({ kind, host, until, by, reason }) => (
-              <li key={`${kind} ${host}`}>
+            {value.silences.map(({ kind, host, app, until, by, reason }) => (
+              <li key={`${kind} ${host} ${app}`}>
                 <p>
-                  <b>{kind ?? 'All alerts'}</b> on {host ?? 'all hosts'} for another {formatDuration(until - value.now)}
-                  , by {by}
+                  <b>{kind ?? 'All alerts'}</b> {app !== undefined && `of ${app} `}on {host ?? 'all hosts'} for another{' '}
+                  {formatDuration(until - value.now)}, by {by}
                   {reason !== '' && `: ${reason}`}
                 </p>
-                {button('End silence', { kind, host, undo: true }, 'ended')}
+                {button('End silence', { kind, host, app, undo: true }, 'ended')}
               </li>
             ))}
           </List>
@@ -73,12 +82,12 @@ export function AlertsPage() {
 function Configuration({ receivers, rules }: AlertsAnswer) {
   return (
     <>
-      <List title="Receivers of this host" none="None. Add NAME.webhook.yaml or NAME.alertmanager.yaml to /etc/cantal.">
+      <List title="Receivers" none="None. Add one with: stellwerk notify add URL">
         {receivers.map(({ kind, file, origin, error }) => (
           <li key={file}>
             <p>
               <b>{kind}</b> {origin} <span class="trouble">{error}</span>
-              <code>{file}</code>
+              <code>{storedNameOf(file) ?? file}</code>
             </p>
           </li>
         ))}

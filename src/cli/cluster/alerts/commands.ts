@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import type { AlertsAnswer } from '../../../agent/alerts/api.ts';
-import type { Silence } from '../../../agent/alerts/silence.ts';
+import { type AlertsAnswer, storedNameOf } from '../../../agent/alerts/api.ts';
+import { isCovered, type Silence } from '../../../agent/alerts/silence.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -13,6 +13,7 @@ import { timeText } from '../status/text.ts';
 
 interface SilenceOptions extends RemoteOptions {
   readonly host?: string;
+  readonly app?: string;
   readonly for: number;
   readonly reason?: string;
   readonly undo: boolean;
@@ -28,7 +29,7 @@ const exitStatus = [
 export function alertsCommand(): Command {
   const preference = 'announced-project';
   const command = new Command('stellwerk alerts')
-    .description('List the alerts and silences of the cluster, and the receivers of one node')
+    .description('List the alerts, silences and receivers of the cluster')
     .action((options: RemoteOptions) => onCluster('alerts', options, (session) => list(session, options), preference));
   const json = 'print the answer of GET /v1/alerts, which also has the rules';
   return withNotes(withRemoteOptions(command, { preference, json }), { exitStatus });
@@ -37,14 +38,16 @@ export function alertsCommand(): Command {
 export function silenceCommand(): Command {
   const preference = 'this-host';
   const command: Command = new Command('stellwerk silence')
-    .description('Suppress the notifications of an alert or a host for a limited time')
-    .argument('[kind]', 'name of the alert, as "stellwerk alerts" prints it (default: all alerts of --host)')
+    .description('Suppress the notifications of an alert, a host or an app for a limited time')
+    .argument('[kind]', 'name of the alert, as "stellwerk alerts" prints it (default: all alerts of --host or --app)')
     .option('--host <node>', 'only the alerts of this host')
+    .option('--app <app>', 'only the alerts of this app')
     .option('--for <duration>', 'how long, at most 30 days (default: "1 hour")', duration, 3_600_000)
     .option('--reason <text>', 'why; shown to others')
     .option('--undo', 'end the silence now', false)
     .action((kind: string | undefined, options: SilenceOptions) => {
-      if (kind === undefined && options.host === undefined) command.error('error: name an alert, a --host, or both');
+      if ((kind ?? options.host ?? options.app) === undefined)
+        command.error('error: name an alert, a --host or an --app');
       return onCluster('silence', options, (session) => silence(session, kind, options), preference);
     });
   return withNotes(withRemoteOptions(command, { preference }), {
@@ -52,6 +55,7 @@ export function silenceCommand(): Command {
     exitStatus: [...exitStatus, ['4', unconfirmedExit]],
     examples: [
       ['stellwerk silence disk-full --host db1 --for 2d', 'Wait for a larger disk.'],
+      ['stellwerk silence app-slow --app reports --for 8h', 'Accept slow requests during an import.'],
       ['stellwerk silence --host web2 --reason "kernel update"', 'Send nothing about web2 for an hour.'],
     ],
   });
@@ -76,9 +80,10 @@ async function silence(
   kind: string | undefined,
   options: SilenceOptions,
 ): Promise<number> {
-  const { host, reason, undo } = options;
-  const { alerts } = await askAlerts(cluster);
-  const reply = await cluster.post('/v1/silence', { kind, host, reason, undo, for: `${options.for}ms` });
+  const { host, app, reason, undo } = options;
+  const { alerts, silencesApps } = await askAlerts(cluster);
+  if (app !== undefined && !silencesApps) throw new Error(`the agent at ${cluster.targets()[0]} is too old for --app`);
+  const reply = await cluster.post('/v1/silence', { kind, host, app, reason, undo, for: `${options.for}ms` });
   const { silence: made, untold } = accepted(reply) as {
     readonly silence: Silence | null;
     readonly untold: readonly string[];
@@ -86,9 +91,7 @@ async function silence(
   if (untold.length > 0)
     process.stderr.write(`Not reached: ${untold.join(', ')}. They get the change when they return.\n`);
   // The count reveals a mistyped name.
-  const count = alerts.filter(
-    (alert) => (kind ?? alert.kind) === alert.kind && (host ?? alert.host) === alert.host,
-  ).length;
+  const count = made === null ? 0 : alerts.filter((alert) => isCovered(alert, made)).length;
   print(
     { silence: made, matching: count, untold },
     ...(made === null
@@ -98,8 +101,8 @@ async function silence(
   return exits.fine;
 }
 
-function silenceText({ kind, host, until, by, reason }: Silence): string {
-  return `${kind ?? 'all alerts'} on ${host ?? 'all hosts'} until ${timeText(until)}, by ${by}${reason === '' ? '' : `: ${reason}`}`;
+function silenceText({ kind, host, app, until, by, reason }: Silence): string {
+  return `${kind ?? 'all alerts'}${app === undefined ? '' : ` of ${app}`} on ${host ?? 'all hosts'} until ${timeText(until)}, by ${by}${reason === '' ? '' : `: ${reason}`}`;
 }
 
 function alertsText({ alerts, silences, receivers }: AlertsAnswer): string {
@@ -109,10 +112,12 @@ function alertsText({ alerts, silences, receivers }: AlertsAnswer): string {
     ({ severity, kind, host, message, silencedUntil }) =>
       `${severity.padEnd(10)}${kind}${host === null ? '' : ` on ${host}`}${silencedUntil === null ? '' : ' (silenced)'}: ${message}`,
   );
-  const targets = receivers.map(({ file, origin, error }) => `${file}: ${origin}${error === null ? '' : `: ${error}`}`);
+  const targets = receivers.map(
+    ({ file, origin, error }) => `${storedNameOf(file) ?? file}: ${origin}${error === null ? '' : `: ${error}`}`,
+  );
   return [
     section('Alerts', firing),
     section('Silences', silences.map(silenceText)),
-    section('Receivers of this node', targets, 'none; add NAME.webhook.yaml or NAME.alertmanager.yaml to /etc/cantal'),
+    section('Receivers', targets, 'none; add one: stellwerk notify add URL'),
   ].join('\n\n');
 }

@@ -68,13 +68,14 @@ async function statusOf(
     );
   const { view, apps } = await measured;
   const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
+  const troubledSites = datacenters?.sites.filter(needsAttention).map(({ name }) => name) ?? [];
   return {
     text: json
       ? `${JSON.stringify({ ...summaryOf(overview), apps, idleVolumes, ...(datacenters === null ? {} : { datacenters }) })}\n`
-      : textOf(overview, apps, app === null) +
+      : textOf(overview, apps, app === null, troubledSites) +
         plainText(idleVolumeLines(idleVolumes)) +
         plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),
-    isFine: overview.problems.length === 0 && !apps.some(hasProblem) && !datacenters?.sites.some(needsAttention),
+    isFine: overview.problems.length === 0 && !apps.some(hasProblem) && troubledSites.length === 0,
   };
 }
 
@@ -91,11 +92,16 @@ function needsAttention({ state, figures }: SiteView): boolean {
   return figures.errors > 0 || figures.nodes.alive < figures.nodes.known;
 }
 
-function textOf(overview: Overview, apps: readonly MeasuredApp[], isWhole: boolean): string {
+function textOf(
+  overview: Overview,
+  apps: readonly MeasuredApp[],
+  isWhole: boolean,
+  troubledSites: readonly string[],
+): string {
   const { now, problems } = overview;
   if (isWhole) {
     const troubled = apps.filter(hasProblem).map(({ name }) => name);
-    return clusterText(overview, troubled) + plainText(appListLines(apps, now, problems.length));
+    return clusterText(overview, troubled, troubledSites) + plainText(appListLines(apps, now, problems));
   }
   return plainText([
     ...problems.flatMap((problem) => [...problemLines(problem, now), '']),

@@ -1,4 +1,5 @@
 import type { Overview } from '../../../agent/overview/api.ts';
+import { symptomLines } from '../../../agent/problems/causes.ts';
 import type { Problem } from '../../../agent/problems/problem.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import { groupBy } from '../../../base/group-by.ts';
@@ -8,8 +9,15 @@ import { plain } from '../../../terminal/plain.ts';
 export const mostDetailed = 5;
 
 /** What `stellwerk status` prints: a summary of the cluster, then its problems. */
-export function clusterText(overview: Overview, troubledApps: readonly string[] = []): string {
-  const none = troubledApps.length === 0 ? 'no problems' : `apps with problems: ${troubledApps.join(', ')}`;
+export function clusterText(
+  overview: Overview,
+  troubledApps: readonly string[] = [],
+  troubledSites: readonly string[] = [],
+): string {
+  const troubled = Object.entries({ apps: troubledApps, 'data centres': troubledSites })
+    .filter(([, names]) => names.length > 0)
+    .map(([what, names]) => `${what} with problems: ${names.join(', ')}`);
+  const none = troubled.join('\n') || 'no problems';
   const { problems, now } = overview;
   return [
     ...summary(overview),
@@ -24,7 +32,8 @@ function summary({ clusterName, nodes, version, leaderId }: Overview): readonly 
   const alive = nodes.filter(({ liveness }) => liveness === 'alive');
   const versions = [...new Set(nodes.flatMap((node) => node.version ?? []))].sort();
   const leader = nodes.find(({ id }) => id === leaderId);
-  const containers = nodes.flatMap((node) => node.containers);
+  // Agents of version 0.2.0 also list the containers of dead nodes.
+  const containers = nodes.flatMap((node) => (node.liveness === 'dead' ? [] : node.containers));
   const apps = new Set(containers.flatMap(({ sandbox }) => appOfSandbox(sandbox) ?? [])).size;
   const running = [
     ...groupBy(containers, ({ sandbox, process }) => {
@@ -53,15 +62,16 @@ function nodeText({ hostname, liveness, reachable }: Overview['nodes'][number]):
 
 const indent = ' '.repeat(10);
 
-export function problemLines(
-  { severity, message, host, since, output, advice, silencedUntil }: Problem,
-  now: number,
-): readonly string[] {
+export function problemLines(problem: Problem, now: number): readonly string[] {
+  // Agents of version 0.2.0 list no symptoms.
+  const { severity, message, host, since, output, advice, silencedUntil, nextStartAt, symptoms = [] } = problem;
+  const next = nextStartAt === undefined ? '' : `; next start in ${durationText(nextStartAt - now)}`;
   const [first = '', ...more] = message.split('\n');
   return [
     `${severity.padEnd(indent.length)}${host === null ? '' : `${host}: `}${first}`,
     ...more.map((line) => indent + line),
-    `${indent}since ${timeText(since)} (${durationText(now - since)})`,
+    `${indent}since ${timeText(since)} (${durationText(now - since)})${next}`,
+    ...symptomLines(problem, symptoms).map((line) => indent + line),
     ...(silencedUntil === undefined ? [] : [`${indent}silenced until ${timeText(silencedUntil)}`]),
     ...output.map((line) => `${indent}| ${line}`),
     ...(advice === '' ? [] : [`${indent}${advice}`]),

@@ -1,0 +1,33 @@
+// How a notification leads to a page of the web UI.
+import type { Json } from '../../base/json.ts';
+
+export interface Links {
+  /** Without a final slash. Null: this agent has no address for others. */
+  readonly base: string | null;
+  /** False: it is the address of the host that sends, which many people reach only through ssh. */
+  readonly isChosen: boolean;
+}
+
+export const linkKey = 'notify-link/base';
+
+/** Null: the text is not the address of a site. */
+export function parseBase(text: string): string | null {
+  const isSite = /^https?:\/\/[\w.:[\]-]{1,200}\/?$/.test(text) && URL.canParse(text);
+  return isSite ? new URL(text).origin : null;
+}
+
+/** `stored` is the shared record, and `addr` the address of this agent in the cluster. */
+export function linksOf(stored: Json, addr: string | null): Links {
+  const base = typeof stored === 'string' ? parseBase(stored) : null;
+  return base === null ? { base: addr && `http://${addr}`, isChosen: false } : { base, isChosen: true };
+}
+
+export function linkTo({ base }: Links, page: string | null | undefined): string | null {
+  return base === null ? null : base + (page ?? '/');
+}
+
+/** The command that opens the page without a direct connection. */
+export function uiCommandFor(page: string | null | undefined): string {
+  const [, app] = /^\/app\?name=([a-z\d-]+)$/.exec(page ?? '') ?? [];
+  return app !== undefined ? `stellwerk ui ${app}` : !page || page === '/' ? 'stellwerk ui' : `stellwerk ui '${page}'`;
+}

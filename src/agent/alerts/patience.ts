@@ -1,0 +1,67 @@
+// The sender waits in three cases, so that one cause makes one notification.
+import { groupByCause } from '../problems/causes.ts';
+import { type Alert, groupIdOf } from './alert.ts';
+
+/** By the id of an alert: the number of a round. */
+export interface Patience {
+  /** When it began to fire. */
+  readonly first: ReadonlyMap<string, number>;
+  /** When a lost host last explained it. */
+  readonly explained: ReadonlyMap<string, number>;
+  /** For delivered alerts of apps: when its condition last held. */
+  readonly active: ReadonlyMap<string, number>;
+}
+
+export const noPatience: Patience = { first: new Map(), explained: new Map(), active: new Map() };
+
+/** A round takes 5 s. */
+const rounds = {
+  /** By then the leader has reported which apps miss a lost host, and its notification can name them. */
+  forSymptoms: 3,
+  /** The leader may notice a lost host before the sender does. */
+  forCause: 3,
+  /** Apps need a moment to recover when their host has returned. */
+  afterCause: 12,
+  /** The problem of an app passes from host to host when its instances or the leader change. */
+  beforeEnd: 6,
+} as const;
+
+export interface Seen {
+  /** The alerts of all hosts, not grouped. */
+  readonly firing: readonly Alert[];
+  readonly active: ReadonlySet<string>;
+  /** The alerts that receivers consider open. */
+  readonly delivered: readonly Alert[];
+}
+
+export function patienceAfter(before: Patience, { firing, active, delivered }: Seen, round: number): Patience {
+  const symptoms = groupByCause(firing).flatMap((group) => (group.cause.kind === 'node-gone' ? group.symptoms : []));
+  return {
+    first: new Map(firing.map(groupIdOf).map((id) => [id, before.first.get(id) ?? round])),
+    explained: new Map([
+      ...[...before.explained].filter(([, last]) => round - last < rounds.afterCause),
+      ...symptoms.map((alert) => [groupIdOf(alert), round] as const),
+    ]),
+    active: new Map(
+      delivered.flatMap(({ id, app }) =>
+        app ? [[id, active.has(id) ? round : (before.active.get(id) ?? round)]] : [],
+      ),
+    ),
+  };
+}
+
+/** Whether the start of an alert is not sent yet. */
+export function delaysStart({ first, explained }: Patience, { id, kind, lostHosts }: Alert, round: number): boolean {
+  const age = round - (first.get(id) ?? round);
+  if (kind === 'node-gone') return age < rounds.forSymptoms;
+  // A crash is a cause of its own, also while the app misses a host.
+  const mayFollow = kind !== 'instance-failing' && kind !== 'out-of-memory' && explained.has(id);
+  // While the host is lost, its symptoms are not listed anyway.
+  const hasReturned = explained.get(id) !== round;
+  return (mayFollow && hasReturned) || (lostHosts !== undefined && age < rounds.forCause);
+}
+
+/** Whether the end of an alert is not sent yet. */
+export function delaysEnd({ active }: Patience, { id, app }: Alert, round: number): boolean {
+  return Boolean(app) && round - (active.get(id) ?? round) < rounds.beforeEnd;
+}

@@ -1,0 +1,79 @@
+// The receivers of `stellwerk notify`, which all hosts hold as shared records.
+import { existsSync } from 'node:fs';
+import { errorText } from '../../../base/error-text.ts';
+import { isObject, type Json } from '../../../base/json.ts';
+import { severities } from '../../../base/severity.ts';
+import type { RecordStore } from '../../records/store.ts';
+import { type StoredReceiver, storedKeyOf, storedKind } from '../api.ts';
+import { checkedKind, receiverKinds } from './address.ts';
+import type { Receiver } from './receiver.ts';
+import { openTarget } from './sealing.ts';
+
+export type ReceiverRecord = Omit<StoredReceiver, 'name' | 'error'> & { readonly sealed: string };
+
+export interface StoredEntry {
+  readonly name: string;
+  readonly record: ReceiverRecord;
+  /** Null: this host cannot use it. */
+  readonly receiver: Receiver | null;
+  /** Why not. Null on a host without the key for secrets, which leaves the receiver to the others. */
+  readonly problem: string | null;
+}
+
+/** A key file may have been repaired. */
+const reopenMs = 60_000;
+
+/** Returns a function that lists them. It opens them again only after a change. */
+export function storedReceivers(
+  records: Pick<RecordStore, 'all' | 'onChange'>,
+  keyFile: string | null,
+  nowMs: () => number,
+): () => readonly StoredEntry[] {
+  let entries: readonly StoredEntry[] = [];
+  let [isCurrent, readMs] = [false, 0];
+  records.onChange(() => {
+    isCurrent = false;
+  });
+  const entryOf = ([name, value]: readonly [string, Json]): StoredEntry => {
+    const record = readRecord(value);
+    const known = entries.find((each) => each.name === name && JSON.stringify(each.record) === JSON.stringify(record));
+    if (known?.receiver) return known;
+    if (keyFile === null || !existsSync(keyFile)) return { name, record, receiver: null, problem: null };
+    try {
+      return { name, record, receiver: openReceiver(name, record, keyFile), problem: null };
+    } catch (error) {
+      return { name, record, receiver: null, problem: errorText(error) };
+    }
+  };
+  return () => {
+    const isComplete = entries.every(({ receiver }) => receiver !== null);
+    if (isCurrent && (isComplete || Math.abs(nowMs() - readMs) < reopenMs)) return entries;
+    [entries, isCurrent, readMs] = [[...records.all(storedKind)].map(entryOf), true, nowMs()];
+    return entries;
+  };
+}
+
+function readRecord(value: Json): ReceiverRecord {
+  const { kind, origin, sealed, minSeverity, deployments, output, at, by } = isObject(value) ? value : {};
+  const textOf = (text: unknown): string => (typeof text === 'string' ? text : '');
+  return {
+    kind: textOf(kind),
+    origin: textOf(origin),
+    sealed: textOf(sealed),
+    minSeverity: severities.find((each) => each === minSeverity) ?? 'warning',
+    deployments: deployments === true,
+    output: output !== false,
+    at: typeof at === 'number' ? at : 0,
+    by: textOf(by),
+  };
+}
+
+/** Throws an Error that says why it cannot be used. */
+export function openReceiver(name: string, record: ReceiverRecord, keyFile: string): Receiver {
+  const { minSeverity, deployments, output, at } = record;
+  const kind = receiverKinds.find((each) => each === record.kind);
+  if (kind === undefined) throw new Error(`this version does not know the format "${record.kind}"`);
+  const target = openTarget(record.sealed, keyFile);
+  checkedKind(target.url, kind);
+  return { ...target, kind, file: storedKeyOf(name), tokenFile: null, minSeverity, deployments, output, addedAt: at };
+}

@@ -1,0 +1,111 @@
+// Groups problems by their cause. The list of problems and the notifications use the same groups.
+import { groupBy } from '../../base/group-by.ts';
+import { bySeverity } from '../../base/severity.ts';
+import type { Problem } from './problem.ts';
+
+/** The part that problems and alerts have in common. Alerts of version 0.2.0 have no app. */
+export type Member = Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'since' | 'lostHosts'> &
+  Partial<Pick<Problem, 'app'>>;
+
+export interface Group<T> {
+  /** If several hosts report it, this is a copy without a host, and the originals are among the symptoms. */
+  readonly cause: T;
+  readonly symptoms: readonly T[];
+}
+
+/** How an app fails to serve. Each kind can explain those after it. */
+const failures = [
+  'instance-failing',
+  'out-of-memory',
+  'instance-missing',
+  'volume-lost',
+  'image-missing',
+  'app-degraded',
+  'app-errors',
+  'app-slow',
+];
+/** These follow if a lost host stops an app. */
+const afterOutage = ['app-errors', 'app-slow', 'backup-overdue', 'backup-failed'];
+
+/** The same for the problems of an app that belong together. Null: it stands alone. */
+export function appGroupOf({ app, kind, host }: Member): string | null {
+  if (!app) return null;
+  if (failures.includes(kind)) return app;
+  return host === null ? null : `${app} ${kind}`;
+}
+
+/** Each member is in exactly one group. */
+export function groupByCause<T extends Member>(all: readonly T[]): readonly Group<T>[] {
+  const gone = all.filter(({ kind }) => kind === 'node-gone').sort((a, b) => a.since - b.since);
+  const lossOf = (member: T): T | undefined => gone.find(({ host }) => isExplainedByLoss(member, host));
+  const stopped = new Map(
+    all.flatMap((each) => {
+      const loss = each.app && each.severity !== 'warning' && each.lostHosts ? lossOf(each) : undefined;
+      return loss === undefined ? [] : [[each.app, loss] as const];
+    }),
+  );
+  // A cause, or the name of the group of an app.
+  const keyOf = (member: T): T | string =>
+    lossOf(member) ??
+    (afterOutage.includes(member.kind) ? stopped.get(member.app) : undefined) ??
+    appGroupOf(member) ??
+    (member.kind === 'restart-loop' ? all.find((each) => isLoopOn(each, member.host)) : undefined) ??
+    member;
+  const groups = new Map<T | string, readonly T[]>();
+  for (const member of all) {
+    const key = keyOf(member);
+    groups.set(key, [...(groups.get(key) ?? []), member]);
+  }
+  return [...groups].map(([key, members]) => {
+    const sorted = [...members].sort(byExplanation);
+    return typeof key === 'string' ? ofApp(sorted) : { cause: key, symptoms: sorted.filter((each) => each !== key) };
+  });
+}
+
+function isExplainedByLoss({ kind, host, message, lostHosts = [] }: Member, lost: string | null): boolean {
+  if (lost === null) return false;
+  const isNamed = kind === 'metrics-missing' && message.split(/[^\w.-]+/).includes(lost);
+  return host === lost || lostHosts.includes(lost) || isNamed;
+}
+
+function isLoopOn({ kind, host, app }: Member, other: string | null): boolean {
+  return kind === 'instance-failing' && host === other && !app;
+}
+
+function byExplanation(a: Member, b: Member): number {
+  const rank = ({ kind }: Member): number => (failures.includes(kind) ? failures.indexOf(kind) : failures.length);
+  return (
+    bySeverity(a, b) ||
+    rank(a) - rank(b) ||
+    a.since - b.since ||
+    `${a.host} ${a.message}`.localeCompare(`${b.host} ${b.message}`, 'en')
+  );
+}
+
+function ofApp<T extends Member>(sorted: readonly T[]): Group<T> {
+  const [first, ...others] = sorted as readonly [T, ...T[]];
+  const isWide = others.some(({ kind, host }) => kind === first.kind && host !== first.host);
+  return isWide ? { cause: { ...first, host: null }, symptoms: sorted } : { cause: first, symptoms: others };
+}
+
+/** The problems as the hosts have reported them. Agents of version 0.2.0 list no symptoms. */
+export function ungrouped<T extends Pick<Problem, 'kind' | 'message'>>(
+  problems: readonly (T & { readonly symptoms?: readonly T[] })[],
+): readonly T[] {
+  return problems.flatMap((problem) => {
+    const { kind, message, symptoms = [] } = problem;
+    return symptoms.some((each) => each.kind === kind && each.message === message) ? symptoms : [problem, ...symptoms];
+  });
+}
+
+/** A line for each distinct symptom, with its hosts. If it repeats the cause, only the hosts are named. */
+export function symptomLines(
+  cause: Pick<Member, 'message'>,
+  symptoms: readonly Pick<Member, 'message' | 'host'>[],
+): readonly string[] {
+  return [...groupBy(symptoms, ({ message }) => message)].map(([message, all]) => {
+    const hosts = [...new Set(all.flatMap(({ host }) => host ?? []))].sort().join(', ');
+    if (message === cause.message) return `on ${hosts}`;
+    return `also${hosts === '' ? '' : ` on ${hosts}`}: ${message}`;
+  });
+}

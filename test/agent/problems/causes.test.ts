@@ -1,0 +1,145 @@
+import { describe, expect, it } from 'vitest';
+import { appFindings } from '../../../src/agent/problems/apps.ts';
+import { groupByCause, type Member, symptomLines, ungrouped } from '../../../src/agent/problems/causes.ts';
+import type { ContainerFacts } from '../../../src/agent/problems/facts.ts';
+import { instanceFindings } from '../../../src/agent/problems/instances.ts';
+import { remember } from '../../../src/agent/problems/memory.ts';
+import { isPage, pageOf } from '../../../src/agent/problems/pages.ts';
+import type { AppsState } from '../../../src/apps/model/state.ts';
+
+function member(kind: string, part: Partial<Member> = {}): Member {
+  return { kind, severity: 'error', message: kind, host: null, app: 'shop', since: 0, ...part };
+}
+const gone = member('node-gone', { severity: 'critical', host: 'n3', app: null });
+const shown = (...all: readonly Member[]) =>
+  groupByCause(all).map(({ cause, symptoms }) => [`${cause.kind} ${cause.host}`, ...symptomLines(cause, symptoms)]);
+
+describe('problems are grouped', () => {
+  const crashes = ['n2', 'n1'].map((host) => member('instance-failing', { host }));
+
+  it('by app, across hosts, under the kind that explains the others', () => {
+    const errors = ['n1', 'n3'].map((host) => member('app-errors', { host }));
+    const all = [...errors, member('app-degraded'), ...crashes];
+    const group = ['instance-failing null', 'on n1, n2', 'also: app-degraded', 'also on n1, n3: app-errors'];
+    expect(shown(...all)).toEqual([group]);
+    expect(shown(...all.toReversed())).toEqual([group]);
+    const listed = groupByCause(all).map(({ cause, symptoms }) => ({ ...cause, symptoms }));
+    expect(new Set(ungrouped(listed))).toEqual(new Set(all));
+  });
+
+  it('not with those of another app or another cause', () => {
+    const others = [member('app-errors', { app: 'wiki' }), member('job-failing'), member('job-failing')];
+    expect(shown(...crashes, ...others, member('disk-full', { app: null, host: 'n1' }))).toHaveLength(5);
+  });
+
+  it('under an error, and not under a lasting warning', () => {
+    expect(shown(member('app-degraded', { severity: 'warning' }), member('app-errors', { host: 'n1' }))).toEqual([
+      ['app-errors n1', 'also: app-degraded'],
+    ]);
+  });
+
+  it('under a lost host, with the failing requests of an app that it has stopped', () => {
+    const lostHosts = ['n3'];
+    expect(
+      shown(
+        member('volume-lost', { lostHosts }),
+        member('app-errors', { host: 'n1' }),
+        member('path-blocked', { host: 'n3', app: null }),
+        gone,
+        member('app-degraded', { app: 'wiki', severity: 'warning', lostHosts }),
+        member('app-errors', { app: 'wiki', host: 'n2' }),
+      ),
+    ).toEqual([
+      ['node-gone n3', 'also: volume-lost', 'also on n1: app-errors', 'also on n3: path-blocked', 'also: app-degraded'],
+      ['app-errors n2'],
+    ]);
+  });
+
+  it('under the failing containers of a host, if they belong to no app', () => {
+    const onHost = { host: 'n1', app: null };
+    expect(shown(member('restart-loop', onHost), member('instance-failing', onHost))).toEqual([
+      ['instance-failing n1', 'also on n1: restart-loop'],
+    ]);
+  });
+});
+
+describe('an app', () => {
+  const nowMs = 10_000_000;
+  const memory = 32 * 2 ** 20;
+  const stateOf = (part: object, web: object = { memory }) =>
+    ({
+      hosts: {},
+      apps: {
+        shop: {
+          ...{ name: 'shop', release: 2, updates: [], instances: {}, processes: {}, jobs: {}, volumes: {} },
+          specs: { r2: { processes: { web }, jobs: { report: { memory } } } },
+          ...part,
+        },
+      },
+    }) as unknown as AppsState;
+  const kill = { atMs: nowMs - 500, exitCode: null, signal: 9, failure: null, oomKilled: true, memoryPressure: null };
+  const instance = (index: number, part: Partial<ContainerFacts>): ContainerFacts => ({
+    ...{ name: `app@shop/web-r2-${index}.0`, sandbox: 'app@shop', process: `web-r2-${index}` },
+    ...{ phase: 'running', startedAtMs: nowMs - 400, restarts: 1, lastEnd: null, nextStartAtMs: null, failing: null },
+    ...part,
+  });
+  const problemsOf = (containers: readonly ContainerFacts[], state = stateOf({})) =>
+    remember(new Map(), instanceFindings(containers, nowMs, state), { hostname: 'n1', nowMs }).problems;
+
+  it('has one problem for its crashing instances, with the next start', () => {
+    const lastEnd = { ...kill, exitCode: 1, signal: null, oomKilled: false };
+    const crashing = { phase: 'waiting', lastEnd, failing: { sinceMs: 5, ends: 9 }, lastOutput: ['no table'] } as const;
+    expect(problemsOf([0, 1].map((at) => instance(at, { ...crashing, nextStartAtMs: nowMs + 9 - at })))).toMatchObject([
+      {
+        ...{ message: 'shop/web keeps failing: exit code 1', output: ['no table'], nextStartAt: nowMs + 8 },
+        ...{ app: 'shop', page: '/app?name=shop' },
+      },
+    ]);
+  });
+
+  it('reports the first kill for lack of memory at once, with the limit and its key', () => {
+    expect(problemsOf([instance(0, { lastEnd: kill })])).toMatchObject([
+      {
+        kind: 'out-of-memory',
+        message: 'An instance of shop/web was killed at its memory limit of 32 MiB and restarted',
+        advice: 'The program needs more memory. Raise memory, which is 32 MiB.',
+      },
+    ]);
+    const limited = stateOf({}, { memory, memoryLimit: 2 * memory });
+    expect(problemsOf([instance(0, { oomKillAtMs: nowMs })], limited)).toMatchObject([
+      {
+        message: 'A process in an instance of shop/web was killed at its memory limit of 64 MiB',
+        advice: expect.stringContaining('Raise memory-limit, which is 64 MiB'),
+      },
+    ]);
+  });
+
+  it('does not report an old kill, also after a later stop', () => {
+    expect(problemsOf([instance(0, { lastEnd: { ...kill, atMs: nowMs - 900_000 } })])).toEqual([]);
+    expect(problemsOf([instance(0, { lastEnd: { ...kill, signal: 15 }, oomKillAtMs: 5 })])).toEqual([]);
+  });
+
+  const ofLeader = (part: object) => appFindings({ nowMs, apps: { host: [], router: [], state: stateOf(part) } });
+
+  it('reports the kill of a job until the next release', () => {
+    const jobs = {
+      report: { timer: { at: 'daily' }, last: { ok: false, end: nowMs, text: 'ended at its memory limit' } },
+    };
+    expect(ofLeader({ jobs })).toMatchObject([
+      { message: 'The job shop/report was killed at its memory limit of 32 MiB' },
+    ]);
+    expect(ofLeader({ jobs, since: nowMs + 1 })).toEqual([]);
+  });
+
+  it('names the lost hosts that it misses', () => {
+    const instances = { a: { process: 'web', release: 2, host: 'n3', lost: 1 } };
+    const processes = { web: { release: 2, wanted: 2, unplaced: { n1: 'full', n2: 'lost' } } };
+    expect(ofLeader({ instances, processes })).toMatchObject([{ kind: 'app-degraded', lostHosts: ['n3', 'n2'] }]);
+  });
+});
+
+it('the page of a problem is on a host that answers, and never on another site', () => {
+  const pages = ['disk-full', 'node-gone'].map((kind) => pageOf({ kind, app: null, host: 'db1' }));
+  expect(pages).toEqual(['/on/db1/local/status', '/']);
+  expect([...pages, '//example.com', '/\\example.com', 'https://example.com'].filter(isPage)).toEqual(pages);
+});
