@@ -77,7 +77,6 @@ export class PathCounts {
   }
 
   #makeRoom(path: string, weight: number): boolean {
-    if (this.#changes < 1) return false;
     const candidate = this.#candidates.get(path);
     if (candidate === undefined) {
       if (this.#candidates.size >= mostCandidates) this.#forgetRareCandidates();
@@ -86,7 +85,7 @@ export class PathCounts {
     }
     candidate.requests += 1;
     candidate.score += weight;
-    if (candidate.requests < leastRequests) return false;
+    if (candidate.requests < leastRequests || this.#changes < 1) return false;
     const [name, weakest] = [...this.#places].reduce((a, b) => (b[1].score < a[1].score ? b : a));
     if (candidate.score <= 2 * weakest.score) return false;
     // The last change is for the best candidate, not for the first.
