@@ -114,7 +114,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       const release = specOf(app, number) ?? valueAt(options.runtime(), ['releases', app.name, id, 'release']);
       return release ? json(release) : problem(404, `${app.name} has no release r${params.number}`);
     }),
-    ofApp('/usage', 'requests, errors, memory and CPU by process; ?seconds=60&points=1', async (app, { query }) => {
+    ofApp('/usage', 'requests, paths, memory and CPU; ?seconds=60&points=1&until=MS', async (app, { query }) => {
       const period = parsePeriod(query);
       if ('error' in period) return problem(400, period.error);
       return json((await measure([app], period))[app.name]);

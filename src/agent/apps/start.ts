@@ -18,6 +18,7 @@ import { isObject, type JsonObject } from '../../base/json.ts';
 import { onNews } from '../../base/on-news.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
+import type { Cantal } from '../../cantal/shell.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { Route } from '../../http/route.ts';
 import { roundMs } from '../../lithos/paths/streak.ts';
@@ -40,6 +41,7 @@ export interface AppsOptions extends StorageOptions, AgentPorts {
   readonly sync: Sync;
   readonly records: RecordStore;
   readonly remote: Remote;
+  readonly monitoring: { readonly cantal: Pick<Cantal, 'moment'> };
   readonly configDir: string;
   readonly neverLeader: boolean;
   readonly dryRun: boolean;
@@ -98,6 +100,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     tree: tree.client,
     isTreeWatched: tree.isWatched,
     sync: () => sync.summary,
+    moment: options.monitoring.cantal.moment,
     writeKeepLists: keepFileWriter(() => hasDamagedSchedule(options.storageDir)),
     onChange: () => loop.wake(),
   });
