@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { keyFileOf } from '../apps/setup/keys.ts';
 import { logToJournalOrJson } from '../base/log.ts';
 import { version } from '../base/version.ts';
 import { ListenError } from '../http/listen-error.ts';
@@ -66,10 +67,12 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       datacenters: datacenters.ownView,
       clusterName: options.clusterName,
       storageDir: options.storageDir,
+      secretsKeyFile: keyFileOf(options.configDir, 'secrets'),
       intervalMs: options.interval,
     },
     ends,
   );
+  datacenters.reportProblems(alerting.firing);
   const overview = startOverview(node, verwalter, alerting.problems, ends);
 
   await monitoring.listen({

@@ -116,6 +116,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../host/pool/command.ts')).poolCommand();
     case 'status':
       return (await import('../cluster/status/command.ts')).statusCommand();
+    case 'notify':
+      return (await import('../cluster/alerts/notify.ts')).notifyCommand();
     case 'alerts':
       return (await import('../cluster/alerts/commands.ts')).alertsCommand();
     case 'silence':

@@ -23,6 +23,7 @@ const apps = {
 const cluster = {
   status: 'nodes, problems and apps of the cluster',
   ui: 'open the web UI through ssh, logged in',
+  notify: 'send problems to a chat, a phone or by mail',
   alerts: 'list alerts, silences and receivers',
   silence: 'suppress notifications for a limited time',
   drain: 'empty a node before maintenance',
