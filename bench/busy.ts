@@ -16,3 +16,8 @@ function idleMs(): number {
   const cores = cpus();
   return cores.reduce((sum, { times }) => sum + times.idle, 0) / cores.length;
 }
+
+/** The sum of all cores since the boot. */
+export function busyMs(): number {
+  return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
+}

@@ -5,6 +5,8 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { treeClient } from '../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../src/native/load.ts';
+import { busyMs } from '../busy.ts';
+import { cpuUsOf } from '../monitors.ts';
 import { itself, Peers } from '../peers.ts';
 import { must } from '../programs.ts';
 import { type BenchRow, benchRow, median } from '../row.ts';
@@ -21,12 +23,14 @@ export async function manyContainers(root: string): Promise<readonly BenchRow[]>
   // As /run is on a server, this is a tmpfs.
   const dir = mkdtempSync('/dev/shm/stellwerk-bench-');
   try {
-    const { eachMs, psMs } = await withTree(dir, root);
+    const { eachMs, treeMs, machineMs, psMs } = await withTree(dir, root);
     const peers = new Peers();
     await peers.measure('runc', () => runcEachMs(dir, root));
     const row = { bench: 'container', unit: 'ms' };
     return [
       peers.row({ ...row, figure: `${count} by one tree, each`, value: eachMs }, 'runc', itself, { maxValue: 3 }),
+      benchRow({ ...row, figure: 'of each: CPU of the tree', value: treeMs }),
+      benchRow({ ...row, figure: 'of each: CPU of the whole machine', value: machineMs }),
       benchRow({ ...row, figure: `lithos ps with ${count} containers`, value: psMs }, { maxValue: 300 }),
     ];
   } finally {
@@ -34,7 +38,10 @@ export async function manyContainers(root: string): Promise<readonly BenchRow[]>
   }
 }
 
-async function withTree(dir: string, root: string): Promise<{ readonly eachMs: number; readonly psMs: number }> {
+async function withTree(
+  dir: string,
+  root: string,
+): Promise<Record<'eachMs' | 'treeMs' | 'machineMs' | 'psMs', number>> {
   const write = (path: string, value: unknown): void => writeFileSync(path, JSON.stringify(value));
   for (const name of ['sandboxes', 'processes']) mkdirSync(join(dir, name));
   for (const name of ['dev', 'sys']) mkdirSync(join(root, name), { recursive: true });
@@ -60,10 +67,12 @@ async function withTree(dir: string, root: string): Promise<{ readonly eachMs: n
     write(join(dir, 'processes/box.yaml'), {
       sleep: { image: basename(root), config: '/sleep.yaml', instances: count },
     });
-    const begin = Date.now();
+    const [begin, treeBefore, machineBefore] = [Date.now(), cpuUsOf(tree) / 1000, busyMs()];
     await client.reload();
     const eachMs = ((await untilRunning(count)) - begin) / count;
-    return { eachMs, psMs: median([1, 2, 3].map(() => spawnMs(process.execPath, [...lithos, 'ps', '-C', master]))) };
+    const [treeMs, machineMs] = [(cpuUsOf(tree) / 1000 - treeBefore) / count, (busyMs() - machineBefore) / count];
+    const psMs = median([1, 2, 3].map(() => spawnMs(process.execPath, [...lithos, 'ps', '-C', master])));
+    return { eachMs, treeMs, machineMs, psMs };
   } finally {
     tree.kill('SIGTERM');
     await exited;
