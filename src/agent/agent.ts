@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { keyFileOf } from '../apps/setup/keys.ts';
 import { logToJournalOrJson } from '../base/log.ts';
+import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
 import { ListenError } from '../http/listen-error.ts';
 import { incurable, mayPass } from '../native/service-exit.ts';
@@ -29,6 +30,7 @@ export { applyOptionsFile } from './options/file.ts';
 
 /** Runs the agent until SIGTERM or SIGINT. Returns the exit code (daemon.ts). */
 export function runAgent(options: AgentOptions): Promise<number> {
+  nameProcess('stellwerk-agent');
   return runDaemon({
     log: logToJournalOrJson(options.logLevel, process.env),
     intervalMs: options.interval,

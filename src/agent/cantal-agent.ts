@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { logAsAsked } from '../base/log.ts';
+import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
 import { alertConfigReader } from '../cantal/alerts/config.ts';
 import { printOnce } from '../cantal/print.ts';
@@ -22,6 +23,7 @@ export async function runCantalAgent(options: CantalAgentOptions): Promise<numbe
   if (options.once) return (await printOnce(true, scanOptions(options))) === 0 ? exitCodes.stopped : exitCodes.badStart;
   const { log, problem } = logAsAsked(process.env);
   if (problem !== null) log.warn(problem);
+  nameProcess('cantal-agent');
   return runDaemon({
     log,
     intervalMs: options.interval,

@@ -1,5 +1,6 @@
 import { lstatSync } from 'node:fs';
 import { basename } from 'node:path';
+import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
 import { type CommandName, isCommandName, isProgramName } from './program/names.ts';
 import { currentWords, isOriginalName } from './program/original-names.ts';
@@ -20,6 +21,7 @@ const isSymlinkName =
 /** scripts/bundle.mjs writes each of these into one file, which loads in two thirds of the time of the shared chunks. */
 const bundledCommands: readonly CommandName[] = ['deploy', 'status', 'logs', 'receive', 'sync'];
 
+nameProcess(isOwnName ? invokedAs : 'stellwerk');
 if (isSymlinkName) {
   await (await import('../vagga/commands.ts')).vaggaBySymlink(invokedAs, words);
 } else if (first === 'help' && rest[0] !== undefined && rest[0] !== 'help' && !rest[0].startsWith('-')) {

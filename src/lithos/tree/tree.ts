@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join, resolve } from 'node:path';
+import { nameProcess } from '../../base/process-name.ts';
 import { keepHeapSmall } from '../../base/small-heap.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
@@ -45,6 +46,7 @@ const lockVariable = 'STELLWERK_TREE_LOCK';
  * - SIGUSR1: reopens the logs.
  */
 export async function runTree(options: TreeOptions): Promise<number> {
+  nameProcess('lithos-tree');
   keepHeapSmall();
   const loaded = loadMaster(resolve(options.config), (text) => process.stderr.write(`${text}\n`));
   if (loaded.kind === 'refused') {

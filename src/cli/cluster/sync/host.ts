@@ -1,5 +1,6 @@
 import { fstatSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { nameProcess } from '../../../base/process-name.ts';
 import { loadShares } from '../../../sync/placer/config.ts';
 import { runPlacer } from '../../../sync/placer/serve.ts';
 import type { PlacerSettings } from '../../../sync/protocols.ts';
@@ -44,6 +45,7 @@ export async function check(options: HostOptions): Promise<number> {
 
 export async function place(options: HostOptions): Promise<number> {
   if (!fstatSync(3).isSocket()) throw new Error('stellwerk-sync.socket or the agent starts this command');
+  nameProcess('sync-placer');
   runPlacer(await hostSettings(options));
   return 0;
 }

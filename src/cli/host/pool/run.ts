@@ -15,6 +15,7 @@ import {
 } from '../../../apps/volumes/keeper/pool.ts';
 import { run } from '../../../apps/volumes/keeper/programs.ts';
 import { serveKeeper } from '../../../apps/volumes/keeper/serve.ts';
+import { nameProcess } from '../../../base/process-name.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { keepHeapSmall } from '../../../base/small-heap.ts';
 import { exits } from '../../../client/exits.ts';
@@ -54,6 +55,7 @@ export function becomeKeeper({ runtimeDir }: MasterConfig): number {
 
 /** Never returns. Any signal may end it, because the next keeper completes its work. */
 export async function keep(options: PoolOptions): Promise<number> {
+  nameProcess('volume-keeper');
   keepHeapSmall();
   const { master, machineId } = await hostOf(options);
   becomeKeeper(master);
