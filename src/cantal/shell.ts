@@ -5,6 +5,7 @@ import { type Exported, type ExportRequest, exportMetrics } from '../native/expo
 import type { ProcessRow, Scanner, ScannerHealth } from '../native/scanner.ts';
 import { archiveIn } from './archive/reader.ts';
 import { type ArchiveStatus, startRecorder } from './archive/recorder.ts';
+import { concernsOf } from './concerns.ts';
 import type { Budget } from './query/cost.ts';
 import type { Labels, TipJson } from './query/dataset.ts';
 import { type Evaluated, evaluate } from './query/evaluate.ts';
@@ -25,6 +26,7 @@ import { type Unreadable, unreadable } from './unreadable.ts';
 import {
   type ContainerAsked,
   type ContainerUsage,
+  levelOrRate,
   type MachineUsage,
   machineUsage,
   type ProcessTree,
@@ -70,6 +72,8 @@ export interface SeriesAnomaly {
   readonly score: number;
   /** Start of the anomaly in milliseconds since the epoch. */
   readonly since: number;
+  /** Why a person should look at it. Absent for most anomalies. */
+  readonly concern?: string;
 }
 
 export interface SampledSeries {
@@ -258,13 +262,20 @@ export function startCantal({
     metrics: (passes) => tips(source.now(), passes),
     exported: (request) => exportMetrics(scanner, request),
     anomalies() {
-      const { index } = source.now();
-      return scanner
-        .anomalies()
-        .flatMap(({ id, score, since }) => {
-          const labels = index.labels(id);
-          return labels === undefined ? [] : [{ labels, score, since }];
-        })
+      const now = source.now();
+      const found = scanner.anomalies().flatMap(({ id, score, since }) => {
+        const labels = now.index.labels(id);
+        const lastedMs = (now.scanTimes[0] ?? since) - since;
+        return labels === undefined ? [] : [{ labels, score, since, lastedMs, value: levelOrRate(now, id) }];
+      });
+      const concerns = concernsOf(found);
+      return found
+        .map(({ labels, score, since }, at) => ({
+          labels,
+          score,
+          since,
+          ...(concerns[at] && { concern: concerns[at] }),
+        }))
         .sort((a, b) => Math.abs(b.score) - Math.abs(a.score));
     },
     moment: () => source.now(),

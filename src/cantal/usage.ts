@@ -126,6 +126,11 @@ function cpuOfProcesses(source: SeriesSource, processes: readonly ProcessRow[]):
   return shares.length === 0 ? null : shares.reduce((sum, share) => sum + share, 0);
 }
 
+/** The newest value of a level, or the growth of a counter per second. */
+export function levelOrRate(source: SeriesSource, id: number): number | null {
+  return source.kind(id) === 'Counter' ? perSecond(source, id, 1) : tip(source, id);
+}
+
 /** Growth of a counter per second over the window, in units of `one`; null if it is missing, new or was reset. */
 function perSecond(source: SeriesSource, id: number | null, one: number): number | null {
   const grown = growth(source, id);

@@ -466,25 +466,26 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const unusual = page.getByRole('region', { name: 'Unusual now' });
       await unusual.waitFor();
       // A new agent reports no anomalies, because it needs 150 samples of a series first.
-      if (anomalies.length === 0) await unusual.getByText('nothing: no series deviates').waitFor();
+      if (anomalies.length === 0) await unusual.getByText('nothing that needs a look').waitFor();
       // A simulated answer with an anomaly, because waiting for a real one would take minutes.
       const labels = { metric: 'requests', pid: String(agents.programPid), group: 'http', appname: 'shop' };
       const made = [
         { labels: { ...labels, cgroup: 'system.my\\x2dshop' }, score: -14.2, since: Date.now() - 65_000 },
-        { labels: { metric: 'cpu.user' }, score: 12_345, since: Date.now() },
+        { labels: { metric: 'cpu.user' }, score: 12_345, since: Date.now(), concern: 'Much more CPU is in use' },
       ];
       await page.route('**/v1/anomalies', (route) =>
         route.fulfill({ json: { timestamp: Date.now(), anomalies: made } }),
       );
       await page.reload();
+      await unusual.getByText('Other series that deviate').click();
       const row = unusual.getByRole('row', { name: /^requests/ });
       await row.waitFor();
       expect(await row.textContent()).toMatch(/cgroup=system\.my-shop14 σ less1 min \d\d s ago$/);
-      expect(await unusual.getByRole('row', { name: /^cpu\.user/ }).textContent()).toContain('over 1000 σ more');
+      expect(await unusual.getByRole('row', { name: /^Much more CPU/ }).textContent()).toContain('over 1000 σ more');
       const menu = page.getByRole('navigation', { name: 'Pages' });
-      expect(await menu.getByRole('link', { name: /^Status/ }).textContent()).toBe('Status 2');
+      expect(await menu.getByRole('link', { name: /^Status/ }).textContent()).toBe('Status 1');
       await photograph(watched, 'unusual');
-      await unusual.getByRole('link', { name: 'cpu.user' }).press('Enter');
+      await unusual.getByRole('link', { name: 'Much more CPU' }).press('Enter');
       await page.waitForURL(/\/local\/metrics\?.*pick=/);
       await page.locator('figcaption').getByText('one metric').waitFor();
       expect(watched.complaints).toEqual([]);

@@ -7,6 +7,8 @@ export interface Anomaly {
   readonly score: number;
   /** ms since the epoch */
   readonly since: number;
+  /** Why a person should look at it. */
+  readonly concern?: string;
 }
 
 /** GET /v1/anomalies, largest deviation first. */

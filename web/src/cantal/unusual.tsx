@@ -4,30 +4,29 @@ import { useAnomalies } from './anomalies.ts';
 import { type Anomaly, exploreHref, scoreWords } from './anomaly.ts';
 import { LabelWords } from './label-words.tsx';
 
-/** Fits on one screen with the rest of the status. */
-const firstRows = 6;
 const mostRows = 200;
 
-/** Lists series that deviate from their behaviour in the last hour. */
+/** Lists the deviations from the last hour that need a look, and on request all others. */
 export function Unusual() {
   const { value } = useAnomalies();
   if (value === null) return null;
   const { anomalies, timestamp } = value;
-  const [first, rest] = [anomalies.slice(0, firstRows), anomalies.slice(firstRows, mostRows)];
+  const first = anomalies.filter(({ concern }) => concern !== undefined);
+  const rest = anomalies.filter(({ concern }) => concern === undefined);
   return (
     <section aria-labelledby="unusual-title">
       <div class="bar">
         <h2 id="unusual-title">Unusual now</h2>
         <p class="muted" role="status">
-          {anomalies.length === 0 ? 'nothing: no series deviates from its last hour' : anomalies.length}
+          {first.length === 0 ? 'nothing that needs a look' : first.length}
         </p>
       </div>
       {first.length > 0 && <Rows anomalies={first} now={timestamp} />}
       {rest.length > 0 && (
         <details>
-          <summary>{anomalies.length - firstRows} more</summary>
-          <Rows anomalies={rest} now={timestamp} />
-          {anomalies.length > mostRows && <p class="muted">The {mostRows} oddest; all are at /v1/anomalies.</p>}
+          <summary>Other series that deviate from their last hour</summary>
+          <Rows anomalies={rest.slice(0, mostRows)} now={timestamp} />
+          {rest.length > mostRows && <p class="muted">The {mostRows} oddest; all are at /v1/anomalies.</p>}
         </details>
       )}
     </section>
@@ -39,7 +38,7 @@ function Rows({ anomalies, now }: { anomalies: readonly Anomaly[]; now: number }
     <table class="cards unusual">
       <thead>
         <tr>
-          <th scope="col">Metric</th>
+          <th scope="col">What</th>
           <th scope="col">Labels</th>
           <th scope="col" class="number" title="distance from the mean of its hour, in standard deviations">
             Than usual
@@ -53,10 +52,10 @@ function Rows({ anomalies, now }: { anomalies: readonly Anomaly[]; now: number }
         {anomalies.map((each) => (
           <tr key={exploreHref(each)}>
             <th scope="row">
-              <Link href={exploreHref(each)}>{each.labels.metric ?? ''}</Link>
+              <Link href={exploreHref(each)}>{each.concern ?? each.labels.metric ?? ''}</Link>
             </th>
             <td class="muted wrap" data-label="Labels">
-              <LabelWords labels={each.labels} without={['metric']} />
+              <LabelWords labels={each.labels} without={each.concern === undefined ? ['metric'] : []} />
             </td>
             <td class="number" data-label="Than usual">
               {scoreWords(each.score)}
