@@ -53,7 +53,7 @@ describe.skipIf(noBrowser('containers in a browser'))('the row of a container', 
   }
 
   it('has a button that restarts it, and a terminal in it', async () => {
-    const { page, complaints } = await openPage(browser, `${agents.all[0]?.origin}/#token=${token}`);
+    const { page, complaints } = await openPage(browser, `${agents.all[0]?.origin}/cluster#token=${token}`);
     const row = page.getByRole('row', { name: /^sleeper\.1/ });
     const before = (await host.running()).get('box/sleeper.1')?.pid;
     await row.getByRole('button', { name: 'Restart' }).click();
@@ -79,7 +79,7 @@ describe.skipIf(noBrowser('containers in a browser'))('the row of a container', 
   });
 
   it('is read-only without a token', async () => {
-    const { page } = await openPage(browser, `${agents.all[0]?.origin}/`);
+    const { page } = await openPage(browser, `${agents.all[0]?.origin}/cluster`);
     await page.getByRole('row', { name: /^sleeper\.1/ }).waitFor();
     expect(await page.getByRole('button', { name: 'Restart', exact: true }).count()).toBe(0);
   });

@@ -46,7 +46,7 @@ describe.skipIf(noBrowser('the output of a container in a browser'))(
     }
 
     it('is one step from its row, can be searched, and follows', async () => {
-      const watched = await openPage(browser, `${agents.all[0]?.origin}/#token=${token}`);
+      const watched = await openPage(browser, `${agents.all[0]?.origin}/cluster#token=${token}`);
       const { page } = watched;
       await page.getByRole('link', { name: 'talker.1' }).click();
       const lines = page.getByRole('region', { name: 'Lines' });

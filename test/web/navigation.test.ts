@@ -31,7 +31,7 @@ describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: p
         await page.waitForURL((url) => url.pathname === each.path);
       }
     }
-    expect(await menu.getByRole('link').count()).toBe(9);
+    expect(await menu.getByRole('link').count()).toBe(10);
     await page.close();
   });
 
@@ -57,6 +57,31 @@ describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: p
     await find(`${agents.programPid} exporting.mjs`, /^process/, new RegExp(`pid=${agents.programPid}`));
     await find('second', /^host/, /127\.0\.0\.2:/);
     await page.close();
+  });
+
+  it('shows the pages of every host through the one with the login', async () => {
+    const { page, complaints } = await open(`/#token=${token}`);
+    const origins = new Set<string>();
+    page.on('request', (request) => origins.add(new URL(request.url()).origin));
+    await page.getByRole('heading', { name: 'No app is deployed' }).waitFor();
+    await page.getByRole('region', { name: 'Hosts' }).getByRole('link', { name: 'second' }).click();
+    const menu = page.getByRole('navigation', { name: 'Pages' });
+    await page.locator('header.top').getByText('second').waitFor();
+    await page.locator('header.top').getByText('live').waitFor();
+    await menu.getByRole('link', { name: /^Processes/ }).click();
+    await page.waitForURL(/\/on\/second\/local\/processes/);
+    await menu.getByLabel('Host').selectOption('first');
+    await page.locator('header.top').getByText('first').waitFor();
+    await menu.getByRole('link', { name: 'Overview' }).click();
+    await page.waitForURL((url) => url.pathname === '/');
+    expect([...origins]).toEqual([agents.all[0]!.origin]);
+    expect(complaints).toEqual([]);
+    await page.close();
+  });
+
+  it('gives the agent its name in the list of processes', async () => {
+    const { all } = (await agents.all[0]!.get('/all_processes')) as { all: { name: string }[] };
+    expect(all.map(({ name }) => name)).toContain('stellwerk-agent');
   });
 
   it('keeps the selected time on other pages and shows the values of that time', async () => {

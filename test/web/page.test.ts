@@ -33,7 +33,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
       if (new URL(request.url()).host !== `127.0.0.1:${server.port}`)
         complaints.push(`left the host: ${request.url()}`);
     });
-    await page.goto(`http://127.0.0.1:${server.port}/${fragment}`);
+    await page.goto(`http://127.0.0.1:${server.port}/cluster${fragment}`);
     await page.getByRole('status').getByText('live', { exact: true }).waitFor();
     return page;
   }
@@ -62,8 +62,8 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     expect(await crash?.textContent()).toMatch(
       /error: node2 1 of 2 instances.*exit code 1worker: cannot read.*For 1 min 05 s\. Correct the program/s,
     );
-    expect(await crash?.getByRole('link').getAttribute('href')).toBe('/role?name=quickstart');
-    expect(await disk?.getByRole('link').getAttribute('href')).toMatch(/^http:.*\/local\/status$/);
+    expect(await crash?.getByRole('link').first().getAttribute('href')).toBe('/role?name=quickstart');
+    expect(await disk?.getByRole('link').first().getAttribute('href')).toMatch(/^http:.*\/local\/status$/);
     await page.close();
   });
 
@@ -110,7 +110,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
 
   it('says that a wrong token was refused, and can still be read', async () => {
     const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
-    await page.goto(`http://127.0.0.1:${server.port}/#token=wrong`);
+    await page.goto(`http://127.0.0.1:${server.port}/cluster#token=wrong`);
     await page.getByText('This agent does not know the token.').waitFor();
     await page.getByRole('button', { name: 'Only read' }).click();
     await page.getByText('Only showing').waitFor();
@@ -160,7 +160,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     const loaded = new Set(['/index.html']);
     const page = await browser.newPage();
     page.on('request', (request) => loaded.add(new URL(request.url()).pathname));
-    await page.goto(`http://127.0.0.1:${server.port}/`);
+    await page.goto(`http://127.0.0.1:${server.port}/cluster`);
     await page.locator('.u-wrap').nth(1).waitFor();
     await page.close();
     const own = [...loaded].filter((path) => existsSync(`${join(builtUi, path)}.gz`));

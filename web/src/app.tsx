@@ -12,7 +12,9 @@ import { ServedContext, useInCluster, useScheduler, useServedPoll } from './serv
 import { useSession } from './session.ts';
 
 const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
-  '/': lazyPage(async () => (await import('./cluster-page.tsx')).ClusterPage),
+  '/': lazyPage(async () => (await import('./home-page.tsx')).HomePage),
+  '/cluster': lazyPage(async () => (await import('./cluster-page.tsx')).ClusterPage),
+  '/events': lazyPage(async () => (await import('./events/events-page.tsx')).EventsPage),
   '/alerts': lazyPage(async () => (await import('./alerts/alerts-page.tsx')).AlertsPage),
   '/apps': lazyPage(async () => (await import('./apps/apps-page.tsx')).AppsPage),
   '/app': lazyPage(async () => (await import('./apps/app-page.tsx')).AppPage),

@@ -2,7 +2,7 @@ import { Containers } from './containers.tsx';
 import { readDecision } from './decision.ts';
 import { Header } from './header.tsx';
 import { member } from './json.ts';
-import { useLive } from './live.ts';
+import { nowOf, useLive } from './live.ts';
 import { scheduleMatrix } from './matrix.ts';
 import { Nodes } from './nodes.tsx';
 import { usePlots } from './plot-poll.ts';
@@ -17,20 +17,19 @@ export function ClusterPage() {
   const isLive = live.connection.kind === 'live';
   const { overview } = live;
   const plots = usePlots(isLive, member(overview?.schedule?.data, 'plots'));
-  // While disconnected, extrapolate the agent's clock so that ages keep increasing.
-  const now = overview === null ? 0 : overview.now + (isLive ? 0 : Date.now() - live.receivedAtMs);
+  const now = nowOf(live);
   const matrix = overview === null ? [] : scheduleMatrix(overview.nodes, overview.schedule?.data ?? null);
 
   return (
     <ActingContext.Provider value={{ leader: overview?.leaderId ?? null }}>
-      <Header live={live} />
+      <Header title="Cluster" live={live} />
       {overview === null ? (
         <main class="empty">
           <p>Waiting for the first overview from this node’s agent…</p>
         </main>
       ) : (
         <main class={isLive ? undefined : 'stale'}>
-          <Problems overview={overview} now={now} />
+          <Problems problems={overview.problems} overview={overview} now={now} />
           <Summary overview={overview} matrix={matrix} plots={plots} />
           {plots.plots.length > 0 && <Plots data={plots} now={now} />}
           <Nodes overview={overview} now={now} />

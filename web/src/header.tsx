@@ -2,13 +2,13 @@ import { ConnectionState } from './connection-state.tsx';
 import { HomeButtons } from './home-buttons.tsx';
 import type { Live } from './live.ts';
 
-export function Header({ live }: { live: Live }) {
+export function Header({ title, live }: { title: string; live: Live }) {
   const { overview } = live;
   const self = overview?.nodes.find((node) => node.id === overview.self);
   return (
     <header class="top">
       <div class="brand">
-        <h1>Cluster</h1>
+        <h1>{title}</h1>
         {overview && (
           <p class="muted">
             {overview.clusterName}

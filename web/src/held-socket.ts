@@ -1,8 +1,9 @@
 import { type Connection, type ConnectionEvent, connecting, stepConnection } from './connection.ts';
 import { hangUp } from './hang-up.ts';
+import { agentPath } from './shown-host.ts';
 
 export interface HeldSocket<Message> {
-  /** A path on this page's agent. */
+  /** A path of the shown host. */
   readonly path: string;
   /** Returns null for an invalid or truncated message. */
   readonly parse: (data: unknown) => Message | null;
@@ -31,7 +32,7 @@ export function holdSocket<Message>({ path, parse, opened, told }: HeldSocket<Me
 
   const open = () => {
     const scheme = location.protocol === 'https:' ? 'wss' : 'ws';
-    const mine = new WebSocket(`${scheme}://${location.host}${path}`);
+    const mine = new WebSocket(`${scheme}://${location.host}${agentPath(path)}`);
     socket = mine;
     mine.onopen = () => opened?.(mine);
     mine.onmessage = ({ data }) => {

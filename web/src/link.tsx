@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { withMoment } from './cantal/moment.ts';
 import { go } from './place.ts';
+import { pageHref } from './shown-host.ts';
 
 interface Props {
   readonly href: string;
@@ -15,7 +16,7 @@ interface Props {
 export function Link({ href, current, chosen, class: style, children }: Props) {
   return (
     <a
-      href={withMoment(href)}
+      href={pageHref(withMoment(href))}
       class={style}
       aria-current={current ? 'page' : chosen ? 'true' : undefined}
       onClick={(event) => {

@@ -36,6 +36,11 @@ export function useLive(): Live {
   return live;
 }
 
+/** The time on the agent's clock. It is extrapolated while disconnected, so that ages keep increasing. */
+export function nowOf({ overview, connection, receivedAtMs }: Live): number {
+  return overview === null ? 0 : overview.now + (connection.kind === 'live' ? 0 : Date.now() - receivedAtMs);
+}
+
 function parseOverview(data: unknown): Overview | null {
   if (typeof data !== 'string') return null;
   try {

@@ -1,6 +1,7 @@
 import { useAnomalies } from './cantal/anomalies.ts';
 import { useStatus } from './cantal/status.ts';
 import { formatCount } from './format.ts';
+import { HostChoice } from './host-choice.tsx';
 import { Link } from './link.tsx';
 import { parentOf, type Section, sectionOf, sections } from './sections.ts';
 import { useScheduler } from './served.ts';
@@ -22,7 +23,7 @@ export function Menu({ path }: { path: string }) {
   return (
     <nav class="menu" aria-label="Pages">
       <ul>{entries(({ scope }) => scope === 'cluster' || (scope === 'scheduler' && scheduler !== false))}</ul>
-      <p>This host</p>
+      <HostChoice path={path} />
       <ul>{entries(({ scope }) => scope === 'host')}</ul>
     </nav>
   );
@@ -31,7 +32,10 @@ export function Menu({ path }: { path: string }) {
 function Count({ path }: { path: string }) {
   const { value: status } = useStatus();
   const counts: Readonly<Record<string, readonly [count: number | undefined, hint: string]>> = {
-    '/local/status': [useAnomalies().value?.anomalies.length, 'series that are unusual now'],
+    '/local/status': [
+      useAnomalies().value?.anomalies.filter(({ concern }) => concern).length,
+      'unusual changes that need a look',
+    ],
     '/local/processes': [status?.processes, 'running now'],
     '/local/metrics': [status?.health.series, 'series with a sample in the hour'],
   };

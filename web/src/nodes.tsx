@@ -1,7 +1,7 @@
 import type { Liveness, NodeOverview, Overview } from './api.ts';
-import { formatAge, formatBytes, formatCpu, formatMs, shortHash, unknown } from './format.ts';
+import { formatAge, formatMs, shortHash, unknown } from './format.ts';
+import { LoadCells } from './hosts.tsx';
 import { Mark, type Tone } from './mark.tsx';
-import { Meter } from './meter.tsx';
 
 const tones: Readonly<Record<Liveness, Tone>> = { alive: 'good', suspect: 'warn', dead: 'bad' };
 
@@ -55,16 +55,7 @@ function NodeRows({ node, overview, now }: { node: NodeOverview; overview: Overv
         <td data-label="Address" class="mono">
           {node.addr}
         </td>
-        <td data-label="CPU">
-          <Meter share={node.cpuShare} text={formatCpu(node.cpuShare)} label={`CPU of ${node.hostname}`} />
-        </td>
-        <td data-label="Memory">
-          <Meter
-            share={share(node.memoryUsedBytes, node.memoryTotalBytes)}
-            text={`${formatBytes(node.memoryUsedBytes)} of ${formatBytes(node.memoryTotalBytes)}`}
-            label={`Memory of ${node.hostname}`}
-          />
-        </td>
+        <LoadCells node={node} />
         <td data-label="Containers" class="number">
           {running} of {node.containers.length}
         </td>
@@ -116,8 +107,4 @@ function faultsOf(node: NodeOverview): string[] {
   if (node.treeRunning === false) faults.push('tree does not run: containers go on, none is started or restarted');
   if (!node.reachable) faults.push('the agent is not reachable: figures are the last known ones');
   return faults;
-}
-
-function share(used: number | null, total: number | null): number | null {
-  return used === null || total === null || total === 0 ? null : used / total;
 }

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { pageHref, shownHost, splitPath } from './shown-host.ts';
 
 /** The current location. All view state is in the URL, so it can be linked to. */
 export interface Place {
@@ -7,7 +8,7 @@ export interface Place {
 }
 
 function here(): Place {
-  return { path: location.pathname, params: new URLSearchParams(location.search) };
+  return { path: splitPath(location.pathname).path, params: new URLSearchParams(location.search) };
 }
 const changed = 'stellwerk-place';
 
@@ -26,13 +27,18 @@ export function usePlace(): Place {
 }
 
 export function go(href: string): void {
-  history.pushState(null, '', href);
+  const target = pageHref(href);
+  if (splitPath(target).host !== shownHost()) {
+    location.assign(target);
+    return;
+  }
+  history.pushState(null, '', target);
   dispatchEvent(new Event(changed));
 }
 
 /** Like `go`, but replaces the current history entry. */
 export function replace(href: string): void {
-  history.replaceState(null, '', href);
+  history.replaceState(null, '', pageHref(href));
   dispatchEvent(new Event(changed));
 }
 

@@ -1,4 +1,7 @@
 import type { Overview, Problem } from './api.ts';
+import { appHref } from './apps/address.ts';
+import { eventsHref } from './events/address.ts';
+import { hostHref } from './host-href.ts';
 import { logsHref, roleHref } from './verwalter/roles/links.ts';
 
 export interface ProblemPage {
@@ -17,8 +20,15 @@ const pages: Readonly<Record<string, ProblemPage>> = {
   'version-difference': { href: '/local/peers', title: 'Peers' },
 };
 
-/** The page with details on a problem, or null. */
-export function pageOf({ kind, role, host }: Problem, { self, nodes }: Overview): ProblemPage | null {
+/** The page with details on a problem, and the events around its start. */
+export function pagesOf(problem: Problem, overview: Overview): readonly ProblemPage[] {
+  const { app = null, host, since } = problem;
+  const own = app === null ? pageOf(problem, overview) : { href: appHref(app), title: `App ${app}` };
+  const events = { href: eventsHref(app === null ? { host } : { app }, since), title: 'What happened then' };
+  return own === null ? [events] : [own, events];
+}
+
+function pageOf({ kind, role, host }: Problem, { self, nodes }: Overview): ProblemPage | null {
   if (role !== null) {
     if (kind === 'render-failed') return { href: logsHref(role), title: 'Render log' };
     return { href: roleHref(role), title: `Role ${role}` };
@@ -28,5 +38,5 @@ export function pageOf({ kind, role, host }: Problem, { self, nodes }: Overview)
   const node = nodes.find(({ hostname }) => hostname === host);
   if (node === undefined || !node.reachable) return null;
   const path = '/local/status';
-  return { href: node.id === self ? path : `http://${node.addr}${path}`, title: `Host ${node.hostname}` };
+  return { href: node.id === self ? path : hostHref(node, path), title: `Host ${node.hostname}` };
 }

@@ -3,16 +3,21 @@ import type { Overview, Problem } from './api.ts';
 import { formatAge } from './format.ts';
 import { Link } from './link.tsx';
 import { Mark, type Tone } from './mark.tsx';
-import { pageOf } from './problem-page.ts';
+import { pagesOf } from './problem-page.ts';
 
 /** More are shown on request. */
 const shownAtFirst = 5;
 const tones: Readonly<Record<Problem['severity'], Tone>> = { critical: 'bad', error: 'bad', warning: 'warn' };
 
-/** The cluster's problems, as in GET /v1/problems and `stellwerk status`. */
-export function Problems({ overview, now }: { overview: Overview; now: number }) {
+interface Props {
+  readonly problems: readonly Problem[];
+  readonly overview: Overview;
+  readonly now: number;
+}
+
+/** Problems as in GET /v1/problems and `stellwerk status`. */
+export function Problems({ problems, overview, now }: Props) {
   const [all, setAll] = useState(false);
-  const { problems } = overview;
   const shown = all ? problems : problems.slice(0, shownAtFirst);
   return (
     <section aria-labelledby="problems-title" class="problems">
@@ -51,14 +56,15 @@ export function Problems({ overview, now }: { overview: Overview; now: number })
 }
 
 function Entry({ problem, overview, now }: { problem: Problem; overview: Overview; now: number }) {
-  const { severity, message, host, since, output, advice } = problem;
-  const page = pageOf(problem, overview);
+  const { severity, message, host, since, output, advice, app = null, symptoms = [] } = problem;
+  const here = location.pathname + location.search;
+  const pages = pagesOf(problem, overview).filter(({ href }) => href !== here);
   return (
     <li class={severity}>
       <p>
         <Mark tone={tones[severity]} />
         <span class="hidden">{severity}: </span>
-        {host !== null && <b>{host} </b>}
+        {app === null && host !== null && <b>{host} </b>}
         {message}
         {problem.silencedUntil !== undefined && <span class="badge">silenced</span>}
       </p>
@@ -68,13 +74,23 @@ function Entry({ problem, overview, now }: { problem: Problem; overview: Overvie
           For {formatAge(since, now)}.
         </time>{' '}
         {advice}{' '}
-        {page !== null &&
-          (page.href.startsWith('http') ? (
-            <a href={page.href}>{page.title}</a>
-          ) : (
-            <Link href={page.href}>{page.title}</Link>
-          ))}
+        {pages.map(({ href, title }) => (
+          <span key={href}>
+            {href.startsWith('http') ? <a href={href}>{title}</a> : <Link href={href}>{title}</Link>}{' '}
+          </span>
+        ))}
       </p>
+      {symptoms.length > 0 && (
+        <details>
+          <summary class="muted">{symptoms.length === 1 ? '1 effect' : `${symptoms.length} effects`}</summary>
+          {symptoms.map((each, index) => (
+            <p key={index}>
+              {each.host !== null && <b>{each.host} </b>}
+              {each.message}
+            </p>
+          ))}
+        </details>
+      )}
     </li>
   );
 }

@@ -12,10 +12,11 @@ export interface Section {
 }
 
 export const sections: readonly Section[] = [
-  { title: 'Cluster', scope: 'scheduler', pages: [{ path: '/', title: 'Cluster' }] },
-  { title: 'Data centres', scope: 'scheduler', pages: [{ path: '/datacenters', title: 'Data centres' }] },
+  { title: 'Overview', scope: 'scheduler', pages: [{ path: '/', title: 'Overview' }] },
   { title: 'Apps', scope: 'scheduler', pages: [{ path: '/apps', title: 'Apps' }] },
+  { title: 'Events', scope: 'scheduler', pages: [{ path: '/events', title: 'Events' }] },
   { title: 'Alerts', scope: 'cluster', pages: [{ path: '/alerts', title: 'Alerts' }] },
+  { title: 'Data centres', scope: 'scheduler', pages: [{ path: '/datacenters', title: 'Data centres' }] },
   {
     title: 'Services',
     scope: 'scheduler',
@@ -42,6 +43,7 @@ export const sections: readonly Section[] = [
     title: 'Scheduler',
     scope: 'scheduler',
     pages: [
+      { path: '/cluster', title: 'Cluster' },
       { path: '/why', title: 'Why' },
       { path: '/convergence', title: 'Convergence' },
       { path: '/diff', title: 'Schedule diff' },

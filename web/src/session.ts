@@ -16,6 +16,10 @@ export function mayRead(): boolean {
   return current.get().mayRead === true;
 }
 
+export function isLoggedIn(): boolean {
+  return current.get().person !== null;
+}
+
 export async function checkSession(): Promise<void> {
   current.set(afterTold(current.get(), await ask()));
 }

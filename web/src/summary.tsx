@@ -16,6 +16,20 @@ export function Summary({ overview, matrix, plots }: Props) {
   const leader = overview.nodes.find((node) => node.id === overview.leaderId);
   return (
     <dl class="summary">
+      <ServiceTiles matrix={matrix} plots={plots} />
+      <Tile term="Nodes" value={`${alive}`} tone={worstLiveness(overview)}>
+        alive of {overview.nodes.length}
+      </Tile>
+      <Tile term="Leader" value={leader?.hostname ?? 'none'} tone={leader ? undefined : 'bad'}>
+        {leader ? `epoch ${overview.epoch}` : 'an election is under way'}
+      </Tile>
+    </dl>
+  );
+}
+
+export function ServiceTiles({ matrix, plots }: Omit<Props, 'overview'>) {
+  return (
+    <>
       {plots.plots.map((plot, index) => (
         <PlotTile key={index} plot={plot} />
       ))}
@@ -29,13 +43,7 @@ export function Summary({ overview, matrix, plots }: Props) {
           {total.wanted === null ? 'running, no schedule yet' : `running of ${total.wanted} wanted`}
         </Tile>
       ))}
-      <Tile term="Nodes" value={`${alive}`} tone={worstLiveness(overview)}>
-        alive of {overview.nodes.length}
-      </Tile>
-      <Tile term="Leader" value={leader?.hostname ?? 'none'} tone={leader ? undefined : 'bad'}>
-        {leader ? `epoch ${overview.epoch}` : 'an election is under way'}
-      </Tile>
-    </dl>
+    </>
   );
 }
 

@@ -35,6 +35,8 @@ import { threadProgram } from '../../native/thread-program.ts';
 import type { Identity } from '../access/identity.ts';
 import { type People, tokenHolders } from '../access/token-holders.ts';
 import type { Stops } from '../daemon.ts';
+import { hostPageRoutes } from '../host-pages/routes.ts';
+import { relayedStream, relayStream } from '../host-pages/streams.ts';
 import { type Front, startFront } from '../http-threads/front.ts';
 import { frontMetrics } from '../http-threads/metrics.ts';
 import { type ReaderFacts, readerPaths } from '../http-threads/reader-facts.ts';
@@ -279,7 +281,7 @@ export async function startCantalPart(
         ...exportRoutes(cantal, { hostname, cluster: clusterName }, cost),
         ...graphqlRoutes(graphql),
         ...promqlRoutes(cantal, cost),
-        ...(cluster === null ? noClusterRoutes() : clusterRoutes(cluster)),
+        ...(cluster === null ? noClusterRoutes() : [...clusterRoutes(cluster), ...hostPageRoutes(cluster, http)]),
       ];
       const ready: Route = {
         method: 'GET',
@@ -297,14 +299,15 @@ export async function startCantalPart(
       const all = [...own.filter((route) => !instead.some((other) => isSame(route, other))), ...instead];
       const holders = tokenHolders(tokenFile, tokens, more.people, warn);
       const status = (): object => ({ gossip: cluster?.encryption() ?? null, ...more.status?.() });
+      const streams = [queryStream(cantal, cost), graphqlStream(graphql), ...more.streams];
       const server: Front = await startFront({
         host,
         advertise,
         port,
         alsoLocalhost: options.bindLocalhost,
         routes: all.map((route) => (route.path === '/status' ? withCounts(route, () => server, link, status) : route)),
-        streams: [queryStream(cantal, cost), graphqlStream(graphql), ...more.streams],
-        peerStreams: [...(remote === null ? [] : [remote.stream]), ...(more.peerStreams ?? [])],
+        streams: [...streams, ...(cluster === null ? [] : [relayStream(cluster, { keys, connector: link.connector })])],
+        peerStreams: [...(remote === null ? [] : [remote.stream, relayedStream(streams)]), ...(more.peerStreams ?? [])],
         staticDir: join(packageRoot(), 'dist', 'web'),
         tokens: holders.now(),
         openTo: options.openTo,

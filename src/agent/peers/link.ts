@@ -1,6 +1,6 @@
 import type { Cluster } from '../../cluster/shell.ts';
 import { type PeerConnector, type PeerTlsView, peerConnector } from '../../http/peers/peer-connector.ts';
-import { type PeerClient, peerHttp } from '../../http/peers/peer-http.ts';
+import { type PeerClient, type PeerRelay, peerHttp } from '../../http/peers/peer-http.ts';
 import type { PeerTlsPort } from '../../http/peers/peer-tls.ts';
 import type { PeerTlsMode } from '../../http/peers/peer-tls-mode.ts';
 import { openTlsNodes } from '../../http/peers/tls-nodes.ts';
@@ -15,7 +15,7 @@ export interface PeerLinkOptions {
 
 /** The connections of this agent to other agents. */
 export interface PeerLink {
-  readonly http: PeerClient;
+  readonly http: PeerClient & PeerRelay;
   /** For streams; undefined: without TLS. */
   readonly connector: PeerConnector | undefined;
   /** For /status, where other agents read `port` and `problem`. Null: without a cluster key there is no TLS. */

@@ -30,6 +30,26 @@ export interface PeerBytes {
   postForBytes(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<Buffer>;
 }
 
+export interface RelayedRequest {
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly body: unknown;
+  /** `FIRST-LAST`, in bytes. */
+  readonly range: string | null;
+}
+
+export interface RelayedAnswer {
+  readonly status: number;
+  readonly bytes: Buffer;
+  readonly isJson: boolean;
+  readonly contentRange: string | null;
+}
+
+export interface PeerRelay {
+  /** Resolves with every signed answer, whatever its status. Other requests do not wait for it. */
+  relay(addr: string, asked: RelayedRequest, timeoutMs: number, maxBytes: number): Promise<RelayedAnswer>;
+}
+
 /** Why there is no usable answer. `status` is set if the peer refused the request. */
 export class PeerError extends Error {
   readonly addr: string;
@@ -62,13 +82,15 @@ interface Call {
   readonly body: Buffer;
   readonly timeoutMs: number;
   readonly maxBytes: number;
-  readonly isRaw?: true;
+  /** Default: the JSON of a successful answer. */
+  readonly wanted?: 'bytes' | 'answer';
+  readonly range?: string | null;
 }
 
 /**
  * An HTTP client for other agents with persistent connections. Requests and replies are signed with the cluster key.
  */
-export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient & PeerBytes {
+export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient & PeerBytes & PeerRelay {
   const persistent: AgentOptions = {
     keepAlive: true,
     maxSockets: connectionsPerPeer,
@@ -87,11 +109,16 @@ export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient & Pee
     },
     async postForBytes(addr, path, body, timeoutMs, maxBytes) {
       const sent = Buffer.from(JSON.stringify(body));
-      return (await call({ method: 'POST', addr, path, body: sent, timeoutMs, maxBytes, isRaw: true })) as Buffer;
+      return (await call({ method: 'POST', addr, path, body: sent, timeoutMs, maxBytes, wanted: 'bytes' })) as Buffer;
     },
     async postOnce(addr, path, body, timeoutMs, maxBytes) {
       const what: Call = { method: 'POST', addr, path, body: Buffer.from(JSON.stringify(body)), timeoutMs, maxBytes };
       return once(single, keys, what, performance.now() + timeoutMs, false);
+    },
+    async relay(addr, { method, path, body, range }, timeoutMs, maxBytes) {
+      const sent = method === 'POST' ? Buffer.from(JSON.stringify(body ?? {})) : Buffer.alloc(0);
+      const what: Call = { method, addr, path, body: sent, timeoutMs, maxBytes, range, wanted: 'answer' };
+      return (await once(single, keys, what, performance.now() + timeoutMs, false)) as RelayedAnswer;
     },
     stop() {
       agent.destroy();
@@ -151,6 +178,7 @@ function once(
       headers: {
         host: addr,
         accept: 'application/json',
+        ...(call.range ? { range: `bytes=${call.range}` } : {}),
         ...(method === 'POST' ? { 'content-type': 'application/json', 'content-length': String(body.length) } : {}),
         ...(proof === null
           ? {}
@@ -211,17 +239,23 @@ function collect(reply: IncomingMessage, maxBytes: number): Promise<Buffer> {
 function accepted(
   reply: IncomingMessage,
   bytes: Buffer,
-  { addr, path, isRaw }: Call,
+  { addr, path, wanted }: Call,
   keys: readonly Uint8Array[],
   nonce: string | null,
 ): unknown {
   const status = reply.statusCode ?? 0;
-  if (status < 200 || status > 299) throw new PeerError(addr, path, `${status} ${errorOf(bytes)}`, status);
   const mac = reply.headers[proofHeaders.mac];
+  const isPassedOn = wanted === 'answer' && (nonce === null || mac !== undefined);
+  if ((status < 200 || status > 299) && !isPassedOn)
+    throw new PeerError(addr, path, `${status} ${errorOf(bytes)}`, status);
   if (nonce !== null && (typeof mac !== 'string' || !checkReply(keys, nonce, status, bytes, mac))) {
     throw new PeerError(addr, path, 'the answer is not signed with a key of this cluster');
   }
-  if (isRaw) return bytes;
+  if (wanted === 'bytes') return bytes;
+  if (wanted === 'answer') {
+    const { 'content-type': type = '', 'content-range': contentRange = null } = reply.headers;
+    return { status, bytes, isJson: type.startsWith('application/json'), contentRange } satisfies RelayedAnswer;
+  }
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch {

@@ -1,24 +1,30 @@
-import { Volumes } from './volumes.tsx';
+import '../verwalter/roles/roles.css';
 import './apps.css';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { AppView, UsageView } from '../../../src/apps/model/api.ts';
 import { appNamePattern } from '../../../src/apps/model/names.ts';
+import type { Overview } from '../api.ts';
 import { usePoll } from '../cantal/poll.ts';
+import { ConnectionState } from '../connection-state.tsx';
+import { Timeline } from '../events/timeline.tsx';
 import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';
-import { useLive } from '../live.ts';
-import { Frame } from '../verwalter/roles/frame.tsx';
+import { nowOf, useLive } from '../live.ts';
+import { Problems } from '../problems.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
+import { ActingContext, PressedList } from '../verwalter/roles/press-button.tsx';
 import { AppButton } from './app-button.tsx';
 import { AppLog } from './app-log.tsx';
 import { Certificates } from './certificates.tsx';
 import { Headline, Warnings } from './headline.tsx';
 import { Instances, Unplaced } from './instances.tsx';
 import { Jobs } from './jobs.tsx';
+import { problemsOf } from './problems.ts';
 import { Processes } from './processes.tsx';
 import { Releases } from './releases.tsx';
 import { Traffic } from './traffic.tsx';
 import { Update } from './update.tsx';
+import { Volumes } from './volumes.tsx';
 
 /** The steps of an update take about this long. */
 const everyMs = 1_000;
@@ -27,31 +33,53 @@ const usageEveryMs = 5_000;
 /** One app: ?name=APP. */
 export function AppPage({ place }: PageProps) {
   const name = place.params.get('name') ?? '';
+  const live = useLive();
+  const { overview } = live;
+  useEffect(() => {
+    document.title = `${name || 'App'} · Stellwerk`;
+  }, [name, overview === null]);
   return (
-    <Frame title={name || 'App'} of="app" live={useLive()}>
-      {(_, now) => (appNamePattern.test(name) ? <App key={name} name={name} now={now} /> : <NoSuchApp name={name} />)}
-    </Frame>
+    <ActingContext.Provider value={{ leader: overview?.leaderId ?? null }}>
+      <header class="top host">
+        <div class="brand">
+          <h1>{name || 'App'}</h1>
+          <p class="muted">app</p>
+        </div>
+        <ConnectionState live={live} />
+      </header>
+      <main class={overview === null ? 'empty' : live.connection.kind === 'live' ? undefined : 'stale'}>
+        {overview !== null &&
+          (appNamePattern.test(name) ? (
+            <App key={name} name={name} overview={overview} now={nowOf(live)} />
+          ) : (
+            <NoSuchApp name={name} />
+          ))}
+      </main>
+      <PressedList />
+    </ActingContext.Provider>
   );
 }
 
-function App({ name, now }: { name: string; now: number }) {
+function App({ name, overview, now }: { name: string; overview: Overview; now: number }) {
   const { value: app, problem, missing } = usePoll<AppView>(`/v1/apps/${name}`, everyMs);
   if (missing) return <NoSuchApp name={name} />;
   return (
     <>
       {problem !== null && <p class="notice bad">This page is not up to date: {problem}</p>}
-      {app !== null && <Sections app={app} now={now} />}
+      {app !== null && <Sections app={app} overview={overview} now={now} />}
     </>
   );
 }
 
-function Sections({ app, now }: { app: AppView; now: number }) {
+function Sections({ app, overview, now }: { app: AppView; overview: Overview; now: number }) {
   const usage = usePoll<UsageView>(`/v1/apps/${app.name}/usage`, usageEveryMs).value;
   const [update] = app.updates;
+  const problems = problemsOf(app.name, overview.problems);
   return (
     <>
+      {problems.length > 0 && <Problems problems={problems} overview={overview} now={now} />}
       <section class="role-head" aria-label="State">
-        <Headline app={app} now={now} />
+        <Headline app={app} problems={problems} now={now} />
         {app.urls.length > 0 && <Pause app={app} now={now} />}
         <Warnings app={app} />
       </section>
@@ -64,9 +92,13 @@ function Sections({ app, now }: { app: AppView; now: number }) {
             peakBytes={usage?.processes[process.name]?.peakMemoryBytes ?? null}
           />
         ))}
-      {update !== undefined && <Update update={update} now={now} />}
+      {/* The green steps of a finished update would contradict the problem. */}
+      {update !== undefined && (update.outcome !== 'done' || problems.length === 0) && (
+        <Update update={update} now={now} />
+      )}
       <Processes app={app} usage={usage} />
       {app.urls.length > 0 && <Traffic app={app.name} />}
+      <Timeline app={app.name} />
       <Releases app={app} now={now} />
       <Instances app={app} now={now} />
       <Jobs jobs={app.jobs} now={now} />

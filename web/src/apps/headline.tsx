@@ -1,11 +1,12 @@
 import type { AppView } from '../../../src/apps/model/api.ts';
+import type { Problem } from '../api.ts';
 import { formatAge } from '../format.ts';
 import { Mark } from '../mark.tsx';
 import { stateOf } from './words.ts';
 
 /** The state, release and addresses of an app. */
-export function Headline({ app, now }: { app: AppView; now: number }) {
-  const { tone, text } = stateOf(app);
+export function Headline({ app, problems, now }: { app: AppView; problems: readonly Problem[]; now: number }) {
+  const { tone, text } = stateOf(app, problems);
   return (
     <p class="app-headline">
       <b>

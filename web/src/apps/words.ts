@@ -1,10 +1,23 @@
 import type { AppView, InstanceView, ProcessUsage, ReleaseView } from '../../../src/apps/model/api.ts';
+import type { Problem } from '../api.ts';
 import { formatNumber, formatPercent } from '../cantal/units.ts';
 import { formatMs } from '../format.ts';
 import type { Tone } from '../mark.tsx';
 
-/** The most important fact about an app. */
-export function stateOf(app: AppView): { readonly tone: Tone; readonly text: string } {
+interface State {
+  readonly tone: Tone;
+  readonly text: string;
+}
+
+/** The most important fact about an app. Ready instances do not make it healthy while it has a problem. */
+export function stateOf(app: AppView, problems: readonly Problem[] = []): State {
+  const scheduled = scheduledState(app);
+  if (scheduled.tone !== 'good' || problems.length === 0) return scheduled;
+  const isSerious = problems.some(({ severity }) => severity !== 'warning');
+  return { tone: isSerious ? 'bad' : 'warn', text: problems.length === 1 ? 'has a problem' : 'has problems' };
+}
+
+function scheduledState(app: AppView): State {
   const [update] = app.updates;
   if (app.removing) return { tone: 'idle', text: 'being removed' };
   if (update?.outcome === 'running')

@@ -1,4 +1,5 @@
 import { formatCount, formatDuration, formatMs, unknown } from '../format.ts';
+import { hostHref } from '../host-href.ts';
 import { Mark, type Tone } from '../mark.tsx';
 import { Frame } from './frame.tsx';
 import { longSilentMs, type PeerFacts, peerFacts } from './peer-facts.ts';
@@ -101,7 +102,7 @@ function Peers({ title, peers }: { title: string; peers: readonly PeerFacts[] })
           {peers.map((peer) => (
             <tr key={peer.id}>
               <th scope="row" title={peer.id}>
-                <a href={`http://${peer.addr}/local/status`}>{peer.name}</a>
+                <a href={hostHref(peer)}>{peer.name}</a>
                 {peer.name !== peer.hostname && <span class="muted"> {peer.hostname}</span>}
               </th>
               <td data-label="State">

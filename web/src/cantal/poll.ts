@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { asText, member } from '../json.ts';
+import { agentPath } from '../shown-host.ts';
 
 export interface Polled<T> {
   /** The latest response. */
@@ -57,7 +58,9 @@ async function ask<T>(path: string, body: string | null): Promise<Asked<T>> {
   try {
     const signal = AbortSignal.timeout(requestTimeoutMs);
     const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
-    const reply = await fetch(path, body === null ? { signal } : { ...post, signal });
+    const reply = await (body === null
+      ? fetch(agentPath(path), { signal })
+      : fetch(agentPath(path, 'POST'), { ...post, signal }));
     // The agent answers unknown paths with this HTML page.
     if (!isJson(reply)) return { kind: 'problem', problem: `this agent does not serve ${path}`, missing: true };
     const value: unknown = await reply.json();

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { formatAge, formatCount } from '../format.ts';
+import { hostHref } from '../host-href.ts';
 import { asText, member } from '../json.ts';
 import { Link } from '../link.tsx';
 import { forbidden } from '../person.ts';
@@ -56,7 +57,7 @@ export function RemoteEnablePage() {
         <ul class="commands">
           {enabled.map((peer) => (
             <li key={peer.id}>
-              <a href={`http://${peer.addr}/remote/grid`}>{peer.hostname}</a> <code>{peer.addr}</code>{' '}
+              <a href={hostHref(peer, '/remote/grid')}>{peer.hostname}</a> <code>{peer.addr}</code>{' '}
               <span class="muted">
                 last heard of {peer.lastReportAgoMs === null ? 'never' : `${formatAge(-peer.lastReportAgoMs, 0)} ago`}
               </span>

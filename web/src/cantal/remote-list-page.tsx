@@ -1,4 +1,5 @@
 import { formatAge, formatCount, unknown } from '../format.ts';
+import { hostHref } from '../host-href.ts';
 import { Link } from '../link.tsx';
 import { Mark } from '../mark.tsx';
 import { type Connection, connectionsOf } from './connections.ts';
@@ -66,7 +67,7 @@ function Connections({ all }: { all: readonly Connection[] }) {
         {all.map((each) => (
           <tr key={each.id}>
             <th scope="row" title={each.id}>
-              <a href={`http://${each.addr}/local/status`}>{each.hostname}</a>
+              <a href={hostHref(each)}>{each.hostname}</a>
             </th>
             <td data-label="State">
               <Mark tone={each.connected ? 'good' : 'warn'} />

@@ -1,3 +1,5 @@
+import { hostPrefix } from '../host-href.ts';
+import { prefixOf, shownHost } from '../shown-host.ts';
 import { type Answers, type Dataset, readDataset } from './answer.ts';
 import { sortByDomain } from './domain.ts';
 import { useMoment } from './moment.ts';
@@ -11,7 +13,7 @@ import type { Rules } from './stream.ts';
 export interface RemoteHost {
   readonly id: string;
   readonly hostname: string;
-  /** Origin of the host's UI; empty for this page's origin. */
+  /** What precedes the path in the addresses of the host's pages. */
   readonly origin: string;
   readonly provenance: Provenance;
   /** Null if there is no data for the host. */
@@ -51,7 +53,7 @@ export function useRemote(rules: Rules, everyMs = remoteEveryMs): RemoteAnswer {
     return {
       id,
       hostname: (own ? status.hostname : peer?.hostname) ?? id.slice(0, 8),
-      origin: own || peer === undefined ? '' : `http://${peer.addr}`,
+      origin: own || peer === undefined ? prefixOf(shownHost()) : hostPrefix(peer),
       provenance: provenanceOf(value?.sources[id], peer?.liveness === 'dead'),
       answers: datasets === undefined ? null : answersOf(datasets),
     };

@@ -6,6 +6,7 @@ import { peerFacts } from '../cantal/peer-facts.ts';
 import { usePoll } from '../cantal/poll.ts';
 import type { ProcessTable } from '../cantal/process-tree.ts';
 import { useStatus } from '../cantal/status.ts';
+import { hostHref } from '../host-href.ts';
 import { go } from '../place.ts';
 import { useInCluster, useScheduler } from '../served.ts';
 import { bestMatches, type Target, targetsOf } from './targets.ts';
@@ -23,9 +24,9 @@ function useTargets(): { readonly targets: readonly Target[]; readonly otherwise
   const targets = useMemo(() => {
     const others = peerFacts(peers, null, 0).map((peer) => ({
       hostname: peer.hostname,
-      origin: `http://${peer.addr}`,
+      href: hostHref(peer),
     }));
-    const hosts = [{ hostname, origin: '' }, ...others];
+    const hosts = [{ hostname, href: '/local/status' }, ...others];
     return targetsOf({ hasScheduler, hosts, overview, processes: table?.all ?? [], metrics: metrics?.names ?? [] });
   }, [hasScheduler, hostname, overview, peers, table, metrics]);
   const isLoading = table === null || metrics === null;

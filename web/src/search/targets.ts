@@ -17,7 +17,7 @@ export interface Target {
 
 export interface Searchable {
   readonly hasScheduler: boolean;
-  readonly hosts: readonly { readonly hostname: string; readonly origin: string }[];
+  readonly hosts: readonly { readonly hostname: string; readonly href: string }[];
   readonly overview: Overview | null;
   readonly processes: readonly Process[];
   readonly metrics: readonly string[];
@@ -34,7 +34,7 @@ export function targetsOf({ hasScheduler, hosts, overview, processes, metrics }:
       .flatMap(({ pages, title: detail }) =>
         pages.map(({ path, title }): Target => ({ kind: 'page', title, detail, href: path })),
       ),
-    ...hosts.map(({ hostname, origin }): Target => ({ kind: 'host', title: hostname, href: `${origin}/local/status` })),
+    ...hosts.map(({ hostname, href }): Target => ({ kind: 'host', title: hostname, href })),
     ...Object.entries(asRecord(asRecord(overview?.schedule?.data).roles)).map(
       ([title, role]): Target =>
         isApp(role) ? { kind: 'app', title, href: appHref(title) } : { kind: 'service', title, href: roleHref(title) },

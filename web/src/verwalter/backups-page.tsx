@@ -3,6 +3,7 @@ import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import { asList } from '../json.ts';
 import { Link } from '../link.tsx';
+import { agentPath } from '../shown-host.ts';
 import { OtherNodes } from './logs/nodes-line.tsx';
 import { periodWords } from './periods.ts';
 
@@ -59,7 +60,7 @@ function Snapshots({ names }: { names: readonly string[] }) {
       <tbody>
         {names.map((name) => {
           const bare = name.replace(/\.json\.gz$/, '');
-          const url = `/v1/backup/${encodeURIComponent(bare)}`;
+          const url = agentPath(`/v1/backup/${encodeURIComponent(bare)}`);
           return (
             <tr key={name}>
               <th scope="row">{periodWords(bare)}</th>
@@ -72,7 +73,7 @@ function Snapshots({ names }: { names: readonly string[] }) {
                 <Link href={`/diff?${new URLSearchParams({ from: bare, to: 'current' })}`}>with now</Link>
               </td>
               <td data-label="File">
-                <a href={`/v1/backup/${encodeURIComponent(name)}`} download={name} class="mono">
+                <a href={agentPath(`/v1/backup/${encodeURIComponent(name)}`)} download={name} class="mono">
                   {name}
                 </a>
               </td>

@@ -2,6 +2,7 @@ import './logs/logs.css';
 import type { Overview } from '../api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { formatAge, shortHash } from '../format.ts';
+import { hostHref } from '../host-href.ts';
 import { Link } from '../link.tsx';
 import { useLive } from '../live.ts';
 import { Mark, type Tone } from '../mark.tsx';
@@ -82,7 +83,7 @@ function Row({ of: { node, progress }, self, now }: { of: Convergence; self: str
   return (
     <tr>
       <th scope="row">
-        {node.id === self ? node.hostname : <a href={`http://${node.addr}/convergence`}>{node.hostname}</a>}
+        {node.id === self ? node.hostname : <a href={hostHref(node, '/convergence')}>{node.hostname}</a>}
         {node.leader && <span class="badge leader">leader</span>}
       </th>
       <td data-label="State">
@@ -106,7 +107,7 @@ function Row({ of: { node, progress }, self, now }: { of: Convergence; self: str
               {node.id === self ? (
                 <Link href={logs(role)}>{role}</Link>
               ) : (
-                <a href={`http://${node.addr}${logs(role)}`}>{role}</a>
+                <a href={hostHref(node, logs(role))}>{role}</a>
               )}
             </span>
           ))}

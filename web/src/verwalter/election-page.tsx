@@ -2,6 +2,7 @@ import './logs/logs.css';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import { formatAge, formatCount, unknown } from '../format.ts';
+import { hostHref } from '../host-href.ts';
 import { Mark, type Tone } from '../mark.tsx';
 import { clock } from './clock.ts';
 import { type Election, electionWords, readElection, type Turn } from './election.ts';
@@ -42,7 +43,7 @@ function State({ election, names }: { election: Election; names: readonly Named[
           {leader !== undefined && leader !== names[0] && (
             <>
               {' '}
-              <a href={`http://${leader.addr}/election`}>its page</a>
+              <a href={hostHref(leader, '/election')}>its page</a>
             </>
           )}
         </Fact>

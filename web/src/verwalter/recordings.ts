@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { asText, member } from '../json.ts';
+import { agentPath } from '../shown-host.ts';
 
 /** Response types of /v1/recordings (src/verwalter/recording/recording-routes.ts). */
 export interface RoundHead {
@@ -50,7 +51,7 @@ export type Answer<T> = { readonly value: T } | { readonly problem: string };
 
 export async function ask<T>(path: string, body?: unknown): Promise<Answer<T>> {
   try {
-    const reply = await fetch(path, {
+    const reply = await fetch(agentPath(path, body === undefined ? 'GET' : 'POST'), {
       signal: AbortSignal.timeout(requestTimeoutMs),
       ...(body === undefined
         ? {}

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { asNumber, asText, member } from '../json.ts';
+import { agentPath } from '../shown-host.ts';
 import { scheduleUrl } from './schedule-url.ts';
 
 /** A schedule that was asked for by name. */
@@ -29,7 +30,7 @@ export function useSchedule(name: string): Held {
 
 async function load(name: string): Promise<Held> {
   try {
-    const reply = await fetch(scheduleUrl(name), { signal: AbortSignal.timeout(timeoutMs) });
+    const reply = await fetch(agentPath(scheduleUrl(name)), { signal: AbortSignal.timeout(timeoutMs) });
     const value: unknown = await reply.json().catch(() => null);
     const hash = asText(member(value, 'hash'));
     if (!reply.ok || hash === null) {

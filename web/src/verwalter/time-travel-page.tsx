@@ -5,6 +5,7 @@ import { formatCount, formatMs, shortHash } from '../format.ts';
 import type { PageProps } from '../lazy-page.tsx';
 import { Mark } from '../mark.tsx';
 import { setParams } from '../place.ts';
+import { shownHost } from '../shown-host.ts';
 import { MovesTable } from './moves-table.tsx';
 import { type Move, type Round, type RoundHead, timeText, useOnce, useRounds } from './recordings.ts';
 import { WhatIf } from './what-if.tsx';
@@ -203,7 +204,7 @@ function RoundView({ head, before }: RoundViewProps) {
           </>
         )}
       </section>
-      {answer !== null && 'value' in answer && <WhatIf round={answer.value} />}
+      {answer !== null && 'value' in answer && shownHost() === null && <WhatIf round={answer.value} />}
     </>
   );
 }

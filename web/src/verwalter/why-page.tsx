@@ -3,6 +3,7 @@ import { datasetText } from '../../../src/verwalter/schedule/dataset-text.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import { formatAge, shortHash } from '../format.ts';
+import { sameOn } from '../host-href.ts';
 import { asList, asNumber, asRecord, member } from '../json.ts';
 import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';
@@ -190,8 +191,7 @@ function LeaderOnly() {
   if (leader === undefined) return <p class="muted">Only the leader knows them, and there is none now.</p>;
   return (
     <p class="muted">
-      Only the leader knows them:{' '}
-      <a href={`http://${leader.addr}/why${location.search}`}>the same page of {nameOf(names, leader.id)}</a>
+      Only the leader knows them: <a href={sameOn(leader)}>the same page of {nameOf(names, leader.id)}</a>
     </p>
   );
 }

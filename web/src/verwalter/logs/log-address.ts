@@ -1,3 +1,5 @@
+import { agentPath } from '../../shown-host.ts';
+
 /** Identifies a log by its path below /v1/log, such as "role/web" or "external/nginx". */
 export type LogPath = 'index' | 'global' | 'changes' | `role/${string}` | `external/${string}`;
 
@@ -27,7 +29,7 @@ function encoded(path: string): string {
 
 /** The URL of a log's file list. */
 export function listUrl(log: LogPath): string {
-  return `/v1/log/${encoded(log)}`;
+  return agentPath(`/v1/log/${encoded(log)}`);
 }
 /** The URL of a raw log file. */
 export function fileUrl(log: LogPath, file: string): string {

@@ -1,4 +1,6 @@
+import { rangeParameter } from '../../../../src/agent/host-pages/paths.ts';
 import { asList, asNumber, asText, member } from '../../json.ts';
+import { shownHost } from '../../shown-host.ts';
 import { fileUrl, type LogPath } from './log-address.ts';
 import type { Piece, Span } from './tail.ts';
 
@@ -28,8 +30,9 @@ const timeoutMs = 10_000;
 /** Bytes of a log file. The span must begin within the file; a file that is empty gives an empty piece. */
 export async function fetchPiece(log: LogPath, file: string, span: Span): Promise<Fetched> {
   try {
-    const reply = await fetch(fileUrl(log, file), {
-      headers: { range: `bytes=${span.first}-${span.last}` },
+    const range = `${span.first}-${span.last}`;
+    const reply = await fetch(fileUrl(log, file) + (shownHost() === null ? '' : `?${rangeParameter}=${range}`), {
+      headers: { range: `bytes=${range}` },
       signal: AbortSignal.timeout(timeoutMs),
     });
     if (reply.status === 416) {

@@ -1,4 +1,5 @@
 import { usePoll } from '../../cantal/poll.ts';
+import { hostHref } from '../../host-href.ts';
 import { asList, asText, member } from '../../json.ts';
 
 const everyMs = 10_000;
@@ -15,7 +16,7 @@ export function OtherNodes({ path }: { path: string }) {
     <p class="muted note other-nodes">
       The same on{' '}
       {peers.map(({ hostname, addr }) => (
-        <a key={addr} href={`http://${addr}${path}`}>
+        <a key={addr} href={hostHref({ hostname, addr }, path)}>
           {hostname}
         </a>
       ))}

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { asText, member } from '../../json.ts';
+import { agentPath } from '../../shown-host.ts';
 import { type IndexRead, readIndex } from './deployments.ts';
 import { fetchPiece, readFiles } from './log-files.ts';
 
@@ -46,7 +47,7 @@ export function useIndex(): IndexOfLogs {
 
 /** Returns a string on error. */
 async function load(held: Map<string, Held>): Promise<Omit<IndexOfLogs, 'problem'> | string> {
-  const reply = await fetch('/v1/log/index', { signal: AbortSignal.timeout(everyMs * 2) });
+  const reply = await fetch(agentPath('/v1/log/index'), { signal: AbortSignal.timeout(everyMs * 2) });
   const listed: unknown = await reply.json().catch(() => null);
   if (!reply.ok) return asText(member(listed, 'error')) ?? `the agent answers ${reply.status}`;
   const parts: IndexRead[] = [];

@@ -6,11 +6,13 @@ import type { Overview } from '../../api.ts';
 import { usePoll } from '../../cantal/poll.ts';
 import { ConnectionState } from '../../connection-state.tsx';
 import { formatCount, shortHash } from '../../format.ts';
+import { sameOn } from '../../host-href.ts';
 import { Link } from '../../link.tsx';
-import type { Live } from '../../live.ts';
+import { type Live, nowOf } from '../../live.ts';
 import { Mark, type Tone } from '../../mark.tsx';
+import { shownHost } from '../../shown-host.ts';
 import { setExpert, useExpert } from './expert.ts';
-import { logsHref, sameOn } from './links.ts';
+import { logsHref } from './links.ts';
 import { type Situation, situationOf } from './node-state.ts';
 import { ActingContext, PressButton, PressedList } from './press-button.tsx';
 import { roleNames } from './role-facts.ts';
@@ -56,7 +58,7 @@ export function Frame({ title, of, live, odd, children }: Props) {
       ) : (
         <main class={isLive ? undefined : 'stale'}>
           <Notices situation={situation} />
-          {children(overview, overview.now + (isLive ? 0 : Date.now() - live.receivedAtMs))}
+          {children(overview, nowOf(live))}
           <Odd sentences={odd ?? []} />
         </main>
       )}
@@ -89,7 +91,7 @@ function Facts({ overview, situation }: { overview: Overview; situation: Situati
           </>
         ) : (
           <>
-            <a href={sameOn(leader.addr)} title="The same page there">
+            <a href={sameOn(leader)} title="The same page there">
               {leader.hostname}
             </a>{' '}
             leads
@@ -148,7 +150,7 @@ function Notices({ situation }: { situation: Situation }) {
               {failing.map(({ node, words }, index) => (
                 <span key={node.id}>
                   {index > 0 && ', '}
-                  <a href={sameOn(node.addr)} title={[...node.failedRoles, ...node.errors].join('\n')}>
+                  <a href={sameOn(node)} title={[...node.failedRoles, ...node.errors].join('\n')}>
                     {node.hostname}
                   </a>{' '}
                   <span class="muted">({words})</span>
@@ -213,12 +215,19 @@ export function ForceRender({ hostname }: { hostname: string }) {
   const expert = useExpert();
   return (
     <>
-      <PressButton
-        title="Force re-render all"
-        description={`All roles of ${hostname} are rendered again, changed or not`}
-        needsLeader={false}
-        request={{ path: '/v1/force_render_all', body: {}, title: `Force re-render all on ${hostname}`, key: 'force' }}
-      />
+      {shownHost() === null && (
+        <PressButton
+          title="Force re-render all"
+          description={`All roles of ${hostname} are rendered again, changed or not`}
+          needsLeader={false}
+          request={{
+            path: '/v1/force_render_all',
+            body: {},
+            title: `Force re-render all on ${hostname}`,
+            key: 'force',
+          }}
+        />
+      )}
       {expert && (
         <PressButton
           title="… on all nodes"

@@ -7,7 +7,3 @@ export function logsHref(role: string): string {
 export function whyHref(role: string): string {
   return `/why?role=${encodeURIComponent(role)}`;
 }
-/** The URL of the current page on another agent. */
-export function sameOn(addr: string): string {
-  return `http://${addr}${location.pathname}${location.search}`;
-}

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { NodeOverview } from '../../api.ts';
 import { formatCount, unknown } from '../../format.ts';
+import { hostHref } from '../../host-href.ts';
 import { Mark } from '../../mark.tsx';
 import type { Button } from './button.ts';
 import { SchedulerButtons } from './press-button.tsx';
@@ -48,7 +49,7 @@ export function ProcessTable({ role, rows, actions, nodes }: Props) {
                 <th scope="row">{row.name}</th>
                 <td data-label="Host">
                   {addrs.has(row.host) ? (
-                    <a href={`http://${addrs.get(row.host)}/local/status`}>{row.host}</a>
+                    <a href={hostHref({ hostname: row.host, addr: addrs.get(row.host) ?? '' })}>{row.host}</a>
                   ) : (
                     row.host
                   )}

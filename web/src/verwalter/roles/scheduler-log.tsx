@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { agentPath } from '../../shown-host.ts';
 
 const everyMs = 5_000;
 const requestTimeoutMs = 10_000;
@@ -26,7 +27,7 @@ function useText(path: string, wanted: boolean): string | null {
     if (!wanted) return;
     let gone = false;
     const ask = async () => {
-      const found = await fetch(path, { signal: AbortSignal.timeout(requestTimeoutMs) }).then(
+      const found = await fetch(agentPath(path), { signal: AbortSignal.timeout(requestTimeoutMs) }).then(
         async (reply) =>
           reply.ok ? await reply.text() : `The agent answered ${reply.status}: this node leads no longer.`,
         () => 'The agent is not reachable.',

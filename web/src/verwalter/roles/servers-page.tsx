@@ -2,6 +2,7 @@ import type { Overview } from '../../api.ts';
 import { peerFacts } from '../../cantal/peer-facts.ts';
 import { usePoll } from '../../cantal/poll.ts';
 import { formatDuration, unknown } from '../../format.ts';
+import { hostHref, sameOn } from '../../host-href.ts';
 import { asText, member } from '../../json.ts';
 import type { PageProps } from '../../lazy-page.tsx';
 import { Link } from '../../link.tsx';
@@ -9,7 +10,6 @@ import { useLive } from '../../live.ts';
 import { Mark, type Tone } from '../../mark.tsx';
 import { setParams } from '../../place.ts';
 import { Frame } from './frame.tsx';
-import { sameOn } from './links.ts';
 import { type ServerRow, serverRows } from './servers.ts';
 import { matcher } from './services.ts';
 
@@ -82,12 +82,11 @@ function Servers({
 
 function Row({ row }: { row: ServerRow }) {
   const { id, hostname, name, addr, liveness, leads, own, knownForMs, lastReportAgoMs } = row;
-  // Link by address, because the browser may be unable to resolve host names.
-  const there = (text: string) => (own ? text : <a href={sameOn(addr)}>{text}</a>);
+  const there = (text: string) => (own ? text : <a href={sameOn(row)}>{text}</a>);
   return (
     <tr>
       <th scope="row">
-        {own ? <Link href="/local/status">{hostname}</Link> : <a href={`http://${addr}/local/status`}>{hostname}</a>}
+        {own ? <Link href="/local/status">{hostname}</Link> : <a href={hostHref(row)}>{hostname}</a>}
         {leads && <span class="badge leader">leader</span>}
         {own && <span class="badge">this page</span>}
       </th>

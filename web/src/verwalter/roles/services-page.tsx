@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { Overview } from '../../api.ts';
 import { formatCount } from '../../format.ts';
+import { hostHref } from '../../host-href.ts';
 import type { PageProps } from '../../lazy-page.tsx';
 import { Link } from '../../link.tsx';
 import { useLive } from '../../live.ts';
@@ -97,7 +98,7 @@ function Line({ line, by, overview }: { line: ServiceLine; by: ServiceChoice['by
         ) : node === undefined ? (
           line.name
         ) : (
-          <a href={`http://${node.addr}/local/status`}>{line.name}</a>
+          <a href={hostHref(node)}>{line.name}</a>
         )}
         <span class="muted"> {formatCount(line.instances)}</span>
         {by === 'host' && node === undefined && <span class="badge warn">not in the cluster</span>}

@@ -1,0 +1,6 @@
+import type { Problem } from '../api.ts';
+
+/** The problems of an app, and those that explain one, such as a lost host. */
+export function problemsOf(app: string, all: readonly Problem[]): readonly Problem[] {
+  return all.filter((problem) => [problem, ...(problem.symptoms ?? [])].some((each) => each.app === app));
+}
