@@ -30,7 +30,7 @@ const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '..', 'pac
 
 /** Small modules that the home page shares with other pages. As separate files they would hardly compress. */
 const clusterModules =
-  /web\/src\/(live|connection-state|window-choice|apps\/daemons|container-log\/address|verwalter\/roles\/(links|press-button))\.tsx?$/;
+  /web\/src\/(live|connection-state|window-choice|summary|plots?|plot-poll|hosts|header|foldable|apps\/daemons|container-log\/address|verwalter\/roles\/(links|press-button))\.tsx?$/;
 
 export default defineConfig({
   root: import.meta.dirname,
@@ -46,6 +46,9 @@ export default defineConfig({
     // Code that every page loads compresses better as one file.
     rolldownOptions: {
       output: {
+        // The first file lists all others, so their names count.
+        chunkFileNames: 'assets/[hash].js',
+        assetFileNames: 'assets/[hash][extname]',
         codeSplitting: {
           groups: [
             { name: 'shell', tags: ['$initial'] },

@@ -324,7 +324,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await until(async () => deltas().length >= 2 && (await value()) > before, {
         what: 'two deltas have come, and the figure has grown',
       });
-      expect(asked.slice(askedBefore).filter((path) => !['/status', '/v1/anomalies'].includes(path))).toEqual([]);
+      expect(
+        asked.slice(askedBefore).filter((path) => !['/status', '/v1/anomalies', '/v1/peers'].includes(path)),
+      ).toEqual([]);
       for (const { after, values } of deltas()) {
         // Contains only newer samples, because the page already has the older ones.
         expect(Math.min(...plotTimes(values))).toBeGreaterThan(Number(after));

@@ -57,13 +57,15 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
 
   it('begins with the problems, which lead to the affected page', async () => {
     const page = await open({ viewport: { width: 1280, height: 900 } });
+    await page.getByRole('link', { name: 'Overview' }).click();
+    await page.getByRole('heading', { name: 'Hosts' }).waitFor();
     expect(await page.locator('main > *').first().getByRole('heading').textContent()).toBe('Problems');
     const [crash, disk] = await page.locator('.problems li').all();
     expect(await crash?.textContent()).toMatch(
       /error: node2 1 of 2 instances.*exit code 1worker: cannot read.*For 1 min 05 s\. Correct the program/s,
     );
     expect(await crash?.getByRole('link').first().getAttribute('href')).toBe('/role?name=quickstart');
-    expect(await disk?.getByRole('link').first().getAttribute('href')).toMatch(/^http:.*\/local\/status$/);
+    expect(await disk?.getByRole('link').first().getAttribute('href')).toBe('/on/node3/local/status');
     await page.close();
   });
 

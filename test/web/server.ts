@@ -40,7 +40,7 @@ export function serve(folder: string, token: string): Promise<TestServer> {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost');
     if (pathname === '/status') return json(response, 200, simulatedStatus(Date.now()));
     if (pathname === '/v1') return json(response, 200, { routes: [{ method: 'GET', path: '/v1/overview' }] });
-    if (pathname === '/all_peers') return json(response, 200, { peers: [] });
+    if (pathname === '/v1/peers') return json(response, 200, { peers: [] });
     if (pathname === '/v1/anomalies') return json(response, 200, { timestamp: Date.now(), anomalies: [] });
     if (pathname === '/v1/plots') {
       return json(response, 200, simulatedPlots(Date.now(), Number(searchParams.get('since') ?? 0)));
@@ -111,7 +111,7 @@ function json(response: ServerResponse, status: number, value: unknown): void {
 }
 
 function file(response: ServerResponse, folder: string, url: string): void {
-  const path = join(folder, url === '/cluster' ? 'index.html' : url);
+  const path = join(folder, ['/', '/cluster'].includes(url) ? 'index.html' : url);
   try {
     const body = readFileSync(path);
     response.writeHead(200, {

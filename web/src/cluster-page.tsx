@@ -7,7 +7,6 @@ import { scheduleMatrix } from './matrix.ts';
 import { Nodes } from './nodes.tsx';
 import { usePlots } from './plot-poll.ts';
 import { Plots } from './plots.tsx';
-import { Problems } from './problems.tsx';
 import { Schedule } from './schedule.tsx';
 import { Summary } from './summary.tsx';
 import { ActingContext, PressedList } from './verwalter/roles/press-button.tsx';
@@ -29,7 +28,6 @@ export function ClusterPage() {
         </main>
       ) : (
         <main class={isLive ? undefined : 'stale'}>
-          <Problems problems={overview.problems} overview={overview} now={now} />
           <Summary overview={overview} matrix={matrix} plots={plots} />
           {plots.plots.length > 0 && <Plots data={plots} now={now} />}
           <Nodes overview={overview} now={now} />

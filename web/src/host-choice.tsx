@@ -1,17 +1,14 @@
-import { peerFacts } from './cantal/peer-facts.ts';
-import { usePoll } from './cantal/poll.ts';
 import { useStatus } from './cantal/status.ts';
 import { hostHref, sameOn } from './host-href.ts';
 import { sectionOf } from './sections.ts';
 import { useInCluster } from './served.ts';
 import { shownHost } from './shown-host.ts';
-
-const everyMs = 60_000;
+import { useNames } from './verwalter/names.ts';
 
 /** The heading of the menu's part about one host. In a cluster, it switches to another host. */
 export function HostChoice({ path }: { path: string }) {
   const own = useStatus().value?.hostname ?? shownHost();
-  const peers = peerFacts(usePoll<unknown>(useInCluster() === true ? '/all_peers' : null, everyMs).value, null, 0);
+  const peers = useNames(useInCluster() === true).slice(1);
   if (own === null || peers.length === 0) return <p>{shownHost() ?? 'This host'}</p>;
   const open = (name: string): void => {
     const peer = peers.find(({ hostname }) => hostname === name);

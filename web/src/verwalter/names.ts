@@ -10,8 +10,8 @@ export interface Named {
 const everyMs = 10_000;
 
 /** All known nodes, starting with this one. */
-export function useNames(): readonly Named[] {
-  const { value } = usePoll<unknown>('/v1/peers', everyMs);
+export function useNames(isInCluster = true): readonly Named[] {
+  const { value } = usePoll<unknown>(isInCluster ? '/v1/peers' : null, everyMs);
   return [member(value, 'self'), ...asList(member(value, 'peers'))].flatMap((node) => {
     const [id, hostname, addr] = ['id', 'hostname', 'addr'].map((key) => asText(member(node, key)));
     return id && hostname && addr ? [{ id, hostname, addr }] : [];
