@@ -1,12 +1,14 @@
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Problem } from '../../src/agent/problems/problem.ts';
+import { newAppKeys, writeAppKeys } from '../../src/apps/setup/keys.ts';
+import { mailLogin, noMailServer, startMailServer } from '../agent/alerts/mail-server.ts';
 import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
@@ -88,6 +90,37 @@ it('a silence needs a token, a target and a limited time', async () => {
   await expect(stellwerk('silence')).rejects.toMatchObject({ code: 2 });
   await expect(stellwerk('silence', '--host', 'n9')).rejects.toThrow('no node is called n9');
   await expect(stellwerk('silence', 'x', '--for', '90d')).rejects.toThrow('30 days');
+});
+
+it.skipIf(noMailServer)('stellwerk notify stores receivers for all hosts, and shows no secret', async () => {
+  const mails = await startMailServer();
+  onTestFinished(mails.stop);
+  const keys = newAppKeys();
+  for (const number of '123') writeAppKeys(join(agents.folder, number, 'config'), keys);
+  const mail = (login: string) => `smtp://${login}@127.0.0.1:${mails.ports.starttls}?to=ops@example.com`;
+  const add = (...words: string[]) => stellwerk('notify', 'add', ...words);
+  const roots = ['--ca-file', mails.certificateFile];
+  await expect(add(mail('me:guessed'), ...roots)).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/nothing is stored: .*535 wrong password \*\*\*/),
+  });
+  expect(await add(mail(mailLogin), ...roots, '--min-severity', 'critical')).toContain('The receiver smtp is stored');
+  expect((await mails.nextMail()).headers.subject).toBe('Test message of Stellwerk from n3');
+  await add(`http://127.0.0.1:${await freePort()}/hidden-path`, '--heartbeat', '--no-test');
+  await stellwerk('notify', 'link', 'https://ui.example.com');
+
+  configure(1, 'mail.alerts.yaml', "rules:\n  mailed: {expr: 'vector(1)', message: mailed, severity: critical}\n");
+  // These agents also report that they have no leader.
+  let mailed = await mails.nextMail();
+  while (mailed.headers.subject !== '[critical] n2: mailed') mailed = await mails.nextMail();
+  expect(mailed.text).toContain('https://ui.example.com/on/n2/local/status');
+  const list = await stellwerk('notify', 'list');
+  expect(list).toMatch(/^heartbeat .* ECONNREFUSED.*\nsmtp .* critical problems$/m);
+  const stored = readFileSync(join(agents.folder, '1/storage/records.json'), 'utf8');
+  expect(stored).toContain('notify/smtp');
+  expect([list, stored, await stellwerk('alerts', '--json')].join()).not.toMatch(/hidden-path|p%40ss|p@ss/);
+  for (const name of ['smtp', 'heartbeat']) await stellwerk('notify', 'remove', name);
+  expect(await stellwerk('notify', 'test')).toMatch(/^\S+chat.webhook.yaml: accepted\n$/);
 });
 
 const noAlertmanager = skipped(
