@@ -16,7 +16,7 @@ const overview = simulatedOverview(now, 1);
 describe('the text of stellwerk status', () => {
   it('has a summary and all problems', () => {
     const text = clusterText(overview);
-    expect(text).toContain('nodes      2 of 3: node1, node2, node3 (suspect)\nleader     node2\nversion    0.1.0\n');
+    expect(text).toContain('hosts      2 of 3: node1, node2, node3 (suspect)\nleader     node2\nversion    0.1.0\n');
     expect(text).toContain('quickstart/load 1, quickstart/web 10, quickstart/worker 4 of 5\n\n2 problems:\n');
     expect(text).toMatch(
       /error {5}node2: 1 of 2 instances of quickstart\/worker keeps failing: exit code 1\n {10}since 2025-\d\d-\d\d \d\d:\d\d:\d\d \(65 s\)\n {10}\| worker: cannot read/,
@@ -31,6 +31,10 @@ describe('the text of stellwerk status', () => {
     // biome-ignore lint/suspicious/noControlCharactersInRegex: these must not be there.
     expect(clusterText({ ...overview, problems: [evil] })).not.toMatch(/[\x00-\x09\x0b-\x1f]/);
   });
+});
+
+it('does not say "no problems" while another data centre has some', () => {
+  expect(clusterText({ ...overview, problems: [] }, [], ['fra'])).toMatch(/\n\ndata centres with problems: fra\n$/);
 });
 
 describe('stellwerk status', () => {
@@ -82,6 +86,6 @@ describe('stellwerk status', () => {
 
   it('does not report success if an agent of version 0.1.0 answers', async () => {
     const { problems: _, ...old } = overview;
-    expect(await ask(old)).toMatchObject({ code: 1, err: expect.stringContaining('ask another node') });
+    expect(await ask(old)).toMatchObject({ code: 1, err: expect.stringContaining('ask another host') });
   });
 });

@@ -64,9 +64,9 @@ it('a rule appears as a problem and reaches the webhook once, although the sende
   expect(await stellwerk('alerts')).toContain('queue on n3: queue is 7');
   expect(await stellwerk('alerts', '--json')).not.toContain('secret');
   await agents.all[0]?.kill();
-  await arrives('[critical] n1: Node n1 is gone');
+  await arrives('[critical] n1: Host n1 is gone');
   await agents.restart(0);
-  await arrives('[resolved] n1: Node n1 is gone');
+  await arrives('[resolved] n1: Host n1 is gone');
   configure(2, 'my.alerts.yaml', '');
   await arrives('[resolved] n3: queue is 7');
   expect(received.filter((line) => /queue is|n1 is gone/.test(line))).toHaveLength(4);
@@ -88,7 +88,7 @@ it('a silence needs a token, a target and a limited time', async () => {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"kind":"x","for":"1h"}' };
   expect((await fetch(`${agents.all[1]?.origin}/v1/silence`, request)).status).toBe(401);
   await expect(stellwerk('silence')).rejects.toMatchObject({ code: 2 });
-  await expect(stellwerk('silence', '--host', 'n9')).rejects.toThrow('no node is called n9');
+  await expect(stellwerk('silence', '--host', 'n9')).rejects.toThrow('no host is called n9');
   await expect(stellwerk('silence', 'x', '--for', '90d')).rejects.toThrow('30 days');
 });
 

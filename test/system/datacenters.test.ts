@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ensureText } from '../../src/apps/setup/files.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { quickAgent } from '../support/cluster/sandboxes.ts';
 import { linkSites, Site, settle, timeUntil } from '../support/cluster/sites/site.ts';
@@ -84,6 +85,8 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       wires.push(wire);
       await wire.up();
       firewalls();
+      const rule = "rules: {broken: {expr: 'vector(1)', message: The queue is stuck, severity: error}}";
+      ensureText(ams.host(2).path('carbon/own.alerts.yaml'), rule);
       await Promise.all([fra.switchOn(), ams.switchOn()]);
     });
 
@@ -98,7 +101,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       const said = await linkSites(fra, ams);
       await until(areLinked);
       say('both commands, until both sites are reachable', performance.now() - startMs);
-      expect(said).toMatch(/^fra +reachable \d{3,} ms +3 of 3 nodes +fra\d leads/m);
+      expect(said).toMatch(/^fra +reachable \d{3,} ms +3 of 3 hosts +fra\d leads/m);
       await settle(fra, ams);
       for (const host of ams.hosts) {
         const { output } = await host.run(['status']);
@@ -124,6 +127,11 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       expect(await fra.running('batch')).toEqual([]);
       const { output } = await status(fra);
       expect(output).toContain('ams runs 6 web for fra');
+      await until(async () => (await status(fra)).output.includes('\nams: ams2: The queue is stuck'));
+      expect(await status(fra)).toMatchObject({
+        code: 1,
+        output: expect.stringMatching(/^ams +reachable .* \d+ errors?;/m),
+      });
       expect((await ams.host(1).run(['verwalter', 'explain', 'web'])).output).toContain('6 lent to fra');
     });
 
@@ -184,7 +192,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       say('stellwerk status', performance.now() - startMs);
       process.stdout.write(output);
       expect(code).toBe(1);
-      expect(output).toMatch(/^fra +here .*web 12 \(6 taken over\)\nams +lost, silent \d+ s +last: 3 of 3 nodes/m);
+      expect(output).toMatch(/^fra +here .*web 12 \(6 taken over\)\nams +lost, silent \d+ s +last: 3 of 3 hosts/m);
     });
 
     test('23: the recorded takeover replays byte for byte, and comes later with more patience', async () => {

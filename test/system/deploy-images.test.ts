@@ -67,6 +67,18 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
     expect((await cluster.app('notes')).warnings).toEqual([expect.stringContaining(text)]);
   });
 
+  it('is reported at once when the kernel kills a process at its memory limit', async () => {
+    await cluster.run(['exec', '--', 'busybox', 'tail', '/dev/zero'], { cwd });
+    await cluster.untilPasses('the kill is listed', async () =>
+      expect(await cluster.run(['status', 'notes'])).toMatchObject({
+        code: 1,
+        output: expect.stringMatching(/notes\/web was killed at its memory limit of 32 MiB.*Raise memory, which is/s),
+      }),
+    );
+    await output('restart');
+    await cluster.untilPasses('it has ended', async () => expect(await problemsOf('out-of-memory')).toEqual([]));
+  });
+
   it('gets arguments, a user, files of the project and shared memory', async () => {
     const folder = join(cluster.home, 'keys');
     const run = async (...words: readonly string[]) => (await succeed(cluster.run(words, { cwd: folder }))).output;

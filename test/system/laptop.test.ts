@@ -168,12 +168,13 @@ Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
   });
 
   it('opens the web UI with the role of the key, and for nobody else', async () => {
-    const { command, url } = await started('vera', 'ui');
+    const { command, url } = await started('vera', 'ui', 'shop');
     const { origin } = new URL(url);
     const browse = (...words: readonly string[]) => curl('-b', at('cookies'), '-c', at('cookies'), ...words);
     rmSync(at('cookies'), { force: true });
     expect(await browse(`${origin}/v1/session`)).toContain('Open the address');
-    expect(await browse('-L', '-H', 'accept: text/html', url)).toContain('<script');
+    const page = await browse('-iL', '-H', 'accept: text/html', url);
+    expect(page).toMatch(/^location: \/app\?name=shop\r\n.*<script/ms);
     expect(JSON.parse(await browse(`${origin}/v1/session`))).toMatchObject({ name: 'vera', role: 'view' });
     const own = ['-H', `origin: ${origin}`];
     expect(await browse(...own, '--json', '{}', `${origin}/v1/action`)).toContain('role act or admin');

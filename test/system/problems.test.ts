@@ -141,7 +141,7 @@ describe.skipIf(isSkipped)('the list of problems of two nodes', () => {
     await cluster.host(2).switchOff();
     await cluster.untilPasses('no leader', async () =>
       expect(await problems()).toMatchObject([
-        { kind: 'no-leader', severity: 'critical', host: null, message: 'No leader: 1 of 2 nodes seen, 2 needed' },
+        { kind: 'no-leader', severity: 'critical', host: null, message: 'No leader: 1 of 2 hosts seen, 2 needed' },
         { kind: 'node-gone', severity: 'critical', host: 'n2' },
       ]),
     );

@@ -33,7 +33,7 @@ export function alertRoutes(options: AlertRoutesOptions): readonly Route[] {
       method: 'GET',
       path: '/v1/alerts',
       access: 'read',
-      summary: 'Alerts and silences of the cluster; rules and alert receivers of this node',
+      summary: 'Alerts and silences of the cluster; rules and alert receivers of this host',
       handle: async () => json(await alertsAnswer(options)),
     },
     {
@@ -102,7 +102,7 @@ async function changeSilence(
     return json({ silence: null, untold: await records.set({ [key]: null }) });
   }
   if (host !== null && !hostnames().includes(host)) {
-    return problem(404, `no node is called ${host}; there are ${hostnames().join(', ')}`);
+    return problem(404, `no host is called ${host}; there are ${hostnames().join(', ')}`);
   }
   if (typeof reason !== 'string' || reason.length > longestReason) {
     return problem(400, `reason: expected a text of at most ${longestReason} characters`);

@@ -178,7 +178,7 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
       try {
         return (await sources.http.getJson(keeperAddr, keeperPath, askMs, mostViewBytes)) as DatacentersView;
       } catch (error) {
-        const problem = `the node that keeps the links does not answer: ${(error as Error).message}`;
+        const problem = `the host that keeps the links does not answer: ${(error as Error).message}`;
         return { ...own, problems: [problem, ...own.problems] };
       }
     },

@@ -24,8 +24,9 @@ const failures = [
   'app-errors',
   'app-slow',
 ];
+const ofRequests = ['app-errors', 'app-slow'];
 /** These follow if a lost host stops an app. */
-const afterOutage = ['app-errors', 'app-slow', 'backup-overdue', 'backup-failed'];
+const afterOutage = [...ofRequests, 'backup-overdue', 'backup-failed'];
 
 /** The same for the problems of an app that belong together. Null: it stands alone. */
 export function appGroupOf({ app, kind, host }: Member): string | null {
@@ -98,14 +99,15 @@ export function ungrouped<T extends Pick<Problem, 'kind' | 'message'>>(
   });
 }
 
+type Described = Pick<Member, 'kind' | 'message' | 'host' | 'app'>;
+
 /** A line for each distinct symptom, with its hosts. If it repeats the cause, only the hosts are named. */
-export function symptomLines(
-  cause: Pick<Member, 'message'>,
-  symptoms: readonly Pick<Member, 'message' | 'host'>[],
-): readonly string[] {
-  return [...groupBy(symptoms, ({ message }) => message)].map(([message, all]) => {
+export function symptomLines(cause: Described, symptoms: readonly Described[]): readonly string[] {
+  // Each router has its own figures for the same requests.
+  const keyOf = ({ kind, app, message }: Described): string => (ofRequests.includes(kind) ? `${kind} ${app}` : message);
+  return [...groupBy(symptoms, keyOf)].map(([key, all]) => {
     const hosts = [...new Set(all.flatMap(({ host }) => host ?? []))].sort().join(', ');
-    if (message === cause.message) return `on ${hosts}`;
-    return `also${hosts === '' ? '' : ` on ${hosts}`}: ${message}`;
+    if (key === keyOf(cause)) return `on ${hosts}`;
+    return `also${hosts === '' ? '' : ` on ${hosts}`}: ${all[0]?.message}`;
   });
 }

@@ -22,19 +22,19 @@ export function leaderFindings({ election, members }: Pick<ClusterFacts, 'electi
       afterMs: electionMs,
       ...(election.last_stable_timestamp === null ? {} : { sinceMs: election.last_stable_timestamp }),
       advice: lacks
-        ? `All nodes keep what they run. Start the missing nodes${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: stellwerk forget NODE`
-        : 'All nodes keep what they run. Correct the problems below, and see the page Election.',
+        ? `All hosts keep what they run. Start the missing hosts${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: stellwerk forget HOST`
+        : 'All hosts keep what they run. Correct the problems below, and see the page Election.',
     },
   ];
 }
 
 function whyNoLeader({ visible, known, needed, minCluster, neverLead, willing }: ElectionFacts): string {
-  if (visible < needed) return `${visible} of ${Math.max(known, visible)} nodes seen, ${needed} needed`;
-  if (visible < minCluster) return `${visible} nodes seen, ${minCluster} needed by min-cluster`;
-  if (neverLead) return 'this node may not lead, and no other one does';
+  if (visible < needed) return `${visible} of ${Math.max(known, visible)} hosts seen, ${needed} needed`;
+  if (visible < minCluster) return `${visible} hosts seen, ${minCluster} needed by min-cluster`;
+  if (neverLead) return 'this host may not lead, and no other one does';
   return willing
-    ? 'the nodes have not agreed on one yet'
-    : 'this node has no working scheduler, and no other one leads';
+    ? 'the hosts have not agreed on one yet'
+    : 'this host has no working scheduler, and no other one leads';
 }
 
 export function goneFindings({ members }: Pick<ClusterFacts, 'members'>): readonly Finding[] {
@@ -44,7 +44,7 @@ export function goneFindings({ members }: Pick<ClusterFacts, 'members'>): readon
       kind: 'node-gone',
       severity: 'critical',
       host: hostname,
-      message: `Node ${hostname} is gone: nothing is heard from it`,
+      message: `Host ${hostname} is gone: nothing is heard from it`,
       ...(lastReportDirect === null ? {} : { sinceMs: lastReportDirect }),
       advice: `Check its power, its network and its agent. If it will not return: stellwerk forget ${hostname}`,
     }));
@@ -94,7 +94,7 @@ export function versionFindings({
       severity: 'warning',
       host: null,
       subject: 'nodes',
-      message: `The nodes have different versions: ${parts.join('; ')}`,
+      message: `The hosts have different versions: ${parts.join('; ')}`,
       advice: 'Upgrade the older ones. The cluster works meanwhile.',
     },
   ];

@@ -15,7 +15,7 @@ export function renderFindings({ verwalter }: Pick<NodeFacts, 'verwalter'>): rea
       case 'orphaned':
         return [
           {
-            ...renderFailed(role, 'it has left this node and is not removed yet'),
+            ...renderFailed(role, 'it has left this host and is not removed yet'),
             severity: 'warning',
             afterMs: removalMs,
           },
@@ -33,7 +33,7 @@ export function renderFailed(role: string, error: string): Finding {
     subject: role,
     message: `Role ${role} cannot be rendered: ${error}`,
     role,
-    advice: 'Correct what the message names. The node tries again by itself.',
+    advice: 'Correct what the message names. The host tries again by itself.',
   };
 }
 
@@ -69,7 +69,7 @@ const errorKinds: Readonly<Record<ErrorKind, Pick<Finding, 'kind' | 'severity' |
     kind: 'schedule-missing',
     severity: 'error',
     afterMs: 10_000,
-    advice: 'This node keeps its last schedule. Check that it reaches the other nodes by TCP.',
+    advice: 'This host keeps its last schedule. Check that it reaches the other hosts by TCP.',
   },
   storage: { kind: 'storage-error', severity: 'error', advice: 'Check the disk and the owner of the folder.' },
   recordings: { kind: 'storage-error', severity: 'warning', advice: 'Check the disk and the owner of the folder.' },
@@ -77,7 +77,7 @@ const errorKinds: Readonly<Record<ErrorKind, Pick<Finding, 'kind' | 'severity' |
     kind: 'metrics-missing',
     severity: 'warning',
     afterMs: 10_000,
-    advice: 'The scheduler runs without these metrics. Check the nodes that the message names.',
+    advice: 'The scheduler runs without these metrics. Check the hosts that the message names.',
   },
   guard: null,
 };

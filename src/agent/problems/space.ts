@@ -51,7 +51,7 @@ function volumesText(volumes: readonly string[]): string {
 }
 
 function adviceFor({ what, volumes = [] }: Space): string {
-  if (what === 'memory') return 'Set memory limits, move containers to other hosts, or add memory.';
+  if (what === 'memory') return 'Set memory limits, move instances to other hosts, or add memory.';
   const risk = volumes.length === 0 ? '' : 'Programs cannot save their data on a full disk. ';
   return `${risk}Delete what is not needed, such as unused images (stellwerk lithos clean --unused), or enlarge the disk.`;
 }

@@ -32,7 +32,7 @@ function imageFindings(image: ImageView): readonly Finding[] {
       message: `The image ${path} is not ready: ${stateText(image)}`,
       // Short waits for a source or a turn are normal.
       afterMs: isPending(state) && state !== 'waits: disk' ? 60_000 : 0,
-      advice: `See all nodes: stellwerk sync status ${path}. To give the image up: stellwerk sync remove ${path}`,
+      advice: `See all hosts: stellwerk sync status ${path}. To give the image up: stellwerk sync remove ${path}`,
     },
   ];
 }

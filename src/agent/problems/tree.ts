@@ -47,7 +47,7 @@ export function treeSilent(reason: string): Finding {
     severity: 'error',
     message: `The tree of lithos does not answer: ${reason}`,
     afterMs: silentMs,
-    advice: 'Containers keep running, but none is started or restarted. Start the tree: systemctl start lithos-tree',
+    advice: 'Instances keep running, but none is started or restarted. Start the tree: systemctl start lithos-tree',
   };
 }
 
@@ -59,6 +59,6 @@ function otherVersion(tree: string, agent: string): Finding {
     message: `The tree has version ${tree}, the agent ${agent}`,
     // Packages restart one after the other.
     afterMs: 60_000,
-    advice: 'Reload the tree, which does not disturb containers: systemctl reload lithos-tree',
+    advice: 'Reload the tree, which does not disturb instances: systemctl reload lithos-tree',
   };
 }

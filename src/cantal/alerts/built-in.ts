@@ -37,7 +37,7 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     forMs: 10 * minuteMs,
     severity: 'warning',
     message: 'The host reads {{ $value }} pages per second from swap',
-    advice: 'Move containers to other hosts, or add memory.',
+    advice: 'Move instances to other hosts, or add memory.',
   },
   {
     name: 'oom-kills',
@@ -54,8 +54,8 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     expr: 'sum(increase(cantal_containers_failures_total{group="lithos"}[10m])) - (sum(increase(cantal_containers_app_failures_total{group="lithos"}[10m])) or vector(0)) >= 3',
     forMs: 15 * minuteMs,
     severity: 'error',
-    message: 'Containers keep failing: about {{ $value }} times in 10 minutes',
-    advice: 'Find the containers with restarts: lithos ps',
+    message: 'Instances keep failing: about {{ $value }} times in 10 minutes',
+    advice: 'Find the instances with restarts: lithos ps',
   },
   {
     name: 'process-limit',

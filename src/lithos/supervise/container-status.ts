@@ -1,6 +1,7 @@
 import type { LoadedConfigs } from '../config/load-desired.ts';
 import type { DoorNetwork } from '../doors/network.ts';
 import { readLastOutput, stateDirOf } from '../instance/state-dirs.ts';
+import { killsKeptMs } from '../tree/kills.ts';
 import type { ContainerStatus } from '../tree/status.ts';
 import type { CgroupLeaves } from './cgroup-leaves.ts';
 import type { TreeConfigs } from './configs.ts';
@@ -55,7 +56,9 @@ function failingOf(
   const failing = stillFailing(instance.failing, instance.program?.startedAtMs ?? null, nowMs());
   const dir = stateDirOf(stateDir, instance.name);
   if (instance.phase === 'ended') return { failing, lastOutput: readLastOutput(dir) };
-  if (failing === null) return { failing };
+  // The problem of a kill for lack of memory outlasts the restart.
+  const wasKilled = instance.lastEnd?.oomKilled === true && nowMs() - instance.lastEnd.atMs < killsKeptMs;
+  if (failing === null) return wasKilled ? { failing, lastOutput: readLastOutput(dir) } : { failing };
   return { failing: { sinceMs: failing.sinceMs, ends: failing.ends }, lastOutput: readLastOutput(dir) };
 }
 

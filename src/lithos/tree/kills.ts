@@ -5,7 +5,7 @@ import type { Instance } from '../supervise/state.ts';
 import type { Kill } from './status.ts';
 
 /** As long as the alert rule for OOM kills looks back. */
-const killsKeptMs = 15 * 60_000;
+export const killsKeptMs = 15 * 60_000;
 /** The status of the tree is read every second. */
 const mostKills = 100;
 

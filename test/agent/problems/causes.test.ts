@@ -18,9 +18,9 @@ describe('problems are grouped', () => {
   const crashes = ['n2', 'n1'].map((host) => member('instance-failing', { host }));
 
   it('by app, across hosts, under the kind that explains the others', () => {
-    const errors = ['n1', 'n3'].map((host) => member('app-errors', { host }));
+    const errors = ['n1', 'n3'].map((host) => member('app-errors', { host, message: `errors at ${host}` }));
     const all = [...errors, member('app-degraded'), ...crashes];
-    const group = ['instance-failing null', 'on n1, n2', 'also: app-degraded', 'also on n1, n3: app-errors'];
+    const group = ['instance-failing null', 'on n1, n2', 'also: app-degraded', 'also on n1, n3: errors at n1'];
     expect(shown(...all)).toEqual([group]);
     expect(shown(...all.toReversed())).toEqual([group]);
     const listed = groupByCause(all).map(({ cause, symptoms }) => ({ ...cause, symptoms }));

@@ -214,8 +214,8 @@ describe('a cluster', () => {
       {
         kind: 'no-leader',
         severity: 'critical',
-        message: 'No leader: 1 of 2 nodes seen, 2 needed',
-        advice: expect.stringContaining('Start the missing nodes: b.'),
+        message: 'No leader: 1 of 2 hosts seen, 2 needed',
+        advice: expect.stringContaining('Start the missing hosts: b.'),
       },
       { kind: 'node-gone', host: 'b', sinceMs: nowMs - 100 },
     ]);
@@ -242,7 +242,7 @@ describe('a cluster', () => {
     ];
     expect(ofCluster({ members })).toMatchObject([
       { kind: 'node-gone' },
-      { kind: 'version-difference', message: 'The nodes have different versions: 0.2.0 on a, c; 0.1.0 on b' },
+      { kind: 'version-difference', message: 'The hosts have different versions: 0.2.0 on a, c; 0.1.0 on b' },
     ]);
   });
 

@@ -126,7 +126,15 @@ export interface StatusOutput {
  * Problems that stay for a while without stopping an app. They must not excuse an outage. The hosts share one kernel, so
  * other programs on the machine can cause some of them.
  */
-const harmlessKinds = ['instance-killed', 'oom-kills', 'disk-full', 'memory-low', 'clock-difference'];
+const harmlessKinds = [
+  'instance-killed',
+  'oom-kills',
+  'disk-full',
+  'memory-low',
+  'clock-difference',
+  'app-errors',
+  'app-slow',
+];
 
 /** `volume` is the name of the volume with the database. */
 export function reasonsIn({ problems, apps, idleVolumes = [] }: StatusOutput, volume: string): readonly string[] {

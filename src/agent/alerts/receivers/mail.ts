@@ -1,5 +1,4 @@
 // Sends a message by SMTP.
-import { rootCertificates } from 'node:tls';
 import { createTransport } from 'nodemailer';
 import { redactCredentials } from '../../../base/credentials.ts';
 import { errorText } from '../../../base/error-text.ts';
@@ -34,7 +33,7 @@ export async function sendMail(
       requireTLS: tls === 'starttls',
       ignoreTLS: tls === 'off',
       ...(login !== null && { auth: login }),
-      ...(roots !== undefined && { tls: { ca: [...rootCertificates, roots] } }),
+      ...(roots !== undefined && { tls: { ca: roots } }),
       connectionTimeout: timeoutMs,
       greetingTimeout: timeoutMs,
       socketTimeout: timeoutMs,

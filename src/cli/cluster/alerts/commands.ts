@@ -40,7 +40,7 @@ export function silenceCommand(): Command {
   const command: Command = new Command('stellwerk silence')
     .description('Suppress the notifications of an alert, a host or an app for a limited time')
     .argument('[kind]', 'name of the alert, as "stellwerk alerts" prints it (default: all alerts of --host or --app)')
-    .option('--host <node>', 'only the alerts of this host')
+    .option('--host <host>', 'only the alerts of this host')
     .option('--app <app>', 'only the alerts of this app')
     .option('--for <duration>', 'how long, at most 30 days (default: "1 hour")', duration, 3_600_000)
     .option('--reason <text>', 'why; shown to others')

@@ -175,7 +175,8 @@ function kindOf(url: string, { heartbeat, format }: AddOptions): ReceiverKind {
 }
 
 function readRoots(file: string, kind: ReceiverKind): string {
-  if (kind !== 'smtp') throw new UsageError('--ca-file is for SMTP; for HTTPS, set NODE_EXTRA_CA_CERTS for the agents');
+  if (kind !== 'smtp')
+    throw new UsageError('--ca-file is for SMTP; for HTTPS, add the certificate to the CA store of each host');
   const roots = readTextFile(file)
     .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)
     ?.join('\n');

@@ -34,9 +34,9 @@ const preference = 'this-host';
 
 export function linkCommand(): Command {
   const command = new Command('stellwerk link')
-    .description('Link this cluster to other data centres. The settings reach all nodes; without arguments, print them')
+    .description('Link this cluster to other data centres. The settings reach all hosts; without arguments, print them')
     .argument('[name]', 'name of this data centre, such as fra', datacenterName)
-    .option('--join <host...>', `nodes of another data centre: HOST or HOST:PORT (default port: ${usualPort})`)
+    .option('--join <host...>', `hosts of another data centre: HOST or HOST:PORT (default port: ${usualPort})`)
     .option('--leave <host...>', 'stop connecting to these addresses')
     .option('--forget <name...>', 'stop listing and replacing a data centre while it is silent')
     .option('--ask-key', 'ask for a key and use it; the previous keys are still accepted')

@@ -25,7 +25,7 @@ function cellsOf(site: SiteView): readonly string[] {
   return [
     name,
     stateText(site),
-    `${isOutdated(site) ? 'last: ' : ''}${nodes.alive} of ${nodes.known} nodes`,
+    `${isOutdated(site) ? 'last: ' : ''}${nodes.alive} of ${nodes.known} hosts`,
     isOutdated(site) ? '' : leader === '' ? 'no leader' : `${leader} leads`,
     cpu === null ? '' : `cpu ${Math.round((100 * cpu.used) / Math.max(1, cpu.total))} %`,
     [...(errors === 0 ? [] : [`${errors} error${errors === 1 ? '' : 's'}`]), ...counts].join('; '),

@@ -44,7 +44,7 @@ export function statusCommand(): Command {
       ['2', 'wrong options'],
       ['3', 'no agent answered'],
     ],
-    examples: [['stellwerk status --to n2', 'Ask the agent of the host n2. Any node knows the whole cluster.']],
+    examples: [['stellwerk status --to n2', 'Ask the agent of the host n2. Any host knows the whole cluster.']],
   });
 }
 
@@ -64,7 +64,7 @@ async function statusOf(
   // Version 0.1.0 does not list problems.
   if (!Array.isArray(overview.problems))
     throw new Error(
-      `the agent at ${cluster.targets()[0]} has version ${overview.version}, which lists no problems; ask another node with --to`,
+      `the agent at ${cluster.targets()[0]} has version ${overview.version}, which lists no problems; ask another host with --to`,
     );
   const { view, apps } = await measured;
   const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));

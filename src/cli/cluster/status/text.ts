@@ -38,7 +38,7 @@ function summary({ clusterName, nodes, version, leaderId }: Overview): readonly 
   const running = [
     ...groupBy(containers, ({ sandbox, process }) => {
       const app = appOfSandbox(sandbox);
-      return app === null ? `${sandbox}/${process}` : apps > mostDetailed ? `containers of ${apps} apps:` : app;
+      return app === null ? `${sandbox}/${process}` : apps > mostDetailed ? `instances of ${apps} apps:` : app;
     }),
   ]
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -48,7 +48,7 @@ function summary({ clusterName, nodes, version, leaderId }: Overview): readonly 
     });
   return [
     `cluster    ${clusterName}`,
-    `nodes      ${alive.length === nodes.length ? alive.length : `${alive.length} of ${nodes.length}`}: ${nodes.map(nodeText).join(', ')}`,
+    `hosts      ${alive.length === nodes.length ? alive.length : `${alive.length} of ${nodes.length}`}: ${nodes.map(nodeText).join(', ')}`,
     `leader     ${leader?.hostname ?? 'none'}`,
     `version    ${(versions.length === 0 ? [version] : versions).join(', ')}`,
     `running    ${running.length === 0 ? 'nothing' : running.join(', ')}`,
