@@ -2,9 +2,10 @@ import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, utimesSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { inOrder } from '../../src/agent/logs/line.ts';
 import { lastLines, nextLines } from '../../src/agent/logs/log-file.ts';
 import { isMeant, nearestNames, parseLogName } from '../../src/agent/logs/name.ts';
-import { inOrder, ownLogs } from '../../src/agent/logs/own-logs.ts';
+import { ownLogs } from '../../src/agent/logs/own-logs.ts';
 import { printedLines } from '../../src/cli/cluster/containers/follow-logs.ts';
 import { harmless } from '../../src/cli/cluster/containers/logs.ts';
 

@@ -70,7 +70,7 @@ describe.skipIf(noBrowser('the output of a container in a browser'))(
 
       const search = page.getByRole('searchbox', { name: 'Search in the lines' });
       await search.fill('OF BOX/TALKER.1');
-      await page.getByText(/^\d+ of \d+ lines$/).waitFor();
+      await page.getByText(/^\d+ matching lines$/).waitFor();
       expect(await lines.getByText('of box/talker.0').count()).toBe(0);
       await search.fill('');
       const follow = page.getByRole('button', { name: 'Follow' });

@@ -4,8 +4,9 @@ import type { Peers } from '../../verwalter/ports.ts';
 import { urgentParameter } from '../http-threads/desk.ts';
 import { type LogAnswer, type LogLine, type LogNote, mostLines } from './api.ts';
 import { holdBack } from './hold-back.ts';
+import { inOrder } from './line.ts';
 import { type LogName, nearestNames } from './name.ts';
-import { inOrder, type OwnAnswer, type OwnLogs, type OwnQuestion } from './own-logs.ts';
+import type { OwnAnswer, OwnLogs, OwnQuestion } from './own-logs.ts';
 
 export interface ClusterLogsOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
@@ -57,10 +58,10 @@ interface Host {
   ask(question: OwnQuestion): Promise<OwnAnswer>;
 }
 
-interface HostAnswer {
-  readonly host: Host;
+export interface HostAnswer<Answer = Pick<OwnAnswer, 'lines' | 'others'>> {
+  readonly host: Pick<Host, 'id' | 'hostname'>;
   /** Null: it did not answer, and the reason is in `notes`. */
-  readonly answer: OwnAnswer | null;
+  readonly answer: Answer | null;
   readonly notes: readonly LogNote[];
 }
 
@@ -85,7 +86,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
     ),
   ];
 
-  const ask = async (host: Host, question: OwnQuestion): Promise<HostAnswer> => {
+  const ask = async (host: Host, question: OwnQuestion): Promise<HostAnswer<OwnAnswer>> => {
     try {
       const answer = await host.ask(question);
       return { host, answer, notes: answer.notes.map((text) => ({ host: host.hostname, text })) };
@@ -99,9 +100,8 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
     const answers = await Promise.all(
       hosts(question.host).map((host) => ask(host, { name, lines, since, after: null, follow })),
     );
-    const others = answers.flatMap(({ answer }) => answer?.others ?? []);
     const isKnown = answers.some(({ answer }) => answer !== null && answer.others === null);
-    return { answers, noLog: isKnown ? null : whyNoLog(question, others, answers) };
+    return { answers, noLog: isKnown ? null : whyNoLog(question, answers) };
   };
 
   return {
@@ -122,7 +122,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
       let waiting: HostAnswer[] = [];
       let sentMs = Date.now();
 
-      const note = (answered: HostAnswer): void => {
+      const note = (answered: HostAnswer<OwnAnswer>): void => {
         const { host, answer, notes } = answered;
         const before = followed.get(host.id);
         const isMissing = answer === null;
@@ -197,7 +197,7 @@ const appMs = 300;
 /** Readers treat a longer silence as a lost connection. */
 const aliveMs = 3_000;
 
-function merged(answers: readonly HostAnswer[], most: number): LogAnswer {
+export function merged(answers: readonly HostAnswer[], most: number): LogAnswer {
   const lines = inOrder(
     answers.map(({ host, answer }) =>
       (answer?.lines ?? []).map(({ time, instance, text }): LogLine => ({ time, host: host.hostname, instance, text })),
@@ -206,7 +206,8 @@ function merged(answers: readonly HostAnswer[], most: number): LogAnswer {
   return { lines: lines.slice(Math.max(0, lines.length - most)), notes: answers.flatMap(({ notes }) => notes) };
 }
 
-function whyNoLog({ text, host }: LogQuestion, others: readonly string[], answers: readonly HostAnswer[]): NoLog {
+export function whyNoLog({ text, host }: LogQuestion, answers: readonly HostAnswer[]): NoLog {
+  const others = answers.flatMap(({ answer }) => answer?.others ?? []);
   const missing = answers.filter(({ answer }) => answer === null).map(({ host }) => host.hostname);
   if (missing.length > 0 && missing.length === answers.length) {
     const reasons = answers.flatMap(({ notes }) => notes.map((note) => `${note.host}: ${note.text}`));
@@ -221,13 +222,13 @@ function whyNoLog({ text, host }: LogQuestion, others: readonly string[], answer
   return { error: parts.join('; '), isUnanswered: false };
 }
 
-function reasonOf(error: unknown): string {
+export function reasonOf(error: unknown): string {
   const { status, message } = error as { readonly status?: number | null; readonly message: string };
   if (status === 404) return 'no logs: the agent has version 0.1.0';
   return `no logs: ${message}`;
 }
 
-function isOwnAnswer(value: unknown): value is OwnAnswer {
+export function isOwnAnswer(value: unknown): value is OwnAnswer {
   const { lines, places, notes, others } = (value ?? {}) as Partial<Record<keyof OwnAnswer, unknown>>;
   return [lines, notes, others ?? []].every(Array.isArray) && typeof places === 'object' && places !== null;
 }

@@ -1,5 +1,5 @@
 import type { LogLine } from './api.ts';
-import { inOrder } from './own-logs.ts';
+import { inOrder } from './line.ts';
 
 /**
  * Delays lines while a slow host may still send earlier ones. The returned function takes new lines and the time up to

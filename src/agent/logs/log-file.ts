@@ -34,9 +34,9 @@ const blockBytes = 64 * 1024;
 /** Larger than the longest line, so that each call makes progress. */
 const mostBytes = 1024 * 1024;
 /** Covers the largest number of rotated files that the master config allows. */
-const mostFiles = 1001;
+export const mostFiles = 1001;
 
-interface OpenLog {
+export interface OpenLog {
   readonly fd: number;
   readonly inode: number;
   readonly size: number;
@@ -118,7 +118,7 @@ export async function nextLines(path: string, after: LogPlace | null): Promise<R
 }
 
 /** Null: there is no such file. */
-function openLog(path: string, number: number): OpenLog | null {
+export function openLog(path: string, number: number): OpenLog | null {
   const name = number === 0 ? path : `${path}.${number}`;
   let fd: number;
   try {

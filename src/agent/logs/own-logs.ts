@@ -6,6 +6,7 @@ import { loadMaster } from '../../lithos/config/master.ts';
 import { instanceLogOf, sharedLogOf } from '../../lithos/logs/instance-log.ts';
 import { instanceLogs } from '../../lithos/logs/limit-logs.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
+import { inOrder, type OwnLine, parseLine, timeOf } from './line.ts';
 import { type LogPlace, lastLines, nextLines, type ReadLines } from './log-file.ts';
 import { isMeant, type LogName } from './name.ts';
 import { requestLines } from './requests.ts';
@@ -18,12 +19,6 @@ export interface OwnAnswer {
   readonly notes: readonly string[];
   /** Null: this host knows the name. Otherwise, the instances that it has. */
   readonly others: readonly string[] | null;
-}
-
-export interface OwnLine {
-  readonly time: number | null;
-  readonly instance: string | null;
-  readonly text: string;
 }
 
 export interface OwnQuestion {
@@ -48,7 +43,6 @@ const shared = '';
 const dormantMs = 10 * 60_000;
 /** Modification times come from a coarser clock than the times of lines. */
 const fileClockMs = 1_000;
-const timeLength = '2026-01-31T23:59:59.123Z'.length;
 
 /** Reads the logs of this host's containers as their knots write them. */
 export function ownLogs(
@@ -121,7 +115,11 @@ export function ownLogs(
       ...own.map((each) => read(each, instanceLogOf(stdioLogDir, each) ?? '')),
       ...(needsShared ? [read(shared, sharedPath)] : []),
     ]);
-    const lines = inOrder(answers.map(([instance, { lines }]) => lines.map((line) => parsed(instance, line))));
+    const lines = inOrder(
+      answers.map(([instance, { lines }]) =>
+        lines.map((line) => parseLine(instance === shared ? null : instance, line)),
+      ),
+    );
     return {
       lines: after === null ? lines.slice(Math.max(0, lines.length - question.lines)) : lines,
       places: Object.fromEntries(
@@ -137,33 +135,3 @@ export function ownLogs(
 }
 
 const nothing: OwnAnswer = { lines: [], places: {}, notes: [], others: [] };
-
-function parsed(instance: string, line: string): OwnLine {
-  const time = timeOf(line);
-  if (instance === shared) return { time, instance: null, text: line };
-  return { time, instance, text: time === null ? line : line.slice(timeLength + 1) };
-}
-
-function timeOf(line: string): number | null {
-  if (!/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z[ :]/.test(line)) return null;
-  return Date.parse(line.slice(0, timeLength));
-}
-
-/**
- * Merges sources by time. Lines of one source keep their order, even if a clock was set back. A line without a time
- * belongs to the one before it.
- */
-export function inOrder<Line extends { readonly time: number | null }>(
-  sources: readonly (readonly Line[])[],
-): readonly Line[] {
-  return sources
-    .flatMap((lines) => {
-      let latest = lines.find(({ time }) => time !== null)?.time ?? 0;
-      return lines.map((line) => {
-        latest = Math.max(latest, line.time ?? 0);
-        return { line, at: latest };
-      });
-    })
-    .sort((a, b) => a.at - b.at)
-    .map(({ line }) => line);
-}

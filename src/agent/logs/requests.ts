@@ -1,4 +1,5 @@
 import { type LogLine, mostLines } from './api.ts';
+import { parseRequest } from './line.ts';
 import { type LogPlace, lastLines, nextLines } from './log-file.ts';
 import type { LogName } from './name.ts';
 
@@ -13,7 +14,7 @@ interface RequestQuestion {
 
 type RequestLine = Omit<LogLine, 'host'>;
 
-/** Reads the router's log of one app. Its lines begin with the time in seconds and the process. */
+/** Reads the router's log of one app. */
 export async function requestLines(
   path: string,
   { name, lines: most, since, after }: RequestQuestion,
@@ -24,11 +25,7 @@ export async function requestLines(
       ? await lastLines(path, { lines: name.process === null ? most : mostLines, isTooOld, unfinished: false })
       : await nextLines(path, after.requests ?? null);
   const lines = read.lines
-    .flatMap((line) => {
-      const [, seconds, process, text] = /^(\d+\.\d+) (\S+) (.*)$/.exec(line) ?? [];
-      if (text === undefined || (name.process !== null && process !== name.process)) return [];
-      return [{ time: Math.round(Number(seconds) * 1000), instance: `${name.sandbox}/${process}`, text }];
-    })
+    .flatMap((line) => parseRequest(name, line) ?? [])
     // Each worker of nginx has its own buffer.
     .sort((a, b) => a.time - b.time);
   return {

@@ -5,6 +5,9 @@ import { type LogAnswer, mostLines } from './api.ts';
 import { type ClusterLogs, type LogQuestion, peerLogsPath } from './cluster-logs.ts';
 import { type LogName, parseLogName } from './name.ts';
 import type { OwnLogs, OwnQuestion } from './own-logs.ts';
+import { patternProblem } from './pattern.ts';
+import { type LogSearch, peerSearchPath } from './search/cluster-search.ts';
+import type { Search } from './search/scan.ts';
 
 const usualLines = 100;
 
@@ -14,18 +17,21 @@ const usualLines = 100;
  */
 const access = 'act';
 
-export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs): readonly Route[] {
+export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs, search: LogSearch): readonly Route[] {
   return [
     {
       method: 'GET',
       path: '/v1/logs/*name',
       access,
-      summary: `output of the containers SANDBOX[/PROCESS[.N]] of all hosts: the last ?lines=${usualLines}, since ?since=MS, of ?host=HOST; for app@APP also ?release=N and ?requests=1`,
+      summary: `output of the containers SANDBOX[/PROCESS[.N]] of all hosts: the last ?lines=${usualLines}, since ?since=MS, of ?host=HOST; for app@APP also ?release=N and ?requests=1; ?grep=PATTERN&fixed&ignore-case and ?until=MS search all files`,
       ...forOwnApp(async ({ params, query }) => {
         if (query.has('follow')) return problem(400, 'to follow a log, open the WebSocket /v1/logs?name=NAME');
         const question = questionOf(params.name ?? '', query);
         if ('error' in question) return problem(400, question.error);
-        const answer = await logs.last(question);
+        const isSearch = query.has('grep') || query.has('until');
+        const selection = selectionOf(query);
+        if ('error' in selection) return problem(400, selection.error);
+        const answer = await (isSearch ? search.all({ ...question, ...selection }) : logs.last(question));
         return 'error' in answer ? problem(answer.isUnanswered ? 504 : 404, answer.error) : json(answer);
       }),
     },
@@ -39,6 +45,18 @@ export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs): readonly Ro
         if (principal !== 'cluster') return problem(403, 'for agents with the cluster key: others use /v1/logs/NAME');
         const question = ownQuestion(body);
         return question === null ? problem(400, 'invalid request') : json(await own(question));
+      },
+    },
+    {
+      method: 'POST',
+      path: peerSearchPath,
+      access: 'read',
+      summary: 'searches the output of this node’s containers, for other agents',
+      async handle({ principal, body }) {
+        if (principal !== 'cluster') return problem(403, 'for agents with the cluster key: others use /v1/logs/NAME');
+        const wanted = ownSearch(body);
+        if (wanted === null) return problem(400, 'invalid request');
+        return search.own(wanted).then(json, (error: Error) => problem(503, error.message));
       },
     },
   ];
@@ -56,7 +74,10 @@ export function containerLogStream(logs: ClusterLogs): Stream {
     rolePrefix: sandboxOf(''),
     summary: 'WebSocket ?name=SANDBOX[/PROCESS[.N]]: the same lines as GET /v1/logs/NAME, and then each new one',
     open(query, _send, socket) {
-      const question = questionOf(query.get('name') ?? '', query);
+      const question =
+        query.has('grep') || query.has('until')
+          ? { error: 'to search, use GET /v1/logs/NAME' }
+          : questionOf(query.get('name') ?? '', query);
       const refuse = (error: string): void => {
         socket.post(JSON.stringify({ error }));
         socket.close(1008, 'refused');
@@ -117,6 +138,23 @@ function questionOf(text: string, query: URLSearchParams): LogQuestion | { reado
     since: since === null ? null : Number(since),
     host: query.get('host'),
   };
+}
+
+function selectionOf(query: URLSearchParams): Pick<Search, 'until' | 'pattern'> | { readonly error: string } {
+  const [until, text] = [query.get('until'), query.get('grep')];
+  if (until !== null && !/^\d{1,15}$/.test(until)) return { error: 'until is a time in milliseconds since 1970' };
+  const pattern = text ? { text, isFixed: query.has('fixed'), ignoresCase: query.has('ignore-case') } : null;
+  const error = pattern && patternProblem(pattern);
+  return error === null ? { until: until === null ? null : Number(until), pattern } : { error };
+}
+
+/** Returns null if the body is not a valid request. */
+function ownSearch(body: unknown): Search | null {
+  const question = ownQuestion(body);
+  const { until = null, pattern = null } = (body ?? {}) as Partial<Search>;
+  if (question === null || (until !== null && !Number.isSafeInteger(until))) return null;
+  if (pattern !== null && (typeof pattern.text !== 'string' || patternProblem(pattern) !== null)) return null;
+  return { name: question.name, lines: question.lines, since: question.since, until, pattern };
 }
 
 function appFilter(release: unknown, requests: unknown): Pick<LogName, 'release' | 'requests'> {

@@ -5,6 +5,8 @@ import { execStreams } from '../exec/streams.ts';
 import { clusterLogs } from '../logs/cluster-logs.ts';
 import { ownLogs } from '../logs/own-logs.ts';
 import { containerLogRoutes, containerLogStream } from '../logs/routes.ts';
+import { logSearch } from '../logs/search/cluster-search.ts';
+import { threadSearcher } from '../logs/search/thread.ts';
 import type { AgentNode } from './node.ts';
 import type { OverviewPart } from './overview.ts';
 import type { Served } from './served.ts';
@@ -20,9 +22,11 @@ export function serveContainers(
   const audit: AuditLog['note'] = (entry) => auditLog.note(entry);
   const own = ownLogs(node.options.lithosMaster, tree.status, apps.settings);
   const logs = clusterLogs({ peers, http, own });
+  const masterFile = node.options.lithosMaster;
+  const search = logSearch({ peers, http, searcher: threadSearcher(), masterFile, settings: apps.settings });
   const exec = execStreams({ peers, keys, connector, overview, tree, audit });
   return {
-    routes: [...containerLogRoutes(logs, own), ...restartRoutes({ peers, overview, tree, http, audit })],
+    routes: [...containerLogRoutes(logs, own, search), ...restartRoutes({ peers, overview, tree, http, audit })],
     streams: [containerLogStream(logs), exec.stream],
     peerStreams: [exec.peerStream],
   };

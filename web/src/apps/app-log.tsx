@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks';
-import { parseInstance, sandboxOf } from '../../../src/apps/model/names.ts';
-import { Lines, Notes } from '../container-log/lines.tsx';
+import { sandboxOf } from '../../../src/apps/model/names.ts';
+import { Lines, Notes, shortName } from '../container-log/lines.tsx';
 import { useLog } from '../container-log/use-log.ts';
 import { Link } from '../link.tsx';
 
@@ -21,10 +21,4 @@ export function AppLog({ app }: { app: string }) {
       {shown !== undefined && <Lines lines={shown} follows nameOf={shortName} />}
     </section>
   );
-}
-
-/** `app@shop/web-r7-2.0` → `web.2 r7` */
-function shortName(container: string): string {
-  const instance = parseInstance(container.replace(/^.*\/|\.0$/g, ''));
-  return instance === null ? container : `${instance.process}.${instance.index} r${instance.release}`;
 }

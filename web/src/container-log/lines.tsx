@@ -1,6 +1,13 @@
 import './container-log.css';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { LogLine, LogNote } from '../../../src/agent/logs/api.ts';
+import { parseInstance } from '../../../src/apps/model/names.ts';
+
+/** `app@shop/web-r7-2.0` → `web.2 r7` */
+export function shortName(container: string): string {
+  const instance = parseInstance(container.replace(/^.*\/|\.0$/g, ''));
+  return instance === null ? container : `${instance.process}.${instance.index} r${instance.release}`;
+}
 
 export function Notes({ notes }: { notes: readonly LogNote[] }) {
   return (
@@ -85,9 +92,13 @@ const clock = new Intl.DateTimeFormat(undefined, {
   fractionalSecondDigits: 3,
   hourCycle: 'h23',
 });
+const day = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric' });
+
 function timeOf(time: number) {
+  const isToday = new Date(time).toDateString() === new Date().toDateString();
   return (
     <time dateTime={new Date(time).toISOString()} title={new Date(time).toLocaleString()}>
+      {isToday ? '' : `${day.format(time)} `}
       {clock.format(time)}
     </time>
   );

@@ -1,25 +1,31 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type LogAnswer, type LogLine, mostLines } from '../../../agent/logs/api.ts';
 import { appInstanceOf } from '../../../agent/logs/name.ts';
+import { compiled, type Pattern, patternProblem } from '../../../agent/logs/pattern.ts';
 import { appOfSandbox, sandboxOf } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { exits } from '../../../client/exits.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
 import { appNames } from '../../apps/requests.ts';
-import { duration } from '../../remote/duration-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
+import { checkPeriod, type PeriodOptions, sinceTime, timeForms, untilTime } from '../../remote/period-options.ts';
 import { onCluster } from '../../remote/session.ts';
 
-interface LogsOptions extends RemoteOptions {
+interface LogsOptions extends RemoteOptions, PeriodOptions {
   readonly follow: boolean;
   readonly lines: number;
-  /** ms */
-  readonly since?: number;
+  readonly grep?: string;
+  readonly ignoreCase: boolean;
+  readonly fixedStrings: boolean;
+  readonly timestamps: boolean;
   readonly release?: number;
   readonly requests: boolean;
 }
+
+/** Longer than the time after which a host gives up a search. */
+const searchTimeoutMs = 45_000;
 
 export function logsCommand(): Command {
   const command = new Command('stellwerk logs')
@@ -27,7 +33,12 @@ export function logsCommand(): Command {
     .argument('[name]', 'APP[/PROCESS[.N]] or SANDBOX[/PROCESS[.N]] (default: the app of the project folder)')
     .option('-f, --follow', 'continue with new lines until interrupted', false)
     .option('-n, --lines <number>', `number of lines to begin with, at most ${mostLines}`, count, 100)
-    .option('--since <duration>', 'only lines newer than this, such as 10m or 2h', duration)
+    .option('--since <time>', `only lines from this time on: ${timeForms}`, sinceTime)
+    .addOption(new Option('--until <time>', 'only lines up to this time').argParser(untilTime).conflicts('follow'))
+    .option('--grep <pattern>', 'only lines that match this regular expression, from all files that the hosts keep')
+    .option('--ignore-case', 'with --grep: treat upper and lower case alike', false)
+    .option('-F, --fixed-strings', 'with --grep: the pattern is plain text', false)
+    .option('-t, --timestamps', 'begin each line with its time', false)
     .option('--release <rN>', 'only the instances of this release of the app, also ended ones', releaseNumber)
     .addOption(
       new Option('--requests', 'the requests that the routers have logged for the app')
@@ -36,6 +47,7 @@ export function logsCommand(): Command {
     )
     .action((named: string | undefined, options: LogsOptions) =>
       onCluster('logs', options, async ({ cluster, appOr }) => {
+        checkSelection(options);
         const name = await appOr(named);
         const isApp = (await appNames(cluster)).includes(name.split('/')[0] ?? '');
         return (options.follow ? follow : last)(cluster, isApp ? sandboxOf(name) : name, options);
@@ -54,6 +66,7 @@ export function logsCommand(): Command {
       ['stellwerk logs shop -f', 'Follow all containers of the app or sandbox "shop".'],
       ['stellwerk logs shop --release r8', 'Find out why release 8 has failed.'],
       ['stellwerk logs shop/web.0 --since 1h', 'Print what the instance has written within an hour.'],
+      ['stellwerk logs shop --grep "timeout|refused" --since 02:00 --until 04:00 -t', 'Search a part of last night.'],
     ],
   });
 }
@@ -64,21 +77,69 @@ function count(text: string): number {
   throw new InvalidArgumentError(`Expected a number up to ${mostLines}.`);
 }
 
+function patternOf({ grep, fixedStrings, ignoreCase }: LogsOptions): Pattern | null {
+  return grep === undefined ? null : { text: grep, isFixed: fixedStrings, ignoresCase: ignoreCase };
+}
+
+function checkSelection(options: LogsOptions): void {
+  checkPeriod(options);
+  const pattern = patternOf(options);
+  if (pattern === null && (options.ignoreCase || options.fixedStrings))
+    throw new UsageError('--ignore-case and --fixed-strings need --grep');
+  const problem = pattern && patternProblem(pattern);
+  if (problem !== null)
+    throw new UsageError(`--grep: ${problem}${options.fixedStrings ? '' : '. For plain text, add -F'}`);
+}
+
+function warn(text: string): void {
+  process.stderr.write(`stellwerk logs: ${text}\n`);
+}
+
 async function last(cluster: Cluster, name: string, options: LogsOptions): Promise<number> {
-  const path = name.split('/').map(encodeURIComponent).join('/');
-  const answer = accepted(await cluster.get(`/v1/logs/${path}?${queryOf(options, null)}`)) as LogAnswer;
-  print(answer, options.json);
+  const answer = await lastLines(cluster, name, options);
+  print(answer, options);
+  const count = answer.lines.length;
+  if (count > 0 && (answer.more ?? (options.since !== undefined && count === options.lines)))
+    warn(`these are only the last ${count} lines that match; for older ones, use --lines or --until`);
   // The agent accepts any process and release of an app, because it may have ended or be about to start.
-  if (answer.lines.length === 0 && appOfSandbox(name) !== null)
-    process.stderr.write('stellwerk logs: no line matches\n');
+  if (count === 0 && (appOfSandbox(name) !== null || answer.more === false)) warn('no line matches');
   return exits.fine;
+}
+
+async function lastLines(cluster: Cluster, name: string, options: LogsOptions): Promise<LogAnswer> {
+  const { grep, until, fixedStrings, ignoreCase } = options;
+  const path = `/v1/logs/${name.split('/').map(encodeURIComponent).join('/')}`;
+  const query = queryOf(options, null);
+  if (grep === undefined && until === undefined) return accepted(await cluster.get(`${path}?${query}`)) as LogAnswer;
+  for (const [key, value] of Object.entries({ grep, until, fixed: fixedStrings, 'ignore-case': ignoreCase }))
+    if (value !== undefined && value !== false) query.set(key, `${value}`);
+  const answer = accepted(await cluster.get(`${path}?${query}`, searchTimeoutMs)) as LogAnswer;
+  if (answer.more !== undefined) return answer;
+
+  // Version 0.2.0 ignores the search.
+  const all = accepted(await cluster.get(`${path}?${queryOf({ ...options, lines: mostLines }, null)}`)) as LogAnswer;
+  const text = `it runs an older version, so only the last ${all.lines.length} lines were searched; choose another host with --to`;
+  const found = matching(all, options).lines.filter(
+    ({ time }) => until === undefined || (time !== null && time <= until),
+  );
+  return {
+    lines: found.slice(Math.max(0, found.length - options.lines)),
+    notes: [...all.notes, { host: cluster.targets()[0] ?? '', text }],
+    more: found.length > options.lines,
+  };
+}
+
+function matching(answer: LogAnswer, options: LogsOptions): LogAnswer {
+  const pattern = patternOf(options);
+  const expression = pattern && compiled(pattern);
+  return { ...answer, lines: answer.lines.filter(({ text }) => expression?.test(text) ?? true) };
 }
 
 /** `resumeAt`: the time at which an interrupted stream continues. */
 function queryOf({ lines, since, release, requests }: LogsOptions, resumeAt: number | null): URLSearchParams {
   const query = new URLSearchParams({ lines: `${resumeAt === null ? lines : mostLines}` });
-  const from = resumeAt ?? (since === undefined ? null : Date.now() - since);
-  if (from !== null) query.set('since', `${from}`);
+  const from = resumeAt ?? since;
+  if (from !== undefined) query.set('since', `${from}`);
   if (release !== undefined) query.set('release', `${release}`);
   if (requests) query.set('requests', '1');
   return query;
@@ -86,20 +147,32 @@ function queryOf({ lines, since, release, requests }: LogsOptions, resumeAt: num
 
 async function follow(cluster: Cluster, name: string, options: LogsOptions): Promise<number> {
   const { followLogs } = await import('./follow-logs.ts');
+  // The hosts search the past. New lines are matched here.
+  const until = options.grep === undefined ? null : Date.now();
+  if (until !== null) print(await lastLines(cluster, name, { ...options, until }), options);
+  const resumed = (since: number | null): number | null => (until === null ? since : Math.max(since ?? 0, until + 1));
   await followLogs({
     cluster,
-    queryOf: (since) => new URLSearchParams([...queryOf(options, since), ['name', name]]),
-    print: (answer) => print(answer, options.json),
-    warn: (text) => void process.stderr.write(`stellwerk logs: ${text}\n`),
+    queryOf: (since) => new URLSearchParams([...queryOf(options, resumed(since)), ['name', name]]),
+    print: (answer) => print(matching(answer, options), options),
+    warn,
   });
   return exits.fine;
 }
 
-function print({ lines, notes }: LogAnswer, json: boolean): void {
-  for (const { host, text } of notes) process.stderr.write(`stellwerk logs: ${host}: ${text}\n`);
+function print({ lines, notes }: LogAnswer, { json, timestamps }: LogsOptions): void {
+  for (const { host, text } of notes) warn(`${host}: ${text}`);
   const isTerminal = process.stdout.isTTY === true;
-  const format = json ? (line: LogLine) => JSON.stringify(line) : (line: LogLine) => lineOf(line, isTerminal);
+  const format = (line: LogLine): string =>
+    json ? JSON.stringify(line) : `${timestamps ? `${timestampOf(line.time)} ` : ''}${lineOf(line, isTerminal)}`;
   if (lines.length > 0) process.stdout.write(lines.map((line) => `${format(line)}\n`).join(''));
+}
+
+/** In the time zone of this machine, and in a form that --since and --until accept. */
+function timestampOf(time: number | null): string {
+  const date = new Date(time ?? Number.NaN);
+  if (Number.isNaN(date.getTime())) return '-'.padEnd('2026-01-31 23:59:59.123'.length);
+  return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, -1).replace('T', ' ');
 }
 
 function lineOf({ host, instance, text }: LogLine, isTerminal: boolean): string {

@@ -1,0 +1,105 @@
+import type { HostSettings } from '../../../apps/model/host-settings.ts';
+import { appOfSandbox } from '../../../apps/model/names.ts';
+import { requestLogOf } from '../../../apps/router/layout.ts';
+import type { PeerClient } from '../../../http/peers/peer-http.ts';
+import { loadMaster } from '../../../lithos/config/master.ts';
+import type { Member, Peers } from '../../../verwalter/ports.ts';
+import { urgentParameter } from '../../http-threads/desk.ts';
+import { type LogAnswer, mostLines } from '../api.ts';
+import {
+  type HostAnswer,
+  isOwnAnswer,
+  type LogQuestion,
+  merged,
+  type NoLog,
+  peerLogsPath,
+  reasonOf,
+  whyNoLog,
+} from '../cluster-logs.ts';
+import type { OwnQuestion } from '../own-logs.ts';
+import type { Found, Search } from './scan.ts';
+import { type Searcher, searchTimeoutMs } from './thread.ts';
+
+export interface LogSearchOptions {
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly http: Pick<PeerClient, 'postOnce'>;
+  readonly searcher: Searcher;
+  readonly masterFile: string;
+  readonly settings: () => HostSettings | null;
+}
+
+export interface LogSearch {
+  /** Searches the files of this host. */
+  own(search: Search): Promise<Found>;
+  all(question: LogQuestion & Search): Promise<LogAnswer | NoLog>;
+}
+
+export const peerSearchPath = '/v1/peer/log-search';
+const peerTimeoutMs = searchTimeoutMs + 2_000;
+const mostAnswerBytes = 64 * 1024 * 1024;
+
+/** Each host searches its own files, so that only matches cross the network. */
+export function logSearch({ peers, http, searcher, masterFile, settings }: LogSearchOptions): LogSearch {
+  async function own(search: Search): Promise<Found> {
+    const [app, host] = [appOfSandbox(search.name.sandbox), settings()];
+    const nothing = { lines: [], more: false, notes: [], others: [] };
+    if (app !== null && search.name.requests)
+      return host === null ? nothing : searcher({ ...search, place: { requests: requestLogOf(host, app) } });
+    const loaded = loadMaster(masterFile);
+    return loaded.kind === 'refused' ? nothing : searcher({ ...search, place: { folder: loaded.master.stdioLogDir } });
+  }
+
+  async function post(addr: string, path: string, body: object): Promise<Found> {
+    const answer = await http.postOnce(addr, `${path}?${urgentParameter}`, body, peerTimeoutMs, mostAnswerBytes);
+    if (!isOwnAnswer({ places: {}, ...(answer as object) })) throw new Error('its answer is not understood');
+    return answer as Found;
+  }
+
+  async function ofPeer({ addr, liveness }: Member, search: Search): Promise<Found> {
+    if (liveness === 'dead') throw new Error('the host is not reachable');
+    try {
+      return await post(addr, peerSearchPath, search);
+    } catch (error) {
+      if ((error as { readonly status?: number }).status !== 404) throw error;
+    }
+    const question: OwnQuestion = {
+      name: search.name,
+      lines: mostLines,
+      since: search.since,
+      after: null,
+      follow: false,
+    };
+    const { lines, notes, others } = await post(addr, peerLogsPath, question);
+    if (lines.length === 0) return { lines, notes, others, more: false };
+    const found = await searcher({ ...search, place: { lines } });
+    const note = `it runs an older version, so only its last ${lines.length} lines were searched`;
+    return { ...found, notes: [...notes, ...found.notes, note] };
+  }
+
+  return {
+    own,
+    async all(question) {
+      const { name, lines, since, until, pattern } = question;
+      const search = { name, lines, since, until, pattern };
+      const hosts = [
+        { ...peers.self, ask: () => own(search) },
+        ...peers.members().map((member) => ({ ...member, ask: () => ofPeer(member, search) })),
+      ].filter(({ hostname }) => hostname === (question.host ?? hostname));
+      let more = false;
+      const answers = await Promise.all(
+        hosts.map(async (host): Promise<HostAnswer> => {
+          try {
+            const answer = await host.ask();
+            more ||= answer.more;
+            return { host, answer, notes: answer.notes.map((text) => ({ host: host.hostname, text })) };
+          } catch (error) {
+            return { host, answer: null, notes: [{ host: host.hostname, text: reasonOf(error) }] };
+          }
+        }),
+      );
+      if (!answers.some(({ answer }) => answer?.others === null)) return whyNoLog(question, answers);
+      const count = answers.reduce((sum, { answer }) => sum + (answer?.lines.length ?? 0), 0);
+      return { ...merged(answers, lines), more: more || count > lines };
+    },
+  };
+}

@@ -1,0 +1,211 @@
+// Searches the logs of one host. It blocks, so it runs in a thread of its own (thread.ts).
+import { closeSync, existsSync, readSync } from 'node:fs';
+import { runInNewContext } from 'node:vm';
+import { appOfSandbox } from '../../../apps/model/names.ts';
+import { formatDuration } from '../../../base/quantities.ts';
+import { instanceLogOf, sharedLogOf } from '../../../lithos/logs/instance-log.ts';
+import { instanceLogs } from '../../../lithos/logs/limit-logs.ts';
+import { inOrder, type OwnLine, parseLine, parseRequest } from '../line.ts';
+import { mostFiles, type OpenLog, openLog } from '../log-file.ts';
+import { isMeant, type LogName } from '../name.ts';
+import { compiled, type Pattern } from '../pattern.ts';
+
+export interface Search {
+  readonly name: LogName;
+  readonly lines: number;
+  readonly since: number | null;
+  readonly until: number | null;
+  readonly pattern: Pattern | null;
+}
+
+export interface SearchJob extends Search {
+  /** The `stdio-log-dir` of lithos, the router's log of the app, or lines from a host that cannot search. */
+  readonly place: { readonly folder: string } | { readonly requests: string } | { readonly lines: readonly OwnLine[] };
+  readonly limitMs: number;
+}
+
+export interface Found {
+  /** The newest lines that match, oldest first. */
+  readonly lines: readonly OwnLine[];
+  /** Older lines match too. */
+  readonly more: boolean;
+  readonly notes: readonly string[];
+  /** Null: this host knows the name. Otherwise, the instances that it has. */
+  readonly others: readonly string[] | null;
+}
+
+interface Source {
+  readonly path: string;
+  /** Null: the line belongs to something else. */
+  parse(line: string): OwnLine | null;
+  /** The part of a line that the pattern sees. It is much faster than `parse`. */
+  textOf(line: string): string;
+}
+
+const blockBytes = 256 * 1024;
+/** A longer line is searched in parts. */
+const longestLineBytes = 1024 * 1024;
+/** Of the lines in the answer of one host. */
+const mostCharacters = 4 * 1024 * 1024;
+/** The workers of nginx write their lines with a delay, so times are not strictly in order. */
+const disorderMs = 60_000;
+
+export function search(job: SearchJob): Found {
+  const { place, name, limitMs } = job;
+  const sources =
+    'lines' in place
+      ? []
+      : 'folder' in place
+        ? instanceSources(place.folder, name)
+        : [requestSource(place.requests, name)];
+  if ('folder' in place && sources.length === 0 && appOfSandbox(name.sandbox) === null)
+    return { lines: [], more: false, notes: [], others: instanceLogs(place.folder).map((log) => log.name) };
+
+  const matches = new Matches(job);
+  const notes = new Set<string>();
+  const run = (): void => {
+    if ('lines' in place) for (const line of place.lines.toReversed()) if (matches.fits(line.text)) matches.add(line);
+    for (const source of sources) {
+      try {
+        scan(source, matches);
+      } catch (error) {
+        const { code, path, message } = error as NodeJS.ErrnoException;
+        notes.add(code === 'EACCES' ? `the agent’s user may not read ${path}` : message);
+      }
+      matches.endSource();
+    }
+  };
+  try {
+    // Unlike a check of the clock, this also interrupts a single match.
+    runInNewContext('run()', { run }, { timeout: limitMs });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+    notes.add(
+      `the search was stopped after ${formatDuration(limitMs)}, so lines may be missing; choose a shorter period, fewer instances or a simpler pattern`,
+    );
+  }
+  matches.endSource();
+  return { lines: matches.lines, more: matches.more, notes: [...notes], others: null };
+}
+
+/** The newest matches of all sources so far. */
+class Matches {
+  lines: readonly OwnLine[] = [];
+  more = false;
+  /** Lines outside of this period cannot be part of the answer. */
+  since: number;
+  readonly until: number;
+  readonly #most: number;
+  readonly #pattern: RegExp | null;
+  readonly #hasPeriod: boolean;
+  /** Of the present source, newest first. */
+  #fresh: OwnLine[] = [];
+  #characters = 0;
+
+  constructor({ lines, since, until, pattern }: Search) {
+    this.since = since ?? Number.NEGATIVE_INFINITY;
+    this.until = until ?? Number.POSITIVE_INFINITY;
+    this.#hasPeriod = (since ?? until) !== null;
+    this.#most = lines;
+    this.#pattern = pattern && compiled(pattern);
+  }
+
+  get isFull(): boolean {
+    return this.#fresh.length > this.#most || this.#characters > mostCharacters;
+  }
+
+  fits(text: string): boolean {
+    return this.#pattern?.test(text) ?? true;
+  }
+
+  add(line: OwnLine): void {
+    if (line.time === null ? this.#hasPeriod : line.time < this.since || line.time > this.until) return;
+    // A part of a string would keep the whole block in memory.
+    this.#fresh.push({ ...line, text: Buffer.from(line.text).toString() });
+    this.#characters += line.text.length;
+  }
+
+  endSource(): void {
+    const all = inOrder([this.#fresh.toReversed(), this.lines]);
+    let characters = 0;
+    const cut = all.findLastIndex((line, index) => {
+      characters += line.text.length;
+      return all.length - index > this.#most || characters > mostCharacters;
+    });
+    [this.lines, this.#fresh, this.#characters] = [all.slice(cut + 1), [], 0];
+    if (cut === -1) return;
+    this.more = true;
+    this.since = Math.max(this.since, all[cut]?.time ?? this.since);
+  }
+}
+
+/** Reads a log and its rotated files from the end. */
+function scan({ path, parse, textOf }: Source, matches: Matches): void {
+  const seen = new Set<number>();
+  for (let number = 0; number < mostFiles; number++) {
+    const file = openLog(path, number);
+    // After a rotation, the newest file may not exist yet.
+    if (file === null && number > 0) return;
+    if (file === null) continue;
+    try {
+      // It was renamed after it had been read under its former name.
+      if (seen.has(file.inode)) continue;
+      seen.add(file.inode);
+      for (const block of blocksFromEnd(file)) {
+        const firstMs = parse(block.toString('latin1', 0, 256).split('\n')[0] ?? '')?.time ?? null;
+        if (firstMs !== null && firstMs > matches.until + disorderMs) continue;
+        const lines = block.toString().split('\n');
+        for (let index = lines.length - 1; index >= 0; index--) {
+          const line = lines[index] as string;
+          const parsed = line !== '' && matches.fits(textOf(line)) ? parse(line) : null;
+          if (parsed === null) continue;
+          matches.add(parsed);
+          if (matches.isFull) return;
+        }
+        if (firstMs !== null && firstMs < matches.since - disorderMs) return;
+      }
+    } finally {
+      closeSync(file.fd);
+    }
+  }
+}
+
+/** Each block has whole lines, and is valid until the next one is read. */
+function* blocksFromEnd({ fd, size }: OpenLog): Generator<Buffer> {
+  const buffer = Buffer.allocUnsafeSlow(Math.min(size, longestLineBytes));
+  for (let end = size, length = blockBytes; end > 0; ) {
+    const start = Math.max(0, end - length);
+    const block = buffer.subarray(0, readSync(fd, buffer, 0, end - start, start));
+    const first = start === 0 ? 0 : block.subarray(0, -1).indexOf(0x0a) + 1;
+    if (first === 0 && start > 0 && length < longestLineBytes) length = longestLineBytes;
+    else {
+      yield block.subarray(first);
+      [end, length] = [start + first, blockBytes];
+    }
+  }
+}
+
+/** Newest first, so that older logs can be skipped once there are enough matches. */
+function instanceSources(folder: string, name: LogName): readonly Source[] {
+  const logs = instanceLogs(folder, [name.sandbox]);
+  const shared = sharedLogOf(folder, name.sandbox);
+  // Containers that version 0.1.0 has started have only this log.
+  if (logs.length === 0 && name.process === null && appOfSandbox(name.sandbox) === null && existsSync(shared))
+    return [{ path: shared, parse: (line) => parseLine(null, line), textOf: (line) => line }];
+  return logs
+    .filter((log) => isMeant(name, log.name))
+    .sort((a, b) => b.modifiedMs - a.modifiedMs)
+    .map((log) => ({
+      path: instanceLogOf(folder, log.name) ?? '',
+      parse: (line) => parseLine(log.name, line),
+      textOf: (line) => (line[10] === 'T' && line[23] === 'Z' ? line.slice(25) : line),
+    }));
+}
+
+function requestSource(path: string, name: LogName): Source {
+  return {
+    path,
+    parse: (line) => parseRequest(name, line),
+    textOf: (line) => line.slice(line.indexOf(' ', line.indexOf(' ') + 1) + 1),
+  };
+}

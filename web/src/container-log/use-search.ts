@@ -1,0 +1,59 @@
+import { useEffect, useState } from 'preact/hooks';
+import type { LogAnswer } from '../../../src/agent/logs/api.ts';
+import type { Period } from '../events/period-fields.tsx';
+import { asText, member } from '../json.ts';
+import type { AskedLog } from './use-log.ts';
+
+export interface AskedSearch extends AskedLog, Period {
+  readonly text: string;
+  readonly isRegex: boolean;
+}
+
+export interface Searched {
+  /** Null, like `problem`, while the hosts search. */
+  readonly answer: LogAnswer | null;
+  readonly problem: string | null;
+}
+
+const mostLines = 1_000;
+/** Each search reads the logs of all hosts, so it waits for a pause in typing. */
+const typingMs = 350;
+const pending: Searched = { answer: null, problem: null };
+
+/** Searches everything that the hosts keep. Null: there is nothing to search for. */
+export function useSearch(asked: AskedSearch): Searched | null {
+  const path = pathOf(asked);
+  const [last, setLast] = useState({ path, searched: pending });
+  useEffect(() => {
+    if (path === null) return;
+    const gone = new AbortController();
+    const timer = setTimeout(async () => {
+      const searched = await ask(path, gone.signal);
+      if (!gone.signal.aborted) setLast({ path, searched });
+    }, typingMs);
+    return () => {
+      clearTimeout(timer);
+      gone.abort();
+    };
+  }, [path]);
+  return path === null ? null : last.path === path ? last.searched : pending;
+}
+
+function pathOf({ name, host, text, isRegex, since, until }: AskedSearch): string | null {
+  if (text === '' && (since ?? until) === null) return null;
+  const query = new URLSearchParams({ lines: `${mostLines}`, grep: text, 'ignore-case': '1' });
+  for (const [key, value] of Object.entries({ host, since, until, fixed: isRegex ? null : 1 }))
+    if (value !== null) query.set(key, `${value}`);
+  return `/v1/logs/${name.split('/').map(encodeURIComponent).join('/')}?${query}`;
+}
+
+async function ask(path: string, signal: AbortSignal): Promise<Searched> {
+  try {
+    const reply = await fetch(path, { signal });
+    const value: unknown = await reply.json();
+    if (reply.ok) return { answer: value as LogAnswer, problem: null };
+    return { answer: null, problem: asText(member(value, 'error')) ?? `the agent answers ${reply.status}` };
+  } catch {
+    return { answer: null, problem: 'the agent is not reachable' };
+  }
+}
