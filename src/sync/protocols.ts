@@ -224,6 +224,7 @@ export type MoverProtocol = {
   submit: [Submission & { readonly absent: readonly string[] }, Admission];
   image: [{ readonly path: string }, { readonly image: ClusterImage | null }];
   clean: PlacerProtocol['clean'];
+  index: PlacerProtocol['index'];
   stop: [Nothing, Nothing];
 };
 

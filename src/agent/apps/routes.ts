@@ -3,23 +3,26 @@ import type { AllUsageView, AppsView, AppView } from '../../apps/model/api.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
-import { type AppState, type AppsState, appsOf, specOf } from '../../apps/model/state.ts';
+import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
 import { storageHints, storageViews, storageWarnings, transferWarnings } from '../../apps/model/storage-view.ts';
 import { type AppDetails, appView } from '../../apps/model/view.ts';
 import { idleVolumes } from '../../apps/model/volume-view.ts';
 import { type Period, parsePeriod } from '../../apps/usage/period.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
-import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { isObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { AppChanges } from './app-changes.ts';
+import type { Releases } from './releases.ts';
 
 export interface AppRoutesOptions {
   readonly state: () => AppsState | null;
   readonly changes: AppChanges;
   readonly settings: () => HostSettings | null;
-  readonly runtime: () => JsonObject;
+  readonly release: Releases['find'];
+  /** What the release that an app has got at this time has changed. */
+  readonly changesOf: (app: string, atMs: number) => readonly string[] | undefined;
   readonly doors: () => DoorTable | null;
   readonly notes: (state: AppsState) => Promise<ReadonlyMap<string, HostNotes>>;
   readonly certificates: AppDetails['certificates'];
@@ -35,10 +38,16 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     return { notes, idle: idleVolumes(state, notes) };
   }
 
-  function viewOf(state: AppsState, app: AppState, { notes, idle }: Awaited<ReturnType<typeof hostDetails>>): AppView {
+  function viewOf(
+    state: AppsState,
+    app: AppState,
+    { notes, idle }: Awaited<ReturnType<typeof hostDetails>>,
+    isAlone = true,
+  ): AppView {
     const storage = storageViews(state, app, notes);
     const view = appView(state, app, {
       certificates: options.certificates,
+      ...(isAlone && { changes: ({ at }) => options.changesOf(app.name, at) }),
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
       warnings: [
@@ -85,7 +94,9 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       const only = query.get('only');
       const details = await hostDetails(state, only !== '');
       const all = appsOf(state);
-      const apps = all.filter(({ name }) => name === (only ?? name)).map((app) => viewOf(state, app, details));
+      const apps = all
+        .filter(({ name }) => name === (only ?? name))
+        .map((app) => viewOf(state, app, details, only !== null));
       const outdated = Object.entries(state.hosts).flatMap(([name, { level }]) => (level ? [] : name));
       const architectures = Object.fromEntries(
         Object.entries(state.hosts).map(([name, host]) => [name, host.architecture ?? null]),
@@ -109,9 +120,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       },
     },
     ofApp('/releases/:number', 'the settings of a release', async (app, { params }) => {
-      const number = Number(params.number);
-      const id = app.releases.find((release) => release.number === number)?.id ?? '';
-      const release = specOf(app, number) ?? valueAt(options.runtime(), ['releases', app.name, id, 'release']);
+      const release = options.release(app, Number(params.number));
       return release ? json(release) : problem(404, `${app.name} has no release r${params.number}`);
     }),
     ofApp('/usage', 'requests, paths, memory and CPU; ?seconds=60&points=1&until=MS', async (app, { query }) => {
@@ -137,10 +146,6 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
 
 function reading(path: string, summary: string, handle: Route['handle']): Route {
   return { method: 'GET', path, access: 'read', summary, handle };
-}
-
-function valueAt(root: Json, keys: readonly string[]): Json | undefined {
-  return keys.reduce<Json | undefined>((value, key) => (isObject(value) ? value[key] : undefined), root);
 }
 
 /** A plan is an action that changes nothing, so that the cluster's actual scheduler answers it. */

@@ -1,3 +1,4 @@
+import type { SecretsView } from '../../apps/model/api.ts';
 import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
 import { isObject } from '../../base/json.ts';
 import { refusalFor } from '../../http/access/token.ts';
@@ -10,15 +11,16 @@ const path = '/v1/apps/:app/secrets';
 /** All secrets of an app must fit into one request together with its release. */
 const mostBytes = 40 * 1024;
 
+export function storedSecrets(records: Pick<RecordStore, 'all'>, app: string): SecretsView['secrets'] {
+  const own = [...records.all(kind)].filter(([key]) => key.startsWith(`${app}:`));
+  return Object.fromEntries(own.map(([key, value]) => [key.slice(app.length + 1), value])) as SecretsView['secrets'];
+}
+
 export function secretRoutes(
   records: Pick<RecordStore, 'all' | 'set' | 'unverified'>,
   publicKey: () => string | null,
   nowMs: () => number,
 ): readonly Route[] {
-  function secretsOf(app: string): Readonly<Record<string, unknown>> {
-    const own = [...records.all(kind)].filter(([key]) => key.startsWith(`${app}:`));
-    return Object.fromEntries(own.map(([key, value]) => [key.slice(app.length + 1), value]));
-  }
   return [
     {
       method: 'GET',
@@ -29,7 +31,7 @@ export function secretRoutes(
         const unverified = records
           .unverified(kind)
           .flatMap((key) => (key.startsWith(`${app}:`) ? key.slice(app.length + 1) : []));
-        return json({ publicKey: publicKey(), secrets: secretsOf(app), unverified, takesSeveral: true });
+        return json({ publicKey: publicKey(), secrets: storedSecrets(records, app), unverified, takesSeveral: true });
       },
     },
     {
@@ -48,7 +50,7 @@ export function secretRoutes(
         const values = given.map(
           ([name, sealed]) => [name, sealed === null ? null : { sealed, at: nowMs(), by: principal }] as const,
         );
-        if (JSON.stringify({ ...secretsOf(app), ...Object.fromEntries(values) }).length > mostBytes) {
+        if (JSON.stringify({ ...storedSecrets(records, app), ...Object.fromEntries(values) }).length > mostBytes) {
           return problem(413, `the sealed secrets of an app may have at most ${mostBytes / 1024} KiB`);
         }
         const changes = Object.fromEntries(values.map(([name, value]) => [`${kind}/${app}:${name}`, value]));

@@ -32,8 +32,11 @@ import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
 import { AppChanges } from './app-changes.ts';
+import { contentsRoutes } from './contents-routes.ts';
+import { placedImages } from './placed-images.ts';
+import { keptReleases, type Releases } from './releases.ts';
 import { betterLeaders, hurryRounds } from './rounds.ts';
-import { appRoutes } from './routes.ts';
+import { type AppRoutesOptions, appRoutes } from './routes.ts';
 import { secretRoutes } from './secrets.ts';
 import { type StorageOptions, startStorage } from './storage.ts';
 
@@ -61,6 +64,9 @@ export interface Apps {
   routes(scheduling: readonly Route[]): readonly Route[];
   metrics(): readonly OwnMetric[];
   facts(): AppsFacts;
+  readonly compare: Releases['compare'];
+  /** The timeline, which starts later, keeps what each release has changed. */
+  showChanges(changesOf: AppRoutesOptions['changesOf']): void;
 }
 
 const idleMs = 10_000;
@@ -155,6 +161,11 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   const wakeOnNews = onNews(() => groundsOfPass(verwalter, peers, sync), loop.wake);
   loop.wake();
   const changes = new AppChanges(state);
+  const releases = keptReleases(
+    () => verwalter.metadata().runtime,
+    (app) => placedImages(sync, settings()?.images ?? null, app),
+  );
+  let changesOf: AppRoutesOptions['changesOf'] = () => undefined;
   stops.push(
     () => router.stop(),
     () => host.stop(),
@@ -174,6 +185,10 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     keeper: storage.keeper,
     kept: storage.list,
     images,
+    compare: releases.compare,
+    showChanges(given) {
+      changesOf = given;
+    },
     hosts: () => exchange.all(),
     machine: (role) => (role === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [
@@ -181,13 +196,15 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         state,
         changes,
         settings,
-        runtime: () => verwalter.metadata().runtime,
+        release: releases.find,
+        changesOf: (app, atMs) => changesOf(app, atMs),
         doors: () => host.table,
         notes: notes.byHost,
         certificates: router.certificates,
         remote: options.remote,
         scheduling,
       }),
+      ...contentsRoutes({ state, releases, records, placed: () => sync.summary.ready, peers, http }),
       ...secretRoutes(records, () => settings()?.secrets_key ?? null, Date.now),
       ...router.routes,
       exchange.route,

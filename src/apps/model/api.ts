@@ -272,11 +272,47 @@ export interface ReleaseView {
   readonly commit: string | null;
   readonly note: string | null;
   readonly state: 'deploying' | 'serving' | 'served' | 'failed' | 'superseded';
+  /** How it differs from the release that served before it. Only in the view of one app, while the timeline has it. */
+  readonly changes?: readonly string[];
+}
+
+/** GET /v1/apps/APP/releases/NUMBER/contents. It lacks the images that no host has. */
+export interface ContentsView {
+  /** The container configs, by the id of the image followed by the path. */
+  readonly configs: Readonly<Record<string, string>>;
+  /** Deflated and in Base64, by the id of the image. */
+  readonly indexes: Readonly<Record<string, string>>;
+}
+
+/** GET /v1/apps/APP/variables, and /v1/apps/APP/variables/values. */
+export interface VariablesView {
+  /** The release that serves. */
+  readonly release: number | null;
+  /** Its processes and jobs, and `prepare`. */
+  readonly programs: readonly string[];
+  readonly variables: readonly {
+    readonly name: string;
+    readonly programs: readonly string[];
+    /** It comes from an env file. Like a secret, it never has a value here. */
+    readonly isSealed: boolean;
+    readonly value: string | null;
+  }[];
+  /** The programs whose variables are unknown, because no host has their image. */
+  readonly unread: readonly string[];
+  readonly secrets: readonly {
+    readonly name: string;
+    readonly at: number | null;
+    readonly by: string | null;
+    /** How the stored value relates to that of the release. */
+    readonly state: 'in-use' | 'changed' | 'new' | 'removed';
+  }[];
 }
 
 export interface UpdateView {
   readonly id: number;
   readonly release: number;
+  /** The release that served when the update began. Version 0.2.0 omits it. */
+  readonly from?: number;
   /** `failed` is set when the previous release serves alone again. */
   readonly outcome: 'running' | 'done' | 'failed' | 'superseded';
   readonly steps: readonly UpdateStep[];

@@ -107,6 +107,8 @@ export interface AppState {
   /** The static files of the previous release, for pages that are still open in a browser. */
   readonly old_files?: Pick<Release, 'image' | 'static'> & { readonly expires: number };
   readonly updates: readonly UpdateState[];
+  /** The last ones, newest first, for the timeline. A leader of version 0.2.0 adds none. */
+  readonly actions?: readonly KeptAction[];
   /** By the name of the lithos process. */
   readonly instances: Table<InstanceState>;
   readonly processes: Table<ProcessState>;
@@ -127,6 +129,16 @@ export interface AppState {
   readonly moved?: Table<string>;
   /** The apps that may claim an address of this one, or a path below it. */
   readonly delegated?: Table<readonly string[]>;
+}
+
+export interface KeptAction {
+  /** That of the app after the action. It is also the id of an update that the action has begun. */
+  readonly revision: number;
+  readonly at: number;
+  readonly action: 'deploy' | 'rollback' | 'scale' | 'restart' | 'pause' | 'resume' | 'remove';
+  readonly by?: string;
+  readonly process?: string;
+  readonly instances?: number;
 }
 
 /** If two apps have taken an address from each other, the later time wins. */
@@ -186,8 +198,6 @@ export interface KeptRelease {
 }
 
 export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
-  /** The release that served when the update began. */
-  readonly from?: number;
   /** It runs `prepare` and watches one instance first. */
   readonly careful: boolean;
   readonly since: number;

@@ -19,6 +19,7 @@ export interface AppDetails {
   readonly httpsPort: number;
   readonly volumeBytes: (host: string, volume: string) => number | null;
   readonly warnings: readonly string[];
+  readonly changes?: (release: KeptRelease) => readonly string[] | undefined;
 }
 
 export function appView(state: AppsState, app: AppState, details: AppDetails): AppView {
@@ -59,10 +60,11 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
       last: last ?? null,
     })),
     runs,
-    releases: app.releases.map((release) => releaseView(app, release)),
-    updates: app.updates.map(({ id, release, outcome, steps, failure = null, successor = null }) => ({
+    releases: app.releases.map((release) => releaseView(app, release, details.changes?.(release))),
+    updates: app.updates.map(({ id, release, from, outcome, steps, failure = null, successor = null }) => ({
       id,
       release,
+      ...(from !== undefined && { from }),
       outcome,
       steps,
       failure,
@@ -154,9 +156,9 @@ function oneOffState({ instances, updates: [update] }: AppState, name: string): 
   return run === undefined || run.done !== undefined ? 'done' : 'waiting';
 }
 
-function releaseView(app: AppState, release: KeptRelease): ReleaseView {
+function releaseView(app: AppState, release: KeptRelease, changes: ReleaseView['changes']): ReleaseView {
   const { number, id, by, at, commit = null, note = null } = release;
-  return { number, id, by, at, commit, note, state: releaseState(app, release) };
+  return { number, id, by, at, commit, note, state: releaseState(app, release), ...(changes && { changes }) };
 }
 
 function releaseState(

@@ -150,6 +150,7 @@ export class Mover {
       return { image: ticket === undefined ? null : await this.#gather(ticket, query) };
     },
     clean: (request) => this.#placer.call('clean', request),
+    index: (image) => this.#placer.call('index', image),
     stop: () => this.#placer.stop().then(() => ({})),
   };
 

@@ -1,4 +1,5 @@
 import type { AppView, ReleaseView } from '../../../src/apps/model/api.ts';
+import { Changes } from '../events/event-list.tsx';
 import { Mark, type Tone } from '../mark.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { AppButton } from './app-button.tsx';
@@ -35,10 +36,11 @@ export function Releases({ app, now }: { app: AppView; now: number }) {
         {
           title: 'Change',
           kind: 'text',
-          cell: ({ commit, note }) => (
+          cell: ({ commit, note, changes = [] }) => (
             <>
               {commit !== null && <code title={commit}>{commit.slice(0, 7)} </code>}
               {note}
+              <Changes changes={changes} />
             </>
           ),
         },

@@ -13,6 +13,7 @@ import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
+import { keptChanges, plannedLines } from './differences.ts';
 import { hostsForBuild } from './hosts.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, settingsLines, takeLines } from './plan-text.ts';
@@ -71,7 +72,11 @@ async function deployStored(session: Session, number: number, options: DeployOpt
   const { app, report } = session;
   const release = await storedRelease(session, number);
   const plan = await planOf(session, { release, bytes: 0 });
-  if (options.plan) return printPlan(session, [], { ...plan, release: number });
+  if (options.plan) {
+    const from = (await appView(session.cluster, app, ''))?.release;
+    const changes = from && (await keptChanges(session.cluster, app, from, number));
+    return printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
+  }
   await confirmWarnings(plan, options);
   report.print({ kind: 'release', app, release: number }, [
     `${app} r${number}   made by ${release.by}`,
@@ -137,11 +142,17 @@ async function deployProject(
   for (const doubt of doubts) warn(doubt);
   const planned = await planOf(session, { release, bytes });
   const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
-  if (sign === null)
-    return printPlan(session, compose?.planned(settings.all) ?? settings.all, {
-      ...plan,
-      refusal: secrets.refusal ?? plan.refusal,
-    });
+  if (sign === null) {
+    const { plannedChanges } = await import('./planned-changes.ts');
+    const changes =
+      serving && old && (await plannedChanges(cluster, { ...serving, release: old }, release, built.images));
+    return printPlan(
+      session,
+      compose?.planned(settings.all) ?? settings.all,
+      { ...plan, refusal: secrets.refusal ?? plan.refusal },
+      serving && changes ? { from: serving.number, changes } : null,
+    );
+  }
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running' && !plan.takes)
     return deployUnchanged(
@@ -183,13 +194,19 @@ async function confirmWarnings(
   if ((unused.length > 0 || hasDoubts) && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
 }
 
-function printPlan({ app, report }: Session, all: readonly Setting[], plan: PlanAnswer): number {
+function printPlan(
+  { app, report }: Session,
+  all: readonly Setting[],
+  plan: PlanAnswer,
+  difference: { readonly from: number; readonly changes: readonly string[] } | null,
+): number {
   const lines = [
     ...settingsLines(all),
     ...(all.length > 0 ? [''] : []),
     ...decisionLines(app, plan),
+    ...(difference === null ? [] : plannedLines(difference.from, difference.changes)),
     'Nothing was sent.',
   ];
-  report.print({ kind: 'plan', app, settings: all, ...plan }, lines);
+  report.print({ kind: 'plan', app, settings: all, ...plan, ...difference }, lines);
   return plan.refusal === null ? exits.fine : exits.notFine;
 }

@@ -6,6 +6,7 @@ import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { confirm } from '../../../terminal/ask.ts';
 import { KillWatch } from '../kill-watch.ts';
 import { type ActionResult, appView, patiently, Refusal, sendAction } from '../requests.ts';
+import { changeLines, keptChanges } from './differences.ts';
 import type { Report } from './report.ts';
 import { UpdatePrinter } from './update-printer.ts';
 
@@ -45,6 +46,7 @@ export async function rollOut(wish: RollOut): Promise<number> {
     if (release === undefined || update === undefined) throw new Error(note ?? 'the scheduler has started no update');
     report.print({ kind: 'accepted', app, release, note: note ?? null }, note === undefined ? [] : [note]);
     if (!wish.wait) {
+      await printChanges(wish, await awaitUpdate(wish, { revision, release, update, id: null }));
       report.print({ kind: 'result', app, release, outcome: 'running' }, [
         `r${release} is being deployed. Follow it:  stellwerk status ${app} --watch`,
       ]);
@@ -77,8 +79,29 @@ async function sendConfirmed({ client, app, action, report }: RollOut): Promise<
   }
 }
 
+/** A host that does not lead gets the update a moment after the answer of the leader. Null: it has not. */
+async function awaitUpdate({ client, app }: RollOut, expected: Expected): Promise<UpdateView | null> {
+  const viewAfter = async (tag: string): Promise<AppView | null> => {
+    const reply = await client.get(`/v1/apps/${app}?unless=${tag}`).catch(() => null);
+    return reply?.status === 200 ? (reply.value as AppView) : null;
+  };
+  const first = await viewAfter('');
+  const view = first?.tag !== undefined && first.revision < expected.revision ? await viewAfter(first.tag) : first;
+  return view && updateIn(view, expected);
+}
+
+/** The cluster is already at work, so this does not delay the update. */
+async function printChanges({ client, app, report }: RollOut, update: UpdateView | null): Promise<void> {
+  if (update?.from === undefined || update.from === update.release) return;
+  const { from, release } = update;
+  const changes = await keptChanges(client, app, from, release);
+  if (changes !== null) report.print({ kind: 'changes', app, release, from, changes }, changeLines(changes));
+}
+
 /** Null: the leader does not know the update. */
-async function follow({ client, app, report, stepMs = 0 }: RollOut, expected: Expected): Promise<number | null> {
+async function follow(wish: RollOut, expected: Expected): Promise<number | null> {
+  const { client, app, report, stepMs = 0 } = wish;
+  let isKnown = false;
   const printer = new UpdatePrinter(client, app, report);
   const kills = new KillWatch();
   let last = { state: '', changedMs: performance.now(), checkedMs: performance.now(), isConfirmed: false };
@@ -91,6 +114,8 @@ async function follow({ client, app, report, stepMs = 0 }: RollOut, expected: Ex
     const [state, nowMs] = [JSON.stringify(update), performance.now()];
     if (state !== last.state) last = { state, changedMs: nowMs, checkedMs: nowMs, isConfirmed: false };
     if (view !== null && update !== null) {
+      if (!isKnown) await printChanges(wish, update);
+      isKnown = true;
       await printer.steps(view, update);
       if (update.outcome !== 'running') {
         for (const text of await kills.warnings(client)) report.warn(text);

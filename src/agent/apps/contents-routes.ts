@@ -1,0 +1,190 @@
+// What the images of a release contain. Variables often hold credentials, so their values need the right to deploy.
+import { containerOf, type ImageReader, imagesOf, programsOf } from '../../apps/changes/contents.ts';
+import type { ContentsView, VariablesView } from '../../apps/model/api.ts';
+import { imagePath } from '../../apps/model/missing-images.ts';
+import type { Release } from '../../apps/model/release.ts';
+import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { isObject } from '../../base/json.ts';
+import { refusalFor } from '../../http/access/token.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
+import { failable, type HttpRequest, json, problem, RequestFailure, type Route } from '../../http/route.ts';
+import type { Summary } from '../../sync/protocols.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import type { RecordStore } from '../records/store.ts';
+import type { Releases } from './releases.ts';
+import { storedSecrets } from './secrets.ts';
+
+export interface ContentsOptions {
+  readonly state: () => AppsState | null;
+  readonly releases: Releases;
+  readonly records: Pick<RecordStore, 'all'>;
+  /** By host. */
+  readonly placed: () => Summary['ready'];
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly http: Pick<PeerClient, 'postOnce'>;
+}
+
+const peerPath = '/v1/peer/release-contents';
+const peerTimeoutMs = 8_000;
+const mostPeerBytes = 64 * 1024 * 1024;
+
+export function contentsRoutes({ state, releases, records, placed, peers, http }: ContentsOptions): readonly Route[] {
+  function appOf(name: unknown): AppState {
+    const app = appsOf(state()).find((each) => each.name === name);
+    if (app === undefined) throw new RequestFailure(404, `there is no app ${name}`);
+    return app;
+  }
+
+  function releaseOf(app: AppState, number: number): Release {
+    const release = releases.find(app, number);
+    if (release === undefined) throw new RequestFailure(404, `${app.name} has no release r${number}`);
+    return release;
+  }
+
+  async function ownContents(app: AppState, number: number, indexed: readonly unknown[]): Promise<ContentsView> {
+    const [release, images] = [releaseOf(app, number), releases.images(app.name)];
+    const [configs, indexes]: [Record<string, string>, Record<string, string>] = [{}, {}];
+    for (const { image, config } of programsOf(release).values()) {
+      const text = await images.config(image, config);
+      if (text !== null) configs[`${image}${config}`] = text;
+    }
+    for (const image of imagesOf(release).filter((each) => indexed.includes(each))) {
+      const index = await images.deflatedIndex(image);
+      if (index !== null) indexes[image] = index.toString('base64');
+    }
+    return { configs, indexes };
+  }
+
+  /** In a large cluster, only some hosts have the images of an app. */
+  async function contents(app: AppState, number: number, indexed: readonly string[]): Promise<ContentsView> {
+    const paths = imagesOf(releaseOf(app, number)).map((image) => imagePath(app.name, image));
+    const countOn = (host: string): number => paths.filter((path) => placed()[host]?.includes(path)).length;
+    const own = await ownContents(app, number, indexed);
+    const holders = peers
+      .members()
+      .filter(({ hostname, liveness }) => liveness === 'alive' && countOn(hostname) > countOn(peers.self.hostname))
+      .sort((a, b) => countOn(b.hostname) - countOn(a.hostname));
+    for (const { addr } of holders.slice(0, 2)) {
+      const body = { app: app.name, number, indexed };
+      const other = await http.postOnce(addr, peerPath, body, peerTimeoutMs, mostPeerBytes).catch(() => null);
+      if (!isObject(other)) continue;
+      const { configs, indexes } = other as unknown as ContentsView;
+      return { configs: { ...configs, ...own.configs }, indexes: { ...indexes, ...own.indexes } };
+    }
+    return own;
+  }
+
+  async function variables({ params }: HttpRequest, hasValues: boolean): Promise<VariablesView> {
+    const app = appOf(params.app);
+    const release = releases.find(app, app.release);
+    const { configs = {} } = release && app.release ? await contents(app, app.release, []) : {};
+    const images: ImageReader = {
+      config: async (image, path) => configs[`${image}${path}`] ?? null,
+      index: async () => null,
+    };
+    return {
+      release: app.release ?? null,
+      ...(await variablesOf(release, images, hasValues)),
+      secrets: secretsOf(release, storedSecrets(records, app.name)),
+    };
+  }
+
+  const forDeployers = (handle: (request: HttpRequest) => Promise<unknown>) =>
+    ({
+      method: 'GET',
+      access: 'act',
+      byRole: true,
+      handle: failable(async (request) => {
+        const refusal = refusalFor(request.grant, request.params.app);
+        return refusal === null ? json(await handle(request)) : problem(403, refusal);
+      }),
+    }) as const;
+
+  return [
+    {
+      method: 'GET',
+      path: '/v1/apps/:app/changes',
+      access: 'read',
+      summary: 'how the release ?to=N differs from the release ?from=N',
+      handle: failable(async ({ params, query }) => {
+        const app = appOf(params.app);
+        const [from = 0, to = 0] = ['from', 'to'].map((name) => Number(query.get(name)));
+        if (!(from > 0 && to > 0)) return problem(400, 'from and to are the numbers of two releases');
+        for (const number of [from, to]) releaseOf(app, number);
+        return json(await releases.compare(app, from, to));
+      }),
+    },
+    {
+      method: 'GET',
+      path: '/v1/apps/:app/variables',
+      access: 'read',
+      summary: 'the names of the variables and secrets of an app',
+      handle: failable(async (request) => json(await variables(request, false))),
+    },
+    {
+      path: '/v1/apps/:app/variables/values',
+      summary: 'the same, with the values of the variables that are not sealed',
+      ...forDeployers((request) => variables(request, true)),
+    },
+    {
+      path: '/v1/apps/:app/releases/:number/contents',
+      summary: 'the container configs of a release, and the lists of files of the images ?index=ID',
+      ...forDeployers(({ params, query }) => contents(appOf(params.app), Number(params.number), query.getAll('index'))),
+    },
+    {
+      method: 'POST',
+      path: peerPath,
+      access: 'cluster',
+      summary: 'the contents of a release, for agents that lack its images',
+      handle: failable(async ({ principal, body }) => {
+        if (principal !== 'cluster') return problem(403, 'only for agents with the cluster key');
+        const { app, number, indexed } = isObject(body) ? body : {};
+        return json(await ownContents(appOf(app), Number(number), Array.isArray(indexed) ? indexed : []));
+      }),
+    },
+  ];
+}
+
+async function variablesOf(
+  release: Release | undefined,
+  images: ImageReader,
+  hasValues: boolean,
+): Promise<Pick<VariablesView, 'programs' | 'variables' | 'unread'>> {
+  const programs = release === undefined ? [] : [...programsOf(release)];
+  const all: { readonly program: string; readonly name: string; readonly value: string | null }[] = [];
+  const unread: string[] = [];
+  for (const [program, settings] of programs) {
+    const container = await containerOf(images, settings);
+    if (container === null) unread.push(program);
+    const values = new Map<string, string | null>([
+      ...(container?.environ ?? []),
+      ...Object.entries(settings.environTemplates ?? {}),
+      ...Object.keys(settings.sealed ?? {}).map((name) => [name, null] as const),
+    ]);
+    all.push(...[...values].map(([name, value]) => ({ program, name, value })));
+  }
+  const groups = groupBy(all, ({ name, value }) => JSON.stringify([name, value === null || (hasValues && value)]));
+  const variables = [...groups.values()].flatMap((group) =>
+    group.slice(0, 1).map(({ name, value }) => ({
+      name,
+      programs: group.map(({ program }) => program),
+      isSealed: value === null,
+      value: hasValues ? value : null,
+    })),
+  );
+  return {
+    programs: programs.map(([name]) => name),
+    variables: variables.sort((a, b) => (a.name < b.name ? -1 : 1)),
+    unread,
+  };
+}
+
+function secretsOf(release: Release | undefined, stored: ReturnType<typeof storedSecrets>): VariablesView['secrets'] {
+  const [used, set] = [new Map(Object.entries(release?.secrets ?? {})), new Map(Object.entries(stored))];
+  return [...new Set([...used.keys(), ...set.keys()])].sort().map((name) => {
+    const { sealed, at = null, by = null } = set.get(name) ?? {};
+    if (sealed === undefined) return { name, at, by, state: 'removed' };
+    return { name, at, by, state: sealed === used.get(name) ? 'in-use' : used.has(name) ? 'changed' : 'new' };
+  });
+}

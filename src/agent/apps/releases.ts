@@ -1,0 +1,44 @@
+import pLimit from 'p-limit';
+import { type Comparison, compareReleases } from '../../apps/changes/compare.ts';
+import type { Release } from '../../apps/model/release.ts';
+import { type AppState, specOf } from '../../apps/model/state.ts';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import type { PlacedImages } from './placed-images.ts';
+
+/** The kept releases of apps, as far as this host has their files. */
+export interface Releases {
+  find(app: AppState, number: number | undefined): Release | undefined;
+  images(app: string): PlacedImages;
+  /** Null: one of the releases is not kept. */
+  compare(app: AppState, from: number, to: number): Promise<Comparison | null>;
+}
+
+export function keptReleases(runtime: () => JsonObject, images: Releases['images']): Releases {
+  /** Bounds the memory for indexes. */
+  const inTurn = pLimit(1);
+  /** A command and the timeline ask for the same comparison at the start of an update. */
+  let last: { readonly key: string; readonly result: Comparison } | null = null;
+  const idOf = (app: AppState, number: number | undefined): string =>
+    app.releases.find((release) => release.number === number)?.id ?? '';
+  const find: Releases['find'] = (app, number) =>
+    specOf(app, number) ??
+    (valueAt(runtime(), ['releases', app.name, idOf(app, number), 'release']) as Release | undefined);
+  return {
+    find,
+    images,
+    async compare(app, from, to) {
+      const [before, after] = [find(app, from), find(app, to)];
+      if (before === undefined || after === undefined) return null;
+      const key = [app.name, idOf(app, from), idOf(app, to)].join(' ');
+      return inTurn(async () => {
+        if (last?.key !== key || !last.result.isComplete)
+          last = { key, result: await compareReleases(before, after, images(app.name)) };
+        return last.result;
+      });
+    },
+  };
+}
+
+function valueAt(root: Json, keys: readonly string[]): Json | undefined {
+  return keys.reduce<Json | undefined>((value, key) => (isObject(value) ? value[key] : undefined), root);
+}

@@ -1,0 +1,96 @@
+// The events that follow from the schedule. Each host derives the same ones, whichever version the leader has.
+import type { Comparison } from '../../apps/changes/compare.ts';
+import { sandboxOf } from '../../apps/model/names.ts';
+import type { AppState, KeptAction, UpdateState } from '../../apps/model/state.ts';
+import { formatDuration } from '../../base/quantities.ts';
+import { type EventRecord, eventId, recordOf } from './record.ts';
+
+/** The versions of the event that begins an update. */
+export const described = { not: 0, partly: 1, fully: 2 } as const;
+
+/** `sinceMs` is also the time of the release that the update has added. */
+export function updateEventId(app: string, sinceMs: number): string {
+  return eventId(['update', app, sinceMs]);
+}
+
+export function appEvents(app: AppState): readonly EventRecord[] {
+  return [
+    ...app.updates.flatMap((update) => [updateEvent(app, update, null), ...outcomeEvents(app, update)]),
+    ...(app.actions ?? []).flatMap((action) => actionEvents(app.name, action)),
+  ];
+}
+
+export function updateEvent(app: AppState, update: UpdateState, comparison: Comparison | null): EventRecord {
+  const { id, release, from, since, careful } = update;
+  const action = app.actions?.find(({ revision }) => revision === id);
+  const kept = app.releases.find(({ number }) => number === release);
+  const isRollback = action === undefined ? !careful && release !== from : action.action === 'rollback';
+  const isNew = kept?.at === since;
+  const subject = isRollback
+    ? `Rollback ${from === undefined || from === release ? '' : `from r${from} `}to r${release}${update.with_data ? ' with its data' : ''}`
+    : `Deployment of r${release}${isNew && kept.note ? ` (${kept.note})` : ''}`;
+  // Two updates that begin in one round have the same time, and only the later one takes effect.
+  const isReplaced = app.updates.some((other) => other.since === since && other.id > id);
+  return recordOf(['update', app.name, since, ...(isReplaced ? [id] : [])], {
+    at: since,
+    kind: isRollback ? 'rollback' : 'deploy',
+    level: isRollback ? 'warning' : 'info',
+    app: app.name,
+    by: action?.by ?? (isNew ? kept.by : null),
+    text: subject,
+    release,
+    ...(comparison && { changes: comparison.changes }),
+    version: comparison === null ? described.not : comparison.isComplete ? described.fully : described.partly,
+  });
+}
+
+function outcomeEvents(app: AppState, update: UpdateState): readonly EventRecord[] {
+  const { id, release, since, entered, outcome, failure, successor, steps } = update;
+  const identity = ['outcome', app.name, since, id];
+  const common = { app: app.name, release, at: Math.max(entered, since + 1) };
+  if (failure !== undefined) {
+    // The way back may take minutes, and the output that explains the failure is from before it.
+    const at = Math.max(steps.find(({ name }) => name === 'back')?.from ?? entered, since + 1);
+    const text = `r${release} was not deployed: ${failure.text}`;
+    const place = { host: failure.host ?? null, log: failure.container ?? sandboxOf(app.name) };
+    return [recordOf(identity, { ...common, ...place, at, kind: 'deploy-failed', level: 'error', text })];
+  }
+  if (outcome === 'running') return [];
+  if (outcome === 'done') {
+    const text = `r${release} serves after ${formatDuration(entered - since)}`;
+    return [recordOf(identity, { ...common, kind: 'deployed', level: 'good', text })];
+  }
+  const text = `r${release} was not deployed: r${successor?.release} has replaced it`;
+  return [recordOf(identity, { ...common, kind: 'deploy-failed', level: 'warning', text })];
+}
+
+function actionEvents(app: string, { at, action, by, process, instances }: KeptAction): readonly EventRecord[] {
+  if (action === 'deploy' || action === 'rollback') return [];
+  const text = {
+    scale: `${process} is scaled to ${instances} ${instances === 1 ? 'instance' : 'instances'}`,
+    restart: `Restart of ${process ?? 'all instances'}`,
+    pause: 'The app is paused',
+    resume: 'The app is resumed',
+    remove: 'The app is removed',
+  }[action];
+  if (text === undefined) return [];
+  const level = action === 'pause' || action === 'remove' ? 'warning' : 'info';
+  return [recordOf(['action', app, at, action, process], { at, kind: action, level, app, by: by ?? null, text })];
+}
+
+/** A leader of version 0.2.0 keeps no actions, so they are inferred from their effects. */
+export function inferredEvents(before: AppState, app: AppState): readonly EventRecord[] {
+  const { revision, changed: at } = app;
+  if (revision <= before.revision || app.actions?.some((each) => each.revision > before.revision)) return [];
+  const actions: Omit<KeptAction, 'revision' | 'at'>[] = [];
+  const isGone = ({ removing, removed }: AppState): boolean => (removing ?? removed) === true;
+  if (isGone(app) && !isGone(before)) actions.push({ action: 'remove' });
+  if (!isGone(app) && !app.paused !== !before.paused) actions.push({ action: app.paused ? 'pause' : 'resume' });
+  for (const process of isGone(app) ? [] : Object.keys({ ...before.scaled, ...app.scaled })) {
+    const [was, is] = [before.scaled[process], app.scaled[process]];
+    const instances = is?.count ?? was?.manifest;
+    if (was?.count !== is?.count && instances !== undefined && (is !== undefined || app.release === before.release))
+      actions.push({ action: 'scale', process, instances, ...(is && { by: is.by }) });
+  }
+  return actions.flatMap((action) => actionEvents(app.name, { revision, at, ...action }));
+}

@@ -1,0 +1,125 @@
+// States with a begin and an end: lost hosts and problems. The id of each event follows from that of the one before it,
+// so two hosts that record the same change produce one event.
+import { sandboxOf } from '../../apps/model/names.ts';
+import type { Member } from '../../verwalter/ports.ts';
+import type { Problem } from '../problems/problem.ts';
+import { type EventRecord, type Latest, recordOf } from './record.ts';
+
+type Draft = Parameters<typeof recordOf>[1];
+
+function following(subject: string, latest: Latest, draft: Draft): EventRecord {
+  const last = latest(subject);
+  return recordOf([subject, last?.id], { ...draft, subject, at: Math.max(draft.at, (last?.at ?? 0) + 1) });
+}
+
+export interface HostsSeen {
+  readonly hostname: string;
+  readonly members: readonly Pick<Member, 'hostname' | 'liveness' | 'lastReportDirect'>[];
+  readonly nowMs: number;
+}
+
+export function hostEvents({ hostname, members, nowMs }: HostsSeen, latest: Latest): readonly EventRecord[] {
+  const all = [{ hostname, liveness: 'alive', lastReportDirect: null }, ...members];
+  return [...new Set(all.map((member) => member.hostname))].flatMap((host) => {
+    // A reinstalled host has another id, so there may be two members with its name.
+    const named = all.filter((member) => member.hostname === host);
+    const subject = `host ${host}`;
+    const last = latest(subject);
+    if (last?.kind === 'host-lost') {
+      const back = { at: nowMs, kind: 'host-returned', level: 'good', host, since: last.at } as const;
+      const isBack = named.some(({ liveness }) => liveness === 'alive');
+      return isBack ? following(subject, latest, { ...back, text: `${host} has returned` }) : [];
+    }
+    if (named.some(({ liveness }) => liveness !== 'dead')) return [];
+    const at = Math.max(...named.map(({ lastReportDirect }) => lastReportDirect ?? 0)) || nowMs;
+    // This host may not have heard yet of a return that another one has recorded.
+    if (last !== undefined && at < last.at && nowMs - last.at < 30_000) return [];
+    return following(subject, latest, { at, kind: 'host-lost', level: 'error', host, text: `${host} is lost` });
+  });
+}
+
+/** A host in a minority cannot tell whether the others are lost, so it only says what it sees. */
+export function isolationEvents(seen: HostsSeen, isIsolated: boolean, latest: Latest): readonly EventRecord[] {
+  const { hostname: host, members, nowMs: at } = seen;
+  const subject = `isolated ${host}`;
+  const last = latest(subject);
+  if (isIsolated === (last?.kind === 'host-isolated')) return [];
+  const names = members.flatMap(({ hostname, liveness }) => (liveness === 'alive' ? [] : hostname)).sort();
+  const draft: Draft = isIsolated
+    ? {
+        at,
+        kind: 'host-isolated',
+        level: 'error',
+        text: `${host} cannot reach most hosts${names[0] ? `: ${names.join(', ')}` : ''}`,
+      }
+    : { at, kind: 'resolved', level: 'good', text: `${host} reaches most hosts again`, since: last?.at ?? at };
+  return [following(subject, latest, { ...draft, host })];
+}
+
+export interface ProblemsSeen {
+  readonly problems: readonly Problem[];
+  readonly firing: readonly { readonly id: string; readonly kind: string; readonly host: string | null }[];
+  /** The ids of the alerts whose condition holds. After a restart, an agent lists their problems only later. */
+  readonly active: ReadonlySet<string>;
+  /** Whether the absence of this problem shows that it has ended. */
+  readonly isVisible: (open: EventRecord) => boolean;
+  readonly nowMs: number;
+}
+
+/** By subject: since when an open problem has been absent. */
+export type Absences = ReadonlyMap<string, number>;
+
+/** A problem that returns within this time is the same one. */
+const endsAfterMs = 15_000;
+/** These have events of their own. */
+const otherwiseRecorded = ['node-gone', 'instance-killed'];
+
+/** The hosts and instances of an app change while its problem lasts. */
+function subjectOf({ kind, app, host, sandbox, role, file }: Problem): string {
+  return ['problem', kind, ...(app === null ? [host, sandbox, role, file] : [app])].join(' ');
+}
+
+/** `open` are the events that have begun a problem without an end. */
+export function problemEvents(
+  { problems, firing, active, isVisible, nowMs }: ProblemsSeen,
+  { open, absences }: { readonly open: readonly EventRecord[]; readonly absences: Absences },
+  latest: Latest,
+): { readonly records: readonly EventRecord[]; readonly absences: Absences } {
+  const heads = problems.filter(({ kind }) => !otherwiseRecorded.includes(kind));
+  const begun = [...new Map(heads.toReversed().map((each) => [subjectOf(each), each]))].flatMap(
+    ([subject, problem]) => {
+      const last = latest(subject);
+      if (last?.kind === 'problem') return [];
+      const { app, host, since, severity, message, instance, kind } = problem;
+      const log = app === null ? instance : sandboxOf(app);
+      const alerts = app === null ? firing.filter((alert) => alert.kind === kind && alert.host === host) : [];
+      return following(subject, latest, {
+        // A problem that returns keeps the time of its first begin.
+        at: since > (last?.at ?? 0) ? since : nowMs,
+        ...{ kind: 'problem', level: severity === 'warning' ? 'warning' : 'error', app, host, text: message },
+        ...(log !== null && { log }),
+        alerts: alerts.slice(0, 10).map(({ id }) => id),
+      });
+    },
+  );
+  const present = new Set(problems.flatMap((each) => [each, ...each.symptoms]).map(subjectOf));
+  const stillAbsent = new Map<string, number>();
+  const ended = open.flatMap((record) => {
+    const { subject = '', alerts = [], app, host, text } = record;
+    if (present.has(subject) || alerts.some((id) => active.has(id)) || !isVisible(record)) return [];
+    const at = absences.get(subject) ?? nowMs;
+    if (nowMs - at >= endsAfterMs)
+      return following(subject, latest, {
+        at,
+        kind: 'resolved',
+        level: 'good',
+        app,
+        host,
+        text: `Resolved: ${text}`,
+        since: record.at,
+      });
+    stillAbsent.set(subject, at);
+    return [];
+  });
+  return { records: [...begun, ...ended], absences: stillAbsent };
+}

@@ -1,0 +1,62 @@
+// The events that follow from the shared records.
+import type { Catalog } from '../../apps/certificates/catalog.ts';
+import { type AppsState, appsOf, domainOf, specOf } from '../../apps/model/state.ts';
+import { isObject } from '../../base/json.ts';
+import type { RecordStore } from '../records/store.ts';
+import { dayOf, type EventRecord, recordOf } from './record.ts';
+
+/** These records state when they were written, so each host derives the same events at any time. */
+export function datedEvents(records: Pick<RecordStore, 'all'>): readonly EventRecord[] {
+  const each = (kind: string) =>
+    [...records.all(kind)].flatMap(([key, value]) => {
+      const { at, by, hostname, reason } = isObject(value) ? value : {};
+      const common = { at: Number(at), by: typeof by === 'string' ? by : null };
+      return typeof at === 'number' ? [{ key, identity: [kind, key, at], common, host: `${hostname}`, reason }] : [];
+    });
+  return [
+    ...each('app-secrets').map(({ key, identity, common }) => {
+      const [app = '', name] = key.split(':');
+      return recordOf(identity, { ...common, kind: 'secret', level: 'info', app, text: `The secret ${name} is set` });
+    }),
+    ...each('drained').map(({ identity, common, host, reason }) => {
+      const text = `${host} is drained${reason ? `: ${reason}` : ''}`;
+      return recordOf(identity, { ...common, kind: 'host-drained', level: 'info', host, text });
+    }),
+    ...each('forgotten').map(({ identity, common, host }) => {
+      const text = `${host} is removed from the cluster`;
+      return recordOf(identity, { ...common, kind: 'host-removed', level: 'warning', host, text });
+    }),
+  ];
+}
+
+/** New certificates, and the first failure to get each one. Authorities backdate certificates, so `at` is now. */
+export function certificateEvents(
+  before: Catalog,
+  after: Catalog,
+  state: AppsState | null,
+  at: number,
+): readonly EventRecord[] {
+  return (['acme', 'own'] as const).flatMap((source) =>
+    [...after[source].values()].flatMap(({ domain, issued, failure }) => {
+      const old = before[source].get(domain);
+      if (issued !== undefined && issued.digest !== old?.issued?.digest) {
+        const verb = source === 'own' ? 'added' : old?.issued ? 'renewed' : 'issued';
+        const text = `A certificate for ${domain} is ${verb}; it is valid until ${dayOf(issued.notAfter)}`;
+        const app = appWith(domain, state);
+        return recordOf(['certificate', domain, issued.digest], { at, kind: 'certificate', level: 'good', app, text });
+      }
+      if (failure === undefined || old?.failure !== undefined) return [];
+      const text = `No certificate for ${domain}: ${failure.text}`;
+      const draft = { at, kind: 'certificate-failed', level: 'warning', app: appWith(domain, state), text } as const;
+      return recordOf(['certificate-failed', domain, issued?.digest], draft);
+    }),
+  );
+}
+
+function appWith(domain: string, state: AppsState | null): string | null {
+  const found = appsOf(state).find((app) => {
+    const { routes = [], redirects = [] } = specOf(app, app.release ?? app.updates[0]?.release) ?? {};
+    return redirects.includes(domain) || routes.some((route) => state && domainOf(state, app.name, route) === domain);
+  });
+  return found?.name ?? null;
+}

@@ -1,0 +1,184 @@
+// Each host keeps all events. It sends its new ones to others at once, and regularly compares the digests of its days.
+import { isObject } from '../../base/json.ts';
+import { repeater } from '../../base/repeater.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
+import { json, type Route } from '../../http/route.ts';
+import type { Member } from '../../verwalter/ports.ts';
+import { bytesOf, type EventRecord } from './record.ts';
+import { keptDays, type Timeline } from './timeline.ts';
+
+type Peer = Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness'>;
+
+export interface ReplicaOptions {
+  readonly id: string;
+  readonly timeline: Timeline;
+  readonly members: () => readonly Peer[];
+  readonly http: Pick<PeerClient, 'postJson'>;
+  readonly log: (line: string) => void;
+}
+
+export interface Replica {
+  readonly route: Route;
+  /** Stores records, and sends those that were new to other hosts. */
+  publish(records: readonly EventRecord[]): void;
+  /** Call this when the members may have changed. */
+  meet(): void;
+  /** Fetches what this host lacks, also from the hosts that have just appeared. */
+  catchUp(): Promise<void>;
+  /** Whether this host records what all hosts can see. It needs no majority, whose loss is an event too. */
+  isRecorder(): boolean;
+  /** The living hosts whose version has no timeline. */
+  outdated(): readonly Peer[];
+  stop(): void;
+}
+
+const path = '/v1/peer/events';
+const timeoutMs = 5_000;
+const compareEveryMs = 30_000;
+/** In a larger cluster, the other hosts get new events with their next comparison. */
+const mostTold = 8;
+/** Below the limit of requests. */
+const mostSentBytes = 48 * 1024;
+/** An answer ends after the day with which it reaches this size. */
+const answerBytes = 512 * 1024;
+
+export function startReplica({ id, timeline, members, http, log }: ReplicaOptions): Replica {
+  const old = new Set<string>();
+  /** The hosts that may have events which this one lacks. */
+  const due = new Set<string>();
+  /** Those of `due` that have asked for it. */
+  const inviters = new Set<string>();
+  let met: ReadonlySet<string> = new Set();
+  let unsent: EventRecord[] = [];
+  let turn = 0;
+
+  const living = (): readonly Peer[] =>
+    members()
+      .filter(({ liveness }) => liveness !== 'dead')
+      .sort((a, b) => (a.id < b.id ? -1 : 1));
+  const able = (): readonly Peer[] => living().filter((peer) => !old.has(peer.id));
+  const recorder = (): Peer | undefined => able().find((peer) => peer.id < id);
+
+  /** Null: there is no answer. */
+  async function ask(peer: Peer, body: object): Promise<unknown> {
+    try {
+      const answer = await http.postJson(peer.addr, path, { from: id, ...body }, timeoutMs, 8 * answerBytes);
+      old.delete(peer.id);
+      return answer;
+    } catch (error) {
+      if ((error as { readonly status?: number }).status === 404) old.add(peer.id);
+      return null;
+    }
+  }
+
+  async function fetchFrom(peer: Peer): Promise<void> {
+    let before: unknown = null;
+    for (let count = 0; count <= keptDays; count++) {
+      const answer = await ask(peer, { digests: timeline.digests(), before });
+      if (!isObject(answer) || !Array.isArray(answer.events)) return;
+      timeline.merge(answer.events);
+      before = answer.before;
+      if (typeof before === 'string') continue;
+      const theirs = isObject(answer.digests) ? answer.digests : {};
+      const hasMore = Object.entries(timeline.digests()).some(([day, digest]) => theirs[day] !== digest);
+      // An invitation is never returned, so that two hosts cannot ask each other without end.
+      if (hasMore && !inviters.has(peer.id)) await ask(peer, { invites: true });
+      return;
+    }
+  }
+
+  let fetching: Promise<void> = Promise.resolve();
+  function catchUp(): Promise<void> {
+    meet();
+    fetching = fetching.then(async () => {
+      for (const next of due) {
+        due.delete(next);
+        const [peer, before] = [living().find((each) => each.id === next), recorder()];
+        if (peer !== undefined) await fetchFrom(peer);
+        inviters.delete(next);
+        const after = recorder();
+        if (after !== undefined && after.id !== before?.id) due.add(after.id);
+      }
+    });
+    return fetching;
+  }
+
+  /** The recorder, and the hosts whose ids follow that of this one. */
+  function neighbours(peers: readonly Peer[]): readonly Peer[] {
+    const ring = [...peers.filter((peer) => peer.id > id), ...peers.filter((peer) => peer.id < id)];
+    return ring.filter((peer, index) => index < mostTold || peer.id === recorder()?.id);
+  }
+
+  function meet(): void {
+    const alive = living().filter(({ liveness }) => liveness === 'alive');
+    const fresh = neighbours(alive).filter((peer) => !met.has(peer.id));
+    met = new Set(alive.map((peer) => peer.id));
+    for (const peer of fresh) due.add(peer.id);
+    if (fresh.length > 0) fetcher.wake();
+  }
+
+  const fetcher = repeater(() => catchUp().then(() => null), log);
+  const timer = setInterval(() => {
+    const peers = living();
+    for (const peer of [recorder(), peers[turn++ % peers.length]]) if (peer !== undefined) due.add(peer.id);
+    fetcher.wake();
+  }, compareEveryMs).unref();
+
+  const sender = repeater(async () => {
+    const events = unsent;
+    unsent = [];
+    const body = bytesOf(events) > mostSentBytes ? { invites: true } : { events };
+    // A host that misses them gets them with its next comparison.
+    if (events.length > 0) await Promise.all(neighbours(able()).map((peer) => ask(peer, body)));
+    return null;
+  }, log);
+
+  return {
+    route: {
+      method: 'POST',
+      path,
+      access: 'cluster',
+      summary: 'exchanges events of the timeline, for other agents',
+      handle({ body }) {
+        const { from, events, digests, before, invites } = isObject(body) ? body : {};
+        const sender = members().find((peer) => peer.id === from)?.id;
+        if (sender !== undefined) old.delete(sender);
+        if (Array.isArray(events)) timeline.merge(events);
+        if (invites === true && sender !== undefined) {
+          for (const set of [due, inviters]) set.add(sender);
+          fetcher.wake();
+        }
+        return json(isObject(digests) ? differingDays(timeline, digests, before) : {});
+      },
+    },
+    publish(records) {
+      const taken = timeline.merge(records);
+      unsent.push(...taken);
+      if (taken.length > 0) sender.wake();
+    },
+    meet,
+    catchUp,
+    isRecorder: () => recorder() === undefined,
+    outdated: () => living().filter((peer) => old.has(peer.id)),
+    stop() {
+      clearInterval(timer);
+      fetcher.stop();
+      sender.stop();
+    },
+  };
+}
+
+/** Newest days first. `before` in the answer is the day before which the next request continues. */
+function differingDays(timeline: Timeline, theirs: Readonly<Record<string, unknown>>, before: unknown): object {
+  const digests = timeline.digests();
+  const events: EventRecord[] = [];
+  let bytes = 0;
+  for (const day of timeline.days()) {
+    if (digests[day] === theirs[day] || (typeof before === 'string' && day >= before)) continue;
+    const records = timeline.recordsOf(day);
+    events.push(...records);
+    bytes += bytesOf(records);
+    if (bytes >= answerBytes) return { events, before: day };
+  }
+  return { events, digests };
+}

@@ -1,0 +1,105 @@
+import { join } from 'node:path';
+import { readCatalog } from '../../apps/certificates/catalog.ts';
+import { appsStateOf } from '../../apps/model/state.ts';
+import { repeater } from '../../base/repeater.ts';
+import type { Kill } from '../../lithos/tree/status.ts';
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+import type { Apps } from '../apps/start.ts';
+import type { Stops } from '../daemon.ts';
+import type { AgentNode } from '../parts/node.ts';
+import type { Served } from '../parts/served.ts';
+import { openTimeline } from './files.ts';
+import { updateEventId } from './of-apps.ts';
+import { type Container, containerEvents } from './of-containers.ts';
+import { certificateEvents, datedEvents } from './of-records.ts';
+import { startReplica } from './replica.ts';
+import { eventsRoute } from './routes.ts';
+import { watchApps } from './watch-apps.ts';
+import { type ClusterWatchOptions, watchCluster } from './watch-cluster.ts';
+
+export interface EventSources extends Pick<ClusterWatchOptions, 'ownAlerts' | 'overview'> {
+  readonly verwalter: Pick<Verwalter, 'schedule' | 'onChange'>;
+  readonly apps: Pick<Apps, 'compare' | 'showChanges'>;
+}
+
+/** The recorder asks all hosts, so it looks less often in a large cluster. */
+const look = { everyMs: 5_000, msPerHost: 500 } as const;
+
+/** Records what happens in the cluster, and serves the timeline. */
+export function startEvents(node: AgentNode, sources: EventSources, { stops, warn }: Stops): Served {
+  const { cluster, records, http, tree } = node;
+  const nowMs = Date.now;
+  const log = (line: string): void => warn(`events: ${line}`);
+  const stored = openTimeline(join(node.options.storageDir, 'events'), log);
+  const { timeline } = stored;
+  const replica = startReplica({ id: node.id, timeline, members: () => cluster.members(), http, log });
+  const state = () => appsStateOf(sources.verwalter.schedule()?.data);
+
+  const containersByHost = new Map<string, ReadonlyMap<string, Container>>();
+  function onContainers(host: string, containers: readonly Container[], kills: readonly Kill[] = []): void {
+    const before = containersByHost.get(host) ?? new Map();
+    // Only containers that have ended or lost a process can give an event.
+    const notable = containers.filter(({ lastEnd, oomKills }) => lastEnd !== null || oomKills > 0);
+    containersByHost.set(host, new Map(containers.map((each) => [each.name, each])));
+    if (notable.length + kills.length === 0) return;
+    const facts = { host, containers: notable, kills, before, apps: state(), nowMs: nowMs() };
+    replica.publish(containerEvents(facts, timeline.latest));
+  }
+
+  const seeApps = watchApps({ timeline, replica, compare: sources.apps.compare, nowMs });
+  let seenState: unknown = null;
+  function onSchedule(): void {
+    const now = state();
+    if (now !== null && now !== seenState) seeApps(now).catch((error: Error) => log(`${error.stack}`));
+    seenState = now;
+  }
+
+  let catalog = readCatalog(records);
+  let isCaughtUp = false;
+  const recordWatch = repeater(async () => {
+    await replica.catchUp();
+    const before = catalog;
+    catalog = readCatalog(records);
+    timeline.merge(datedEvents(records));
+    // A host that has just started also receives the certificates of the time in which it was away.
+    if (isCaughtUp && replica.isRecorder()) replica.publish(certificateEvents(before, catalog, state(), nowMs()));
+    return null;
+  }, log);
+
+  const lookAtCluster = watchCluster({ ...sources, timeline, replica, cluster, http, onContainers, nowMs });
+  const clusterWatch = repeater(async () => {
+    isCaughtUp = true;
+    await lookAtCluster();
+    return Math.max(look.everyMs, look.msPerHost * cluster.members().length);
+  }, log);
+  // By then this host knows the others.
+  const firstLook = setTimeout(clusterWatch.wake, look.everyMs).unref();
+
+  onSchedule();
+  recordWatch.wake();
+  stops.push(
+    stored.close,
+    replica.stop,
+    recordWatch.stop,
+    clusterWatch.stop,
+    () => clearTimeout(firstLook),
+    sources.verwalter.onChange(() => queueMicrotask(onSchedule)),
+    records.onChange(recordWatch.wake),
+    cluster.onChange(replica.meet),
+    tree.onStatus(({ containers, kills }) => onContainers(node.hostname, containers, kills)),
+  );
+
+  function notes(): readonly string[] {
+    const outdated = replica.outdated().map(({ hostname }) => hostname);
+    const problem = stored.problem();
+    return [
+      ...(outdated.length > 0
+        ? [`Hosts with an older version keep no copy of the events: ${outdated.join(', ')}.`]
+        : []),
+      ...(problem === null ? [] : [`${problem}.`]),
+    ];
+  }
+
+  sources.apps.showChanges((app, atMs) => timeline.get(updateEventId(app, atMs))?.changes);
+  return { routes: [eventsRoute(timeline, notes), replica.route] };
+}

@@ -1,0 +1,50 @@
+import type { AppState, AppsState } from '../../apps/model/state.ts';
+import type { Releases } from '../apps/releases.ts';
+import { appEvents, described, inferredEvents, updateEvent } from './of-apps.ts';
+import type { Replica } from './replica.ts';
+import type { Timeline } from './timeline.ts';
+
+export interface AppWatchOptions {
+  readonly timeline: Timeline;
+  readonly replica: Pick<Replica, 'publish' | 'isRecorder'>;
+  readonly compare: Releases['compare'];
+  readonly nowMs: () => number;
+}
+
+/** Older updates are not described, so that the start of an agent does not read the images of all apps. */
+const recentMs = 3_600_000;
+
+/** Returns a function that records what is new in a state. It resolves when the changes of releases are recorded too. */
+export function watchApps({ timeline, replica, compare, nowMs }: AppWatchOptions) {
+  let seen: AppsState['apps'] = {};
+
+  async function describe(app: AppState): Promise<void> {
+    for (const update of app.updates) {
+      const { from, release, since, outcome } = update;
+      if (from === undefined || from === release || nowMs() - since > recentMs) continue;
+      // The other hosts only fill in if the recorder lacks an image or was lost.
+      if (outcome === 'running' && !replica.isRecorder()) continue;
+      if (timeline.get(updateEvent(app, update, null).id)?.version === described.fully) continue;
+      const comparison = await compare(app, from, release);
+      if (comparison !== null) replica.publish([updateEvent(app, update, comparison)]);
+    }
+  }
+
+  return async (state: AppsState): Promise<void> => {
+    const before = seen;
+    seen = state.apps;
+    const changed = Object.values(state.apps).filter((app) => stampOf(app) !== stampOf(before[app.name]));
+    // All hosts derive these, so they are not sent.
+    timeline.merge(changed.flatMap(appEvents).filter(({ id }) => timeline.get(id) === undefined));
+    for (const app of changed) {
+      const old = before[app.name];
+      if (old !== undefined && replica.isRecorder()) replica.publish(inferredEvents(old, app));
+    }
+    for (const app of changed) await describe(app);
+  };
+}
+
+function stampOf(app: AppState | undefined): string {
+  const [update] = app?.updates ?? [];
+  return `${app?.changed} ${update?.outcome} ${update?.failure !== undefined}`;
+}

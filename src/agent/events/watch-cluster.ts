@@ -1,0 +1,97 @@
+import { isObject } from '../../base/json.ts';
+import type { Cluster } from '../../cluster/shell.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
+import type { Overview } from '../overview/api.ts';
+import { type Absences, hostEvents, isolationEvents, type ProblemsSeen, problemEvents } from './of-conditions.ts';
+import type { Container } from './of-containers.ts';
+import type { EventRecord } from './record.ts';
+import type { Replica } from './replica.ts';
+import type { Timeline } from './timeline.ts';
+
+interface HostAlerts {
+  readonly firing: ProblemsSeen['firing'];
+  readonly active: readonly string[];
+  /** It has run all checks since its start. */
+  readonly complete: boolean;
+}
+
+export interface ClusterWatchOptions {
+  readonly timeline: Timeline;
+  readonly replica: Replica;
+  readonly cluster: Pick<Cluster, 'self' | 'members' | 'electionView'>;
+  readonly http: Pick<PeerClient, 'getJson'>;
+  readonly ownAlerts: () => HostAlerts;
+  readonly overview: () => Promise<Pick<Overview, 'nodes' | 'problems' | 'leaderId'>>;
+  /** Takes the containers of a host that does not record their ends itself. */
+  readonly onContainers: (host: string, containers: readonly Container[]) => void;
+  readonly nowMs: () => number;
+}
+
+const alertsTimeoutMs = 2_000;
+const mostAlertBytes = 16 * 1024 * 1024;
+/** Reports list all containers. While no alert changes, they are read only this often. */
+const reportsEveryMs = { withProblems: 60_000, without: 300_000 } as const;
+
+/** Returns a function that records lost hosts and problems. Only the recorder asks other hosts. */
+export function watchCluster(options: ClusterWatchOptions): () => Promise<void> {
+  const { timeline, replica, cluster, http, nowMs } = options;
+  let absences: Absences = new Map();
+  let last = { alerts: '', readMs: 0 };
+  let wasInMinority = false;
+
+  /** Null for a host that does not answer. */
+  function askAlerts(): Promise<readonly (readonly [host: string, alerts: HostAlerts | null])[]> {
+    const living = cluster.members().filter(({ liveness }) => liveness !== 'dead');
+    const asked = living.map(async ({ addr, hostname }) => {
+      const answer = await http.getJson(addr, '/v1/peer/alerts', alertsTimeoutMs, mostAlertBytes).catch(() => null);
+      const isValid = isObject(answer) && Array.isArray(answer.firing) && Array.isArray(answer.active);
+      return [hostname, isValid ? (answer as unknown as HostAlerts) : null] as const;
+    });
+    return Promise.all([[cluster.self.hostname, options.ownAlerts()] as const, ...asked]);
+  }
+
+  async function lookAtProblems(): Promise<void> {
+    const answers = await askAlerts();
+    const firing = answers.flatMap(([, each]) => each?.firing ?? []);
+    const active = new Set(answers.flatMap(([, each]) => each?.active ?? []));
+    const open = timeline.allLatest().filter(({ kind }) => kind === 'problem');
+    const alerts = JSON.stringify([firing.map(({ id }) => id).sort(), answers.map(([, each]) => each?.complete)]);
+    const outdated = replica.outdated();
+    const everyMs = open.length + firing.length > 0 ? reportsEveryMs.withProblems : reportsEveryMs.without;
+    const isUnchanged = alerts === last.alerts && Math.abs(nowMs() - last.readMs) < everyMs;
+    if (isUnchanged && absences.size + outdated.length === 0) return;
+    last = { alerts, readMs: nowMs() };
+
+    const { nodes, problems, leaderId } = await options.overview();
+    for (const { id, hostname, reachable, containers } of nodes)
+      if (reachable && outdated.some((peer) => peer.id === id)) options.onContainers(hostname, containers);
+    const isHeard = (host: string): boolean =>
+      answers.some(([name, each]) => name === host && each?.complete) &&
+      nodes.some(({ hostname, reachable }) => hostname === host && reachable);
+    const isVisible = ({ app, host }: EventRecord): boolean =>
+      app === null && host !== null
+        ? isHeard(host) || !nodes.some(({ hostname }) => hostname === host)
+        : answers.every(([name]) => isHeard(name)) && (app === null || leaderId !== null);
+    const seen = { problems, firing, active, isVisible, nowMs: nowMs() };
+    const found = problemEvents(seen, { open, absences }, timeline.latest);
+    absences = found.absences;
+    replica.publish(found.records);
+  }
+
+  return async () => {
+    await replica.catchUp();
+    const seen = { hostname: cluster.self.hostname, members: cluster.members(), nowMs: nowMs() };
+    const reached = 1 + seen.members.filter(({ liveness }) => liveness === 'alive').length;
+    const isInMinority = 2 * reached < cluster.electionView().known;
+    // Hosts are suspect for a moment under load, and a host that rejoins still takes some of the others for dead.
+    const isSettled = isInMinority === wasInMinority;
+    wasInMinority = isInMinority;
+    if (isSettled) replica.publish(isolationEvents(seen, isInMinority, timeline.latest));
+    if (!isSettled || isInMinority || !replica.isRecorder()) {
+      [absences, last] = [new Map(), { alerts: '', readMs: 0 }];
+      return;
+    }
+    replica.publish(hostEvents(seen, timeline.latest));
+    await lookAtProblems();
+  };
+}

@@ -1,0 +1,98 @@
+import { isDeepStrictEqual } from 'node:util';
+import { groupBy } from '../../base/group-by.ts';
+import { shortened } from '../../base/shortened.ts';
+import type { Program, Release } from '../model/release.ts';
+import { containerOf, type ImageReader, programsOf } from './contents.ts';
+import { compareIndexes } from './files.ts';
+import { appChanges, type Configured, listText, namesLine, programChanges } from './settings.ts';
+
+export interface Comparison {
+  /** One line for each kind of change. */
+  readonly changes: readonly string[];
+  /** False: an image was not available, so variables and files may differ too. */
+  readonly isComplete: boolean;
+}
+
+/** An event of the timeline contains all lines. */
+const most = { lines: 16, length: 240, files: 5 } as const;
+const notCompared = 'image: changed; its files and variables could not be compared';
+
+/** How `after` differs from `before`. */
+export async function compareReleases(before: Release, after: Release, images: ImageReader): Promise<Comparison> {
+  const [old, now] = [programsOf(before), programsOf(after)];
+  const configs = new Set([before, after].flatMap(configPathsOf));
+  const compared = new Map<string, readonly string[]>();
+  const filesOf = async (a: string, b: string, workdir = '/work'): Promise<readonly string[]> => {
+    const key = `${a} ${b}`;
+    if (!compared.has(key)) compared.set(key, a === b ? [] : await fileChanges(images, [a, b], workdir, configs));
+    return compared.get(key) ?? [];
+  };
+
+  const found: { readonly name: string; readonly line: string }[] = [];
+  const names = [...now.keys()].filter((name) => old.has(name));
+  for (const name of names) {
+    const [a, b] = [old.get(name), now.get(name)] as [Program, Program];
+    if (isDeepStrictEqual(a, b)) continue;
+    const [was, is] = [await configured(images, a), await configured(images, b)];
+    const isKnown = a.image === b.image || (was.container !== null && is.container !== null);
+    const files = isKnown ? await filesOf(a.image, b.image, is.container?.workdir) : [notCompared];
+    found.push(...[...programChanges(was, is), ...files].map((line) => ({ name, line })));
+  }
+  const isOfProgram = names.some(
+    (name) => old.get(name)?.image === before.image || now.get(name)?.image === after.image,
+  );
+  const hasSite = Object.keys(before.static).length > 0 && Object.keys(after.static).length > 0;
+  const present = (programs: typeof old) => Object.fromEntries([...programs.keys()].map((name) => [name, true]));
+  const lines = [
+    ...namesLine('programs', present(old), present(now)),
+    ...[...groupBy(found, ({ line }) => line)].map(([line, all]) =>
+      all.length === names.length ? line : line.replace(':', () => ` of ${listText(all.map(({ name }) => name))}:`),
+    ),
+    ...(hasSite && !isOfProgram ? await filesOf(before.image, after.image) : []),
+    ...appChanges(before, after),
+  ];
+  const rest = lines.length - most.lines;
+  return {
+    changes: [
+      ...lines.slice(0, most.lines).map((line) => shortened(line, most.length)),
+      ...(rest > 0 ? [`and ${rest} more`] : []),
+    ],
+    isComplete: ![...found.map(({ line }) => line), ...lines].includes(notCompared),
+  };
+}
+
+function configPathsOf(release: Release): readonly string[] {
+  return [...programsOf(release).values(), ...(release.shell ? [release.shell] : [])].map(({ config }) => config);
+}
+
+async function configured(images: ImageReader, program: Program): Promise<Configured> {
+  return { program, container: await containerOf(images, program) };
+}
+
+/** The files of the project are in /work, or in the working folder if a Dockerfile has copied them. */
+async function fileChanges(
+  images: ImageReader,
+  ids: readonly [string, string],
+  workdir: string,
+  configs: ReadonlySet<string>,
+): Promise<readonly string[]> {
+  const [before, after] = await Promise.all(ids.map((id) => images.index(id)));
+  if (!before || !after) return [notCompared];
+  const groups = { files: { count: 0, names: [] as string[] }, image: { count: 0, names: [] as string[] } };
+  const folders = ['/work/', `${workdir}/`];
+  await compareIndexes(before, after, (path, difference) => {
+    if (configs.has(path)) return;
+    const folder = folders.find((each) => path.startsWith(each));
+    const group = folder === undefined ? groups.image : groups.files;
+    if (group.count++ < most.files) group.names.push(`${shortened(path.slice(folder?.length), 60)} ${difference}`);
+  });
+  const { files, image } = groups;
+  const imageText =
+    image.count > most.files
+      ? `${ids.map((id) => id.slice(0, 8)).join(' → ')}, ${image.count} files differ`
+      : listText(image.names);
+  return [
+    ...(files.count > 0 ? [`files: ${listText(files.names, files.count)}`] : []),
+    ...(image.count > 0 ? [`image: ${imageText}`] : []),
+  ];
+}

@@ -1,0 +1,25 @@
+// A release names its images. Its variables, commands and files are in them.
+import { type ContainerConfig, readContainer } from '../../lithos/config/container.ts';
+import type { Program, Release } from '../model/release.ts';
+
+/** Both functions return null if the image is not available. */
+export interface ImageReader {
+  /** The text of a container config. */
+  config(image: string, path: string): Promise<string | null>;
+  index(image: string): Promise<Buffer | null>;
+}
+
+/** The processes, the jobs and `prepare`. */
+export function programsOf({ processes, jobs, prepare }: Release): ReadonlyMap<string, Program> {
+  return new Map(Object.entries({ ...processes, ...jobs, ...(prepare && { prepare }) }));
+}
+
+export function imagesOf(release: Release): readonly string[] {
+  return [...new Set([release.image, ...[...programsOf(release).values()].map(({ image }) => image)])];
+}
+
+export async function containerOf(images: ImageReader, { image, config }: Program): Promise<ContainerConfig | null> {
+  const text = await images.config(image, config);
+  const loaded = text === null ? null : readContainer(config, Buffer.from(text));
+  return loaded === null || loaded.kind === 'refused' ? null : loaded.value;
+}

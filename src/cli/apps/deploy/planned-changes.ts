@@ -1,0 +1,38 @@
+import { inflateSync } from 'node:zlib';
+import { compareReleases } from '../../../apps/changes/compare.ts';
+import { type ImageReader, imagesOf } from '../../../apps/changes/contents.ts';
+import type { ContentsView } from '../../../apps/model/api.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import type { PackedImage } from '../../../apps/project/image/pack.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { readIndex } from '../../../sync/image/index-text.ts';
+
+/** Compares a release whose images exist only on this machine with one of the cluster. */
+export async function plannedChanges(
+  client: Pick<AgentClient, 'get'>,
+  serving: { readonly number: number; readonly release: Release },
+  release: Release,
+  built: readonly PackedImage[],
+): Promise<readonly string[]> {
+  const scanOf = (image: string) => built.find(({ id }) => id === image)?.scan;
+  const query = new URLSearchParams(
+    imagesOf(serving.release).flatMap((id): [string, string][] => (scanOf(id) ? [] : [['index', id]])),
+  );
+  const reply = await client.get(`/v1/apps/${release.app}/releases/${serving.number}/contents?${query}`);
+  // Version 0.2.0 has no such route. The comparison then says what it lacks.
+  const { configs = {}, indexes = {} } = reply.status === 200 ? (reply.value as Partial<ContentsView>) : {};
+  const images: ImageReader = {
+    async config(image, path) {
+      const scan = scanOf(image);
+      if (scan === undefined) return configs[`${image}${path}`] ?? null;
+      const file = readIndex(scan.index()).find((entry) => entry.path === path);
+      if (file?.kind !== 'file' || scan.read === undefined) return null;
+      return `${scan.read([{ digest: '', size: file.size, places: [{ file, offset: 0 }] }])}`;
+    },
+    async index(image) {
+      const deflated = indexes[image];
+      return scanOf(image)?.index() ?? (deflated === undefined ? null : inflateSync(Buffer.from(deflated, 'base64')));
+    },
+  };
+  return (await compareReleases(serving.release, release, images)).changes;
+}

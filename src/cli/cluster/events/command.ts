@@ -1,0 +1,82 @@
+import { Command, InvalidArgumentError } from 'commander';
+import { type EventsAnswer, eventKinds, eventsPath, mostEvents, usualEvents } from '../../../agent/events/api.ts';
+import { withNotes } from '../../../base/command-notes.ts';
+import { accepted } from '../../../client/agent.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
+import { suggestion } from '../../../config/suggest.ts';
+import { plain, plainText } from '../../../terminal/plain.ts';
+import { appNames } from '../../apps/requests.ts';
+import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
+import { checkPeriod, type PeriodOptions, sinceTime, timeForms, untilTime } from '../../remote/period-options.ts';
+import { onCluster, type Session } from '../../remote/session.ts';
+import { eventLines } from './text.ts';
+
+interface EventsOptions extends RemoteOptions, PeriodOptions {
+  readonly app?: string;
+  readonly host?: string;
+  readonly kind?: readonly string[];
+  readonly limit: number;
+}
+
+export function eventsCommand(): Command {
+  const command = new Command('stellwerk events')
+    .description('Print what has happened: deployments, scaling, kills, lost hosts, certificates and problems')
+    .argument('[app]', 'only the events of this app, and lost and returned hosts (default: all events)')
+    .option('--app <app>', 'the same as the argument')
+    .option('--host <host>', 'only the events of this host')
+    .option('--since <time>', `only events from this time on: ${timeForms}`, sinceTime)
+    .option('--until <time>', 'only events up to this time', untilTime)
+    .option('--kind <kinds>', 'only these kinds, such as deploy,rollback', kinds)
+    .option('-n, --limit <number>', `number of the newest events to print, at most ${mostEvents}`, count, usualEvents)
+    .action((app: string | undefined, options: EventsOptions) =>
+      onCluster('events', options, (session) => list(session, app, options)),
+    );
+  return withNotes(withRemoteOptions(command, { json: 'print the answer of GET /v1/events' }), {
+    text: ['Times are those of this machine. Each host keeps the events of the whole cluster for at least 30 days.'],
+    exitStatus: [
+      ['0', 'success'],
+      ['1', 'the agent refused the request, or its version has no timeline'],
+      ['2', 'wrong options'],
+      ['3', 'no agent answered'],
+    ],
+    examples: [
+      ['stellwerk events --since 22:00 --until 07:00', 'Find out what happened last night.'],
+      ['stellwerk events shop --kind deploy,rollback', 'List the releases of an app with their changes.'],
+    ],
+  });
+}
+
+function count(text: string): number {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= mostEvents) return Number(text);
+  throw new InvalidArgumentError(`Expected a number from 1 to ${mostEvents}.`);
+}
+
+function kinds(text: string): readonly string[] {
+  const given = text.split(',');
+  if (given.every((each) => eventKinds.some((kind) => kind === each))) return given;
+  throw new InvalidArgumentError(`Expected some of ${eventKinds.join(', ')}.`);
+}
+
+async function list({ cluster }: Session, named: string | undefined, options: EventsOptions): Promise<number> {
+  const { app = named, host, since, until, kind, limit } = options;
+  if (named !== undefined && app !== named) throw new UsageError(`name one app, not both ${named} and ${app}`);
+  checkPeriod(options);
+  const reply = await cluster.get(eventsPath({ app, host, since, until, kinds: kind, limit }));
+  if (reply.status === 404 || (reply.status === 200 && typeof reply.value === 'string'))
+    throw new Error(`${cluster.targets()[0]} has no timeline; upgrade it, or choose another host with --to`);
+  const answer = accepted(reply) as EventsAnswer;
+  if (options.json) {
+    process.stdout.write(`${JSON.stringify(answer)}\n`);
+    return exits.fine;
+  }
+  const notes = [...answer.notes];
+  if (answer.more) notes.push('There are older events. To see them, use --limit or --until.');
+  if (app !== undefined && !answer.events.some((event) => event.app === app)) {
+    const names = await appNames(cluster);
+    if (!names.includes(app)) notes.push(`there is no app "${app}"${suggestion(app, names)}`);
+  }
+  if (answer.events.length === 0) notes.push('no event matches');
+  else process.stdout.write(plainText(eventLines(answer.events)));
+  for (const note of notes) process.stderr.write(`stellwerk events: ${plain(note)}\n`);
+  return exits.fine;
+}

@@ -1,0 +1,20 @@
+import type { ClusterEvent } from '../../../agent/events/api.ts';
+import { aligned } from '../../../terminal/table.ts';
+import { durationText, timeText } from '../status/text.ts';
+
+/** One line for each event, and one for each of its changes. */
+export function eventLines(events: readonly ClusterEvent[]): readonly string[] {
+  const rows = events.flatMap((event) => {
+    const { at, kind, app, host, by, text, changes = [], count = 1, lastAt = at, since } = event;
+    const details = [
+      ...(count > 1 ? [`${count} times until ${timeText(lastAt).slice(-8)}`] : []),
+      ...(since === undefined ? [] : [`after ${durationText(at - since)}`]),
+      ...(by === null ? [] : [`by ${by}`]),
+    ];
+    return [
+      [timeText(at), app ?? host ?? '', kind, [text.replaceAll('\n', ' '), ...details].join(', ')],
+      ...changes.map((change) => ['', '', '', `  ${change}`]),
+    ];
+  });
+  return aligned(rows);
+}

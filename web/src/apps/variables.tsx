@@ -1,0 +1,85 @@
+import '../events/events.css';
+import './variables.css';
+import { useState } from 'preact/hooks';
+import type { AppView, VariablesView } from '../../../src/apps/model/api.ts';
+import { usePoll } from '../cantal/poll.ts';
+import { Mark } from '../mark.tsx';
+import { forbidden } from '../person.ts';
+import { useSession } from '../session.ts';
+import { Moment } from '../verwalter/roles/moment.tsx';
+import { SecretForm } from './secret-form.tsx';
+
+const everyMs = 15_000;
+
+const states: Readonly<Record<VariablesView['secrets'][number]['state'], string>> = {
+  'in-use': 'in use',
+  changed: 'the new value waits for the next deployment',
+  new: 'not in the release that serves',
+  removed: 'removed; in use until the next deployment',
+};
+
+/** The variables and secrets of the release that serves. Values appear on request, for people who may deploy the app. */
+export function Variables({ app, now }: { app: Pick<AppView, 'name' | 'release'>; now: number }) {
+  const refusal = forbidden(useSession().person, { schedulerRole: app.name });
+  const [wantsValues, setWantsValues] = useState(false);
+  const [stored, setStored] = useState(0);
+  const hasValues = wantsValues && refusal === null;
+  // Another URL causes a request at once.
+  const path = `/v1/apps/${app.name}/variables${hasValues ? '/values' : ''}?change=${app.release}-${stored}`;
+  const { value: view, problem, missing } = usePoll<VariablesView>(path, everyMs);
+  if (missing) return null;
+  const { variables = [], secrets = [], programs = [], unread = [] } = view ?? {};
+  // The last answer stays until the next one arrives.
+  const shown = hasValues ? variables : variables.map((each) => ({ ...each, value: null }));
+  return (
+    <section class="app-variables" aria-label="Variables and secrets">
+      <div class="bar">
+        <h2>Variables and secrets</h2>
+        {refusal === null && variables.length > 0 && (
+          <div class="choice">
+            <button type="button" aria-pressed={hasValues} onClick={() => setWantsValues(!hasValues)}>
+              Show values
+            </button>
+          </div>
+        )}
+      </div>
+      {problem !== null && <p class="trouble">{problem}</p>}
+      {unread.length > 0 && <p class="trouble">No host could read the variables of {unread.join(', ')}.</p>}
+      {view !== null && variables.length + secrets.length === 0 && <p class="muted">There are none.</p>}
+      <ul>
+        {shown.map(({ name, value, isSealed, programs: users }) => (
+          <li key={`${name} ${users}`}>
+            <code>{name}</code>
+            <span>
+              {value !== null && <code>{value === '' ? '""' : value} </code>}
+              <span class="muted">
+                {[isSealed && 'sealed', users.length < programs.length && `for ${users.join(', ')}`]
+                  .filter(Boolean)
+                  .join(', ')}
+              </span>
+            </span>
+          </li>
+        ))}
+        {secrets.map(({ name, at, by, state }) => (
+          <li key={name}>
+            <code>{name}</code>
+            <span>
+              <Mark tone={state === 'in-use' ? 'good' : 'warn'} />
+              secret, {states[state]}{' '}
+              {at !== null && (
+                <span class="muted">
+                  (set <Moment ms={at} now={now} /> by {by})
+                </span>
+              )}
+            </span>
+          </li>
+        ))}
+      </ul>
+      {refusal === null ? (
+        <SecretForm app={app.name} names={secrets.map(({ name }) => name)} onStored={() => setStored(Date.now())} />
+      ) : (
+        <p class="muted">Only people who may act on {app.name} can see values and set secrets.</p>
+      )}
+    </section>
+  );
+}
