@@ -2,6 +2,8 @@
 // so two hosts that record the same change produce one event.
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { Member } from '../../verwalter/ports.ts';
+import { type Alert, groupIdOf } from '../alerts/alert.ts';
+import { appGroupOf } from '../problems/causes.ts';
 import type { Problem } from '../problems/problem.ts';
 import { type EventRecord, type Latest, recordOf } from './record.ts';
 
@@ -58,7 +60,7 @@ export function isolationEvents(seen: HostsSeen, isIsolated: boolean, latest: La
 
 export interface ProblemsSeen {
   readonly problems: readonly Problem[];
-  readonly firing: readonly { readonly id: string; readonly kind: string; readonly host: string | null }[];
+  readonly firing: readonly Alert[];
   /** The ids of the alerts whose condition holds. After a restart, an agent lists their problems only later. */
   readonly active: ReadonlySet<string>;
   /** Whether the absence of this problem shows that it has ended. */
@@ -74,9 +76,10 @@ const endsAfterMs = 15_000;
 /** These have events of their own. */
 const otherwiseRecorded = ['node-gone', 'instance-killed'];
 
-/** The hosts and instances of an app change while its problem lasts. */
-function subjectOf({ kind, app, host, sandbox, role, file }: Problem): string {
-  return ['problem', kind, ...(app === null ? [host, sandbox, role, file] : [app])].join(' ');
+/** The hosts, instances and symptoms of a failing app change while its problem lasts. */
+function subjectOf(problem: Problem): string {
+  const { kind, app, host, sandbox, role, file } = problem;
+  return `problem ${appGroupOf(problem) ?? [kind, app, host, sandbox, role, file].join(' ')}`;
 }
 
 /** `open` are the events that have begun a problem without an end. */
@@ -92,13 +95,15 @@ export function problemEvents(
       if (last?.kind === 'problem') return [];
       const { app, host, since, severity, message, instance, kind } = problem;
       const log = app === null ? instance : sandboxOf(app);
-      const alerts = app === null ? firing.filter((alert) => alert.kind === kind && alert.host === host) : [];
+      const alerts = firing.filter(
+        (each) => each.kind === kind && (app === null ? each.host === host : each.app === app),
+      );
       return following(subject, latest, {
         // A problem that returns keeps the time of its first begin.
         at: since > (last?.at ?? 0) ? since : nowMs,
         ...{ kind: 'problem', level: severity === 'warning' ? 'warning' : 'error', app, host, text: message },
         ...(log !== null && { log }),
-        alerts: alerts.slice(0, 10).map(({ id }) => id),
+        alerts: [...new Set(alerts.map(groupIdOf))].slice(0, 10),
       });
     },
   );
