@@ -13,6 +13,7 @@ import { type Apps, startApps } from './apps/start.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
 import { datacenterRoutes } from './datacenters/routes.ts';
 import { startDatacenters } from './datacenters/start.ts';
+import { startEvents } from './events/start.ts';
 import type { AgentOptions } from './options/agent.ts';
 import { startBackups } from './parts/backups.ts';
 import { serveClients } from './parts/clients.ts';
@@ -76,6 +77,8 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   );
   datacenters.reportProblems(alerting.firing);
   const overview = startOverview(node, verwalter, alerting.problems, ends);
+  const ownAlerts = alerting.problems.alerts;
+  const events = startEvents(node, { verwalter, apps, ownAlerts, overview: overview.collect }, ends);
 
   await monitoring.listen({
     ...servedTogether([
@@ -95,6 +98,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       serveClients(verwalter, apps, audit),
       { routes: [auditRoute(audit)] },
       overview,
+      events,
     ]),
     status: () => ({ datacenter: datacenters.name() }),
     people: peopleOf(records, node.keys),

@@ -8,6 +8,7 @@ import type {
   HostState,
   InstanceState,
   JobState,
+  KeptAction,
   KeptRelease,
   Mark,
   MoveState,
@@ -306,6 +307,18 @@ const app = record<AppState>({
   specs: table(release),
   old_files: optional(record<At<AppState, 'old_files'>>({ image: text, static: table(text), expires: number })),
   updates: list(update),
+  actions: optional(
+    list(
+      record<KeptAction>({
+        revision: number,
+        at: number,
+        action: oneOf('deploy', 'rollback', 'scale', 'restart', 'pause', 'resume', 'remove'),
+        by: optional(text),
+        process: optional(text),
+        instances: optional(number),
+      }),
+    ),
+  ),
   instances: table(instance),
   processes: table(process),
   jobs: table(job),

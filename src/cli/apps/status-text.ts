@@ -39,7 +39,13 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
     ]),
     ...[...notesOf(app, now), ...(app.hints ?? [])].map((note) => `  ${note}`),
     ...processes.flatMap((each) => shortfallLines(name, each, usage)),
+    ...changeLines(app),
   ];
+}
+
+function changeLines({ release, releases }: AppView): readonly string[] {
+  const { by, changes = [] } = releases.find(({ number }) => number === release) ?? {};
+  return changes.length === 0 ? [] : [`  r${release} by ${by} has changed:`, ...changes.map((each) => `    ${each}`)];
 }
 
 /** Everything about an app that is unusual, apart from its instances. */

@@ -118,6 +118,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../cluster/status/command.ts')).statusCommand();
     case 'notify':
       return (await import('../cluster/alerts/notify.ts')).notifyCommand();
+    case 'events':
+      return (await import('../cluster/events/command.ts')).eventsCommand();
     case 'alerts':
       return (await import('../cluster/alerts/commands.ts')).alertsCommand();
     case 'silence':

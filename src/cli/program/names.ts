@@ -24,6 +24,7 @@ const cluster = {
   status: 'nodes, problems and apps of the cluster',
   ui: 'open the web UI through ssh, logged in',
   notify: 'send problems to a chat, a phone or by mail',
+  events: 'print the timeline of deployments, kills and problems',
   alerts: 'list alerts, silences and receivers',
   silence: 'suppress notifications for a limited time',
   drain: 'empty a node before maintenance',

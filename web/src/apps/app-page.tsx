@@ -24,6 +24,7 @@ import { Processes } from './processes.tsx';
 import { Releases } from './releases.tsx';
 import { Traffic } from './traffic.tsx';
 import { Update } from './update.tsx';
+import { Variables } from './variables.tsx';
 import { Volumes } from './volumes.tsx';
 
 /** The steps of an update take about this long. */
@@ -101,6 +102,7 @@ function Sections({ app, overview, now }: { app: AppView; overview: Overview; no
       <Timeline app={app.name} />
       <Releases app={app} now={now} />
       <Instances app={app} now={now} />
+      <Variables app={app} now={now} />
       <Jobs jobs={app.jobs} now={now} />
       <Volumes app={app} now={now} />
       <Certificates certificates={app.certificates} now={now} />

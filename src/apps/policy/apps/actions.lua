@@ -227,6 +227,26 @@ end
 --- The volumes of a removed app remain.
 local of_removed_app = { remove = true, move = true, survey = true, ['rename-volume'] = true, ['remove-volume'] = true, ['reinstate-volume'] = true }
 
+local kept_actions = 5
+local of_timeline = { deploy = true, rollback = true, scale = true, restart = true, pause = true, resume = true, remove = true }
+
+--- Keeps who did what, until the hosts have added it to their timeline.
+---@param app table
+---@param button table
+local function keep_action(app, button)
+  local has_process = button.action == 'scale' or button.action == 'restart'
+  app.actions = app.actions or json.array {}
+  table.insert(app.actions, 1, {
+    revision = app.revision,
+    at = app.changed,
+    action = button.action,
+    by = text_of(button.by, nil),
+    process = has_process and text_of(button.process, nil) or nil,
+    instances = button.action == 'scale' and button.instances or nil,
+  })
+  app.actions[kept_actions + 1] = nil
+end
+
 local function on_app(round, name, button, roles)
   local sender = { roles = roles, take_from = button.takeFrom }
   local app, action = round.apps[name] or new_app(name), button.action
@@ -248,6 +268,7 @@ local function on_app(round, name, button, roles)
   if not answer.error then
     round.apps[name], app.revision, app.changed = app, app.revision + 1, math.max(round.now, app.changed + 1)
     answer.revision = app.revision
+    if of_timeline[action] then keep_action(app, button) end
   end
   return answer
 end
