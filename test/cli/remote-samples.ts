@@ -30,6 +30,8 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
   'volume remove': ['shop/data'],
   'acme dns': ['rfc2136'],
   'acme bind': ['key-1'],
+  'notify add': ['https://chat.test/hook', '--no-test'],
+  'notify remove': ['chat'],
   silence: ['disk-full'],
   drain: ['web1'],
   undrain: ['web1'],
