@@ -7,6 +7,7 @@ import { bulkThread } from '../../cantal/bulk/thread.ts';
 import { exportRoutes } from '../../cantal/export-routes.ts';
 import { graphqlRoutes, graphqlStream } from '../../cantal/graphql/routes.ts';
 import { fewSeries } from '../../cantal/key-follower.ts';
+import { clusterPromqlRoutes } from '../../cantal/promql/cluster.ts';
 import { promqlRoutes } from '../../cantal/promql/routes.ts';
 import { costLimit } from '../../cantal/query/cost.ts';
 import { queryStream } from '../../cantal/query-stream.ts';
@@ -281,6 +282,7 @@ export async function startCantalPart(
         ...exportRoutes(cantal, { hostname, cluster: clusterName }, cost),
         ...graphqlRoutes(graphql),
         ...promqlRoutes(cantal, cost),
+        ...clusterPromqlRoutes({ cantal, id, hostname, members: () => cluster?.members() ?? [], http, cost }),
         ...(cluster === null ? noClusterRoutes() : [...clusterRoutes(cluster), ...hostPageRoutes(cluster, http)]),
       ];
       const ready: Route = {

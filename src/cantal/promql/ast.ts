@@ -57,7 +57,7 @@ export interface Binary {
 /** A missing label counts as empty. */
 export type Matcher =
   | { readonly label: string; readonly op: '=' | '!='; readonly value: string }
-  | { readonly label: string; readonly op: '=~' | '!~'; readonly test: Regex };
+  | { readonly label: string; readonly op: '=~' | '!~'; readonly value: string; readonly test: Regex };
 
 /** Groups `by` these labels, or `without` them. */
 export interface Grouping {

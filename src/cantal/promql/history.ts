@@ -1,7 +1,6 @@
 import { levels } from '../archive/files.ts';
 import { isArchived, needsArchive, readTable } from '../archive/table.ts';
 import type { Budget } from '../query/cost.ts';
-import { mostSamplesPerQuery } from '../query/extract.ts';
 import { plainHistory, type SeriesSource } from '../query/source.ts';
 import type { Matcher } from './ast.ts';
 import { type Catalog, selectionOf, tagsAlone } from './catalog.ts';
@@ -21,6 +20,7 @@ const advice = 'narrow the selector or the time';
 
 /** The history of this agent. A scan that has not seen a series ends it. */
 export function historyStorage({ source, catalog, budget }: Moment): Storage {
+  const mostSamples = budget.samples;
   const times = new Float64Array(source.scanTimes).reverse();
 
   /** Returns null if the archive has nothing for that time. */
@@ -31,7 +31,7 @@ export function historyStorage({ source, catalog, budget }: Moment): Storage {
     const ids = live.map(({ id }) => id);
     const table = readTable(source, { ...span, ids, selection: selectionOf(matchers) }, budget);
     if (table === null)
-      throw new Unanswerable(`this is more than the ${mostSamplesPerQuery} samples that a query may read: ${advice}`);
+      throw new Unanswerable(`this is more than the ${mostSamples} samples that a query may read: ${advice}`);
     const shared = Float64Array.from(table.times);
     const liveTags = new Map(live.map(({ id, tags }) => [JSON.stringify(source.index.labels(id)), tags]));
     return Array.from(table.series.values(), (series) => {
@@ -56,7 +56,7 @@ export function historyStorage({ source, catalog, budget }: Moment): Storage {
     budget.samples -= found.length * samples;
     if (budget.samples < 0) {
       throw new Unanswerable(
-        `${found.length} series of ${samples} samples are more than the ${mostSamplesPerQuery} that a query may read: ${advice}`,
+        `${found.length} series of ${samples} samples are more than the ${mostSamples} that a query may read: ${advice}`,
       );
     }
     const shared = times.subarray(oldest);
@@ -73,7 +73,7 @@ export function historyStorage({ source, catalog, budget }: Moment): Storage {
 }
 
 /** Copies the samples that exist into `values`. NaN is a missing sample. */
-export function seriesOf(tags: Tags, times: Float64Array, newestFirst: Float64Array, values: Float64Array): Series {
+function seriesOf(tags: Tags, times: Float64Array, newestFirst: Float64Array, values: Float64Array): Series {
   const last = newestFirst.length - 1;
   let count = 0;
   for (let at = last; at >= 0; at--) {

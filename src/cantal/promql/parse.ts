@@ -276,7 +276,7 @@ function reader(text: string, times: QueryTimes) {
     if (sign !== '=~' && sign !== '!~') return fail(op, `there are =, !=, =~ and !~, not ${sign}`);
     const regex = compileRegex(`^(?s:${written})$`);
     if (regex.kind === 'bad') return fail(value, `the regular expression: ${regex.reason}`);
-    return { label, op: sign, test: regex.test };
+    return { label, op: sign, value: written, test: regex.test };
   };
 
   const binaryOf = (node: SyntaxNode, depth: number): Expr => {

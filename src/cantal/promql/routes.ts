@@ -1,19 +1,27 @@
 import { type HttpReply, type HttpRequest, json, type Route } from '../../http/route.ts';
-import { helpOf } from '../openmetrics/exposition.ts';
-import { type CostLimit, costLimit } from '../query/cost.ts';
+import { type Budget, type CostLimit, costLimit } from '../query/cost.ts';
 import { mostSamplesPerQuery } from '../query/extract.ts';
 import type { Cantal } from '../shell.ts';
 import { type Data, instant, mostSteps, overRange, type Reading } from './answer.ts';
-import { type Catalog, catalogs, type Entry } from './catalog.ts';
+import type { Expr } from './ast.ts';
+import { catalogs } from './catalog.ts';
+import { prepare, samplesOf } from './evaluate.ts';
 import { historyStorage } from './history.ts';
+import { itemsOf, type Listing, listOf } from './listing.ts';
 import { type Notes, takeNotes } from './notes.ts';
 import type { QueryTimes } from './parse.ts';
-import { labelValue, toObject } from './tags.ts';
+import type { Storage } from './storage.ts';
 import { durationOf, numberOf } from './text.ts';
 import { Unanswerable } from './vector.ts';
 
 type Parser = typeof import('./parse.ts');
-type Answer = (request: HttpRequest, catalog: Catalog, parser: Parser, notes: Notes) => unknown;
+type Answer = (request: HttpRequest, work: Work) => unknown;
+
+interface Work {
+  readonly parser: Parser;
+  readonly notes: Notes;
+  readonly budget: Budget;
+}
 
 interface Failure {
   readonly status: number;
@@ -45,13 +53,38 @@ export function promqlRoutes(
   nowMs: () => number = Date.now,
 ): readonly Route[] {
   const catalogOf = catalogs();
+  return apiRoutes({
+    ...{ prefix: '', subject: '', cost, nowMs },
+    items: (listing) => itemsOf(listing, catalogOf(cantal.moment()).find),
+    storage(_plan, budget) {
+      const source = cantal.moment();
+      return historyStorage({ source, catalog: catalogOf(source), budget });
+    },
+  });
+}
+
+/** The API over the series of one host or of all. What is taken from a budget is charged to the client. */
+export interface Api {
+  readonly prefix: string;
+  /** Begins the summary of each route. */
+  readonly subject: string;
+  readonly cost: CostLimit;
+  readonly nowMs: () => number;
+  items(listing: Listing, budget: Budget, notes: Notes): readonly unknown[] | Promise<readonly unknown[]>;
+  /** `plan` makes the selections of the query on the storage that it gets. */
+  storage(plan: (storage: Storage) => void, budget: Budget, notes: Notes): Storage | Promise<Storage>;
+}
+
+export function apiRoutes(api: Api): readonly Route[] {
+  const { cost, nowMs } = api;
 
   const asked = async (request: HttpRequest, answer: Answer): Promise<HttpReply> => {
+    const budget = { samples: mostSamplesPerQuery };
     try {
       // Loaded on demand, because the parser's tables are large.
       const parser = await import('./parse.ts');
       const notes = takeNotes();
-      const data = answer(request, catalogOf(cantal.moment()), parser, notes);
+      const data = await answer(request, { parser, notes, budget });
       return json({
         status: 'success',
         data,
@@ -62,21 +95,38 @@ export function promqlRoutes(
       if (error instanceof Refused) return failed(error.failure);
       if (error instanceof Unanswerable) return failed({ status: 422, errorType: 'execution', error: error.message });
       throw error;
+    } finally {
+      cost.charge(request.remoteAddress, mostSamplesPerQuery - budget.samples);
     }
   };
 
-  /** Runs a query and charges its cost to the client. */
-  const evaluated = ({ query, remoteAddress }: HttpRequest, notes: Notes, run: (reading: Reading) => Data): Data => {
+  const admit = ({ remoteAddress }: HttpRequest): void => {
     const wait = cost.refusal(remoteAddress);
     if (wait !== null) throw new Refused(`too much data requested: try again in ${wait} s`, 429, 'execution');
-    if (query.get('query') === null) throw new Refused('the parameter query is missing');
-    const source = cantal.moment();
-    const budget = { samples: mostSamplesPerQuery };
-    try {
-      return run({ storage: historyStorage({ source, catalog: catalogOf(source), budget }), notes });
-    } finally {
-      cost.charge(remoteAddress, mostSamplesPerQuery - budget.samples);
-    }
+  };
+
+  const evaluated = async (
+    request: HttpRequest,
+    { parser, notes, budget }: Work,
+    timesOf: () => QueryTimes,
+    run: (expr: Expr, reading: Reading, times: QueryTimes) => Data,
+  ): Promise<Data> => {
+    admit(request);
+    if (request.query.get('query') === null) throw new Refused('the parameter query is missing');
+    const times = timesOf();
+    const expr = exprOf(request, parser, times);
+    const plan = (storage: Storage): void => {
+      if (expr.kind === 'range' || expr.kind === 'subquery') samplesOf(expr, storage, takeNotes(), times.startMs);
+      else if (expr.kind !== 'string') prepare(expr, storage, takeNotes(), times.startMs, times.endMs);
+    };
+    const storage = api.storage(plan, budget, notes);
+    // The data of this host must be read before the next turn of the event loop.
+    return run(expr, { storage: storage instanceof Promise ? await storage : storage, notes }, times);
+  };
+
+  const listed = async (request: HttpRequest, { notes, budget }: Work, listing: Listing): Promise<unknown> => {
+    if (api.prefix !== '') admit(request);
+    return listOf(listing, await api.items(listing, budget, notes), limitOf(request.query.get('limit')));
   };
 
   const both = (path: string, summary: string, answer: Answer) =>
@@ -91,30 +141,29 @@ export function promqlRoutes(
       }),
     );
 
-  return [
-    ...both('/api/v1/query', 'PromQL at one time: ?query=EXPR&time=T', (request, _catalog, parser, notes) =>
-      evaluated(request, notes, (reading) => {
+  const routes: readonly Route[] = [
+    ...both('/api/v1/query', 'PromQL at one time: ?query=EXPR&time=T', (request, work) => {
+      const timesOf = (): QueryTimes => {
         const given = request.query.get('time');
         const ms = given === null ? nowMs() : timeOf('time', given);
-        return instant(exprOf(request, parser, { startMs: ms, endMs: ms, stepMs: 0 }), reading, ms);
-      }),
-    ),
-    ...both(
-      '/api/v1/query_range',
-      'PromQL over time: ?query=EXPR&start=T&end=T&step=DURATION',
-      (request, _catalog, parser, notes) =>
-        evaluated(request, notes, (reading) => {
-          const { start, end, step } = rangeOf(request.query);
-          const expr = exprOf(request, parser, { startMs: start, endMs: end, stepMs: step });
-          return overRange(expr, reading, start, end, step);
-        }),
-    ),
-    ...both('/api/v1/series', 'Series that fulfil ?match[]=SELECTOR', ({ query }, catalog, parser) => {
-      if (query.getAll('match[]').length === 0) throw new Refused('the parameter match[] is missing');
-      return matching(query, catalog, parser).map(({ tags }) => toObject(tags));
+        return { startMs: ms, endMs: ms, stepMs: 0 };
+      };
+      return evaluated(request, work, timesOf, (expr, reading, { endMs }) => instant(expr, reading, endMs));
     }),
-    ...both('/api/v1/labels', 'Names of labels; ?match[]=SELECTOR narrows', ({ query }, catalog, parser) =>
-      sorted(matching(query, catalog, parser).flatMap(({ tags }) => tags.pairs.map(([label]) => label))),
+    ...both('/api/v1/query_range', 'PromQL over time: ?query=EXPR&start=T&end=T&step=DURATION', (request, work) =>
+      evaluated(
+        request,
+        work,
+        () => rangeOf(request.query),
+        (expr, reading, { startMs, endMs, stepMs }) => overRange(expr, reading, startMs, endMs, stepMs),
+      ),
+    ),
+    ...both('/api/v1/series', 'Series that fulfil ?match[]=SELECTOR', (request, work) => {
+      if (request.query.getAll('match[]').length === 0) throw new Refused('the parameter match[] is missing');
+      return listed(request, work, { kind: 'series', selectors: selectorsOf(request, work.parser) });
+    }),
+    ...both('/api/v1/labels', 'Names of labels; ?match[]=SELECTOR narrows', (request, work) =>
+      listed(request, work, { kind: 'labels', selectors: selectorsOf(request, work.parser) }),
     ),
     {
       method: 'GET',
@@ -122,12 +171,8 @@ export function promqlRoutes(
       access: 'read',
       summary: 'Values of a label; ?match[]=SELECTOR narrows',
       handle: (request) =>
-        asked(request, ({ query, params }, catalog, parser) =>
-          sorted(
-            matching(query, catalog, parser)
-              .map(({ tags }) => labelValue(tags, params.name ?? ''))
-              .filter((value) => value !== ''),
-          ),
+        asked(request, ({ params: { name: label = '' } }, work) =>
+          listed(request, work, { kind: 'values', label, selectors: selectorsOf(request, work.parser) }),
         ),
     },
     {
@@ -147,17 +192,18 @@ export function promqlRoutes(
       access: 'read',
       summary: 'What metrics are: {NAME: [{type, help, unit}]}; ?metric=NAME narrows',
       handle: (request) =>
-        asked(request, ({ query }, catalog) => metadataOf(catalog, query.get('metric'), limitOf(query.get('limit')))),
+        asked(request, ({ query }, work) => {
+          const value = query.get('metric');
+          const selectors = value === null ? [] : [[{ label: '__name__', op: '=', value } as const]];
+          return listed(request, work, { kind: 'metadata', selectors });
+        }),
     },
   ];
+  return routes.map((route) => ({ ...route, path: api.prefix + route.path, summary: api.subject + route.summary }));
 }
 
 function failed({ status, errorType, error }: Failure): HttpReply {
   return json({ status: 'error', errorType, error }, status);
-}
-
-function sorted(values: readonly string[]): readonly string[] {
-  return [...new Set(values)].sort();
 }
 
 function exprOf({ query }: HttpRequest, { parsePromql }: Parser, times: QueryTimes) {
@@ -166,28 +212,12 @@ function exprOf({ query }: HttpRequest, { parsePromql }: Parser, times: QueryTim
   return parsed.expr;
 }
 
-/** All series, or those that match any of the selectors. */
-function matching(query: URLSearchParams, catalog: Catalog, { parseSelector }: Parser): readonly Entry[] {
-  const written = query.getAll('match[]');
-  if (written.length === 0) return catalog.all;
-  const found = new Set<Entry>();
-  for (const each of written) {
+function selectorsOf({ query }: HttpRequest, { parseSelector }: Parser): Listing['selectors'] {
+  return query.getAll('match[]').flatMap((each) => {
     const parsed = parseSelector(each);
     if (parsed.kind === 'bad') throw new Refused(`match[]: ${parsed.reason}`);
-    if ('selector' in parsed) for (const entry of catalog.find(parsed.selector.matchers)) found.add(entry);
-  }
-  return [...found];
-}
-
-function metadataOf(catalog: Catalog, metric: string | null, limit: number) {
-  const made = new Map<string, readonly object[]>();
-  for (const { tags, type, original } of catalog.all) {
-    const name = labelValue(tags, '__name__');
-    if (made.has(name) || (metric !== null && name !== metric)) continue;
-    if (made.size >= limit) break;
-    made.set(name, [{ type, help: helpOf(original, type), unit: '' }]);
-  }
-  return Object.fromEntries(made);
+    return 'selector' in parsed ? [parsed.selector.matchers] : [];
+  });
 }
 
 function limitOf(text: string | null): number {
@@ -204,7 +234,7 @@ function timeOf(name: string, text: string): number {
   return Math.round(ms);
 }
 
-function rangeOf(query: URLSearchParams): { readonly start: number; readonly end: number; readonly step: number } {
+function rangeOf(query: URLSearchParams): QueryTimes {
   const needed = (name: string): string => {
     const text = query.get(name);
     if (text === null) throw new Refused(`the parameter ${name} is missing`);
@@ -216,5 +246,5 @@ function rangeOf(query: URLSearchParams): { readonly start: number; readonly end
   if (step === null || !(step >= 1)) throw new Refused('step: a duration as 15s, or seconds, of at least 1 ms');
   if (end < start) throw new Refused('end is before start');
   if ((end - start) / step > mostSteps) throw new Refused(`more than ${mostSteps} steps: take a longer step`);
-  return { start, end, step };
+  return { startMs: start, endMs: end, stepMs: step };
 }

@@ -11,18 +11,18 @@ export interface Pull<T> {
   readonly path: string;
   readonly body: unknown;
   readonly deadlineMs: number;
+  /** The largest accepted reply of a peer; default: 1 MiB. */
+  readonly mostBytes?: number;
   /** Returns null if the reply is invalid. */
   readonly read: (reply: unknown) => T | null;
 }
 
-/** The largest accepted reply of a peer. */
-const mostBytesPerPeer = 1024 * 1024;
 const mostInFlight = 64;
 
 /** The answers that arrived in time, by node id. */
 export async function pull<T>(
   peers: readonly { readonly id: string; readonly addr: string }[],
-  { http, path, body, deadlineMs, read }: Pull<T>,
+  { http, path, body, deadlineMs, mostBytes = 1024 * 1024, read }: Pull<T>,
 ): Promise<ReadonlyMap<string, T>> {
   const answers = new Map<string, T>();
   if (peers.length === 0) return answers;
@@ -31,7 +31,7 @@ export async function pull<T>(
     const left = deadline - performance.now();
     if (left <= 0) return;
     try {
-      const answer = read(await http.postJson(peer.addr, path, body, left, mostBytesPerPeer));
+      const answer = read(await http.postJson(peer.addr, path, body, left, mostBytes));
       if (answer !== null && performance.now() <= deadline) answers.set(peer.id, answer);
     } catch {
       // The caller lists the host as missing.
