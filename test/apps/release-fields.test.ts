@@ -38,6 +38,7 @@ const web: Complete<ReleaseProcess> = {
   checkStatus: ['2xx'],
   checkTimeoutMs: 20_000,
   checkRouted: true,
+  metrics: { path: '/metrics', port: 9100 },
   preferredPort: 8080,
   checkCommand: { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 30_000, retries: 3, ofImage: true },
   publish: [{ protocol: 'tcp', port: 2222, target: 22 }],
@@ -113,6 +114,7 @@ const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
   checkRouted: 'keeps',
   preferredPort: 'through the image',
   checkCommand: 'replaces',
+  metrics: 'replaces',
   publish: 'keeps',
   // Those with `failover: auto`, whose containers need a lease. The others change through the image.
   volumes: 'replaces',

@@ -80,6 +80,7 @@ const releaseProcess = record<ReleaseProcess>({
   checkStatus: optional(list(text)),
   checkTimeoutMs: optional(number),
   checkRouted: flag,
+  metrics: optional(record({ path: text, port: optional(number) })),
   preferredPort: optional(number),
   checkCommand: optional(
     record({ words: list(text), intervalMs: number, timeoutMs: number, retries: number, ofImage: flag }),

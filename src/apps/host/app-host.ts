@@ -26,6 +26,8 @@ import { publishingFacts, readinessChanges, withPorts } from './port-facts.ts';
 import { ResourceMetrics } from './resource-metrics.ts';
 import { RouteProgress } from './route-progress.ts';
 import { routineProbe } from './routine-probe.ts';
+import { Scraper } from './scrape/scraper.ts';
+import { scrapeTargets } from './scrape/targets.ts';
 import { tunnelFacts } from './tunnel.ts';
 import { HostVolumes } from './volumes.ts';
 
@@ -65,6 +67,7 @@ export class AppHost {
   #isStrict = false;
   readonly #volumes = new HostVolumes();
   readonly #resources = new ResourceMetrics();
+  readonly #scraper = new Scraper();
   readonly #routes = new RouteProgress();
   #dead: ReadonlyMap<string, number> = new Map();
   #reachedAt: ReadonlyMap<string, string> = new Map();
@@ -96,6 +99,7 @@ export class AppHost {
     const serial = state?.serial ?? 0;
     const hasDoors = status !== null && status.doors?.version === this.table?.version;
     this.status = status;
+    if (status !== null) this.#scraper.watch(scrapeTargets(this.#locals, status));
     if (status !== null) this.#isStrict = status.strictPatterns?.includes(sandboxOf('')) ?? true;
     const doors = hasDoors ? serial : this.#applied.doors;
     this.#applied = {
@@ -148,11 +152,12 @@ export class AppHost {
   metrics(): readonly OwnMetric[] {
     const source = this.#locals.length === 0 ? undefined : this.#options.moment?.();
     const resources = source === undefined ? [] : this.#resources.metrics(this.#locals, source);
-    return [...checkMetrics(this.#locals, this.#checker), ...resources];
+    return [...checkMetrics(this.#locals, this.#checker), ...resources, ...this.#scraper.metrics()];
   }
 
   stop(): void {
     this.#checker.watch(new Map());
+    this.#scraper.watch([]);
   }
 
   #follow(state: AppsState | null, data: JsonObject, hash: string, nowMs: number, { router }: HostSettings): void {

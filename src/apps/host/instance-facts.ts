@@ -6,7 +6,7 @@ import type { InstanceFacts } from './facts.ts';
 import { type PreferredWait, usualPortWaitMs } from './port-wait.ts';
 
 export interface CheckedProcess
-  extends Pick<ReleaseProcess, 'port' | 'check' | 'checkCommand' | 'volumes' | 'preferredPort'> {
+  extends Pick<ReleaseProcess, 'port' | 'check' | 'checkCommand' | 'volumes' | 'preferredPort' | 'metrics'> {
   /** An HTTP route leads to it. */
   readonly hasRoutes: boolean;
   /** The result of `portWaitMs`. Absent: the usual time. */

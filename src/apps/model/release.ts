@@ -152,6 +152,8 @@ export interface ReleaseProcess extends Program {
   readonly preferredPort?: number;
   /** A program in the container that must succeed, in addition to `check`. */
   readonly checkCommand?: CheckCommand;
+  /** Where its instances offer metrics. Without a port: on the one behind the door. */
+  readonly metrics?: { readonly path: string; readonly port?: number };
   /** Ports of the routing hosts that lead to it. */
   readonly publish?: readonly PublishedPort[];
   readonly volumes: readonly string[];

@@ -39,6 +39,24 @@ describe('a check of a path', () => {
   });
 });
 
+describe('the key metrics', () => {
+  it.each([
+    ['metrics: /metrics', { path: '/metrics' }],
+    ['port: none\nhttp: none\nmetrics: {port: 9100}', { path: '/metrics', port: 9100 }],
+  ])('%j adds one field to the release', async (keys, metrics) => {
+    expect((await webOf({}, keys)).metrics).toEqual(metrics);
+    expect(await webOf({})).not.toHaveProperty('metrics');
+  });
+
+  it.each([
+    ['metrics: stats', [], /stellwerk.yaml:2:.*metrics.*a path such as \/metrics/],
+    ['port: none\nhttp: none\nmetrics: /metrics', [], /stellwerk.yaml:4:.*the process has no port/],
+    ['metrics: /metrics', ['web2'], /stellwerk.yaml:2:.*web2/s],
+  ])('%j is refused with the old hosts %j', (keys, outdated, message) =>
+    expect(webOf({}, keys, outdated)).rejects.toThrow(message),
+  );
+});
+
 describe('a check by command', () => {
   it.each([
     ['{run: ready -q}', { words: ['/bin/ready', '-q'], intervalMs: 10_000, timeoutMs: 5_000, retries: 3 }],

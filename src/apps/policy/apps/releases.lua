@@ -63,7 +63,7 @@ local function encoded_identity(spec, name)
   return json.encode { table.concat(leased, ' '), process.image, process.config, process.port, process.check, process.reaches, process.labels, secrets.environ(spec, process), doors,
     process.ownAddresses or false, process.environTemplates or false, process.checkCommand or false, secrets.files(spec, process) or false,
     process.sealedWords or false, process.ownEnviron or false, process.once or false, process.restart or false,
-    process.checkStatus or false, process.checkTimeoutMs or false }
+    process.checkStatus or false, process.checkTimeoutMs or false, process.metrics or false }
 end
 
 --- By release and process. A round compares them many times, and never changes a release.

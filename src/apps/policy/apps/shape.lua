@@ -87,6 +87,7 @@ local release = record {
     checkStatus = optional(list(either(text '^[2-5]%d%d$', text '^[2-5]xx$'))),
     checkTimeoutMs = optional(number(1000, 3600000)),
     checkRouted = flag,
+    metrics = optional(record { path = text('^/%g*$', 1000), port = optional(whole(1, 65535)) }),
     preferredPort = optional(whole(1, 65535)),
     checkCommand = optional(record { words = list(text('', 65536)), intervalMs = duration, timeoutMs = duration, retries = whole(1, 1000),
       ofImage = flag }),

@@ -13,6 +13,7 @@ import { composeKey } from './compose-key.ts';
 import { containerKeys } from './container-keys.ts';
 import { checkCron } from './cron.ts';
 import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
+import { metricsKey } from './metrics-key.ts';
 import { publishKey } from './publish.ts';
 import { protocolKey, routerKeys } from './router-keys.ts';
 import { secretKeys } from './secret-keys.ts';
@@ -198,6 +199,7 @@ export const processOnlyKeys = {
     example: '3000',
   }),
   check: checkKey,
+  metrics: metricsKey,
   http: key({
     type: values.routes,
     default: null,

@@ -7,7 +7,7 @@ import { upgradeText } from '../upgrade-text.ts';
 
 const newerKeys = [
   ...['aliases', 'once', 'restart', 'default-environ', 'secrets', 'secret-files', 'memory-limit'],
-  ...['groups', 'tmpfs', 'ulimits', 'hostname', 'extra-hosts'],
+  ...['groups', 'tmpfs', 'ulimits', 'hostname', 'extra-hosts', 'metrics'],
 ] as const;
 
 export function refuseNewKeys({ project: { manifest }, outdatedHosts }: BuildContext): void {

@@ -64,6 +64,13 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   const environ = environOf({ ...input, settings: new Settings() }, port);
   const place = placeOf(input, environ);
   const check = checkOf(input, { port, hasRoutes: routes.length > 0, place });
+  const metrics = keys.metrics ? choose('metrics') : null;
+  if (metrics && (keys.once || (port === 'none' && metrics.port === undefined))) {
+    const reason = keys.once
+      ? 'a one-off is not asked for metrics'
+      : 'the process has no port; write {path: PATH, port: PORT}';
+    throw project.manifest.errorAt(declared.pathOf('metrics'), reason);
+  }
   const volumes = volumeNames(choose('volumes'));
   if (keys.imageVolumes) choose('image-volumes');
   const instances = choose('instances', [], volumes.length > 0 || keys.once ? 1 : null);
@@ -82,6 +89,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
     port,
     ...(port === 'find' && preferredPortOf(input, environ)),
     ...check.fields,
+    ...(metrics && { metrics }),
     volumes,
     ...(after && { after }),
     ...(keys.aliases && { aliases: choose('aliases') ?? [] }),

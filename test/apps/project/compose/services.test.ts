@@ -130,7 +130,7 @@ describe('the web service', () => {
 
 describe('added settings', () => {
   const stack = {
-    app: 'ports: ["80:80"], environment: {A: "1", B: "1"}, x-stellwerk: {instances: 2, memory: 1Gi}',
+    app: 'ports: ["80:80"], environment: {A: "1", B: "1"}, x-stellwerk: {instances: 2, memory: 1Gi, metrics: /stats}',
     My_DB: 'image: postgres',
   };
 
@@ -144,6 +144,7 @@ describe('added settings', () => {
       instances: 3,
       memory: 1024 * mebi,
       memoryLimit: null,
+      metrics: { path: '/stats' },
       http: [{ domain: 'shop.test' }],
     });
     expect(Object.fromEntries(keys('app').environ!)).toEqual({ A: '1', B: '2' });
