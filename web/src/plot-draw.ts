@@ -1,5 +1,7 @@
 import 'uplot/dist/uPlot.min.css';
 import uPlot from 'uplot';
+import { tickText } from './chart-times.ts';
+import type { EventMark } from './events/marks.ts';
 import { formatCount } from './format.ts';
 import { aligned, type Column } from './plot-data.ts';
 
@@ -28,6 +30,7 @@ export interface PlotProps {
   };
   /** The selected time, which is marked. */
   readonly at?: number | null;
+  readonly marks?: readonly EventMark[];
   readonly tall?: boolean;
   /** Called with the range selected by dragging. */
   readonly onZoom?: (range: { readonly from: number; readonly to: number }) => void;
@@ -74,7 +77,13 @@ export function drawPlot(place: HTMLElement, props: () => PlotProps, onCursor: (
       },
     },
     axes: [
-      { ...axis, size: 28, space: 64, values: (_plot, stamps) => stamps.map((stamp) => clock(stamp, isFine(stamps))) },
+      {
+        ...axis,
+        size: 28,
+        space: 64,
+        values: (_plot, stamps) =>
+          stamps.map((stamp) => tickText(stamp, (stamps[1] ?? stamp + 60_000) - (stamps[0] ?? 0))),
+      },
       {
         ...axis,
         size: own === undefined ? 52 : 68,
@@ -90,13 +99,15 @@ export function drawPlot(place: HTMLElement, props: () => PlotProps, onCursor: (
         stroke: colour(line.colour),
         width: 1.75,
         dash: [...line.dash],
-        points: { show: false },
+        // A value between two gaps has no line.
+        points: { show: false, size: 4, width: 0, fill: colour(line.colour), filter: lonePoints },
         ...(line.stepped ? (stepped ? { paths: stepped } : {}) : alone ? { fill: colour('--fill-1') } : {}),
       })),
     ],
     hooks: {
       draw: [
         (plot) => drawThreshold(plot, props().threshold, colour('--limit')),
+        (plot) => drawMarks(plot, props().marks ?? [], colour),
         (plot) => drawMoment(plot, props().at ?? null, colour('--text')),
       ],
       setCursor: [(plot) => onCursor(plot.cursor.idx ?? null)],
@@ -104,6 +115,13 @@ export function drawPlot(place: HTMLElement, props: () => PlotProps, onCursor: (
     },
   };
   return new uPlot(options, aligned(props()), place);
+}
+
+function lonePoints({ data }: uPlot, series: number): number[] {
+  const values = Array.from(data[series] ?? [], (value) => value ?? null);
+  return values.flatMap((value, at) =>
+    value !== null && (values[at - 1] ?? values[at + 1] ?? null) === null ? at : [],
+  );
 }
 
 const wholeSteps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5, 2e5, 5e5, 1e6];
@@ -123,14 +141,26 @@ function zoom(plot: uPlot, told: PlotProps['onZoom']): void {
   plot.setSelect({ left: 0, width: 0, top: 0, height: 0 }, false);
 }
 
-/** True if ticks are less than a minute apart. */
-function isFine(stamps: readonly number[]): boolean {
-  return (stamps[1] ?? Infinity) - (stamps[0] ?? 0) < 60_000;
-}
-
-function clock(stamp: number, seconds: boolean): string {
-  const minutes = { hour: '2-digit', minute: '2-digit' } as const;
-  return new Date(stamp).toLocaleTimeString('en-GB', seconds ? { ...minutes, second: '2-digit' } : minutes);
+/** A line for each event, and its label where there is room. */
+function drawMarks(plot: uPlot, marks: readonly EventMark[], colour: (name: string) => string): void {
+  const { ctx, bbox } = plot;
+  const gap = 3 * devicePixelRatio;
+  let freeFrom = bbox.left + bbox.width + 6 * gap;
+  ctx.save();
+  ctx.font = `${11 * devicePixelRatio}px system-ui, sans-serif`;
+  ctx.textAlign = 'right';
+  ctx.textBaseline = 'top';
+  // The newest labels matter most.
+  for (const { at, tone, label } of marks.toReversed()) {
+    const x = Math.round(plot.valToPos(at, 'x', true));
+    if (x < bbox.left || x > bbox.left + bbox.width) continue;
+    ctx.fillStyle = colour(tone === 'idle' ? '--muted' : `--${tone}`);
+    for (let y = 0; y < bbox.top + bbox.height; y += 2 * gap) ctx.fillRect(x, y, devicePixelRatio, gap);
+    if (x > freeFrom) continue;
+    ctx.fillText(label, x - gap, 0);
+    freeFrom = x - 2 * gap - ctx.measureText(label).width;
+  }
+  ctx.restore();
 }
 
 function drawMoment(plot: uPlot, at: number | null, colour: string): void {

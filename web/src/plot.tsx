@@ -1,6 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import { indexAt } from './cantal/bands.ts';
+import { markNear, marksIn } from './chart-marks.tsx';
+import { momentText } from './chart-times.ts';
 import { formatCount } from './format.ts';
 import { aligned, type Column, lastKnown } from './plot-data.ts';
 import type { PlotProps } from './plot-draw.ts';
@@ -45,11 +47,12 @@ export function Plot(props: PlotProps) {
 
   useEffect(() => {
     plot.current?.setData(aligned(props));
-  }, [timestamps, props.range.from, props.range.to, threshold, selected]);
+  }, [timestamps, props.range.from, props.range.to, threshold, selected, props.marks]);
 
   const at = cursor === null ? (selected ?? undefined) : timestamps[cursor];
   const figure = (column: Column) =>
     format(at === undefined ? lastKnown(column) : (column[indexAt(timestamps, at)] ?? null));
+  const mark = cursor === null ? undefined : markNear(props.marks ?? [], props.range, at ?? 0);
   return (
     <figure class={props.tall ? 'plot tall' : 'plot'}>
       <figcaption>
@@ -63,15 +66,16 @@ export function Plot(props: PlotProps) {
               {line.label} <output>{figure(line.column)}</output>
             </span>
           ))}
-          <span class="muted clock">{at === undefined ? 'now' : new Date(at).toLocaleTimeString('en-GB')}</span>
+          <span class="muted clock">{at === undefined ? 'now' : momentText(at)}</span>
         </span>
       </figcaption>
       <div class="canvas" ref={place} role="img" aria-label={description(props)} />
+      {mark !== undefined && <p class="mark-text">{mark.text}</p>}
     </figure>
   );
 }
 
-function description({ title, lines, threshold, format }: PlotProps): string {
+function description({ title, lines, threshold, format, marks = [], range }: PlotProps): string {
   const words = lines.map(({ label, column }) => {
     const highest = column.reduce<number | null>(
       (top, value) => (value === null ? top : Math.max(top ?? value, value)),
@@ -80,5 +84,7 @@ function description({ title, lines, threshold, format }: PlotProps): string {
     return `${label} now ${format(lastKnown(column))}, highest ${format(highest)}`;
   });
   if (threshold !== null) words.push(`threshold ${formatCount(threshold)}`);
+  const events = marksIn(marks, range).map(({ label }) => label);
+  if (events.length > 0) words.push(`events: ${events.slice(-10).join(', ')}`);
   return `${title}: ${words.join('; ') || 'no figures yet'}`;
 }

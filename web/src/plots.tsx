@@ -1,7 +1,12 @@
-import { useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
+import type { PlotAnswer } from './api.ts';
+import { pastEveryMs, pastOf } from './cantal/past.ts';
+import { usePoll } from './cantal/poll.ts';
+import { windowOf } from './cantal/range.ts';
 import { formatCount } from './format.ts';
+import { usePlace } from './place.ts';
 import { Plot } from './plot.tsx';
-import { type PlotData, plotWindowMs } from './plot-data.ts';
+import type { PlotData } from './plot-data.ts';
 import { WindowChoice } from './window-choice.tsx';
 
 interface Props {
@@ -17,14 +22,21 @@ const lineStyles = [
   { colour: '--line-4', dash: [9, 3, 2, 3] },
 ] as const;
 
-export function Plots({ data, now }: Props) {
-  const [windowMs, setWindowMs] = useState<number>(plotWindowMs);
+export function Plots({ data: hour, now }: Props) {
+  const { params } = usePlace();
+  const windowMs = windowOf(params, { oldest: 0, newest: now });
+  const step = pastOf(new URLSearchParams({ window: String(windowMs / 60_000) }), now)?.step;
+  // Rounded, so that the address stays the same between renders.
+  const path = step === undefined ? null : `/v1/plots?since=${now - windowMs - (now % step)}&step=${step}`;
+  const { value: past, problem } = usePoll<PlotAnswer>(path, pastEveryMs);
+  const data = useMemo(() => (path === null || past === null ? hour : dataOf(past)), [path, past, hour]);
   const range = { from: now - windowMs, to: now };
   return (
     <section aria-labelledby="plots-title">
       <div class="bar">
-        <h2 id="plots-title">The last hour</h2>
-        <WindowChoice windowMs={windowMs} onChoose={setWindowMs} />
+        <h2 id="plots-title">{path === null ? 'The last hour' : 'History'}</h2>
+        {path !== null && problem !== null && <p class="trouble">{problem}</p>}
+        <WindowChoice />
       </div>
       <div class="plots">
         {data.plots.map(({ title, per, threshold, lines }, number) => (
@@ -47,4 +59,10 @@ export function Plots({ data, now }: Props) {
       </div>
     </section>
   );
+}
+
+function dataOf({ timestamps, plots }: PlotAnswer): PlotData {
+  const columns = (lines: PlotAnswer['plots'][number]['lines']) =>
+    lines.map(({ title, values }) => ({ title, column: values }));
+  return { timestamps, plots: plots.map((plot) => ({ ...plot, lines: columns(plot.lines) })) };
 }

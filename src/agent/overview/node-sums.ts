@@ -19,20 +19,23 @@ const marginMs = 3 * gridMs;
  * The rules by which each host sums its series. If several nodes share a host, the label `node` distinguishes their
  * series. Series without this label belong to the host that answers.
  */
-export function sumRules(id: string, wanted: Wanted, spanMs: number): Readonly<Record<string, unknown>> {
+export function sumRules(id: string, wanted: Wanted, spanMs: number, step?: number): Readonly<Record<string, unknown>> {
   const { condition, growth, byMetric } = wanted;
-  const extract = ['HistoryByTime', spanMs + marginMs];
+  const time = {
+    extract: ['HistoryByTime', spanMs + (step === undefined ? marginMs : 2 * step)],
+    ...(step && { step }),
+  };
   const first = growth ? [['NonNegativeDerivative']] : [];
   const named = ['Has', 'node'];
   return {
     [`${id} of nodes`]: {
       series: { source: 'Fine', condition: ['And', condition, named] },
-      extract,
+      ...time,
       functions: [...first, ['SumBy', byMetric ? ['node', 'metric'] : 'node', 'Ignore']],
     },
     [`${id} of hosts`]: {
       series: { source: 'Fine', condition: ['And', condition, ['Not', named]] },
-      extract,
+      ...time,
       functions: [...first, byMetric ? ['SumBy', 'metric', 'Ignore'] : ['Sum', 'Ignore']],
     },
   };

@@ -1,11 +1,14 @@
+import { boundsOf, joined, meansIn, peaksIn, sum } from '../../apps/usage/intervals.ts';
+import { intervalEnds } from '../../apps/usage/period.ts';
 import type { ByHost } from '../../cantal/remote/by-host.ts';
 import type { DeclaredLine, DeclaredPlot, PlotPeriod } from '../../verwalter/schedule/plots.ts';
 import type { PlotFigures, Plots } from './api.ts';
 import { slots, sumOnGrid } from './grid.ts';
 import { type NodeSum, nodeSums, sumRules, type Wanted } from './node-sums.ts';
 
-/** Limited by the length of the stored history. */
+/** The history in memory, and the archive, which needs a step. */
 export const longestPlotMs = 3_600_000;
+export const longestSteppedMs = 30 * 86_400_000;
 const secondsPer: Readonly<Record<PlotPeriod, number>> = { second: 1, minute: 60, hour: 3600 };
 
 // `series` of GET /v1/plots. Scripts rely on it regardless of the plots that the schedule declares.
@@ -19,9 +22,18 @@ const running: Wanted = {
 const runningMetric = /^processes\.[^.]+\.(?<process>.+)\.running$/;
 
 /** The query that GET /v1/plots sends to all hosts. */
-export function plotRules(plots: readonly DeclaredPlot[], spanMs: number): Readonly<Record<string, unknown>> {
-  const declared = linesOf(plots).map(({ id, wanted }) => sumRules(id, wanted, spanMs));
-  return Object.assign({}, sumRules('requests', requests, spanMs), sumRules('running', running, spanMs), ...declared);
+export function plotRules(
+  plots: readonly DeclaredPlot[],
+  spanMs: number,
+  step?: number,
+): Readonly<Record<string, unknown>> {
+  const declared = linesOf(plots).map(({ id, wanted }) => sumRules(id, wanted, spanMs, step));
+  return Object.assign(
+    {},
+    sumRules('requests', requests, spanMs, step),
+    sumRules('running', running, spanMs, step),
+    ...declared,
+  );
 }
 
 /** Puts the answers of all hosts on one grid and adds them up. */
@@ -30,16 +42,31 @@ export function assemblePlots(
   byHost: ByHost['byHost'],
   sinceMs: number,
   untilMs: number,
+  step?: number,
 ): Plots {
-  const grid = slots(sinceMs, untilMs);
+  const points = Math.ceil((untilMs - sinceMs) / (step ?? 1));
+  const grid =
+    step === undefined
+      ? slots(sinceMs, untilMs)
+      : intervalEnds({ seconds: (points * step) / 1000, points, until: untilMs }, untilMs);
+  const total: Total = (sums, { growth }) => {
+    const series = sums.map((each) => each.points);
+    if (step === undefined) return sumOnGrid(grid, series);
+    const bounds = boundsOf(grid, step);
+    return joined(
+      bounds,
+      series.map((each) => (growth ? meansIn : peaksIn)(each, bounds)),
+      sum,
+    );
+  };
   const column = (id: string, wanted: Wanted, factor: number): readonly (number | null)[] =>
-    total(grid, nodeSums(id, wanted, byHost)).map((value) => (value === null ? null : value * factor));
+    total(nodeSums(id, wanted, byHost), wanted).map((value) => (value === null ? null : value * factor));
   const lines = linesOf(plots);
   return {
     timestamps: grid,
     series: {
       requestsPerMinute: column('requests', requests, secondsPer.minute),
-      instances: instancesOf(byHost, grid),
+      instances: instancesOf(byHost, total),
     },
     plots: plots.map(
       (plot): PlotFigures => ({
@@ -56,6 +83,8 @@ export function assemblePlots(
     ),
   };
 }
+
+type Total = (sums: readonly NodeSum[], wanted: Wanted) => readonly (number | null)[];
 
 interface PlottedLine {
   readonly id: string;
@@ -82,19 +111,12 @@ function conditionOf({ metric, labels }: DeclaredLine): readonly unknown[] {
   );
 }
 
-function instancesOf(byHost: ByHost['byHost'], grid: readonly number[]): Plots['series']['instances'] {
+function instancesOf(byHost: ByHost['byHost'], total: Total): Plots['series']['instances'] {
   const byProcess = new Map<string, NodeSum[]>();
-  for (const sum of nodeSums('running', running, byHost)) {
-    const process = runningMetric.exec(sum.metric)?.groups?.process;
-    if (process !== undefined) byProcess.set(process, [...(byProcess.get(process) ?? []), sum]);
+  for (const each of nodeSums('running', running, byHost)) {
+    const process = runningMetric.exec(each.metric)?.groups?.process;
+    if (process !== undefined) byProcess.set(process, [...(byProcess.get(process) ?? []), each]);
   }
   const sorted = [...byProcess].sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(sorted.map(([process, sums]) => [process, total(grid, sums)]));
-}
-
-function total(grid: readonly number[], sums: readonly NodeSum[]): readonly (number | null)[] {
-  return sumOnGrid(
-    grid,
-    sums.map(({ points }) => points),
-  );
+  return Object.fromEntries(sorted.map(([process, sums]) => [process, total(sums, running)]));
 }

@@ -3,7 +3,8 @@ import type { Remote } from '../../cantal/remote/remote.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import { readPlots } from '../../verwalter/schedule/plots.ts';
 import type { Overview } from './api.ts';
-import { assemblePlots, longestPlotMs, plotRules } from './plots.ts';
+import { gridMs } from './grid.ts';
+import { assemblePlots, longestPlotMs, longestSteppedMs, plotRules } from './plots.ts';
 
 export interface AgentRoutesOptions {
   readonly overview: () => Promise<Overview>;
@@ -15,6 +16,7 @@ export interface AgentRoutesOptions {
 
 /** Hosts that have not answered by then are missing in the sums. */
 const plotDeadlineMs = 2_000;
+const mostSteps = 2_000;
 
 export function agentRoutes({ overview, scheduleData, remote, nowMs }: AgentRoutesOptions): readonly Route[] {
   return [
@@ -45,16 +47,20 @@ export function agentRoutes({ overview, scheduleData, remote, nowMs }: AgentRout
       path: '/v1/plots',
       access: 'read',
       summary:
-        'the plots that the schedule declares, request rate and instance counts, since ?since=MS (default: an hour)',
+        'the plots that the schedule declares, request rate and instance counts, since ?since=MS (default: an hour); with &step=MS up to 30 days',
       async handle({ query }) {
         const now = nowMs();
         const asked = query.get('since');
         const since = asked === null ? now - longestPlotMs : Number(asked);
         if (!Number.isFinite(since)) return problem(400, 'since is a time in milliseconds since 1970');
-        const from = Math.min(Math.max(since, now - longestPlotMs), now);
+        const step = query.has('step') ? Number(query.get('step')) : undefined;
+        const from = Math.min(Math.max(since, now - (step === undefined ? longestPlotMs : longestSteppedMs)), now);
+        const shortest = Math.max(gridMs, Math.ceil((now - from) / mostSteps));
+        if (step !== undefined && !(Number.isInteger(step) && step >= shortest && step <= longestSteppedMs / 2))
+          return problem(400, `step is a whole number of milliseconds from ${shortest} to 15 days`);
         const plots = readPlots(scheduleData()?.plots);
-        const { byHost } = await remote.queryByHost(plotRules(plots, Math.ceil(now - from)), plotDeadlineMs);
-        return json(assemblePlots(plots, byHost, from, now));
+        const { byHost } = await remote.queryByHost(plotRules(plots, Math.ceil(now - from), step), plotDeadlineMs);
+        return json(assemblePlots(plots, byHost, from, now, step));
       },
     },
   ];

@@ -19,8 +19,22 @@ export interface UsageDetails {
   readonly failing: readonly PathUsage[];
   /** By process or job, whatever its release. */
   readonly resources: Readonly<Record<string, ResourceUsage>>;
+  /** With `metric` in the query, if the app offers metrics. */
+  readonly own?: OwnUsage;
   /** Hosts that did not answer, or whose version has no details. */
   readonly missing: readonly string[];
+}
+
+export interface OwnUsage {
+  /** What the instances offer now, without the buckets of histograms. */
+  readonly names: readonly string[];
+  /** The metric of the query, or the first name if that is empty. */
+  readonly name: string;
+  /** It is a counter, and the values are its growth per second. */
+  readonly isRate: boolean;
+  /** The largest series, each summed over the instances of its process. */
+  readonly lines: readonly { readonly labels: Readonly<Record<string, string>>; readonly values: UsageColumn }[];
+  readonly leftOut: number;
 }
 
 export interface PathUsage {

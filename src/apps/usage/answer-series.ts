@@ -25,3 +25,11 @@ export function seriesOf(dataset: unknown): readonly Keyed[] {
     return [{ key: key as Keyed['key'], points: { timestamps: timestamps.map(Number), values: known } }];
   });
 }
+
+/** The series of a rule from all hosts. */
+export function answersIn(
+  byHost: Readonly<Record<string, Readonly<Record<string, unknown>>>>,
+  rule: string,
+): readonly Keyed[] {
+  return Object.values(byHost).flatMap((host) => seriesOf(host[rule]));
+}

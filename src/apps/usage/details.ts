@@ -3,8 +3,9 @@ import { groupBy } from '../../base/group-by.ts';
 import type { ByHost } from '../../cantal/remote/by-host.ts';
 import type { PathUsage, ResourceUsage, UsageDetails } from '../model/usage.ts';
 import { detailGroup } from '../router/request-details.ts';
-import { type Keyed, seriesOf } from './answer-series.ts';
-import { type Column, highest, meansIn, peaksIn, sum } from './intervals.ts';
+import { answersIn, type Keyed } from './answer-series.ts';
+import { type Column, highest, joined, meansIn, peaksIn, sum } from './intervals.ts';
+import { nameRules } from './own.ts';
 import type { Period } from './period.ts';
 import { growthRule, steppedRule } from './rules.ts';
 
@@ -22,6 +23,7 @@ export function detailRules(app: string, period: Period): Readonly<Record<string
   ];
   const rateBy = (label: string) => [['NonNegativeDerivative'], ['SumBy', label, 'Ignore']];
   return {
+    ...(period.metric !== undefined && nameRules(app)),
     statuses: steppedRule(period, of(detailGroup, 'http.responses'), rateBy('status')),
     buckets: steppedRule(period, of(detailGroup, 'http.duration.bucket'), rateBy('le')),
     paths: growthRule(period, of(detailGroup, 'http.path.(requests|errors|time)'), [['TopK', mostPathSeries]]),
@@ -31,13 +33,12 @@ export function detailRules(app: string, period: Period): Readonly<Record<string
 }
 
 export function detailsOf(byHost: ByHost['byHost'], bounds: readonly number[]): Omit<UsageDetails, 'missing'> {
-  const answers = (rule: string): readonly Keyed[] => Object.values(byHost).flatMap((host) => seriesOf(host[rule]));
-  const joined = (columns: readonly Column[], join: typeof sum): Column =>
-    bounds.slice(1).map((_, index) => join(columns.map((column) => column[index] ?? null)));
+  const answers = (rule: string): readonly Keyed[] => answersIn(byHost, rule);
   const ratesBy = (rule: string, label: string): ReadonlyMap<string, Column> => {
     const groups = [...groupBy(answers(rule), ({ key }) => key[label] ?? '')];
     const rateOf = (hosts: readonly Keyed[]) =>
       joined(
+        bounds,
         hosts.map(({ points }) => meansIn(points, bounds)),
         sum,
       );
@@ -63,10 +64,12 @@ export function detailsOf(byHost: ByHost['byHost'], bounds: readonly number[]): 
         key.metric === metric ? [peaksIn(points, bounds)] : [],
       );
     return {
-      memoryBytes: joined(peaks('app.memory'), sum),
-      largestBytes: joined(peaks('app.memory.largest'), highest),
-      limitBytes: joined(peaks('app.memory.limit'), highest),
-      cores: joined([cpu.get(process) ?? []], sum).map((micros) => (micros === null ? null : micros / microsPerSecond)),
+      memoryBytes: joined(bounds, peaks('app.memory'), sum),
+      largestBytes: joined(bounds, peaks('app.memory.largest'), highest),
+      limitBytes: joined(bounds, peaks('app.memory.limit'), highest),
+      cores: joined(bounds, [cpu.get(process) ?? []], sum).map((micros) =>
+        micros === null ? null : micros / microsPerSecond,
+      ),
     };
   };
 

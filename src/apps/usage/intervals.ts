@@ -47,6 +47,11 @@ export function peaksIn(points: Points, bounds: readonly number[]): Column {
   });
 }
 
+/** Combines columns interval by interval. */
+export function joined(bounds: readonly number[], columns: readonly Column[], join: typeof sum): Column {
+  return bounds.slice(1).map((_, index) => join(columns.map((column) => column[index] ?? null)));
+}
+
 export function known(values: Column): readonly number[] {
   return values.filter((value) => value !== null);
 }

@@ -4,6 +4,8 @@ export interface Period {
   readonly points: number;
   /** Its end in ms since the epoch; default: now. */
   readonly until?: number;
+  /** One of the app's own metrics; empty: the first. */
+  readonly metric?: string;
 }
 
 /** The length of cantal's history in memory. */
@@ -23,9 +25,9 @@ export function parsePeriod(query: URLSearchParams): Period | { readonly error: 
   if (!Number.isInteger(points) || points < 1 || points > most)
     return { error: `points must be a whole number from 1 to ${most} for ${seconds} seconds` };
   const until = query.get('until');
-  if (until === null) return { seconds, points };
-  if (!/^\d{1,15}$/.test(until)) return { error: 'until must be a time in milliseconds since 1970' };
-  return { seconds, points, until: Number(until) };
+  const metric = query.get('metric');
+  if (until !== null && !/^\d{1,15}$/.test(until)) return { error: 'until must be a time in milliseconds since 1970' };
+  return { seconds, points, ...(until !== null && { until: Number(until) }), ...(metric !== null && { metric }) };
 }
 
 /** Whether the period needs the archive, which agents of version 0.2.0 do not have. */

@@ -1,10 +1,11 @@
 import { groupBy } from '../../base/group-by.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { ProcessUsage } from '../model/api.ts';
-import type { DetailedUsageView } from '../model/usage.ts';
-import { type Keyed, type Points, seriesOf } from './answer-series.ts';
+import type { DetailedUsageView, UsageDetails } from '../model/usage.ts';
+import { answersIn, type Keyed, type Points } from './answer-series.ts';
 import { detailRules, detailsOf } from './details.ts';
 import { boundsOf, type Column, known, meansIn, sum } from './intervals.ts';
+import { lineRules, linesOf, namesIn } from './own.ts';
 import { intervalEnds, intervalMsOf, isLong } from './period.ts';
 import { cgroupPattern, type UsageQuery, usageRules } from './rules.ts';
 
@@ -32,7 +33,7 @@ export async function measureUsage(
     ask(usageRules(query)),
     only === undefined || others.length > 0 ? null : ask(detailRules(only, query)),
   ]);
-  const answers = (rule: string): readonly Keyed[] => Object.values(byHost).flatMap((host) => seriesOf(host[rule]));
+  const answers = (rule: string): readonly Keyed[] => answersIn(byHost, rule);
   const byProcess = (rule: string) =>
     groupBy(
       answers(rule),
@@ -81,7 +82,19 @@ export async function measureUsage(
   const namesOf = (ids: readonly string[]) =>
     ids.map((id) => remote.members().find((member) => member.id === id)?.hostname ?? id);
   const silent = namesOf(missing);
-  const more = detailed && { details: { ...detailsOf(detailed.byHost, bounds), missing: namesOf(detailed.missing) } };
+  async function ownUsage(app: string, names: readonly string[]): Promise<Pick<UsageDetails, 'own'>> {
+    if (names.length === 0) return {};
+    const name = query.metric || (names[0] ?? '');
+    const lines = (await ask(lineRules(app, name, query))).byHost;
+    return { own: { names, name, ...linesOf(answersIn(lines, 'rates'), answersIn(lines, 'levels'), bounds) } };
+  }
+  const more = detailed && {
+    details: {
+      ...detailsOf(detailed.byHost, bounds),
+      ...(await ownUsage(only ?? '', namesIn(answersIn(detailed.byHost, 'names')))),
+      missing: namesOf(detailed.missing),
+    },
+  };
   return Object.fromEntries(
     Object.entries(query.apps).map(([app, own]) => {
       // The router also counts requests for static files and for processes of earlier releases.

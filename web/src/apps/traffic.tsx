@@ -1,54 +1,126 @@
-import { useState } from 'preact/hooks';
-import type { UsageView } from '../../../src/apps/model/api.ts';
-import { Chart } from '../cantal/chart.tsx';
+import type { DetailedUsageView, ResourceUsage, UsageColumn } from '../../../src/apps/model/usage.ts';
+import { Chart, type ChartLine } from '../cantal/chart.tsx';
+import { pastEveryMs, pastOf } from '../cantal/past.ts';
 import { usePoll } from '../cantal/poll.ts';
-import { formatNumber, perSecond, type Unit } from '../cantal/units.ts';
-import { unknown } from '../format.ts';
-import { plotWindowMs } from '../plot-data.ts';
+import { rangeOf } from '../cantal/range.ts';
+import { bytes, milliseconds, percent, perSecond } from '../cantal/units.ts';
+import { WithMarks } from '../chart-marks.tsx';
+import { usePlace } from '../place.ts';
 import { WindowChoice } from '../window-choice.tsx';
+import { OwnMetrics } from './own-metrics.tsx';
+import { Paths } from './paths.tsx';
 
-const points = 120;
+const mostPoints = 150;
 const everyMs = 10_000;
-const milliseconds: Unit = { format: (value) => (value === null ? unknown : `${formatNumber(value)} ms`), floor: 10 };
+const statusColours: Readonly<Record<string, string>> = {
+  '2xx': '--line-3',
+  '3xx': '--line-1',
+  '4xx': '--line-2',
+  '5xx': '--limit',
+};
 
-const charts = [
-  { title: 'Requests', field: 'requestsPerSecond', unit: perSecond },
-  { title: 'Errors (5xx)', field: 'errorsPerSecond', unit: perSecond },
-  { title: 'Mean response time', field: 'meanMs', unit: milliseconds },
-] as const;
-
-/** What the routers of all hosts have measured. */
+/** All charts of an app, over all hosts. The period and the app's own metric are in the URL. */
 export function Traffic({ app }: { app: string }) {
-  const [windowMs, setWindowMs] = useState(plotWindowMs);
-  const { value, problem } = usePoll<UsageView>(
-    `/v1/apps/${app}/usage?seconds=${windowMs / 1000}&points=${points}`,
-    everyMs,
+  const { params } = usePlace();
+  const nowMs = Date.now();
+  const { value, problem } = usePoll<DetailedUsageView>(
+    usagePath(app, params, nowMs),
+    pastOf(params, nowMs) === null ? everyMs : pastEveryMs,
   );
-  const { times = [], processes = {}, missing = [] } = value ?? {};
-  const served = Object.entries(processes).filter(([, usage]) => usage.requestsPerSecond.some((rate) => rate !== null));
-  const to = times.at(-1) ?? Date.now();
+  const { times = [], processes = {}, missing = [], details } = value ?? {};
+  const range = rangeOf(params, { oldest: 0, newest: times.at(-1) ?? nowMs });
+  const served = Object.entries(processes).filter(([, usage]) => hasValues(usage.requestsPerSecond));
+  const resources = Object.entries(details?.resources ?? {}).filter(([, usage]) => hasValues(usage.largestBytes));
+  const silent = [...new Set([...missing, ...(details?.missing ?? [])])];
+  const { p50 = [], p95 = [], p99 = [] } = details?.percentiles ?? {};
+  const shared = { times, range };
   return (
-    <section class="app-traffic" aria-label="Traffic">
+    <section class="app-traffic" aria-label="Usage">
       <div class="bar">
-        <h2>Traffic</h2>
-        {value !== null && served.length === 0 && <p class="muted">no measurements yet</p>}
-        {missing.length > 0 && <p class="warned">incomplete: no answer from {missing.join(', ')}</p>}
+        <h2>Usage</h2>
+        {value !== null && served.length + resources.length === 0 && <p class="muted">no measurements in this time</p>}
+        {silent.length > 0 && <p class="warned">incomplete: no answer from {silent.join(', ')}</p>}
         {problem !== null && <p class="trouble">{problem}</p>}
-        <WindowChoice windowMs={windowMs} onChoose={setWindowMs} />
+        <WindowChoice />
       </div>
-      <div class="plots">
-        {charts.map(({ title, field, unit }) => (
-          <Chart
-            key={field}
-            title={title}
-            times={times}
-            lines={served.map(([label, usage]) => ({ label, column: usage[field] }))}
-            range={{ from: to - windowMs, to }}
-            unit={unit}
-            zooms={false}
-          />
-        ))}
-      </div>
+      <WithMarks scope={{ app }} sinceMs={range.from}>
+        {served.length > 0 && (
+          <div class="plots">
+            <Chart
+              {...shared}
+              title="Requests"
+              unit={perSecond}
+              lines={served.map(([label, usage]) => ({ label, column: usage.requestsPerSecond }))}
+            />
+            <Chart
+              {...shared}
+              title="Status"
+              unit={perSecond}
+              lines={Object.entries(details?.statuses ?? {}).map(([label, column]) => ({
+                label,
+                column,
+                colour: statusColours[label] ?? '--line-6',
+              }))}
+            />
+            <Chart
+              {...shared}
+              title="Response time"
+              unit={milliseconds}
+              lines={[
+                { label: 'median', column: p50 },
+                { label: '95th', column: p95 },
+                { label: '99th', column: p99, colour: '--line-4' },
+              ]}
+            />
+          </div>
+        )}
+        {resources.length > 0 && (
+          <div class="chart-group plots">
+            <Chart
+              {...shared}
+              title="Memory of the largest instance"
+              unit={bytes}
+              lines={resources.flatMap(memoryLines)}
+            />
+            <Chart
+              {...shared}
+              title="CPU of all instances, of one core"
+              unit={percent}
+              lines={resources.map(([label, { cores }]) => ({
+                label,
+                column: cores.map((each) => each && 100 * each),
+              }))}
+            />
+          </div>
+        )}
+        {details !== undefined && <Paths details={details} />}
+        {details !== undefined && <OwnMetrics {...shared} details={details} />}
+      </WithMarks>
     </section>
   );
+}
+
+function usagePath(app: string, params: URLSearchParams, nowMs: number): string {
+  const { from, to } = rangeOf(params, { oldest: 0, newest: nowMs });
+  const past = pastOf(params, nowMs, mostPoints);
+  const stepSeconds = past === null ? Math.max(4, Math.ceil((to - from) / 1000 / mostPoints)) : past.step / 1000;
+  const points = Math.ceil((past?.ms ?? to - from) / 1000 / stepSeconds);
+  const query = new URLSearchParams({
+    seconds: String(Math.min(points * stepSeconds, 30 * 86_400)),
+    points: String(points),
+    ...(to !== nowMs && { until: String(Math.round(to)) }),
+    metric: params.get('metric') ?? '',
+  });
+  return `/v1/apps/${app}/usage?${query}`;
+}
+
+function hasValues(column: UsageColumn): boolean {
+  return column.some((value) => value !== null);
+}
+
+/** A limit has the colour of its process. */
+function memoryLines([label, usage]: readonly [string, ResourceUsage], index: number): readonly ChartLine[] {
+  const colour = `--line-${(index % 6) + 1}`;
+  const limit = { label: `limit of ${label}`, column: usage.limitBytes, colour, dash: [5, 4] };
+  return [{ label, column: usage.largestBytes, colour }, ...(hasValues(limit.column) ? [limit] : [])];
 }

@@ -1,3 +1,4 @@
+import { useMarks } from '../chart-marks.tsx';
 import { Plot } from '../plot.tsx';
 import type { Column } from '../plot-data.ts';
 import { useMoment } from './moment.ts';
@@ -8,6 +9,9 @@ import { zoomTo } from './zoom.tsx';
 export interface ChartLine {
   readonly label: string;
   readonly column: Column;
+  /** Default: by its position. */
+  readonly colour?: string;
+  readonly dash?: readonly number[];
 }
 
 interface Props {
@@ -18,8 +22,6 @@ interface Props {
   readonly unit: Unit;
   /** For the only chart on a page. */
   readonly tall?: boolean;
-  /** False on pages that do not take their range from the URL. */
-  readonly zooms?: boolean;
 }
 
 /** Custom properties from style.css. Lines with many samples are solid, because dashes would flicker. */
@@ -27,23 +29,24 @@ const colours = ['--line-1', '--line-2', '--line-3', '--line-4', '--line-5', '--
 /** One dash pattern per cycle through the colours. */
 const dashes = [[], [6, 3], [2, 3]] as const;
 
-export function Chart({ title, times, lines, range, unit, tall, zooms = true }: Props) {
+export function Chart({ title, times, lines, range, unit, tall }: Props) {
   return (
     <Plot
       title={title}
       timestamps={times}
       range={range}
       at={useMoment()}
+      marks={useMarks()}
       threshold={null}
       lines={lines.map((line, index) => ({
-        ...line,
         colour: colours[index % colours.length] ?? '--line-1',
         dash: dashes[Math.floor(index / colours.length) % dashes.length] ?? [],
         stepped: false,
+        ...line,
       }))}
       format={unit.format}
       axis={unit}
-      {...(zooms && { onZoom: zoomTo })}
+      onZoom={zoomTo}
       {...(tall && { tall })}
     />
   );

@@ -1,25 +1,28 @@
 import { formatBytes, formatCount, unknown } from '../format.ts';
 import { type ClusterAnswer, totalOf } from './cluster-sum.ts';
+import { type Past, pastRules } from './past.ts';
 import { usePoll } from './poll.ts';
 import type { Range } from './range.ts';
 import { cpuTicks, hourOf, memoryMetrics, perSecondFold, sumBy } from './rules.ts';
 import { Strips } from './strips.tsx';
 import { percent } from './units.ts';
 
-const stepMs = 30_000;
+const hourStepMs = 30_000;
 const everyMs = 15_000;
 /** Each host aggregates its own data and sends only the new steps. */
-const question = {
-  rules: {
-    cpu: hourOf(cpuTicks, perSecondFold, sumBy('metric')),
-    memory: hourOf(memoryMetrics, sumBy('metric')),
-  },
-  fold: { step: stepMs, across: 'Sum', by: ['metric'] },
+const rules = {
+  cpu: hourOf(cpuTicks, perSecondFold, sumBy('metric')),
+  memory: hourOf(memoryMetrics, sumBy('metric')),
 };
 /** Upper bounds of the bands, in percent of the cluster's capacity. */
 const shareEdges = [25, 50, 75, 90];
 /** Totals over all hosts. */
-export function ClusterTotal({ range }: { range: Range }) {
+export function ClusterTotal({ range, past }: { range: Range; past: Past | null }) {
+  const stepMs = past?.step ?? hourStepMs;
+  const question = {
+    rules: past === null ? rules : pastRules(rules, past),
+    fold: { step: stepMs, across: 'Sum', by: ['metric'] },
+  };
   const { value, problem } = usePoll<ClusterAnswer>('/v1/query_cluster', everyMs, question);
   if (value === null) return problem === null ? null : <p class="trouble">{problem}</p>;
   const { times, cpu, memory, cores, memoryUsed, memoryTotal, hosts } = totalOf(value);
@@ -42,8 +45,8 @@ export function ClusterTotal({ range }: { range: Range }) {
             title: 'Share of all',
             unit: percent,
             edges: shareEdges,
-            // A strip draws a value up to its time; a step is stamped with its start.
-            times: times.slice(0, full).map((time) => time + stepMs),
+            // A strip draws a value up to its time; a step of scans is stamped with its start.
+            times: times.slice(0, full).map((time) => time + (past === null ? stepMs : 0)),
             lines: [
               { label: 'CPU', column: cpu.slice(0, full) },
               { label: 'memory', column: memory.slice(0, full) },

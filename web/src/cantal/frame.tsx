@@ -1,7 +1,10 @@
 import './cantal.css';
 import type { ComponentChildren } from 'preact';
+import { WithMarks } from '../chart-marks.tsx';
 import type { Connection } from '../connection.ts';
 import { Mark } from '../mark.tsx';
+import { usePlace } from '../place.ts';
+import { rangeOf } from './range.ts';
 import { useStatus } from './status.ts';
 
 interface Props {
@@ -17,6 +20,7 @@ interface Props {
 /** The common frame of cantal pages: title, host and data freshness. */
 export function Frame({ title, of, connection, problem, children }: Props) {
   const { value: status, problem: away } = useStatus();
+  const { from } = rangeOf(usePlace().params, { oldest: 0, newest: 0 });
   const said = problem ?? away;
   const live = connection === undefined || connection.kind === 'live';
   return (
@@ -34,7 +38,11 @@ export function Frame({ title, of, connection, problem, children }: Props) {
           {said && <p class="trouble">{said}</p>}
         </div>
       </header>
-      <main class={said ? 'stale' : undefined}>{children}</main>
+      <main class={said ? 'stale' : undefined}>
+        <WithMarks scope={connection && status && { host: status.hostname }} sinceMs={from}>
+          {children}
+        </WithMarks>
+      </main>
     </>
   );
 }

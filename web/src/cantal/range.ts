@@ -10,10 +10,22 @@ export interface Range {
   readonly to: number;
 }
 
+export const dayMs = 24 * hourMs;
+/** The length of the archive. */
+export const longestMs = 30 * dayMs;
+
+export const longWindows = [
+  { ms: 6 * hourMs, title: '6 hours' },
+  { ms: dayMs, title: '1 day' },
+  { ms: 7 * dayMs, title: '7 days' },
+  { ms: longestMs, title: '30 days' },
+] as const;
+
 export const windows = [
   { ms: 300_000, title: '5 min' },
   { ms: 900_000, title: '15 min' },
   { ms: hourMs, title: '1 hour' },
+  ...longWindows,
 ] as const;
 
 /** From the oldest to the newest sample that a page has, ms since the epoch; 0: there is none yet. */
@@ -37,10 +49,12 @@ export function rangeOf(params: URLSearchParams, span: Span): Range {
   return { from: newest - windowOf(params, span), to: newest };
 }
 
-/** The requested window, or the shortest that covers all data, so that a new agent does not show an empty hour. */
+/** The requested window, or the shortest that covers the selected time or all data, so that a new agent does not show an empty hour. */
 export function windowOf(params: URLSearchParams, { oldest, newest }: Span): number {
   const asked = Number(params.get('window')) * 60_000;
-  if (asked >= shortestMs && asked <= hourMs) return asked;
+  if (asked >= shortestMs && asked <= longestMs) return asked;
+  const selectedAgeMs = Date.now() - (Number(params.get('at')) || Number.POSITIVE_INFINITY);
+  if (selectedAgeMs > hourMs) return longWindows.find(({ ms }) => ms > selectedAgeMs)?.ms ?? longestMs;
   if (oldest <= 0 || oldest >= newest) return hourMs;
-  return windows.find(({ ms }) => ms >= newest - oldest)?.ms ?? hourMs;
+  return windows.find(({ ms }) => ms >= newest - oldest && ms <= hourMs)?.ms ?? hourMs;
 }

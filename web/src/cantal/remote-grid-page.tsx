@@ -9,6 +9,7 @@ import { Donut } from './donut.tsx';
 import { Frame } from './frame.tsx';
 import { type ListColumn, LongList } from './long-list.tsx';
 import { withMoment } from './moment.ts';
+import { pastOf, pastRules } from './past.ts';
 import { provenanceWords, toneOf } from './provenance.ts';
 import { type Range, rangeOf } from './range.ts';
 import { lackWords, type RemoteHost, useRemote } from './remote.ts';
@@ -57,7 +58,8 @@ interface Row {
 /** One row per host, grouped by domain. */
 export function RemoteGridPage({ place }: PageProps) {
   const { hosts, problem, waiting } = useRemote(nowRules);
-  const { hosts: hours } = useRemote(hourRules, hourEveryMs);
+  const past = pastOf(place.params, Date.now(), 120);
+  const { hosts: hours } = useRemote(past === null ? hourRules : pastRules(hourRules, past), hourEveryMs);
   const hourById = new Map(hours.map(({ id, answers }) => [id, answers]));
   const filter = place.params.get('q') ?? '';
   const rows = hosts.map((host) => rowOf(host, hourById.get(host.id) ?? null));
@@ -71,7 +73,7 @@ export function RemoteGridPage({ place }: PageProps) {
   const lack = lackWords(hosts);
   return (
     <Frame title="Hosts" of={`${hosts.length} hosts`} problem={problem}>
-      <ClusterTotal range={range} />
+      <ClusterTotal range={range} past={past} />
       <section aria-labelledby="hosts-title">
         <div class="bar">
           <h2 id="hosts-title">All hosts</h2>

@@ -1,8 +1,11 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type Connection, connecting } from '../connection.ts';
 import { holdSocket } from '../held-socket.ts';
-import { type Answers, type StreamMessage, take } from './answer.ts';
+import { usePlace } from '../place.ts';
+import { type Answers, readDataset, type StreamMessage, take } from './answer.ts';
 import { useMoment } from './moment.ts';
+import { pastEveryMs, pastOf, pastRules, withoutPlots } from './past.ts';
+import { usePoll } from './poll.ts';
 import { rulesAt } from './rules.ts';
 
 export interface Streamed {
@@ -16,9 +19,19 @@ export interface Streamed {
 
 export type Rules = Readonly<Record<string, unknown>>;
 
-/** Single values are those of the selected time, if there is one. */
+/** Single values are those of the selected time, if there is one. Plots cover the period of the URL. */
 export function useStream(rules: Rules): Streamed {
-  return usePresentStream(rulesAt(rules, useMoment()));
+  const past = pastOf(usePlace().params, Date.now());
+  const streamed = usePresentStream(rulesAt(past === null ? rules : withoutPlots(rules), useMoment()));
+  const { value, problem } = usePoll<Pick<StreamMessage, 'values'>>(past && '/query', pastEveryMs, {
+    rules: past && pastRules(rules, past),
+  });
+  const plots = useMemo(
+    () => Object.entries(value?.values ?? {}).map(([id, each]) => [id, readDataset(each)]),
+    [value],
+  );
+  const answers = useMemo(() => ({ ...streamed.answers, ...Object.fromEntries(plots) }), [streamed.answers, plots]);
+  return past === null ? streamed : { ...streamed, answers, error: streamed.error ?? problem };
 }
 
 /** Subscribes to the rules over /v1/stream while mounted. Changed rules reuse the connection. */

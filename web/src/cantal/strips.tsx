@@ -1,4 +1,7 @@
 import { useState } from 'preact/hooks';
+import { markNear, marksIn, useMarks } from '../chart-marks.tsx';
+import { momentText, tickText } from '../chart-times.ts';
+import type { EventMark } from '../events/marks.ts';
 import { Link } from '../link.tsx';
 import { type Column, lastKnown } from '../plot-data.ts';
 import { indexAt } from './bands.ts';
@@ -34,9 +37,10 @@ export function Strips({ groups, range }: { groups: readonly StripGroup[]; range
       <div class="strip-row strip-head" aria-hidden="true">
         <span />
         <span />
-        <span class="number">{at === null ? 'now' : clockOf(at)}</span>
+        <span class="number">{at === null ? 'now' : momentText(at)}</span>
         <span class="number">highest</span>
       </div>
+      <MarkRow range={range} at={at} />
       {groups.map((group) => (
         <section key={group.title} aria-label={group.title}>
           <h3>
@@ -76,6 +80,31 @@ export function Strips({ groups, range }: { groups: readonly StripGroup[]; range
   );
 }
 
+function MarkRow({ range, at }: { range: Range; at: number | null }) {
+  const events = marksIn(useMarks(), range);
+  if (events.length === 0) return null;
+  const words = ({ at, text }: EventMark) => `${momentText(at)} ${text}`;
+  return (
+    <div class="strip-row">
+      <span class="strip-name">events</span>
+      <div class="strip mark-row" role="img" aria-label={`Events: ${events.slice(-10).map(words).join('; ')}`}>
+        {events.map((mark) => (
+          <i
+            key={mark.id}
+            class={mark.tone}
+            title={words(mark)}
+            style={{ left: `${(100 * (mark.at - range.from)) / (range.to - range.from)}%` }}
+          />
+        ))}
+      </div>
+      <span class="number">{at !== null && markNear(events, range, at)?.label}</span>
+      <Link class="number" href={(markNear(events, range, at ?? 0) ?? events.at(-1))?.href ?? '/events'}>
+        timeline
+      </Link>
+    </div>
+  );
+}
+
 function Bands({ words }: { words: readonly string[] }) {
   return (
     <span class="bands" aria-hidden="true">
@@ -100,9 +129,7 @@ export function TimeAxis({ range }: { range: Range }) {
   return (
     <div class="time-axis">
       {marks.map((share) => (
-        <span key={share}>
-          {clockOf(range.from + share * (range.to - range.from), range.to - range.from < 600_000)}
-        </span>
+        <span key={share}>{tickText(range.from + share * (range.to - range.from), (range.to - range.from) / 4)}</span>
       ))}
     </div>
   );

@@ -37,6 +37,10 @@ export const perSecond: Unit = {
   format: (value) => (value === null ? unknown : `${formatNumber(value)}/s`),
   floor: 1,
 };
+export const milliseconds: Unit = {
+  format: (value) => (value === null ? unknown : `${formatNumber(value)} ms`),
+  floor: 10,
+};
 export const plain: Unit = { format: formatNumber, floor: 1 };
 
 const microseconds: Unit = { format: (value) => percent.format(value === null ? null : value / 10_000), floor: 1e5 };

@@ -1,6 +1,5 @@
 import { setParams } from '../place.ts';
-import { hourMs } from './answer.ts';
-import { type Range, rangeOf, type Span, shortestMs, windowOf, windows } from './range.ts';
+import { longestMs, type Range, rangeOf, type Span, shortestMs, windowOf, windows } from './range.ts';
 
 export function zoomTo({ from, to }: Range): void {
   if (to - from < shortestMs) return;
@@ -13,7 +12,7 @@ export function Zoom({ params, span }: { params: URLSearchParams; span: Span }) 
   const width = range.to - range.from;
   const fixed = params.has('from');
   const move = (by: number) => {
-    const from = Math.min(Math.max(range.from + by, span.newest - hourMs), span.newest - width);
+    const from = Math.min(Math.max(range.from + by, span.newest - longestMs), span.newest - width);
     zoomTo({ from, to: from + width });
   };
   return (
