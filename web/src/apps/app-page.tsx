@@ -1,3 +1,4 @@
+import '../cantal/cantal.css';
 import '../verwalter/roles/roles.css';
 import './apps.css';
 import { useEffect, useState } from 'preact/hooks';
