@@ -78,6 +78,7 @@ Answer answer(const string& head) {
   if (!id.empty() && setting("QUIET").empty()) say(after(head, "", " ") + " " + id);
   sleepMs(number(after(target, "ms=", "&")));
   if (path == "/exit") _exit(1);
+  if (path == "/metrics") return {200, "# TYPE orders_open gauge\norders_open{shop=\"<b>north\"} 21\n"};
   if (path == "/headers") return {200, head};
   if (path == "/connect") return {200, tryConnection(after(target, "to=", "&"))};
   if (path == "/environ") {

@@ -19,7 +19,7 @@ import { packageRoot } from '../../src/native/load.ts';
  *
  * It answers with its version, and with the headers X-Version and X-Instance. `?ms=N` delays the answer, and `?id=X`
  * first logs `METHOD X`. After an Upgrade it echoes all bytes. While the container has a file /tmp/down, it answers 500.
- * Special paths: /health, /environ, /headers, and /connect?to=TARGET, which answers `connected` or the error.
+ * Special paths: /health, /environ, /headers, /metrics, and /connect?to=TARGET, which answers `connected` or the error.
  * /exit ends the program. /stale closes the connection without an answer, unless it is its first request.
  */
 export interface SampleSettings {
