@@ -13,7 +13,7 @@ const url = 'http://shop.apps.test/';
 const patience = { timeout: 90_000, interval: 200 };
 const manifest = `
 processes:
-  web: { instances: 2, memory: 64Mi, update: { watch: 1s, drain: 1s } }
+  web: { instances: 2, memory: 64Mi, metrics: /metrics, update: { watch: 1s, drain: 1s } }
   db: { run: [/bin/server], memory: 64Mi, volumes: { /data: data }, update: { watch: 1s, drain: 1s } }
   search: { run: [/bin/server], instances: 0, place: { labels: { disk: ssd } } }
 jobs:
@@ -166,7 +166,24 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await shows(row('Processes', 'web'), /\d [KM]iB\s+limit 64.0 MiB each\s+[\d.]+ %\s+[\d.]+ requests\/s/);
     await page.getByRole('button', { name: '10 min' }).click();
     await page.getByRole('img', { name: /^Requests: .*web now [1-9]/ }).waitFor();
+    await page.getByRole('img', { name: /^Response time: median now \d.*events: .*r2/ }).waitFor();
+    await page.getByRole('img', { name: /^Memory .*limit of web now 64.0 MiB/ }).waitFor();
+    await page.getByRole('img', { name: /^orders_open: web shop=<b>north now 63,/ }).waitFor();
+    await page
+      .getByRole('table', { name: 'Slowest paths' })
+      .getByRole('rowheader', { name: 'GET /', exact: true })
+      .waitFor();
     await inspect('app');
+    const month = page.waitForResponse((response) => response.url().includes('seconds=2592000'));
+    await page.getByRole('button', { name: '30 days' }).click();
+    expect((await month).status()).toBe(200);
+    await page.getByRole('button', { name: '10 min' }).click();
+  });
+
+  it('answers PromQL for both hosts', async () => {
+    const query = encodeURIComponent('sum(orders_open{app="shop"}) + sum(up) / 10');
+    const answer = await cluster.entry.get(`/v1/cluster/api/v1/query?query=${query}`);
+    expect(answer).toMatchObject({ data: { result: [{ value: [expect.any(Number), '63.2'] }] } });
   });
 
   it('counts the instances on the pages about the whole cluster', async () => {

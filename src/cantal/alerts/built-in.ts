@@ -105,4 +105,12 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     message: 'The agent refuses new metrics because it holds too many',
     advice: 'Raise --max-metrics, or export fewer metrics.',
   },
+  {
+    name: 'app-metrics',
+    expr: 'max by (app, process, reason) (cantal_scrape_problem{group="scrape"})',
+    forMs: minuteMs,
+    severity: 'warning',
+    message: 'Metrics of {{ $labels.app }}/{{ $labels.process }} are missing: {{ $labels.reason }}',
+    advice: 'Correct the program, or the key metrics in stellwerk.yaml. Labels must not contain ids or paths.',
+  },
 ];

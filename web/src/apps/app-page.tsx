@@ -99,7 +99,7 @@ function Sections({ app, overview, now }: { app: AppView; overview: Overview; no
         <Update update={update} now={now} />
       )}
       <Processes app={app} usage={usage} />
-      {app.urls.length > 0 && <Traffic app={app.name} />}
+      <Traffic app={app.name} />
       <Timeline app={app.name} />
       <Releases app={app} now={now} />
       <Instances app={app} now={now} />
