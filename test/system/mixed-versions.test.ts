@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { EventsAnswer } from '../../src/agent/events/api.ts';
 import type { EncryptionView } from '../../src/cluster/views.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import type { Installation } from '../support/cluster/app-host.ts';
@@ -165,6 +166,25 @@ processes:
       await deployAndRollBack(current, 1, 'v2');
     });
 
+    it('record these in the timeline, and search the logs of the released version', async () => {
+      const { events, notes } = await cluster.host(1).get<EventsAnswer>('/v1/events?kind=deploy,rollback');
+      expect(events.map(({ text }) => text)).toEqual([
+        'Deployment of r1',
+        'Deployment of r2',
+        'Rollback from r2 to r1',
+      ]);
+      expect(notes).toEqual([expect.stringMatching(/older version .*web[23], web[23]/)]);
+      await expect
+        .poll(() => run(current, 1, ['events', '--kind', 'deploy']), { timeout: 60_000 })
+        .toContain('image: /settings changed');
+      await cluster.host(3).http(`${url}?id=wanted`);
+      for (const { addr } of [cluster.host(1), cluster.host(3)]) {
+        const { stdout, stderr } = await succeed(cluster.run(['logs', 'shop', '--grep', 'GET want'], { to: [addr] }));
+        expect(stdout).toMatch(/^web\d web\.\d+: GET wanted\n$/);
+        expect(stderr).toContain('it runs an older version');
+      }
+    });
+
     it('restart no container and lose no request when the second is upgraded and takes the lead', async () => {
       await undisturbed(async () => {
         await cluster.host(2).installVersion(current);
@@ -186,6 +206,9 @@ processes:
 
     it('deploy after the upgrade, and roll back to the first release with its secret and its data', async () => {
       await deployAndRollBack(current, 3, 'v4');
+      const releases = async () =>
+        (await cluster.host(3).get<EventsAnswer>('/v1/events?kind=deploy,rollback')).events.map((each) => each.release);
+      await expect.poll(releases, { timeout: 60_000 }).toEqual([1, 2, 1, 3, 1, 4, 1]);
     });
   });
 

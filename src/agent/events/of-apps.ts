@@ -5,8 +5,8 @@ import type { AppState, KeptAction, UpdateState } from '../../apps/model/state.t
 import { formatDuration } from '../../base/quantities.ts';
 import { type EventRecord, eventId, recordOf } from './record.ts';
 
-/** The versions of the event that begins an update. */
-export const described = { not: 0, partly: 1, fully: 2 } as const;
+/** The later versions of the event that begins an update. */
+export const described = { partly: 1, fully: 2 } as const;
 
 /** `sinceMs` is also the time of the release that the update has added. */
 export function updateEventId(app: string, sinceMs: number): string {
@@ -15,12 +15,12 @@ export function updateEventId(app: string, sinceMs: number): string {
 
 export function appEvents(app: AppState): readonly EventRecord[] {
   return [
-    ...app.updates.flatMap((update) => [updateEvent(app, update, null), ...outcomeEvents(app, update)]),
+    ...app.updates.flatMap((update) => [updateEvent(app, update), ...outcomeEvents(app, update)]),
     ...(app.actions ?? []).flatMap((action) => actionEvents(app.name, action)),
   ];
 }
 
-export function updateEvent(app: AppState, update: UpdateState, comparison: Comparison | null): EventRecord {
+export function updateEvent(app: AppState, update: UpdateState): EventRecord {
   const { id, release, from, since, careful } = update;
   const action = app.actions?.find(({ revision }) => revision === id);
   const kept = app.releases.find(({ number }) => number === release);
@@ -39,9 +39,11 @@ export function updateEvent(app: AppState, update: UpdateState, comparison: Comp
     by: action?.by ?? (isNew ? kept.by : null),
     text: subject,
     release,
-    ...(comparison && { changes: comparison.changes }),
-    version: comparison === null ? described.not : comparison.isComplete ? described.fully : described.partly,
   });
+}
+
+export function withChanges(event: EventRecord, { changes, isComplete }: Comparison): EventRecord {
+  return { ...event, changes, version: isComplete ? described.fully : described.partly };
 }
 
 function outcomeEvents(app: AppState, update: UpdateState): readonly EventRecord[] {

@@ -73,7 +73,7 @@ function incidentsOf(container: Container, { before, apps, nowMs }: HostContaine
   const { name, sandbox, process, phase, lastEnd: end, failing, oomKills } = container;
   const seen = before.get(name);
   const isNewEnd = end !== null && end.atMs !== seen?.lastEnd?.atMs;
-  const isNewKill = seen !== undefined && oomKills > (isNewEnd ? 0 : seen.oomKills);
+  const isNewKill = seen !== undefined && oomKills > 0 && oomKills !== seen.oomKills;
   if (!isNewEnd && !isNewKill) return [];
   const instance = appOfSandbox(sandbox) === null ? null : parseInstance(process);
   // Its user sees how `stellwerk run` ends.

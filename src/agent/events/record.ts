@@ -54,6 +54,8 @@ export function isRecord(value: unknown): value is EventRecord {
 
 export function replaces(a: EventRecord, b: EventRecord): boolean {
   if (a.version !== b.version) return a.version > b.version;
+  // A host that derives an event late may no longer learn who did it.
+  if ((a.by === null) !== (b.by === null)) return b.by === null;
   return a.at === b.at ? JSON.stringify(a) > JSON.stringify(b) : a.at < b.at;
 }
 

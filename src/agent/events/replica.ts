@@ -7,7 +7,7 @@ import type { Member } from '../../verwalter/ports.ts';
 import { bytesOf, type EventRecord } from './record.ts';
 import { keptDays, type Timeline } from './timeline.ts';
 
-type Peer = Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness'>;
+type Peer = Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness' | 'schedule'>;
 
 export interface ReplicaOptions {
   readonly id: string;
@@ -106,7 +106,8 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
   /** The recorder, and the hosts whose ids follow that of this one. */
   function neighbours(peers: readonly Peer[]): readonly Peer[] {
     const ring = [...peers.filter((peer) => peer.id > id), ...peers.filter((peer) => peer.id < id)];
-    return ring.filter((peer, index) => index < mostTold || peer.id === recorder()?.id);
+    const first = recorder();
+    return ring.filter((peer, index) => index < mostTold || peer.id === first?.id);
   }
 
   function meet(): void {
@@ -159,7 +160,8 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
     meet,
     catchUp,
     isRecorder: () => recorder() === undefined,
-    outdated: () => living().filter((peer) => old.has(peer.id)),
+    // An agent that only monitors has neither a timeline nor a schedule.
+    outdated: () => living().filter((peer) => old.has(peer.id) && peer.schedule !== null),
     stop() {
       clearInterval(timer);
       fetcher.stop();

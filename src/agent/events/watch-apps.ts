@@ -1,6 +1,6 @@
 import type { AppState, AppsState } from '../../apps/model/state.ts';
 import type { Releases } from '../apps/releases.ts';
-import { appEvents, described, inferredEvents, updateEvent } from './of-apps.ts';
+import { appEvents, described, inferredEvents, updateEvent, withChanges } from './of-apps.ts';
 import type { Replica } from './replica.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -24,9 +24,10 @@ export function watchApps({ timeline, replica, compare, nowMs }: AppWatchOptions
       if (from === undefined || from === release || nowMs() - since > recentMs) continue;
       // The other hosts only fill in if the recorder lacks an image or was lost.
       if (outcome === 'running' && !replica.isRecorder()) continue;
-      if (timeline.get(updateEvent(app, update, null).id)?.version === described.fully) continue;
+      const event = timeline.get(updateEvent(app, update).id);
+      if (event === undefined || event.version === described.fully) continue;
       const comparison = await compare(app, from, release);
-      if (comparison !== null) replica.publish([updateEvent(app, update, comparison)]);
+      if (comparison !== null) replica.publish([withChanges(event, comparison)]);
     }
   }
 

@@ -37,9 +37,10 @@ export function EventList({ answer, app }: { answer: EventsAnswer; app: string |
 }
 
 function Entry({ event, namesApp }: { event: ClusterEvent; namesApp: boolean }) {
-  const { at, level, app, by, text, changes = [], count = 1, lastAt = at, since } = event;
+  const { at, level, app, host, by, text, changes = [], count = 1, lastAt = at, since } = event;
   const output = eventLogHref(event);
   const details = [
+    ...(host === null || text.includes(host) ? [] : [`on ${host}`]),
     ...(count > 1 ? [`${formatCount(count)} times until ${clock.format(lastAt)}`] : []),
     ...(since === undefined ? [] : [`after ${formatDuration(at - since)}`]),
     ...(by === null ? [] : [`by ${by}`]),

@@ -110,11 +110,19 @@ async function lastLines(cluster: Cluster, name: string, options: LogsOptions): 
   const { grep, until, fixedStrings, ignoreCase } = options;
   const path = `/v1/logs/${name.split('/').map(encodeURIComponent).join('/')}`;
   const query = queryOf(options, null);
-  if (grep === undefined && until === undefined) return accepted(await cluster.get(`${path}?${query}`)) as LogAnswer;
-  for (const [key, value] of Object.entries({ grep, until, fixed: fixedStrings, 'ignore-case': ignoreCase }))
+  const isSelective = grep !== undefined || until !== undefined;
+  // A plain request reads only the end of each log, which may not reach back to --since.
+  if (!isSelective && (options.since === undefined || appOfSandbox(name) === null))
+    return accepted(await cluster.get(`${path}?${query}`)) as LogAnswer;
+  for (const [key, value] of Object.entries({
+    grep: grep ?? '',
+    until,
+    fixed: fixedStrings,
+    'ignore-case': ignoreCase,
+  }))
     if (value !== undefined && value !== false) query.set(key, `${value}`);
   const answer = accepted(await cluster.get(`${path}?${query}`, searchTimeoutMs)) as LogAnswer;
-  if (answer.more !== undefined) return answer;
+  if (answer.more !== undefined || !isSelective) return answer;
 
   // Version 0.2.0 ignores the search.
   const all = accepted(await cluster.get(`${path}?${queryOf({ ...options, lines: mostLines }, null)}`)) as LogAnswer;
