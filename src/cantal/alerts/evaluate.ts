@@ -4,16 +4,10 @@ import { historyStorage } from '../promql/history.ts';
 import { takeNotes } from '../promql/notes.ts';
 import { type Parsed, parsePromql } from '../promql/parse.ts';
 import { Unanswerable } from '../promql/vector.ts';
-import type { Labels } from '../query/dataset.ts';
 import { mostSamplesPerQuery } from '../query/extract.ts';
 import type { SeriesSource } from '../query/source.ts';
+import type { Match } from './rule.ts';
 import { trafficEvaluator } from './traffic-rules.ts';
-
-/** A series that fulfils the expression of a rule. */
-export interface Match {
-  readonly labels: Labels;
-  readonly value: number;
-}
 
 export type Evaluation =
   | { readonly kind: 'matches'; readonly matches: readonly Match[]; readonly leftOut: number }

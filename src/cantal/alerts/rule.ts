@@ -1,7 +1,13 @@
 import { formatBytes } from '../../base/quantities.ts';
 import type { Severity } from '../../base/severity.ts';
+import type { Labels } from '../query/dataset.ts';
 import { ownLabel } from '../query/label-index.ts';
-import type { Match } from './evaluate.ts';
+
+/** A series that fulfils the expression of a rule. */
+export interface Match {
+  readonly labels: Labels;
+  readonly value: number;
+}
 
 export interface AlertRule {
   readonly name: string;

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { formatProblem } from '../../config/problem.ts';
 import { type AlertConfig, alertConfigReader } from './config.ts';
-import type { Evaluation, Match } from './evaluate.ts';
-import type { AlertRule } from './rule.ts';
+import type { Evaluation } from './evaluate.ts';
+import type { AlertRule, Match } from './rule.ts';
 
 export interface RuleResult {
   readonly rule: AlertRule;

@@ -1,8 +1,7 @@
 // The built-in rules for the requests of apps. PromQL would read minutes of samples for each idle app, and could not
 // keep the usual response time while an app is slow.
 import type { SeriesSource } from '../query/source.ts';
-import type { Match } from './evaluate.ts';
-import type { AlertRule } from './rule.ts';
+import type { AlertRule, Match } from './rule.ts';
 import { type Interval, noTraffic, type Traffic, trafficAfter } from './traffic.ts';
 
 interface TrafficRule extends Omit<AlertRule, 'file'> {
