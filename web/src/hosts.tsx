@@ -1,3 +1,4 @@
+import { routerSandbox } from '../../src/apps/model/names.ts';
 import type { Liveness, NodeOverview, Overview } from './api.ts';
 import { formatBytes, formatCpu, unknown } from './format.ts';
 import { hostHref } from './host-href.ts';
@@ -40,7 +41,7 @@ function Row({ node, overview: { self, problems } }: { node: NodeOverview; overv
   const isLost = node.liveness === 'dead';
   const isTroubled = node.liveness === 'alive' && problems.some(({ host, app }) => host === node.hostname && !app);
   const [tone, text] = isTroubled ? (['warn', 'has a problem'] as const) : states[node.liveness];
-  const instances = node.containers.filter(({ phase }) => phase === 'running');
+  const instances = node.containers.filter(({ phase, sandbox }) => phase === 'running' && sandbox !== routerSandbox);
   return (
     <tbody class={node.reachable ? undefined : 'unreachable'}>
       <tr>

@@ -64,7 +64,12 @@ function Entry({ problem, overview, now }: { problem: Problem; overview: Overvie
       <p>
         <Mark tone={tones[severity]} />
         <span class="hidden">{severity}: </span>
-        {app === null && host !== null && <b>{host} </b>}
+        {host !== null && !message.split(/[^\w.-]+/).includes(host) && (
+          <b>
+            {host}
+            {app !== null && ':'}{' '}
+          </b>
+        )}
         {message}
         {problem.silencedUntil !== undefined && <span class="badge">silenced</span>}
       </p>

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { routerSandbox } from '../../apps/router/layout.ts';
+import { routerSandbox } from '../../apps/model/names.ts';
 import { isObject } from '../../base/json.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox } from '../../lithos/config/sandbox.ts';

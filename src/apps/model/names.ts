@@ -3,6 +3,8 @@
 export const appNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
 /** Roles of the included scheduler. */
 export const reservedAppNames: readonly string[] = ['hosts', 'router'];
+
+export const routerSandbox = 'stellwerk-router';
 /** Containers of an app that the manifest does not name. */
 export const reservedProcessNames: readonly string[] = ['prepare', 'run'];
 

@@ -5,7 +5,8 @@ import { replaceFile } from '../../base/replace-file.ts';
 import type { MasterConfig } from '../../lithos/config/master-config.ts';
 import { makeHostImage } from '../../lithos/instance/host-image.ts';
 import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
-import { inContainer, routerSandbox } from './layout.ts';
+import { routerSandbox } from '../model/names.ts';
+import { inContainer } from './layout.ts';
 
 export interface RouterInstallation {
   readonly master: Pick<MasterConfig, 'sandboxesDir' | 'processesDir'>;

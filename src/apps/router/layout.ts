@@ -2,8 +2,6 @@
 import { join } from 'node:path';
 import type { HostSettings } from '../model/host-settings.ts';
 
-export const routerSandbox = 'stellwerk-router';
-
 /** Paths in the container of nginx. */
 export const inContainer = { router: '/router', images: '/apps', empty: '/empty' } as const;
 

@@ -4,6 +4,7 @@ import { WithMarks } from '../chart-marks.tsx';
 import type { Connection } from '../connection.ts';
 import { Mark } from '../mark.tsx';
 import { usePlace } from '../place.ts';
+import { shownHost } from '../shown-host.ts';
 import { rangeOf } from './range.ts';
 import { useStatus } from './status.ts';
 
@@ -28,7 +29,7 @@ export function Frame({ title, of, connection, problem, children }: Props) {
       <header class="top host">
         <div class="brand">
           <h1>{title}</h1>
-          <p class="muted">{of ?? status?.hostname ?? location.host}</p>
+          <p class="muted">{of ?? status?.hostname ?? shownHost() ?? location.host}</p>
         </div>
         <div class="connection">
           <p role="status">

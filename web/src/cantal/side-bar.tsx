@@ -6,6 +6,8 @@ import { Mark } from '../mark.tsx';
 import { Menu } from '../menu.tsx';
 import { lastKnown } from '../plot-data.ts';
 import { Search } from '../search/search.tsx';
+import { parentOf } from '../sections.ts';
+import { shownHost } from '../shown-host.ts';
 import { hourMs, tableIn, tipsIn } from './answer.ts';
 import { Donut } from './donut.tsx';
 import {
@@ -32,6 +34,8 @@ const rules = {
 
 /** Below this width, the side bar becomes a header (style.css). */
 const narrow = '(max-width: 1000px)';
+/** These pages leave out the id of the host and the cost of its agent. */
+const aboutApps: readonly string[] = ['/', '/apps', '/events', '/alerts'];
 const uiVersion = import.meta.env.STELLWERK_VERSION as string;
 
 /** Shown on every page: navigation, the host's name and health, and the cost of monitoring. */
@@ -46,6 +50,7 @@ export function SideBar({ path }: { path: string }) {
     return () => query.removeEventListener('change', follow);
   }, []);
 
+  const isTechnical = !aboutApps.includes(parentOf(path));
   const cpu = tableIn(answers, 'cpu');
   const busy = cpu.lines[0]?.values ?? [];
   const busyNow = lastKnown(busy);
@@ -62,14 +67,14 @@ export function SideBar({ path }: { path: string }) {
         <Menu path={path} />
         <details class="facts" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
           <summary>
-            <b>{status?.hostname ?? location.host}</b>
+            <b>{status?.hostname ?? shownHost() ?? location.host}</b>
             <span class="short">
               {problem !== null && <Mark tone="bad" />} CPU {percent.format(busyNow)}, mem{' '}
               {memory === null ? unknown : percent.format(100 * memory.usedShare)}
             </span>
           </summary>
           {problem !== null && <p class="trouble">{problem}</p>}
-          {status && <Identity status={status} />}
+          {status && isTechnical && <Identity status={status} />}
           <div class="gauge">
             <Donut
               title={memory === null ? 'memory' : `memory: ${memory.words}`}
@@ -98,7 +103,7 @@ export function SideBar({ path }: { path: string }) {
             range={{ from: timestamp - hourMs, to: timestamp }}
             edges={cpuEdges}
           />
-          {status && <Times status={status} latencyMs={latencyMs} />}
+          {status && isTechnical && <Times status={status} latencyMs={latencyMs} />}
         </details>
       </div>
     </div>

@@ -1,8 +1,7 @@
 import { appInstanceOf } from '../../../agent/logs/name.ts';
 import type { ContainerReport } from '../../../agent/overview/api.ts';
 import type { AppView, ProcessView } from '../../../apps/model/api.ts';
-import { appOfSandbox } from '../../../apps/model/names.ts';
-import { routerSandbox } from '../../../apps/router/layout.ts';
+import { appOfSandbox, routerSandbox } from '../../../apps/model/names.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 

@@ -1,9 +1,8 @@
 // Tells which data a backup does not protect.
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { appOfSandbox } from '../../../apps/model/names.ts';
+import { appOfSandbox, routerSandbox } from '../../../apps/model/names.ts';
 import { appsStateOf } from '../../../apps/model/state.ts';
-import { routerSandbox } from '../../../apps/router/layout.ts';
 import { loadSandbox } from '../../../lithos/config/sandbox.ts';
 import { peekSchedule } from '../../../verwalter/schedule/storage.ts';
 import { holdersOf, stopCommand } from './holders.ts';
