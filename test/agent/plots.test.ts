@@ -29,6 +29,21 @@ describe('plots', () => {
     expect(series.requestsPerMinute).toEqual([60, 22 * 60, 33 * 60, 33 * 60]);
   });
 
+  it('with a step have the mean of rates and the peak of levels, up to the present', () => {
+    const times = [25_000, 20_000, 15_000, 10_000, 5_000, 0];
+    const host = {
+      'plot 0 line 0 of hosts': ['SingleSeries', {}, ['Float', [5, 1, 3, 0, 0, 0]], times],
+      'plot 1 line 0 of hosts': ['SingleSeries', {}, ['Integer', [1, 2, 9, 4, 3, 0]], times],
+    };
+    const answer = assemblePlots(declared, { a1: host, b2: host } as unknown as ByHost['byHost'], 0, 25_000, 10_000);
+    expect(answer.timestamps).toEqual([10_000, 20_000, 25_000]);
+    expect(answer.plots.map(({ lines }) => lines[0]?.values)).toEqual([
+      [0, 240, 600],
+      [8, 18, 2],
+    ]);
+    expect(checkRules(plotRules(declared, 30 * 86_400_000, 86_400_000)).kind).toBe('ok');
+  });
+
   it('do not count a values file twice where several agents share a host', () => {
     const both = [
       [{ node: 'node1', metric: 'processes.quickstart.web.running' }, ['Integer', [4]], [4_000]],

@@ -167,6 +167,14 @@ describe('the archive', () => {
     ]);
   });
 
+  it('takes a counter that falls a little for one at rest', async () => {
+    const folder = newFolder();
+    await store(folder, 'hour', midnight - hour, (ms) => [0, 0, ms > midnight - 30 * minute ? 999 : 1_000]);
+    const { scan, query } = agent(folder);
+    await scan(midnight + hour, midnight + hour);
+    expect(query('http.requests', hour, { ...derived, step: 20 * minute, at: midnight }).values).toEqual([0, 0]);
+  });
+
   it.each([
     ['cut', (bytes: Buffer) => bytes.subarray(0, -3)],
     ['empty', () => Buffer.alloc(0)],

@@ -20,6 +20,7 @@ import { sortByDomain } from '../../web/src/cantal/domain.ts';
 import { exactly, labelsByName, type Metric, tipRules } from '../../web/src/cantal/metric-rules.ts';
 import { notReadWords } from '../../web/src/cantal/not-read.ts';
 import { openOf } from '../../web/src/cantal/open-groups.ts';
+import { pastOf } from '../../web/src/cantal/past.ts';
 import { peerFacts } from '../../web/src/cantal/peer-facts.ts';
 import { cpuBetween, type Process, processRows, rootsOf } from '../../web/src/cantal/process-tree.ts';
 import { provenanceOf, provenanceWords, toneOf } from '../../web/src/cantal/provenance.ts';
@@ -337,6 +338,13 @@ describe('the displayed time range', () => {
     expect(range('')).toEqual({ from: 6_400_000, to: 10_000_000 });
     expect(range('window=5')).toEqual({ from: 9_700_000, to: 10_000_000 });
     expect(range('from=7000000&to=8000000')).toEqual({ from: 7_000_000, to: 8_000_000 });
+  });
+
+  it('comes from the archive beyond the hour, at a step that the archive has', () => {
+    const past = (query: string) => pastOf(new URLSearchParams(query), 1e12);
+    expect(['', 'window=60', `from=${1e12 - 9e5}&to=${1e12 - 6e5}`].map(past)).toEqual([null, null, null]);
+    expect(past('window=1440')).toEqual({ ms: 86_400_000, step: 240_000, until: null });
+    expect(past(`from=${1e12 - 3e8}&to=${1e12 - 2.9e8}`)).toEqual({ ms: 1e7, step: 600_000, until: 1e12 - 2.9e8 });
   });
 
   it('is shorter if there is less data', () => {

@@ -17,3 +17,8 @@ export function tickText(time: number, distanceMs: number): string {
   if (distanceMs >= 86_400_000 || isMidnight) return date.toLocaleDateString('en-GB', days);
   return date.toLocaleTimeString('en-GB', distanceMs < 60_000 ? {} : minutes);
 }
+
+/** What the last value of a range is called. The margin allows for the clock of the browser. */
+export function endText({ to }: { readonly to: number }): string {
+  return to < Date.now() - 600_000 ? 'last' : 'now';
+}

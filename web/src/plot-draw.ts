@@ -59,7 +59,7 @@ export function drawPlot(place: HTMLElement, props: () => PlotProps, onCursor: (
     width: Math.max(place.clientWidth, 100),
     height: Math.max(place.clientHeight, 100),
     ms: 1,
-    padding: [10, 20, 0, 0],
+    padding: [14, 20, 0, 0],
     legend: { show: false },
     cursor: {
       sync: { key: cursorKey },
@@ -145,20 +145,22 @@ function zoom(plot: uPlot, told: PlotProps['onZoom']): void {
 function drawMarks(plot: uPlot, marks: readonly EventMark[], colour: (name: string) => string): void {
   const { ctx, bbox } = plot;
   const gap = 3 * devicePixelRatio;
-  let freeFrom = bbox.left + bbox.width + 6 * gap;
+  let freeFrom = Number.POSITIVE_INFINITY;
   ctx.save();
   ctx.font = `${11 * devicePixelRatio}px system-ui, sans-serif`;
-  ctx.textAlign = 'right';
+  ctx.textAlign = 'center';
   ctx.textBaseline = 'top';
   // The newest labels matter most.
   for (const { at, tone, label } of marks.toReversed()) {
     const x = Math.round(plot.valToPos(at, 'x', true));
     if (x < bbox.left || x > bbox.left + bbox.width) continue;
     ctx.fillStyle = colour(tone === 'idle' ? '--muted' : `--${tone}`);
-    for (let y = 0; y < bbox.top + bbox.height; y += 2 * gap) ctx.fillRect(x, y, devicePixelRatio, gap);
-    if (x > freeFrom) continue;
-    ctx.fillText(label, x - gap, 0);
-    freeFrom = x - 2 * gap - ctx.measureText(label).width;
+    for (let y = bbox.top; y < bbox.top + bbox.height; y += 2 * gap) ctx.fillRect(x, y, devicePixelRatio, gap);
+    const { width } = ctx.measureText(label);
+    if (x + width / 2 > freeFrom) continue;
+    const middle = Math.min(x, ctx.canvas.width - width / 2);
+    ctx.fillText(label, middle, 0);
+    freeFrom = middle - width / 2 - gap;
   }
   ctx.restore();
 }

@@ -2,7 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import { indexAt } from './cantal/bands.ts';
 import { markNear, marksIn } from './chart-marks.tsx';
-import { momentText } from './chart-times.ts';
+import { endText, momentText } from './chart-times.ts';
 import { formatCount } from './format.ts';
 import { aligned, type Column, lastKnown } from './plot-data.ts';
 import type { PlotProps } from './plot-draw.ts';
@@ -66,7 +66,7 @@ export function Plot(props: PlotProps) {
               {line.label} <output>{figure(line.column)}</output>
             </span>
           ))}
-          <span class="muted clock">{at === undefined ? 'now' : momentText(at)}</span>
+          <span class="muted clock">{at === undefined ? endText(props.range) : momentText(at)}</span>
         </span>
       </figcaption>
       <div class="canvas" ref={place} role="img" aria-label={description(props)} />

@@ -32,7 +32,7 @@ export interface OwnUsage {
   readonly name: string;
   /** It is a counter, and the values are its growth per second. */
   readonly isRate: boolean;
-  /** The largest series, each summed over the instances of its process. */
+  /** The largest series. Each is the sum of the rates of a process's instances, or their highest level. */
   readonly lines: readonly { readonly labels: Readonly<Record<string, string>>; readonly values: UsageColumn }[];
   readonly leftOut: number;
 }

@@ -39,7 +39,7 @@ export function lineRules(app: string, name: string, period: Period): Readonly<R
   };
 }
 
-/** Adds the instances of each process. Quantiles cannot be added, so the highest counts. */
+/** Rates of instances are added. Of levels the highest counts, because a sum of peaks would count replaced instances too. */
 export function linesOf(
   rates: readonly Keyed[],
   levels: readonly Keyed[],
@@ -50,7 +50,7 @@ export function linesOf(
   const all = [...groupBy(isRate ? rates : levels, (each) => JSON.stringify(labelsOf(each)))].map(([key, own]) => {
     const labels = JSON.parse(key) as Readonly<Record<string, string>>;
     const columns = own.map(({ points }) => (isRate ? meansIn : peaksIn)(points, bounds));
-    return { labels, values: joined(bounds, columns, labels.quantile === undefined ? sum : highest) };
+    return { labels, values: joined(bounds, columns, isRate ? sum : highest) };
   });
   const shown = new Set(
     all.toSorted((a, b) => (highest(b.values) ?? 0) - (highest(a.values) ?? 0)).slice(0, shownLines),

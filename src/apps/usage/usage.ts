@@ -1,4 +1,6 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { groupBy } from '../../base/group-by.ts';
+import type { ByHost } from '../../cantal/remote/by-host.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { ProcessUsage } from '../model/api.ts';
 import type { DetailedUsageView, UsageDetails } from '../model/usage.ts';
@@ -8,6 +10,8 @@ import { boundsOf, type Column, known, meansIn, sum } from './intervals.ts';
 import { lineRules, linesOf, namesIn } from './own.ts';
 import { intervalEnds, intervalMsOf, isLong } from './period.ts';
 import { cgroupPattern, type UsageQuery, usageRules } from './rules.ts';
+
+type Rules = Readonly<Record<string, unknown>>;
 
 /** Hosts that answer later are reported as missing. */
 const deadlineMs = 2_000;
@@ -25,8 +29,8 @@ export async function measureUsage(
   nowMs: number,
 ): Promise<Readonly<Record<string, DetailedUsageView>>> {
   // A stream would send the series of all apps after each scan, for minutes after the last question.
-  const ask = (rules: Readonly<Record<string, unknown>>) =>
-    remote.queryByHost(rules, isLong(query) ? longDeadlineMs : deadlineMs, 'ask');
+  const ask = (rules: Rules) =>
+    isLong(query) ? askRuleByRule(remote, rules) : remote.queryByHost(rules, deadlineMs, 'ask');
   const [only, ...others] = query.isTrafficOnly ? [] : Object.keys(query.apps);
   // Older agents refuse the details, and must still answer the rest.
   const [{ byHost, missing }, detailed] = await Promise.all([
@@ -103,6 +107,25 @@ export async function measureUsage(
       return [app, { times, processes, missing: silent, ...more }];
     }),
   );
+}
+
+/** Thirty days of a rule take about a tenth of a second, so the control loop of each host gets a turn after each. */
+async function askRuleByRule(
+  remote: Pick<Remote, 'queryByHost'>,
+  rules: Rules,
+): Promise<Pick<ByHost, 'byHost' | 'missing'>> {
+  let turn = Promise.resolve();
+  const answers = await Promise.all(
+    Object.entries(rules).map(async ([id, rule]) => {
+      turn = turn.then(() => nextTurn());
+      await turn;
+      return remote.queryByHost({ [id]: rule }, longDeadlineMs, 'ask');
+    }),
+  );
+  const byHost: Record<string, ByHost['byHost'][string]> = {};
+  for (const [host, values] of answers.flatMap((each) => Object.entries(each.byHost)))
+    byHost[host] = { ...byHost[host], ...values };
+  return { byHost, missing: [...new Set(answers.flatMap(({ missing }) => missing))] };
 }
 
 function byInterval({ timestamps, values }: Points, ends: readonly number[], intervalMs: number): Column {

@@ -112,12 +112,25 @@ export function encodeValues(values: ArrayLike<number>): string {
   return words.join(',');
 }
 
+const [minus, equals, zero] = ['-', '=', '0'].map((sign) => sign.charCodeAt(0)) as [number, number, number];
+
+/** Reads digits itself, because a query of 30 days spends most of its time here. */
 export function decodeValues(text: string): readonly number[] {
+  const values: number[] = [];
   let last = 0;
-  return text.split(',').map((word) => {
-    if (word === '') return Number.NaN;
-    if (word.startsWith('=')) return Number(word.slice(1));
-    last += Number(word);
-    return last;
-  });
+  for (let start = 0, end = 0; start <= text.length; start = end + 1) {
+    end = text.indexOf(',', start);
+    if (end < 0) end = text.length;
+    const first = text.charCodeAt(start);
+    if (end === start) values.push(Number.NaN);
+    else if (first === equals) values.push(Number(text.slice(start + 1, end)));
+    else {
+      let difference = 0;
+      for (let at = first === minus ? start + 1 : start; at < end; at++)
+        difference = 10 * difference + (text.charCodeAt(at) - zero);
+      last += first === minus ? -difference : difference;
+      values.push(last);
+    }
+  }
+  return values;
 }

@@ -75,7 +75,7 @@ export function readTable(source: SeriesSource, wanted: Wanted, budget: Budget):
     ...wanted.selection,
     accepts: (name, key) => live.has(key) || wanted.selection.accepts(name, key),
   };
-  const isCoarse = stepMs >= levels.day.stepMs || toMs - fromMs > longestFineMs;
+  const isCoarse = (stepMs > 0 && stepMs % levels.day.stepMs === 0) || toMs - fromMs > longestFineMs;
   const span = { fromMs, toMs: Math.min(toMs, (source.scanTimes.at(-1) ?? 0) - 1), isCoarse };
   for (const segment of needsArchive(source, fromMs) ? (source.archive?.read(selection, span) ?? []) : []) {
     const rows = table.rowsFor(segment);
@@ -119,7 +119,8 @@ function tableBuilder(stepMs: number) {
     const isNew = row > 0 && Number.isNaN(values[row - 1]) && Number.isNaN(values[row]);
     if (isNew && kind === 'Counter' && labels.app !== undefined && !gaps.has(row - 1))
       values[row - 1] = column.lost + column.last;
-    if (value < column.last) column.lost += column.last;
+    // Some counters of the kernel, such as iowait, fall a little without a reset.
+    if (value < column.last) column.lost += value < column.last / 2 ? column.last : column.last - value;
     column.last = value;
     return column.lost + value;
   }

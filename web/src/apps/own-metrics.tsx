@@ -31,7 +31,7 @@ export function OwnMetrics({ details: { own }, times, range }: Props) {
         {leftOut > 0 && <p class="muted">{leftOut} smaller series are not shown</p>}
       </div>
       <Chart
-        title={isRate ? `${name}, per second` : name}
+        title={isRate ? `${name}, per second` : `${name}, highest instance`}
         times={times}
         range={range}
         unit={unitOf(

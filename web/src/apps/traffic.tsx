@@ -23,9 +23,10 @@ const statusColours: Readonly<Record<string, string>> = {
 export function Traffic({ app }: { app: string }) {
   const { params } = usePlace();
   const nowMs = Date.now();
+  const past = pastOf(params, nowMs);
   const { value, problem } = usePoll<DetailedUsageView>(
     usagePath(app, params, nowMs),
-    pastOf(params, nowMs) === null ? everyMs : pastEveryMs,
+    past === null ? everyMs : Math.max(pastEveryMs, past.step / 20),
   );
   const { times = [], processes = {}, missing = [], details } = value ?? {};
   const range = rangeOf(params, { oldest: 0, newest: times.at(-1) ?? nowMs });
@@ -39,6 +40,7 @@ export function Traffic({ app }: { app: string }) {
       <div class="bar">
         <h2>Usage</h2>
         {value !== null && served.length + resources.length === 0 && <p class="muted">no measurements in this time</p>}
+        {value === null && problem === null && <p class="muted">asking the hosts…</p>}
         {silent.length > 0 && <p class="warned">incomplete: no answer from {silent.join(', ')}</p>}
         {problem !== null && <p class="trouble">{problem}</p>}
         <WindowChoice />

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { markNear, marksIn, useMarks } from '../chart-marks.tsx';
-import { momentText, tickText } from '../chart-times.ts';
+import { endText, momentText, tickText } from '../chart-times.ts';
 import type { EventMark } from '../events/marks.ts';
 import { Link } from '../link.tsx';
 import { type Column, lastKnown } from '../plot-data.ts';
@@ -37,7 +37,7 @@ export function Strips({ groups, range }: { groups: readonly StripGroup[]; range
       <div class="strip-row strip-head" aria-hidden="true">
         <span />
         <span />
-        <span class="number">{at === null ? 'now' : momentText(at)}</span>
+        <span class="number">{at === null ? endText(range) : momentText(at)}</span>
         <span class="number">highest</span>
       </div>
       <MarkRow range={range} at={at} />

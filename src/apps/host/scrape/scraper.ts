@@ -6,7 +6,7 @@ import { mostSeriesOfInstance, SeriesSet } from './series-set.ts';
 import { parseSamples } from './text-format.ts';
 
 export interface ScrapeTarget {
-  /** They outlast a deployment, so that the series continue. */
+  /** Without the release, so that a later instance with the same index continues the series. */
   readonly labels: { readonly app: string; readonly process: string; readonly index: string };
   readonly release: number;
   /** Null: the instance is not ready. */
