@@ -65,6 +65,7 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'requests a second of an agent with 10 000 metrics beside a plain server of the same library',
     load: () => import('./http.ts'),
   },
+  archive: { about: 'the disk for thirty days of history with a hundred apps', load: () => import('./archive.ts') },
   journal: { about: 'what it costs that a killed agent loses next to nothing', load: () => import('./journal.ts') },
   'peer-tls': {
     about: 'requests between two agents, with and without TLS',
