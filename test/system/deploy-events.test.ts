@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { ClusterEvent, EventsAnswer } from '../../src/agent/events/api.ts';
 import { digestOf } from '../../src/http/access/token.ts';
+import { selfSigned } from '../apps/self-signed.ts';
 import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
 import type { Host } from '../support/cluster/host.ts';
 import { succeed } from '../support/running.ts';
@@ -97,6 +98,14 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
         expect.stringMatching(/^web of r1 ran out of memory \(limit: 32 MiB\) on web\d$/),
       ]);
     await shop.deploy({ version: 'v2', manifest });
+  });
+
+  it.runIf(isThorough)('records a certificate for the app of its domain', async () => {
+    const domain = 'shop.apps.test';
+    await shop.cluster.entry.api.post('/v1/certificates', { domain, ...selfSigned(`DNS:${domain}`) });
+    await expect
+      .poll(() => eventsOn(shop.cluster.entry, 'kind=certificate'), patiently)
+      .toMatchObject([{ app: 'shop', text: expect.stringContaining(`${domain} is added`) }]);
   });
 
   it.runIf(isThorough)('counts a crash loop, and records its problem once although the agents restart', async () => {
