@@ -57,7 +57,7 @@ export function cantalAgentCommand(): Command {
     )
     .option(
       '--join <target>',
-      'nodes to contact first: IP:PORT, NAME:PORT or @FILE with such lines; may be repeated; at run time: POST /add_host',
+      'hosts to contact first: IP:PORT, NAME:PORT or @FILE with such lines; may be repeated; at run time: POST /add_host',
       collectTargets,
       [],
     )

@@ -43,7 +43,7 @@ const notes: CommandNotes = {
   examples: [
     [
       'stellwerk agent --config-dir ./config --storage-dir ./state --log-dir ./log',
-      'Run a node of one on 127.0.0.1:8379.',
+      'Run a host of one on 127.0.0.1:8379.',
     ],
     [
       'stellwerk agent --host 10.0.0.1 --cluster-key-file /etc/verwalter/cluster.key --join 10.0.0.2:8379',
@@ -62,16 +62,16 @@ const notes: CommandNotes = {
 
 export function agentCommand(): Command {
   const command = new Command('stellwerk agent')
-    .description('Run the daemon of a node: monitoring (cantal), scheduling (verwalter), gossip, HTTP API and web UI')
+    .description('Run the daemon of a host: monitoring (cantal), scheduling (verwalter), gossip, HTTP API and web UI')
     .option(
       '-h, --host <ip>',
       'address for HTTP (TCP) and for the cluster (UDP); 0.0.0.0 or :: for all addresses of the host',
       '127.0.0.1',
     )
-    .option('--advertise <ip>', 'address at which other nodes reach --host through a 1:1 NAT', advertisedIp)
-    .option('-p, --port <n>', 'port for both; the same on every node', number('port', 1, 65_535), 8379)
+    .option('--advertise <ip>', 'address at which other hosts reach --host through a 1:1 NAT', advertisedIp)
+    .option('-p, --port <n>', 'port for both; the same on every host', number('port', 1, 65_535), 8379)
     .option('--bind-localhost', 'HTTP also on 127.0.0.1, for programs and tunnels on this host', false)
-    .option('--hostname <name>', 'short name, the key of this node in schedules (default: host name)')
+    .option('--hostname <name>', 'short name, the key of this host in schedules (default: host name)')
     .option('--name <name>', 'name for display and links (default: the value of --hostname)')
     .option('--machine-id <hex>', '32 hex digits instead of /etc/machine-id', machineId)
     .option('--cluster-name <name>', 'name of the cluster; packets of other clusters are dropped', 'default')
@@ -104,7 +104,7 @@ export function agentCommand(): Command {
     )
     .option(
       '--join <target>',
-      'nodes to contact first: IP:PORT, NAME:PORT (all addresses of the name) or @FILE with such lines; may be repeated',
+      'hosts to contact first: IP:PORT, NAME:PORT (all addresses of the name) or @FILE with such lines; may be repeated',
       collectTargets,
       [],
     )
@@ -113,7 +113,7 @@ export function agentCommand(): Command {
     .option('--datacenter <name>', 'name of this data centre; takes precedence over stellwerk link', datacenterName)
     .option(
       '--datacenter-join <target>',
-      'nodes of other data centres, in the forms of --join; may be repeated',
+      'hosts of other data centres, in the forms of --join; may be repeated',
       collectTargets,
       [],
     )
@@ -184,25 +184,25 @@ export function agentCommand(): Command {
     .option('--pressure-averages', 'also keep the pressure averages of 10 s, 60 s and 300 s', false)
     .option(
       '--min-cluster <n>',
-      'lead only while at least this many nodes are visible, including this one',
+      'lead only while at least this many hosts are visible, including this one',
       number('min-cluster', 0, 100_000),
       0,
     )
     .option(
       '--expected-peers <n>',
-      'size of the whole cluster, including this node; a majority is counted from it instead of from the known nodes',
+      'size of the whole cluster, including this host; a majority is counted from it instead of from the known hosts',
       number('expected-peers', 1, 100_000),
     )
     .option('--never-leader', 'never become the leader', false)
     .addOption(
       new Option(
         '--debug-force-leader',
-        'become the leader immediately, without an election; for debugging a single node',
+        'become the leader immediately, without an election; for debugging a single host',
       )
         .default(false)
         .conflicts('neverLeader'),
     )
-    .option('--allow-minority-cluster', 'elect a leader even if only a minority of the nodes is reachable', false)
+    .option('--allow-minority-cluster', 'elect a leader even if only a minority of the hosts is reachable', false)
     .option(
       '--round-interval <duration>',
       'pause between two runs of the scheduler (default: "5 s")',

@@ -12,7 +12,7 @@ export function clusterRoutes(
       method: 'GET',
       path: '/v1/peers',
       access: 'read',
-      summary: 'The other nodes with liveness, freshness, round trip and clock difference',
+      summary: 'The other hosts with liveness, freshness, round trip and clock difference',
       handle: () =>
         json({ self: cluster.self, peers: cluster.peerViews().map((view) => ({ ...view, ...originalNames(view) })) }),
     },
@@ -40,7 +40,7 @@ export function clusterRoutes(
       method: 'GET',
       path: '/v1/election',
       access: 'read',
-      summary: 'The leader, the epoch, the votes and this node’s timers',
+      summary: 'The leader, the epoch, the votes and this host’s timers',
       handle: () => json(cluster.electionView()),
     },
     {

@@ -111,6 +111,6 @@ function problemsOf(links: Links, nowMs: number): readonly string[] {
       site === null && problem !== null ? [`${addr}: ${problem}`] : [],
     ),
     ...sites.flatMap(([, { outgoing }]) => outgoing.problem ?? []),
-    ...preferring.map((name) => `${name} uses the reports of another leader of ${self}, which sees more nodes`),
+    ...preferring.map((name) => `${name} uses the reports of another leader of ${self}, which sees more hosts`),
   ];
 }

@@ -26,8 +26,8 @@ export function syncRoutes(sync: Sync, greet: (name: string | null) => Greeting)
   let wokenMs = Number.NEGATIVE_INFINITY;
   const withMover = async (use: (mover: Caller<MoverProtocol>) => Promise<HttpReply>): Promise<HttpReply> => {
     const mover = sync.mover();
-    if (mover === null) return problem(404, 'this node has no share; see: stellwerk sync --help');
-    return use(mover).catch((error: Error) => problem(503, `sync does not work on this node: ${error.message}`));
+    if (mover === null) return problem(404, 'this host has no share; see: stellwerk sync --help');
+    return use(mover).catch((error: Error) => problem(503, `sync does not work on this host: ${error.message}`));
   };
   const submit = async (mover: Caller<MoverProtocol>, body: unknown): Promise<HttpReply> => {
     const { ticket, as } = (body ?? {}) as Partial<Submission>;
@@ -52,28 +52,28 @@ export function syncRoutes(sync: Sync, greet: (name: string | null) => Greeting)
       method: 'GET',
       path: '/v1/sync',
       access: 'read',
-      summary: 'shares of this node, their images and free disk space',
+      summary: 'shares of this host, their images and free disk space',
       handle: () => json(viewOf(sync.summary)),
     },
     {
       method: 'GET',
       path: '/v1/sync/ready',
       access: 'read',
-      summary: 'the placed images of each living node; on the leader, this is input.images of the scheduler',
+      summary: 'the placed images of each living host; on the leader, this is input.images of the scheduler',
       handle: () => json(sync.summary.ready),
     },
     {
       method: 'GET',
       path: '/v1/sync/transfers',
       access: 'read',
-      summary: 'images that this node is fetching, their sources, and peers that sent wrong data',
+      summary: 'images that this host is fetching, their sources, and peers that sent wrong data',
       handle: () => json(transfersOf(sync.summary)),
     },
     {
       method: 'GET',
       path: '/v1/sync/image/*path',
       access: 'read',
-      summary: 'the ticket of the image SHARE/NAME, and its state on each node',
+      summary: 'the ticket of the image SHARE/NAME, and its state on each host',
       handle: ({ params }) =>
         withMover(async (mover) => {
           const { image } = await mover.call('image', { path: `/${params.path}` });
@@ -110,14 +110,14 @@ export function syncRoutes(sync: Sync, greet: (name: string | null) => Greeting)
       method: 'GET',
       path: '/v1/sync/clean',
       access: 'read',
-      summary: 'why each image of this node is kept or removed',
+      summary: 'why each image of this host is kept or removed',
       handle: () => clean(true),
     },
     {
       method: 'POST',
       path: '/v1/sync/clean',
       access: 'admin',
-      summary: 'applies the retention rules of this node now',
+      summary: 'applies the retention rules of this host now',
       handle: () => clean(false),
     },
   ];

@@ -88,7 +88,7 @@ export class Sync {
     const dead = members.filter(({ liveness }) => liveness === 'dead').map(({ hostname }) => hostname);
     // After a restart, this node remembers only how many others there were.
     const unmet = cluster.electionView().known - 1 - members.length;
-    return unmet > 0 ? [...dead, `${unmet} ${unmet === 1 ? 'node' : 'nodes'} not seen since the start`] : dead;
+    return unmet > 0 ? [...dead, `${unmet} ${unmet === 1 ? 'host' : 'hosts'} not seen since the start`] : dead;
   }
 
   onChange(listener: () => void): () => void {

@@ -47,7 +47,7 @@ export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'st
     },
     decideHeld(decision, hash) {
       const held = heldOf(state());
-      if (held === null) return 'the guard of this node holds no schedule';
+      if (held === null) return 'the guard of this host holds no schedule';
       if (held.hash !== hash) return `the guard holds ${held.hash}`;
       dispatch({ kind: 'guard', decision, hash });
       return null;
@@ -76,7 +76,7 @@ export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'st
     hurry: (kind = 'ready') => dispatch({ kind }),
     standAside() {
       if (state().sitsOutUntilMs !== null) return;
-      log('this node has only the included scheduler, so it lets a node with a scheduler file lead');
+      log('this host has only the included scheduler, so it lets a host with a scheduler file lead');
       dispatch({ kind: 'stand-aside' });
     },
   };

@@ -114,7 +114,7 @@ export function startShell(
         return;
       case 'may-lead':
         if (!effect.allowed && state.errors.scheduler !== null) {
-          log('no round has gone well for five minutes: this node leads no longer, and lets others try for a minute');
+          log('no round has gone well for five minutes: this host leads no longer, and lets others try for a minute');
         }
         peers.mayLead(effect.allowed);
         return;

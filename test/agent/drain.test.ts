@@ -22,7 +22,7 @@ function cluster() {
   return { records, post };
 }
 
-test('a drained node gets no work until it is taken back', async () => {
+test('a drained host gets no work until it is taken back', async () => {
   const { records, post } = cluster();
   expect(await post({ node: 'web2', reason: 'kernel' })).toMatchObject({ status: 200, json: { node: 'web2' } });
   expect(drainedNodes(records)).toEqual({ web2: 'kernel' });
@@ -46,6 +46,6 @@ test('a drained node gets no work until it is taken back', async () => {
 test('an unknown node is refused with the names of the others', async () => {
   expect(await cluster().post({ node: 'web9' })).toMatchObject({
     status: 404,
-    json: { error: 'no node is called web9; there are web1, web2' },
+    json: { error: 'no host is called web9; there are web1, web2' },
   });
 });

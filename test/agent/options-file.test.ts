@@ -28,7 +28,7 @@ function read(text: string | Uint8Array, ...words: readonly string[]): AgentOpti
 
 describe('verwalter.yaml', () => {
   it('has the long options of the daemon as keys, with - and _ the same', () => {
-    const options = read(`# of this node
+    const options = read(`# of this host
 port: 8400
 allow_minority_cluster: true
 max-shrink: 20
@@ -85,7 +85,7 @@ process-metrics: false
       `${file}:5:13: config-dir: says where this file is: give it on the command line`,
     ]);
     expect(read('join: [10.0.0.1:1, nowhere]\n')).toEqual([
-      `${file}:1:7: join: "nowhere": A node is IP:PORT, NAME:PORT, or @FILE with one of these on each line.`,
+      `${file}:1:7: join: "nowhere": A host is IP:PORT, NAME:PORT, or @FILE with one of these on each line.`,
     ]);
     expect(read('port: 1\nport: 2\n')).toEqual([`${file}:2:1: port: the key is there twice`]);
   });

@@ -58,7 +58,7 @@ describe('overview', () => {
     ]);
   });
 
-  it('shows a node that does not answer as it was when it last did', async () => {
+  it('shows a host that does not answer as it was when it last did', async () => {
     const answers = new Set(['node1']);
     const members = [member('a', 'node1'), member('c', 'node3', 'dead')];
     const all = sources(members, { role: 'leader', epoch: 1 }, answers);
@@ -79,7 +79,7 @@ describe('overview', () => {
     expect(nodes[0]).toMatchObject({ hostname: 'node1', containers: [], lastContainers: containers, cpuShare: null });
   });
 
-  it('asks a node again that has missed one question, and takes its last problems for a while', async () => {
+  it('asks a host again that has missed one question, and takes its last problems for a while', async () => {
     const all = sources([member('a', 'node1')], { role: 'leader', epoch: 1 }, new Set(['node1']));
     const asked: (string | null)[] = [];
     let missed = 1;

@@ -90,7 +90,7 @@ describe('shared records', () => {
     expect(all.map((node) => [...node.all('people')])).toEqual([[], [], []]);
   });
 
-  test('a node that was away learns changes and removals afterwards, and does not undo them', async () => {
+  test('a host that was away learns changes and removals afterwards, and does not undo them', async () => {
     const { all, away } = nodes(3);
     await all[0]?.set({ 'people/anna': 1 });
     away.add(2);
@@ -102,7 +102,7 @@ describe('shared records', () => {
     expect(all[0]?.get('people/anna')).toBe(null);
   });
 
-  test('a node that missed hundreds of records gets them in requests of at most 64 KiB', async () => {
+  test('a host that missed hundreds of records gets them in requests of at most 64 KiB', async () => {
     const { all, away, open } = nodes(2);
     away.add(1);
     for (let n = 0; n < 300; n++) await all[0]?.setWithoutMajority({ [`people/p${n}`]: 'x'.repeat(1000) });
@@ -156,7 +156,7 @@ describe('a change', () => {
     await expect(all[0]?.set({ 'people/bob': 1 })).rejects.toMatchObject({ reply: { json: { unconfirmed: true } } });
   });
 
-  test('wins over one that this node has missed, even if that has a later time', async () => {
+  test('wins over one that this host has missed, even if that has a later time', async () => {
     const { all } = nodes(3);
     const ahead = newRecord([key], new Map(), 'people/bob', 1, Date.now() + 60_000);
     await Promise.all([1, 2].map((n) => all[n]?.route.handle({ body: { records: [ahead] } } as never)));
@@ -173,7 +173,7 @@ describe('a change', () => {
     expect(valuesOf(all)).toEqual([null, null, null]);
   });
 
-  test('is not confirmed by a node that cannot store it, which reports that and stores it later', async () => {
+  test('is not confirmed by a host that cannot store it, which reports that and stores it later', async () => {
     const { all, folders } = nodes(3);
     breakDisk(folders[2]);
     expect(await all[0]?.set({ 'people/bob': 1 })).toEqual(['h2']);

@@ -40,7 +40,7 @@ function nodeWith(members: readonly Member[]) {
 }
 
 describe('a forced render', () => {
-  it('concerns only this node unless all nodes are requested', async () => {
+  it('concerns only this node unless all hosts are requested', async () => {
     const node = nodeWith([member('b', 'alive')]);
     expect(await node.call('/v1/force_render_all')).toEqual(json('ok'));
     expect([node.count(), node.asked]).toEqual([1, []]);
@@ -53,12 +53,12 @@ describe('a forced render', () => {
     expect(await node.call('/v1/force_render_all', 'nodes=all')).toEqual(
       json({
         nodes: { a: 'ok', b: 'dead', deaf: 'no answer' },
-        error: 'not on all nodes: b: dead; deaf: no answer',
+        error: 'not on all hosts: b: dead; deaf: no answer',
       }),
     );
   });
 
-  it('that another node has forwarded is not forwarded again', async () => {
+  it('that another host has forwarded is not forwarded again', async () => {
     const node = nodeWith([member('b', 'alive')]);
     expect(await node.call('/v1/peer/force_render_all', 'nodes=all')).toEqual(json('ok'));
     expect([node.count(), node.asked]).toEqual([1, []]);

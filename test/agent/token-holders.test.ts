@@ -17,7 +17,7 @@ beforeEach(() => {
     storageDir: folder,
     keys: [key],
     peers: { members: () => [], onChange: () => () => {} },
-    http: { postJson: () => Promise.reject(new Error('there are no other nodes')) },
+    http: { postJson: () => Promise.reject(new Error('there are no other hosts')) },
     nowMs: Date.now,
     random: Math.random,
     log() {},

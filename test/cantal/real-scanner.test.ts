@@ -56,7 +56,7 @@ const scans = (n: number) =>
     });
   });
 
-test('a program’s counter is found, and its rate is summed by node', async () => {
+test('a program’s counter is found, and its rate is summed by host', async () => {
   await scans(2);
   for (let step = 1; step <= 4; step++) {
     writeValues(1000 + 50 * step);

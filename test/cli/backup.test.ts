@@ -316,7 +316,7 @@ describe('the state of a restored node', () => {
     ]);
   });
 
-  test('on another machine is that of a new node, which does not wait for the nodes of the backup', async () => {
+  test('on another machine is that of a new node, which does not wait for the hosts of the backup', async () => {
     await save(host('old'));
     const base = put('new', { 'etc/machine-id': 'b'.repeat(32) });
     expect((await restore(base)).isSameMachine).toBe(false);

@@ -77,7 +77,7 @@ describe('the permission for clear text', () => {
   });
 });
 
-describe('a node that receives a ping in clear text', () => {
+describe('a host that receives a ping in clear text', () => {
   let nodes: Nodes;
   let socket: Socket;
   let received: Buffer[];

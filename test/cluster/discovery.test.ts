@@ -79,7 +79,7 @@ test('a name stands for all its addresses, which are introduced once, and again 
   expect(told[2]).toBe('10.0.0.3:80');
 });
 
-test('a node without peers keeps trying', async () => {
+test('a host without peers keeps trying', async () => {
   const told: string[] = [];
   const { stop } = startDiscovery({
     ...timing,

@@ -48,7 +48,7 @@ it('a forced leader keeps leading in any case', () => {
   expect(stepElection(leading, { kind: 'willing', willing: false }, env).state.role.kind).toBe('leader');
 });
 
-it('a node does not report a leader that it knows only from others', () => {
+it('a host does not report a leader that it knows only from others', () => {
   const started = stepElection(startElection(election, 'a', 1, env), { kind: 'peers', peers }, env).state;
   const { state } = told(started, 'b', { kind: 'current', epoch: 3, leader: 'c' });
   expect(state.role).toMatchObject({ kind: 'follower', leader: 'c' });
@@ -84,7 +84,7 @@ it('a removed leader steps down at once and neither votes nor stands again until
   expect(step({ kind: 'packet', from: 'b', message: { ...candidacy, forgotten: 3 } }, 30_030)).toHaveLength(1);
 });
 
-it('a node does not vote for a candidate with an older list of removed nodes, but for one of 0.1.0', () => {
+it('a host does not vote for a candidate with an older list of removed nodes, but for one of 0.1.0', () => {
   const started = stepElection(startElection(election, 'a', 1, env), { kind: 'peers', peers }, env).state;
   const forgotten = { ids: new Set(['d']), version: 5 };
   const { state } = stepElection(started, { kind: 'forgotten', forgotten }, env);

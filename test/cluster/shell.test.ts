@@ -64,7 +64,7 @@ describe('three nodes with the default timing', () => {
 });
 
 describe('restarts', () => {
-  test('nodes that were all killed at once find each other by their stored addresses', async () => {
+  test('hosts that were all killed at once find each other by their stored addresses', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     const third = await nodes.start(3, { join: [first.self.addr] });
@@ -93,7 +93,7 @@ describe('restarts', () => {
     await until(() => alone.leadership().role !== 'none', { what: 'one of the two leads' });
   }, 120_000);
 
-  test('a node that returns before others miss it is recognised as restarted', async () => {
+  test('a host that returns before others miss it is recognised as restarted', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
@@ -114,7 +114,7 @@ describe('restarts', () => {
 });
 
 describe('announcements', () => {
-  test('reach every node and trigger a notification there', async () => {
+  test('reach every host and trigger a notification there', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
@@ -134,7 +134,7 @@ describe('announcements', () => {
     expect(told).toBe(before);
   });
 
-  test('that a node has or closes connections for queries is known to all', async () => {
+  test('that a host has or closes connections for queries is known to all', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });
@@ -171,7 +171,7 @@ describe('announcements', () => {
 });
 
 describe('strangers', () => {
-  test('a node with another key, or of another cluster, never appears and is counted', async () => {
+  test('a host with another key, or of another cluster, never appears and is counted', async () => {
     const first = await nodes.start(1);
     const wrongKey = await nodes.start(2, { join: [first.self.addr], keys: [Buffer.alloc(32, 7)] });
     const elsewhere = await nodes.start(3, { join: [first.self.addr], clusterName: 'other' });
@@ -327,7 +327,7 @@ describe('problems at the start and later', () => {
     expect(first.self.addr).toBe(`192.0.2.8:${port}`);
   });
 
-  test('a node that returns under another name is reported', async () => {
+  test('a host that returns under another name is reported', async () => {
     const first = await nodes.start(1);
     const second = await nodes.start(2, { join: [first.self.addr] });
     await until(() => knows(first, 1) && knows(second, 1), { what: 'they know each other' });

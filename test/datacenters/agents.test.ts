@@ -64,7 +64,7 @@ describe('agents with the options of a data centre', () => {
     rmSync(folder, { recursive: true });
   });
 
-  test('accept a link on any node, and pass requests to the scheduler and figures to the metrics', async () => {
+  test('accept a link on any host, and pass requests to the scheduler and figures to the metrics', async () => {
     const sites = fra.all.map((each, index) => play(`site-${index}`, linkAddr(each), key));
     for (const site of sites) site.say({ requests: { fra: { web: { instances: 4, lease_ms: 60_000 } } } });
     for (const each of fra.all) await until(async () => (await viewOf(each)).deals.length === 2);
@@ -138,7 +138,7 @@ describe('agents with the options of a data centre', () => {
     expect(await agent.get('/all_peers')).toMatchObject({ peers: [{ hostname: 'frankfurt-2' }] });
   });
 
-  test('drop the gossip of a node of another data centre with the same cluster key', async () => {
+  test('drop the gossip of a host of another data centre with the same cluster key', async () => {
     const same = ['--cluster-key-file', join(fra.folder, 'key'), '--join', new URL(agent.origin).host];
     const ams = await startAgents(['amsterdam-1'], config, [
       ...same,

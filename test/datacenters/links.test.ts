@@ -93,7 +93,7 @@ describe('a link', () => {
     expect(seen()).toMatchObject({ state: 'leaderless', requests: asking.requests.fra });
   });
 
-  test('prefers the leader that sees more nodes, and tells the other one', () => {
+  test('prefers the leader that sees more hosts, and tells the other one', () => {
     const { network, say, pass, seen, view, ams } = twoSites();
     const minority = network.start('ams', 'a1', factsOf({}, 1));
     say(minority, asking);

@@ -163,7 +163,7 @@ describe('a session', () => {
     expect((await ask({ port, path: '/v1/read', headers: { cookie } })).status).toBe(401);
   });
 
-  it('is valid on all nodes with the cluster key and the token', async () => {
+  it('is valid on all hosts with the cluster key and the token', async () => {
     const other = await start();
     const [, text = ''] = cookieOf(await logIn('anns-secret')).split('=');
     const there = { port: other.port, path: '/v1/read', headers: { cookie: `stellwerk-${other.port}=${text}` } };

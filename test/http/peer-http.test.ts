@@ -183,7 +183,7 @@ describe('a captured request', () => {
     expect((await send({ ...signed(), date: 'NaN' })).status).toBe(401);
   });
 
-  test('does not work for another body or another node', async () => {
+  test('does not work for another body or another host', async () => {
     expect((await send(signed(), Buffer.from('{"a":2}'))).status).toBe(401);
     expect((await send(signed(Date.now(), '127.0.0.2:1'), body, '127.0.0.2:1')).status).toBe(403);
   });

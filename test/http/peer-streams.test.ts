@@ -118,7 +118,7 @@ describe('a stream between peers', () => {
     expect(outlets).toEqual([]);
   });
 
-  test('cannot be opened with a recorded request, nor at another node', async () => {
+  test('cannot be opened with a recorded request, nor at another host', async () => {
     const { server } = await serve([key]);
     const other = await serve([key]);
     const host = `127.0.0.1:${server.port}`;
@@ -162,7 +162,7 @@ describe('a stream between peers', () => {
     await until(() => served.left === 1);
   });
 
-  test('ends if a node without the key answers, or if a message is too long', async () => {
+  test('ends if a host without the key answers, or if a message is too long', async () => {
     const open = await serve([]);
     const asked = ask(open.server.port, [key]);
     await until(() => asked.opened);

@@ -329,7 +329,7 @@ describe('--peer-tls required', () => {
   });
 });
 
-test('a damaged list of nodes is kept aside', () => {
+test('a damaged list of hosts is kept aside', () => {
   const folder = mkdtempSync(join(tmpdir(), 'tls-nodes-'));
   stops.push(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'tls-nodes.json'), '{"nodes": 1}');

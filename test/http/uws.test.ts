@@ -8,7 +8,7 @@ const folder = mkdtempSync(join(tmpdir(), 'stellwerk-uws-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('uWebSockets.js is not loaded', () => {
-  test('on a Node without a suitable binary', () => {
+  test('on a Host without a suitable binary', () => {
     expect(() => loadUws(folder, { arch: 'x64', abi: '115', node: 'v20.20.2' })).toThrow(
       'no binary of it for Node v20.20.2 (module ABI 115) on x64',
     );

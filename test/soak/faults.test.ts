@@ -12,7 +12,7 @@ it('a seed gives the same faults and pauses each time', () => {
   expect(plan(7)).not.toEqual(plan(8));
 });
 
-it('every kind of fault and every node is used, and never an impossible kind', () => {
+it('every kind of fault and every host is used, and never an impossible kind', () => {
   const drawn = plan(1).map(([fault]) => fault);
   expect(new Set(drawn.map(({ kind }) => kind)).size).toBe(10);
   expect(new Set(drawn.map(({ node }) => node))).toEqual(new Set([0, 1, 2]));

@@ -33,7 +33,7 @@ async function scene(...hosts: readonly string[]) {
   return { own, catalogs, asked, gossip, before: own.digest!, after: theirs.digest! };
 }
 
-it('a node does not ask all peers with the same digest, but another one if the first hides a ticket', async () => {
+it('a host does not ask all peers with the same digest, but another one if the first hides a ticket', async () => {
   const { own, catalogs, asked, gossip, after } = await scene('liar', 'b', 'c', 'd');
   await gossip(after);
   expect(new Set(asked)).toEqual(new Set(['liar', 'b']));
@@ -50,7 +50,7 @@ it('the leader knows an announced image while gossip still has the former digest
   expect(catalogs.of('a')?.ready).toEqual(['/s/a']);
 });
 
-it('nodes that hold different images are asked only for these, and only after they have changed', async () => {
+it('hosts that hold different images are asked only for these, and only after they have changed', async () => {
   const [empty, full] = [new LocalPlacer(), new LocalPlacer()];
   const { ticket } = await full.push(full.tree({ file: 1 }), '/s/a');
   await empty.survey(ticket);

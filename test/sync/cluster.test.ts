@@ -56,7 +56,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     await ends(
       nodes.push(root, '/images/api-1'),
       0,
-      /signed as ci \(SHA256:[\s\S]*ready on 5 of 5 nodes; 5.7\d* MiB sent/,
+      /signed as ci \(SHA256:[\s\S]*ready on 5 of 5 hosts; 5.7\d* MiB sent/,
     );
     nodes.expectCopies(root, '/images/api-1');
     await ends(nodes.push(root, '/images/api-1', '-i', master), 0, /signed as master[\s\S]*; 0 B sent/);
@@ -85,7 +85,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     await ends(nodes.push(`${root}/missing`, '/images/x'), 1, /missing: No such file/);
     await ends(nodes.push(root, '/images/../x'), 2, /expected \/SHARE\/NAME/);
     await ends(nodes.run(['sync', 'push', `${root}:/images/x`, '--to', nodes.addr(1)]), 2, /no private key/);
-    await ends(nodes.push(root, '/images/x', '--to', nodes.addr(6)), 3, /no node answered/);
+    await ends(nodes.push(root, '/images/x', '--to', nodes.addr(6)), 3, /no host answered/);
     await ends(nodes.push(root, '/images/x', '--to', nodes.addr(6), '--to', nodes.addr(2)), 0);
   });
 
@@ -144,7 +144,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     await ends(
       nodes.push(bad, '/meta/shop', '--replace'),
       1,
-      /ready on 3 of 5 nodes\n {2}node1 refused: check .*a\.yaml.*\n {2}node5 refused/,
+      /ready on 3 of 5 hosts\n {2}node1 refused: check .*a\.yaml.*\n {2}node5 refused/,
     );
     nodes.expectCopies(good, '/meta/shop', [1, 5]);
     nodes.expectCopies(bad, '/meta/shop', [2, 3, 4]);
@@ -159,7 +159,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     await link.waitFor();
     await photograph(watched, 'images');
     await link.click();
-    await watched.page.getByRole('heading', { name: 'Ready on 3 of 5 nodes' }).waitFor();
+    await watched.page.getByRole('heading', { name: 'Ready on 3 of 5 hosts' }).waitFor();
     expect(await watched.page.getByText('refused: check ended with exit code 1').count()).toBe(2);
     await photograph(watched, 'image');
     await checkLayout(watched.page, 'image');
@@ -242,7 +242,7 @@ it.skipIf(cannotSync('sync with an absent node'))(
     // After a restart, gossip has no record of the absent node.
     await nodes.kill(1, 'SIGTERM');
     await nodes.start([1]);
-    await ends(nodes.push(other, '/images/a'), 1, /exists with other content.*no answer from 1 node/);
+    await ends(nodes.push(other, '/images/a'), 1, /exists with other content.*no answer from 1 host/);
     await nodes.start([2]);
     await ends(nodes.push(placed, '/images/a', '--wait', '2'), 0);
     nodes.expectCopies(placed, '/images/a');

@@ -88,7 +88,7 @@ it('an index accepts a hard link only to an earlier file', () => {
     );
 });
 
-it('all nodes keep the same tickets, in whatever order these arrive', () => {
+it('all hosts keep the same tickets, in whatever order these arrive', () => {
   const ticket = fc
     .tuple(
       fc.constantFrom('append', 'replace', 'remove'),

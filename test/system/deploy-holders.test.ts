@@ -59,7 +59,7 @@ it.runIf(isThorough && !skipped(obstacle === null, 'images on five hosts', obsta
     await expect.poll(() => copies(2), slowly).toEqual(holdersFor(app));
     const id = (await stateOn(entry))?.apps[app]?.releases[0]?.images;
     expect(await run('sync', 'status', `/apps/${app}/${id}`)).toMatch(
-      new RegExp(`${entry.name} .*other nodes keep it`),
+      new RegExp(`${entry.name} .*other hosts keep it`),
     );
 
     const site = join(cluster.home, 'site');

@@ -105,12 +105,12 @@ afterAll(async () => {
 });
 
 describe('stellwerk forget', () => {
-  test('refuses a node that runs, one that does not exist, and the one that is asked', async () => {
+  test('refuses a host that runs, one that does not exist, and the one that is asked', async () => {
     const running = await forget(1, 'node4');
     expect(running).toMatchObject({ code: 1, out: '' });
     expect(running.err).toMatch(/node4 is running.*\nNothing was changed.*--force/s);
-    expect((await forget(1, 'node7')).err).toMatch(/there is no node node7; the others are: node2, node3, node4/);
-    expect((await forget(1, 'node1')).err).toMatch(/node1 is the node that you ask/);
+    expect((await forget(1, 'node7')).err).toMatch(/there is no host node7; the others are: node2, node3, node4/);
+    expect((await forget(1, 'node1')).err).toMatch(/node1 is the host that you ask/);
     expect((await election(1)).known).toBe(4);
   });
 
@@ -118,14 +118,14 @@ describe('stellwerk forget', () => {
     await kill(4);
     const removed = await forget(1, 'node4');
     expect(removed).toMatchObject({ code: 0, err: '' });
-    expect(removed.out).toMatch(/^node4 is removed. The cluster has 3 nodes; a leader needs 2\./);
+    expect(removed.out).toMatch(/^node4 is removed. The cluster has 3 hosts; a leader needs 2\./);
     await until(together([1, 2, 3]), { what: 'the others have a leader', ...waiting });
     const { nodes } = await get<{ nodes: { hostname: string }[] }>(2, '/v1/overview');
     expect(nodes.map(({ hostname }) => hostname)).toEqual(['node1', 'node2', 'node3']);
 
     start(4);
     await until(async () => (await election(4)).forgotten, { what: 'it knows of its removal', ...waiting });
-    expect(logOf(4)).toMatch(/this node was removed from the cluster on .*stellwerk forget --undo node4/);
+    expect(logOf(4)).toMatch(/this host was removed from the cluster on .*stellwerk forget --undo node4/);
     await sleep(5_000);
     expect(await election(4)).toMatchObject({ is_leader: false, leader: null });
     expect(await together([1, 2, 3])()).toBe(true);
@@ -142,7 +142,7 @@ describe('stellwerk forget', () => {
     });
     const refused = await forget(1, 'node4');
     expect(refused).toMatchObject({ code: 1, out: '' });
-    expect(refused.err).toMatch(/only 2 of 4 nodes can be told .* 3 are needed.*two leaders.*--without-majority/s);
+    expect(refused.err).toMatch(/only 2 of 4 hosts can be told .* 3 are needed.*two leaders.*--without-majority/s);
     expect(await forget(1, '--without-majority', 'node4')).toMatchObject({ code: 0, err: '' });
     await until(
       async () => {

@@ -28,7 +28,7 @@ const ofHost = ['disk-full', 'memory-low'];
 const reason = hostsObstacle();
 const isSkipped = skipped(reason === null, 'problems of real nodes', reason ?? '');
 
-describe.skipIf(isSkipped)('the list of problems of two nodes', () => {
+describe.skipIf(isSkipped)('the list of problems of two hosts', () => {
   let cluster: Cluster;
 
   beforeAll(async () => {

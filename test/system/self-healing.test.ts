@@ -126,7 +126,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
           .join('');
       };
       const before = numbers.map(index);
-      const second = await until('a newer stamp of the same on every node', async () => {
+      const second = await until('a newer stamp of the same on every host', async () => {
         const held = await Promise.all(numbers.map(scheduleOf));
         if (held.some(({ timestamp }) => timestamp <= first.timestamp)) throw new Error('not all have it');
         return held;

@@ -109,7 +109,7 @@ describe('verwalter status', () => {
     }
   });
 
-  it('fails while this node or the cluster has problems', () => {
+  it('fails while this host or the cluster has problems', () => {
     const status = { hostname: 'n1', schedule_status: 'ok', errors: { scheduler: 'no number' } };
     const problem = { host: 'n1', severity: 'error', message: 'shop/web.0 keeps failing: exit code 1' };
     const look = (...problems: Json[]) => statusText({ ...status, errors: {} }, 0, problems);

@@ -147,7 +147,7 @@ describe('the check of a scheduler’s output', () => {
         'vars: number, not an object',
         'nodes.h.roles.bad: no template',
         'nodes.h.roles.worse.template: ../x is not a path below templates/',
-        'nodes.who: no node has this hostname',
+        'nodes.who: no host has this hostname',
       ],
     });
   });

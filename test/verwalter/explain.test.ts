@@ -53,7 +53,7 @@ const explained = (role: string, parts: Partial<Parameters<typeof explainRole>[1
   explainRole(role, { schedule: healing, input, hosts: ['node1', 'node2', 'node3', 'node4'], ...parts });
 
 describe('the explanation of a role', () => {
-  it('lists placement, instance counts, reasons and numbers for each node', () => {
+  it('lists placement, instance counts, reasons and numbers for each host', () => {
     const found = explained('django');
     expect(Object.keys(found?.nodes ?? {})).toEqual(['node1', 'node2', 'node3', 'node4']);
     expect(found?.nodes.node1).toMatchObject({ placed: true, instances: { django: expect.any(Number) } });
@@ -166,7 +166,7 @@ describe('verwalter explain', () => {
     return { code, out: out.join(''), complaint: complaints.join('\n') };
   };
 
-  it('prints a table of nodes with reasons and metrics', async () => {
+  it('prints a table of hosts with reasons and metrics', async () => {
     const { code, out } = await run('django');
     expect(code).toBe(0);
     expect(out).toMatch(
@@ -179,7 +179,7 @@ describe('verwalter explain', () => {
     expect(out).toMatch(/^node3 +django\.errors +77$/m);
   });
 
-  it('does not count the entry for all nodes as a node', () => {
+  it('does not count the entry for all hosts as a host', () => {
     const node = { placed: true, instances: {}, reasons: [], scores: {} };
     const all = { ...node, placed: false, reasons: ['15 of 30 have no place'] };
     const explained: Explained = {
@@ -192,13 +192,13 @@ describe('verwalter explain', () => {
       nodes: { '*': all, node1: node },
     };
     const text = explainText(explained, null, t0);
-    expect(text).toMatch(/^role web: on 1 of 1 node,/);
+    expect(text).toMatch(/^role web: on 1 of 1 host,/);
     expect(text).toMatch(/^\(all\) +- +- +- +15 of 30 have no place$/m);
   });
 
-  it('prints a single node or JSON on request', async () => {
+  it('prints a single host or JSON on request', async () => {
     const { out } = await run('django', 'node3');
-    expect(out).toMatch(/^role django: on 0 of 1 node,/);
+    expect(out).toMatch(/^role django: on 0 of 1 host,/);
     expect(out).not.toMatch(/^node1/m);
     const { out: text } = await run('django', 'node3', { json: true });
     const value = JSON.parse(text) as Explained;
@@ -217,10 +217,10 @@ describe('verwalter explain', () => {
     expect(await run('django', 'node9')).toEqual({
       code: 1,
       out: '',
-      complaint: 'there is no node "node9"; there are node1, node2, node3, node4',
+      complaint: 'there is no host "node9"; there are node1, node2, node3, node4',
     });
     known = null;
-    expect((await run('django')).complaint).toBe('this node knows no schedule yet');
+    expect((await run('django')).complaint).toBe('this host knows no schedule yet');
     known = healing;
   });
 

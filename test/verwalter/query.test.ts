@@ -55,7 +55,7 @@ const ask = async (path: string, body: unknown = null) => {
   return [reply.status, JSON.parse(reply.text)];
 };
 
-describe('the API of a node', () => {
+describe('the API of a host', () => {
   it('has a status with the field names of the original', async () => {
     const status = JSON.parse((await node.get('/v1/status')).text);
     expect(status).toMatchObject({

@@ -189,7 +189,7 @@ const start = (name: Name): Node => {
 };
 const heardEveryMs = 300;
 
-describe('verwalter on two nodes', () => {
+describe('verwalter on two hosts', () => {
   it('decides on the leader, spreads the schedule and renders on both', async () => {
     const a = start('a');
     const b = start('b');

@@ -152,7 +152,7 @@ describe('convergence', () => {
   const overview = (leaderId: string | null, nodes: readonly object[]) =>
     ({ leaderId, nodes, schedule: { hash: hash.b } }) as unknown as Overview;
 
-  it('compares each node with the leader’s schedule, worst first', () => {
+  it('compares each host with the leader’s schedule, worst first', () => {
     const nodes = [
       node('done', {}),
       node('leader', {}),
@@ -175,7 +175,7 @@ describe('convergence', () => {
     ]);
   });
 
-  it('uses this node’s schedule while there is no leader', () => {
+  it('uses this host’s schedule while there is no leader', () => {
     expect(convergenceOf(overview(null, [node('one', {})]))[0]?.progress).toBe('fetching');
   });
 });

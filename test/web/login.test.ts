@@ -74,7 +74,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     await page.getByText('This agent does not know the token.').waitFor();
     await looks(page, 'refused');
     await logIn(page, token);
-    await page.getByRole('heading', { name: 'Servers', level: 1 }).waitFor();
+    await page.getByRole('heading', { name: 'Hosts', level: 1 }).waitFor();
     await page.getByRole('status').getByText('live', { exact: true }).waitFor();
     expect(page.url()).toBe(`${origin(0)}/servers?x=1`);
     await page.locator('.account').getByText('admin').waitFor();
@@ -93,7 +93,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     await page.close();
   });
 
-  it('ends soon after the person is removed, on all nodes, and shows what the person may do', async () => {
+  it('ends soon after the person is removed, on all hosts, and shows what the person may do', async () => {
     await allow('anna', { role: 'act', schedulerRoles: ['sample'], digest: digestOf('annas-secret'), at: Date.now() });
     const context = await browser.newContext();
     const pages = [await newPage(context), await newPage(context)];

@@ -108,7 +108,7 @@ describe('the frame', () => {
 });
 
 describe('servers', () => {
-  it('are all nodes, with what gossip knows of the others', () => {
+  it('are all hosts, with what gossip knows of the others', () => {
     const overview = simulatedOverview(1_764_000_000_000, 1);
     const peers = overview.nodes
       .filter(({ id }) => id !== overview.self)

@@ -89,9 +89,9 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
         .getByText(/failed on (east, west|east|west)/)
         .waitFor();
       const facts = page.locator('.scheduling');
-      expect(await facts.textContent()).toMatch(/6 roles on 2 servers.*leads · .*leading: schedule ok/);
+      expect(await facts.textContent()).toMatch(/6 roles on 2 hosts.*leads · .*leading: schedule ok/);
       await page.getByText(`Failing on ${leader.hostname}`).waitFor();
-      await page.getByText('Failing nodes:').waitFor();
+      await page.getByText('Failing hosts:').waitFor();
       await page.getByLabel('also 1 without a page').click();
       await rows.filter({ hasText: 'plain' }).waitFor();
       await page.getByLabel('Filter roles').fill('2026 sam');
@@ -108,8 +108,8 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await press(page.locator('main'), 'Force re-render all');
       await said(watched).getByText('done').waitFor();
       await page.getByLabel('expert').check();
-      await press(page.locator('main'), '… on all nodes');
-      await agree(watched, '… on all nodes');
+      await press(page.locator('main'), '… on all hosts');
+      await agree(watched, '… on all hosts');
       await said(watched).getByText('nodes: east ok, west ok').waitFor();
       await page.getByLabel('expert').uncheck();
       await finish(watched, 'list');
@@ -231,9 +231,9 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await press(services, 'Edit');
       const edit = group.getByRole('group', { name: 'Edit main/web' });
       await edit.getByLabel('west').check();
-      await press(edit, 'Save servers');
+      await press(edit, 'Save hosts');
       await services.getByRole('row', { name: /web web east, west/ }).waitFor();
-      await edit.getByLabel('on each server').fill('2');
+      await edit.getByLabel('on each host').fill('2');
       await press(edit, 'Save number');
       await page.getByRole('region', { name: 'Processes' }).getByText('shop-v1.0').first().waitFor();
       await press(services, 'Edit');

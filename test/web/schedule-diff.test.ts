@@ -28,7 +28,7 @@ function short({ kind, node, daemon, count, fromNode }: Move) {
 }
 
 describe('the difference of two schedules', () => {
-  it('lists starts, stops and moves between nodes', () => {
+  it('lists starts, stops and moves between hosts', () => {
     const before = scheduleOf({ n1: { django: 3 }, n2: { django: 2, celery: 1 }, n3: { django: 5 } });
     const after = scheduleOf({ n1: { django: 6 }, n2: { django: 3 }, n3: { django: 0 } });
     expect(scheduleMoves(before, after).map(short)).toEqual([

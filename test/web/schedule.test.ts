@@ -10,7 +10,7 @@ const { nodes } = overview;
 const data = overview.schedule?.data;
 
 describe('desired and running instances', () => {
-  it('counts each process on each node and over all', () => {
+  it('counts each process on each host and over all', () => {
     const worker = scheduleMatrix(nodes, data).find((row) => row.process === 'worker');
     expect(worker?.cells).toEqual([
       { wanted: 2, running: 2 },
@@ -58,7 +58,7 @@ describe('the reading of a decision', () => {
 });
 
 describe('the list of containers', () => {
-  it('keeps those that contain every word, over name, node and state', () => {
+  it('keeps those that contain every word, over name, host and state', () => {
     const groups = containerGroups(nodes, 'worker waiting', { key: 'name', descending: false });
     expect(groups.map((group) => [group.process, group.rows.length, group.running])).toEqual([['worker', 1, 0]]);
   });

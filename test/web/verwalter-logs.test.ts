@@ -258,10 +258,10 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       });
     });
 
-    it('Convergence: what each node holds and has rendered, and which roles failed', async () => {
+    it('Convergence: what each host holds and has rendered, and which roles failed', async () => {
       const watched = await open(node1(), '/convergence');
       const { page } = watched;
-      await page.getByRole('heading', { name: /1 of 2 nodes have converged on [0-9a-f]{8}/ }).waitFor();
+      await page.getByRole('heading', { name: /1 of 2 hosts have converged on [0-9a-f]{8}/ }).waitFor();
       const first = page.locator('main tbody tr').first();
       expect(await first.textContent()).toMatch(/^node2.*roles failed.*broken/);
       await finish(watched, 'convergence');
@@ -273,13 +273,13 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       await page.getByRole('heading', { name: /^(leader|follower)$/ }).waitFor();
       await until(
         async () =>
-          /Leadernode[12].*Epoch\d+Votes for this node/.test((await page.locator('main').textContent()) ?? ''),
+          /Leadernode[12].*Epoch\d+Votes for this host/.test((await page.locator('main').textContent()) ?? ''),
         { what: 'the leader has its name' },
       );
       await finish(watched, 'election');
     });
 
-    it('Backups: snapshots of this node; Schedule diff: what moved since', async () => {
+    it('Backups: snapshots of this host; Schedule diff: what moved since', async () => {
       const watched = await open(node1(), '/backups');
       const { page } = watched;
       await page.getByRole('heading', { name: 'Hours' }).waitFor();

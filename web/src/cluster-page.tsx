@@ -24,7 +24,7 @@ export function ClusterPage() {
       <Header title="Cluster" live={live} />
       {overview === null ? (
         <main class="empty">
-          <p>Waiting for the first overview from this node’s agent…</p>
+          <p>Waiting for the first overview from this host’s agent…</p>
         </main>
       ) : (
         <main class={isLive ? undefined : 'stale'}>

@@ -54,7 +54,7 @@ function Row({ row, now }: { row: ContainerRow; now: number }) {
           <span class="muted">.{container.instance}</span>
         </Link>
       </th>
-      <td data-label="Node">{row.hostname}</td>
+      <td data-label="Host">{row.hostname}</td>
       <td data-label="State" class="state">
         <Mark tone={tone(container)} />
         {container.phase}

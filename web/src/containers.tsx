@@ -12,7 +12,7 @@ interface Props {
 
 const columns: readonly { readonly key: SortKey; readonly title: string; readonly number: boolean }[] = [
   { key: 'name', title: 'Container', number: false },
-  { key: 'node', title: 'Node', number: false },
+  { key: 'node', title: 'Host', number: false },
   { key: 'state', title: 'State', number: false },
   { key: 'pid', title: 'PID', number: true },
   { key: 'cpu', title: 'CPU', number: true },
@@ -43,7 +43,7 @@ export function Containers({ nodes, matrix, now }: Props) {
         <input
           type="search"
           placeholder="Filter: web node2 stopping …"
-          aria-label="Filter containers by name, node, state or pid"
+          aria-label="Filter containers by name, host, state or pid"
           value={filter}
           onInput={(event) => setFilter(event.currentTarget.value)}
         />

@@ -8,11 +8,11 @@ const tones: Readonly<Record<Liveness, Tone>> = { alive: 'good', suspect: 'warn'
 export function Nodes({ overview, now }: { overview: Overview; now: number }) {
   return (
     <section aria-labelledby="nodes-title">
-      <h2 id="nodes-title">Nodes</h2>
+      <h2 id="nodes-title">Hosts</h2>
       <table class="nodes">
         <thead>
           <tr>
-            <th scope="col">Node</th>
+            <th scope="col">Host</th>
             <th scope="col">State</th>
             <th scope="col">Address</th>
             <th scope="col">CPU</th>

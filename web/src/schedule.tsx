@@ -26,7 +26,7 @@ export function Schedule({ overview, decision, matrix, now }: Props) {
         ) : (
           <p class="muted">
             <code title={schedule.hash}>{shortHash(schedule.hash)}</code> confirmed {formatAge(schedule.timestamp, now)}{' '}
-            ago by {origin}; rendered by {rendered} of {nodes.length} nodes
+            ago by {origin}; rendered by {rendered} of {nodes.length} hosts
           </p>
         )}
       </div>
@@ -61,7 +61,7 @@ function Reasons({ decision }: { decision: Decision }) {
         ))}
       </ul>
       {decision.reasons.length > 0 && (
-        <Foldable summary="Placement, node by node">
+        <Foldable summary="Placement, host by host">
           {() => (
             <ul>
               {decision.reasons.map(({ role, node, reasons }) => (

@@ -23,7 +23,7 @@ export const sections: readonly Section[] = [
     pages: [
       { path: '/roles', title: 'Roles' },
       { path: '/services', title: 'Services' },
-      { path: '/servers', title: 'Servers' },
+      { path: '/servers', title: 'Hosts' },
       { path: '/images', title: 'Images' },
       { path: '/logs', title: 'Logs' },
     ],

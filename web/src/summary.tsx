@@ -17,7 +17,7 @@ export function Summary({ overview, matrix, plots }: Props) {
   return (
     <dl class="summary">
       <ServiceTiles matrix={matrix} plots={plots} />
-      <Tile term="Nodes" value={`${alive}`} tone={worstLiveness(overview)}>
+      <Tile term="Hosts" value={`${alive}`} tone={worstLiveness(overview)}>
         alive of {overview.nodes.length}
       </Tile>
       <Tile term="Leader" value={leader?.hostname ?? 'none'} tone={leader ? undefined : 'bad'}>

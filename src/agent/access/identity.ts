@@ -53,8 +53,8 @@ export function readIdentity(options: IdentityOptions): Identity {
     tokens,
     warnings: [
       ...secretProblems(options, keys, tokens),
-      ...(random ? ['/etc/machine-id cannot be used; the id of this node is random for this start'] : []),
-      ...(open ? ['--open-cluster: no cluster key, whoever reaches this node may join and lead the cluster'] : []),
+      ...(random ? ['/etc/machine-id cannot be used; the id of this host is random for this start'] : []),
+      ...(open ? ['--open-cluster: no cluster key, whoever reaches this host may join and lead the cluster'] : []),
     ],
   };
 }

@@ -121,7 +121,7 @@ export function startAlerting(
       method: 'GET',
       path: peerPath,
       access: 'cluster',
-      summary: 'Alerts of this node and what receivers know, for other agents',
+      summary: 'Alerts of this host and what receivers know, for other agents',
       handle: () => json(notifier.state()),
     },
     {

@@ -40,7 +40,7 @@ export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs, search: LogS
       path: peerLogsPath,
       // Only reads. The signature is checked below, so that such requests do not count as changes.
       access: 'read',
-      summary: 'output of this node’s containers, for other agents',
+      summary: 'output of this host’s containers, for other agents',
       async handle({ principal, body }) {
         if (principal !== 'cluster') return problem(403, 'for agents with the cluster key: others use /v1/logs/NAME');
         const question = ownQuestion(body);
@@ -51,7 +51,7 @@ export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs, search: LogS
       method: 'POST',
       path: peerSearchPath,
       access: 'read',
-      summary: 'searches the output of this node’s containers, for other agents',
+      summary: 'searches the output of this host’s containers, for other agents',
       async handle({ principal, body }) {
         if (principal !== 'cluster') return problem(403, 'for agents with the cluster key: others use /v1/logs/NAME');
         const wanted = ownSearch(body);

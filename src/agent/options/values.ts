@@ -116,7 +116,7 @@ export function peerTlsOption(): Option {
 export function networkOption(): Option {
   return new Option(
     '--network <kind>',
-    'timing of gossip and elections for this kind of network; the same on every node',
+    'timing of gossip and elections for this kind of network; the same on every host',
   )
     .choices(networks)
     .default('lan');
@@ -135,7 +135,7 @@ export function collectLabels(text: string, all: HostLabels): HostLabels {
 export function collectTargets(value: string, all: readonly JoinTarget[]): readonly JoinTarget[] {
   const target = parseJoin(value);
   if (target !== null) return [...all, target];
-  throw new InvalidArgumentError('A node is IP:PORT, NAME:PORT, or @FILE with one of these on each line.');
+  throw new InvalidArgumentError('A host is IP:PORT, NAME:PORT, or @FILE with one of these on each line.');
 }
 
 /** With less, peers would consider the connection stalled. */

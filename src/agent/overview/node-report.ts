@@ -73,7 +73,7 @@ export function reportRoute(report: () => Promise<NodeReport>): Route {
     method: 'GET',
     path: reportPath,
     access: 'cluster',
-    summary: 'this node’s report, for other agents',
+    summary: 'this host’s report, for other agents',
     handle: async () => json(await report()),
   };
 }

@@ -28,7 +28,7 @@ export function drainRoutes({ records, peers, nowMs }: DrainOptions): readonly R
       method: 'GET',
       path: '/v1/drained',
       access: 'read',
-      summary: 'The nodes that get no work: {HOSTNAME: reason}',
+      summary: 'The hosts that get no work: {HOSTNAME: reason}',
       handle: () => json(drainedNodes(records)),
     },
     {
@@ -44,7 +44,7 @@ export function drainRoutes({ records, peers, nowMs }: DrainOptions): readonly R
         const all = [peers.self, ...peers.members()];
         const found = all.find(({ id, hostname }) => id === node || hostname === node);
         if (found === undefined) {
-          return problem(404, `no node is called ${node}; there are ${all.map(({ hostname }) => hostname).join(', ')}`);
+          return problem(404, `no host is called ${node}; there are ${all.map(({ hostname }) => hostname).join(', ')}`);
         }
         const { id, hostname } = found;
         // Draining a drained node again keeps its reason.

@@ -30,7 +30,7 @@ export async function renderEverywhere({ peers, http }: RenderEverywhereOptions)
   const nodes = [[peers.self.hostname, 'ok'] as const, ...(await Promise.all(peers.members().map(ask)))];
   const failed = nodes.filter(([, words]) => words !== 'ok').map(([hostname, words]) => `${hostname}: ${words}`);
   const answer = { nodes: Object.fromEntries(nodes.sort(([a], [b]) => (a < b ? -1 : 1))) };
-  return json(failed.length === 0 ? answer : { ...answer, error: `not on all nodes: ${failed.join('; ')}` });
+  return json(failed.length === 0 ? answer : { ...answer, error: `not on all hosts: ${failed.join('; ')}` });
 }
 
 /** The endpoint for render requests from other nodes. */
@@ -39,11 +39,11 @@ export function renderPeerRoute(forceRender: () => void): Route {
     method: 'POST',
     path: peerPath,
     access: 'cluster',
-    summary: 'another agent was asked to render all roles of all nodes again',
+    summary: 'another agent was asked to render all roles of all hosts again',
     handle({ principal }) {
       // The signing agent has checked the token. Without a cluster key, anybody could claim to be an agent.
       if (principal !== 'cluster')
-        return problem(403, 'agents without a cluster key pass on nothing: ask each node itself');
+        return problem(403, 'agents without a cluster key pass on nothing: ask each host itself');
       forceRender();
       return json('ok');
     },

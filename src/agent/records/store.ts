@@ -239,7 +239,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       method: 'POST',
       path: peerPath,
       access: 'cluster',
-      summary: 'values that all nodes hold, from another agent',
+      summary: 'values that all hosts hold, from another agent',
       async handle({ body }) {
         if (stopped) return problem(503, 'this agent stops');
         const { digest: theirs, records: given } = (body ?? {}) as { digest?: unknown; records?: unknown };

@@ -40,7 +40,7 @@ export function followRemovals({ records, cluster, nowMs, warn }: RemovalFollowe
     for (const addr of addresses) if (typeof addr === 'string') cluster.addHost(addr);
     const isRemoved = ids.has(cluster.self.id);
     if (isRemoved !== wasRemoved) {
-      warn(isRemoved ? (removalOf(records, cluster) ?? '') : 'this node belongs to the cluster again');
+      warn(isRemoved ? (removalOf(records, cluster) ?? '') : 'this host belongs to the cluster again');
     }
     wasRemoved = isRemoved;
   };
@@ -66,7 +66,7 @@ export function removalOf(
   if (!isObject(record)) return null;
   const when = typeof record.at === 'number' ? ` on ${new Date(record.at).toISOString()}` : '';
   return (
-    `this node was removed from the cluster${when}: it neither votes nor leads, and gets no schedule. Its containers run on. ` +
-    `To take it back, run on another node: stellwerk forget --undo ${self.hostname}`
+    `this host was removed from the cluster${when}: it neither votes nor leads, and gets no schedule. Its containers run on. ` +
+    `To take it back, run on another host: stellwerk forget --undo ${self.hostname}`
   );
 }

@@ -46,7 +46,7 @@ export function removalRoutes(options: RemovalOptions): readonly Route[] {
       method: 'GET',
       path: '/v1/forgotten',
       access: 'read',
-      summary: 'The nodes that were removed from the cluster',
+      summary: 'The hosts that were removed from the cluster',
       handle: () =>
         json({ nodes: [...options.records.all(removedKind)].map(([id, value]) => ({ id, ...(value as object) })) }),
     },
@@ -152,10 +152,10 @@ function find({ cluster, records }: RemovalOptions, name: string, purpose: 'remo
   });
   const { self } = cluster;
   if (removed.some(({ id }) => id === self.id)) {
-    return problem(409, `${self.hostname} was removed from the cluster itself: ask another node with --to`);
+    return problem(409, `${self.hostname} was removed from the cluster itself: ask another host with --to`);
   }
   if ([self.id, self.hostname, self.name].includes(name)) {
-    return problem(409, `${name} is the node that you ask: ask another node with --to`);
+    return problem(409, `${name} is the host that you ask: ask another host with --to`);
   }
   const members = cluster.members().map((member): Target => ({ id: member.id, hostname: member.hostname, member }));
   const found = [...members, ...removed].filter(
@@ -164,12 +164,12 @@ function find({ cluster, records }: RemovalOptions, name: string, purpose: 'remo
   const [first, second] = found;
   if (first === undefined) {
     const names = members.map(({ hostname }) => hostname).sort();
-    return problem(404, `there is no node ${name}; the others are: ${names.join(', ') || 'none'}`);
+    return problem(404, `there is no host ${name}; the others are: ${names.join(', ') || 'none'}`);
   }
   if (second === undefined) return first;
   // Members come first. A replacement may have the name of a removed node, and be lost in its turn.
   if (purpose === 'remove' && first.member?.liveness === 'dead' && second.member === null) return first;
-  return problem(409, `several nodes are called ${name}; give the id: ${found.map(({ id }) => id).join(', ')}`);
+  return problem(409, `several hosts are called ${name}; give the id: ${found.map(({ id }) => id).join(', ')}`);
 }
 
 /** Tries twice, because a busy node may answer late. Returns the host names of the nodes that failed. */
@@ -194,7 +194,7 @@ function aliveText(hostname: string): string {
   return (
     `${hostname} is running. Stop its agent first (systemctl stop stellwerk-agent), and its containers if they ` +
     'should end (systemctl kill --kill-who=main lithos-tree). If it is removed while it runs, it neither votes nor ' +
-    'leads any more, but its containers run on, also where the scheduler starts them again on other nodes'
+    'leads any more, but its containers run on, also where the scheduler starts them again on other hosts'
   );
 }
 
@@ -212,8 +212,8 @@ function minorityText(of: {
   const { what, told, needed, known, untold } = of;
   const old = untold.length === 0 ? '' : `; these did not confirm, or run version 0.1.0: ${untold.join(', ')}`;
   return (
-    `only ${told} of ${known} nodes can be told that ${what}, ${needed} are needed${old}. ` +
-    'If the missing nodes are running and only cut off from here, they may have a leader of their own: then two ' +
-    'leaders start and stop containers without knowing of each other. Make sure that the missing nodes are off'
+    `only ${told} of ${known} hosts can be told that ${what}, ${needed} are needed${old}. ` +
+    'If the missing hosts are running and only cut off from here, they may have a leader of their own: then two ' +
+    'leaders start and stop containers without knowing of each other. Make sure that the missing hosts are off'
   );
 }

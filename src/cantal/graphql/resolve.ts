@@ -60,7 +60,7 @@ export function rootOf(world: World): object {
       return datasetOf(answer.values.metrics ?? ['Empty']);
     },
     async remote({ deadlineMs, ...rule }: RuleArguments & { deadlineMs: number }, { budget }: Context) {
-      if (remote === null) throw new GraphQLError('this node is in no cluster: ask for metrics');
+      if (remote === null) throw new GraphQLError('this host is in no cluster: ask for metrics');
       if (deadlineMs < 1 || deadlineMs > longestDeadlineMs) {
         throw new GraphQLError(`deadlineMs: from 1 to ${longestDeadlineMs}, not ${deadlineMs}`);
       }

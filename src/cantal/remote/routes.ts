@@ -111,7 +111,7 @@ export function remoteRoutes(
   ];
 }
 
-const noCluster = 'this node is in no cluster: ask /query';
+const noCluster = 'this host is in no cluster: ask /query';
 
 async function answered(
   remote: Remote | null,

@@ -235,7 +235,7 @@ function receive(draft: Draft, id: string, socket: number, message: Reply): void
       const { beacon } = message;
       if (beacon.id !== id) {
         draft.out.push({ kind: 'close', socket });
-        lose(draft, id, 'refused', `another node is there: ${beacon.id}`);
+        lose(draft, id, 'refused', `another host is there: ${beacon.id}`);
         return;
       }
       const connected = { wallMs: env.wallMs, reason: 'connected' };
@@ -279,7 +279,7 @@ function tooMuch(draft: Draft, id: string, filter: string): void {
   if (peer === undefined || peer.link.kind !== 'open' || !peer.link.subscribed.has(filter)) return;
   const subscribed = new Map(peer.link.subscribed);
   subscribed.delete(filter);
-  const refused = new Map(peer.link.refused).set(filter, 'the mirrors of this node are full');
+  const refused = new Map(peer.link.refused).set(filter, 'the mirrors of this host are full');
   draft.state.peers.set(id, { ...peer, link: { ...peer.link, subscribed, refused } });
   draft.out.push({ kind: 'send', socket: peer.link.socket, request: { kind: 'unsubscribe', filter } });
   draft.out.push({ kind: 'forget', id, filter });

@@ -21,21 +21,21 @@ const apps = {
 } as const;
 
 const cluster = {
-  status: 'nodes, problems and apps of the cluster',
+  status: 'hosts, problems and apps of the cluster',
   ui: 'open the web UI through ssh, logged in',
   notify: 'send problems to a chat, a phone or by mail',
   events: 'print the timeline of deployments, kills and problems',
   alerts: 'list alerts, silences and receivers',
   silence: 'suppress notifications for a limited time',
-  drain: 'empty a node before maintenance',
-  undrain: 'give a drained node work again',
-  forget: 'remove a node from the cluster',
+  drain: 'empty a host before maintenance',
+  undrain: 'give a drained host work again',
+  forget: 'remove a host from the cluster',
   upgrade: 'install a newer version through ssh, one host after the other',
   invite: 'print an invitation for new hosts',
   allow: 'let people use the cluster; list and remove them',
   backups: 'back up volumes and state to a restic repository; restore them',
   link: 'link this cluster to other data centres',
-  sync: 'distribute images and other folders to all nodes',
+  sync: 'distribute images and other folders to all hosts',
 } as const;
 
 const host = {
@@ -44,10 +44,10 @@ const host = {
   pool: 'convert the volumes of this host to btrfs; mount and grow their pool',
   backup: 'save configuration, keys, schedules and state of this host in one file',
   restore: 'restore a backup, on the same or another host',
-  agent: 'daemon of a node: monitoring and scheduling, gossip, HTTP, web UI',
-  'cantal-agent': 'daemon of a node that is only monitored: scans, history, gossip, HTTP',
+  agent: 'daemon of a host: monitoring and scheduling, gossip, HTTP, web UI',
+  'cantal-agent': 'daemon of a host that is only monitored: scans, history, gossip, HTTP',
   receive: 'pass requests and uploads from ssh to the agent of this host',
-  quickstart: 'start a demonstration cluster of three nodes on this host',
+  quickstart: 'start a demonstration cluster of three hosts on this machine',
   completion: 'print the completion script of a shell',
 } as const;
 

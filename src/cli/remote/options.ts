@@ -21,7 +21,7 @@ export function toOption(preference: Preference = 'project', more = ''): Option 
     preference === 'this-host'
       ? 'the agent of this host if it has one, or cluster of stellwerk.yaml'
       : `cluster of stellwerk.yaml, or ${localAgent}`;
-  return new Option('--to <cluster>', `HOST, HOST:PORT or ssh://USER@HOST of any node${more} (default: ${fallback})`);
+  return new Option('--to <cluster>', `HOST, HOST:PORT or ssh://USER@HOST of any host${more} (default: ${fallback})`);
 }
 
 /** --to and the token. Only commands whose output is a raw stream use this without --json. */

@@ -202,7 +202,7 @@ export function peerConnector(options: PeerConnectorOptions): PeerConnector {
 /** OpenSSL names only the alert. With a pre-shared key there is one usual cause. */
 function explained(error: NodeJS.ErrnoException): Error {
   if (error.code?.startsWith('ERR_SSL_') !== true) return error;
-  return new Error(`the TLS handshake failed, do both nodes have the same cluster key? (${error.code})`);
+  return new Error(`the TLS handshake failed, do both hosts have the same cluster key? (${error.code})`);
 }
 
 /** Null: nothing that an operator would have to repair. */

@@ -124,7 +124,7 @@ export class Fetch {
     const round = this.#round;
     if (round === null || round.isOver) return;
     if (isStalled(round.swarm, nowMs))
-      this.#set('waits: source', `no reachable node has ${round.swarm.left} of its pieces`);
+      this.#set('waits: source', `no reachable host has ${round.swarm.left} of its pieces`);
     else this.#set('fetching');
     this.#step(round, { kind: 'tick', peers: this.#context.sources(this.image), uploaders: this.#uploaders() });
   }
@@ -210,7 +210,7 @@ export class Fetch {
         peers.blame(name, `sent a wrong index for ${this.image.path}`, blameMs.wrong);
       }
       const waitedMs = performance.now() - startMs;
-      if (waitedMs > stalledMs) this.#set('waits: source', 'no reachable node has its index');
+      if (waitedMs > stalledMs) this.#set('waits: source', 'no reachable host has its index');
       await this.#awaitUploader(uploaders, Math.min(15_000, 25 + waitedMs / 8));
     }
     return null;

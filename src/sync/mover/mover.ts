@@ -230,7 +230,7 @@ export class Mover {
         return {};
       },
       catalog: ({ known }) => {
-        if (inventory.catalog === null) throw new Error('this node is starting');
+        if (inventory.catalog === null) throw new Error('this host is starting');
         return catalogReply(inventory.catalog, inventory.digest ?? '', known);
       },
       invite: (request) => this.#invite(readTicket(request.ticket)),
@@ -258,7 +258,7 @@ export class Mover {
     const hasRoom = image?.state === 'wanted' && (freeBytes ?? 0) - keepFreeBytes >= ticket.bytes;
     // A node that declines the image would forward the upload again.
     if (!this.#isComplete(ticket) && (image?.id !== ticket.id || !hasRoom || this.#fetches.isDeclined(ticket.path)))
-      throw new Error('this node does not take the image');
+      throw new Error('this host does not take the image');
     return { secret: this.#port.invite(ticket) };
   }
 
@@ -311,7 +311,7 @@ export class Mover {
     if (!this.#isVacant(path) || reports.some(({ isVacant }) => isVacant === false)) return { kind, error };
     const silent = [...reports.filter(({ isVacant }) => isVacant === undefined).map(({ host }) => host), ...absent];
     if (silent.length === 0) return { kind, error, isUnfinished: true };
-    const doubt = `No reachable node has placed it, but there is no answer from ${silent.join(', ')}`;
+    const doubt = `No reachable host has placed it, but there is no answer from ${silent.join(', ')}`;
     return { kind, error: `${error}. ${doubt}. To give it up: stellwerk sync remove ${path}` };
   }
 

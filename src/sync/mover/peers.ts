@@ -19,7 +19,7 @@ export class Peers {
 
   at(addr: string, lane: Lane): Caller<PeerProtocol> {
     if (this.#key === undefined)
-      return { call: () => Promise.reject(new Error('sync between nodes needs a cluster key; run: stellwerk setup')) };
+      return { call: () => Promise.reject(new Error('sync between hosts needs a cluster key; run: stellwerk setup')) };
     const name = `${addr} ${lane}`;
     const known = this.#channels.get(name);
     if (known?.isOpen) return known;

@@ -37,7 +37,7 @@ export class Supply {
     let previous: Promise<void> = Promise.resolve();
     let beforePrevious = previous;
     const send = async (image: ImageRef, sent: Promise<void>, read: () => Promise<Data>): Promise<Data> => {
-      if (this.#holdings(image) === null) throw new Error('this node does not have the image');
+      if (this.#holdings(image) === null) throw new Error('this host does not have the image');
       // One asker holds at most two turns.
       const earlier = beforePrevious;
       [beforePrevious, previous] = [previous, sent];
@@ -103,7 +103,7 @@ export class Supply {
     }
     await new Promise<void>((resolve, reject) => {
       this.#queue.add(resolve);
-      setTimeout(() => this.#queue.delete(resolve) && reject(new Error('this node is busy')), queueMs);
+      setTimeout(() => this.#queue.delete(resolve) && reject(new Error('this host is busy')), queueMs);
     });
   }
 

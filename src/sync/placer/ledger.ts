@@ -35,7 +35,7 @@ export class Ledger {
     try {
       if (existsSync(file)) this.#load(JSON.parse(readFileSync(file, 'utf8')));
     } catch (error) {
-      throw new Error(`${file}: ${(error as Error).message}; remove the file to get the tickets from the other nodes`);
+      throw new Error(`${file}: ${(error as Error).message}; remove the file to get the tickets from the other hosts`);
     }
     this.#written = this.#text();
   }

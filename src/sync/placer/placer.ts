@@ -90,7 +90,7 @@ export class Placer {
   #unusable(name: string): string {
     const problems = this.#configs.get(name)?.problems;
     return problems === undefined
-      ? `this node has no share /${name}`
+      ? `this host has no share /${name}`
       : `the share /${name} is unusable: ${problems.join('; ')}`;
   }
 

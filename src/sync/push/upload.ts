@@ -87,7 +87,7 @@ class Upload {
         const reason = (error as Error).message;
         const message = reason.includes(`${target}: `) ? reason : `${target}: ${reason}`;
         if (this.#outcome === null && failures.push({ target, message }) === targets.length) {
-          throw new PushFailure('unreachable', unreachableText(failures, 'no node answered'));
+          throw new PushFailure('unreachable', unreachableText(failures, 'no host answered'));
         }
         onEvent({ kind: 'lost', target, reason });
       } finally {
@@ -103,7 +103,7 @@ class Upload {
     const { ready = 0, total = 0, others = [] } = this.#outcome ?? {};
     const { path, mode } = this.#options;
     return [
-      `${prefix}${path} is ${mode === 'remove' ? 'removed' : 'ready'} on ${ready} of ${total} nodes`,
+      `${prefix}${path} is ${mode === 'remove' ? 'removed' : 'ready'} on ${ready} of ${total} hosts`,
       ...others,
     ].join('\n  ');
   }

@@ -163,7 +163,7 @@ export function actionDesk({ dispatch, isUnderWay, onSettled, nowMs }: ActionDes
     close() {
       for (const { timer, final } of waiting.values()) {
         clearTimeout(timer);
-        final({ status: 503, value: { error: 'this node stops' } });
+        final({ status: 503, value: { error: 'this host stops' } });
       }
       waiting.clear();
     },

@@ -10,7 +10,7 @@ export function auditRoute(audit: Pick<AuditLog, 'read' | 'problem'>): Route {
     method: 'GET',
     path: '/v1/audit',
     access: 'read',
-    summary: 'who changed what on this node: ?from=MS&limit=N; remote clients need an admin token',
+    summary: 'who changed what on this host: ?from=MS&limit=N; remote clients need an admin token',
     handle({ query, grant, principal }) {
       const mayRead = grant === undefined ? principal === 'loopback' : grant.role === 'admin';
       if (!mayRead) return problem(403, 'only admins and local users may read the audit log');

@@ -8,7 +8,7 @@ export function backupRoutes(store: Pick<SnapshotStore, 'names' | 'open' | 'read
       method: 'GET',
       path: '/v1/backups',
       access: 'read',
-      summary: 'names of the snapshots of the schedule on this node, newest of each kind first',
+      summary: 'names of the snapshots of the schedule on this host, newest of each kind first',
       handle: async () => json(await store.names()),
     },
     {

@@ -19,7 +19,7 @@ export function explainRoutes({ schedule, lastInput, hosts }: ExplainRoutesOptio
       handle({ params }) {
         const { role = '' } = params;
         const known = schedule();
-        if (known === null) return problem(404, 'this node knows no schedule yet');
+        if (known === null) return problem(404, 'this host knows no schedule yet');
         const explained = explainRole(role, { schedule: known, input: lastInput(), hosts: hosts() });
         if (explained !== null) return json(explained);
         const roles = rolesOf(known.data);

@@ -15,7 +15,7 @@ export function healthRoutes(verwalter: Verwalter, viewer: StatusViewer, context
     handle,
   });
   const ready = (path: string): Route =>
-    read(path, '200 if a leader is known and this node has its schedule, 503 otherwise', () => {
+    read(path, '200 if a leader is known and this host has its schedule, 503 otherwise', () => {
       const { schedule_status: status } = viewer.view();
       const problem = status === 'ok' && viewer.leader() !== null ? (context.notReady?.() ?? null) : notReady[status];
       return json(problem === null ? { ready: true } : { ready: false, error: problem }, problem === null ? 200 : 503);

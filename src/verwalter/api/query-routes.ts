@@ -11,7 +11,7 @@ export function queryRoutes(verwalter: Pick<Verwalter, 'rolesData' | 'query'>): 
       method: 'GET',
       path: '/v1/roles_data',
       access: 'read',
-      summary: 'roles of this node with their variables',
+      summary: 'roles of this host with their variables',
       handle: () => tried(verwalter.rolesData().then((data) => json(data))),
     },
     {

@@ -23,29 +23,29 @@ export function verwalterRoutes(
   });
   const scheduleReply = scheduleReplies();
   return [
-    read('/v1/status', 'state of scheduling and rendering on this node', () => json(viewer.view())),
+    read('/v1/status', 'state of scheduling and rendering on this host', () => json(viewer.view())),
     ...healthRoutes(verwalter, viewer, context),
     read('/v1/schedule', 'last known schedule', () => {
       const schedule = verwalter.schedule();
-      return schedule === null ? problem(404, 'this node knows no schedule yet') : json(schedule);
+      return schedule === null ? problem(404, 'this host knows no schedule yet') : json(schedule);
     }),
     read(
       '/v1/schedule/:hash',
       'a schedule of the last eight, by its hash; ?since=HASH: as a patch',
       ({ params, query }) => {
         const schedule = verwalter.scheduleByHash(params.hash ?? '');
-        if (schedule === null) return problem(404, 'this node does not hold that schedule');
+        if (schedule === null) return problem(404, 'this host does not hold that schedule');
         const since = query.get('since');
         return json(scheduleReply(schedule, since === null ? null : verwalter.scheduleByHash(since)));
       },
     ),
     read('/v1/scheduler_input', 'input of the last round (leader only)', () => {
       const input = verwalter.lastInput();
-      return input === null ? problem(404, 'this node has not led a round') : json(input);
+      return input === null ? problem(404, 'this host has not led a round') : json(input);
     }),
     read('/v1/scheduler_debug_info', 'debug log of the last round (leader only)', () => {
       const log = verwalter.lastLog();
-      if (log === null) return problem(404, 'this node has not led a round');
+      if (log === null) return problem(404, 'this host has not led a round');
       return { status: 200, text: log, contentType: 'text/plain; charset=utf-8' };
     }),
     ...queryRoutes(verwalter),
@@ -71,7 +71,7 @@ export function verwalterRoutes(
         if (asked) return asked;
         const what = verwalter.actionState(Number(id));
         if (what === 'unknown')
-          return problem(404, 'this node holds no such action: it was refused or lost with its leader');
+          return problem(404, 'this host holds no such action: it was refused or lost with its leader');
         return json({ pending: what === 'pending' });
       },
     ),
@@ -98,7 +98,7 @@ export function verwalterRoutes(
       method: 'POST',
       path: '/v1/force_render_all',
       access: 'admin',
-      summary: 'render all roles of this node again; ?nodes=all: of every node',
+      summary: 'render all roles of this host again; ?nodes=all: of every host',
       handle({ query }) {
         verwalter.forceRender();
         return others !== null && query.get('nodes') === 'all' ? others.renderAll() : json('ok');

@@ -40,7 +40,7 @@ export function verwalterCommand(): Command {
     .argument('<dir>', 'configuration folder')
     .option(
       '--schedule <file>',
-      'also render this schedule for each node; a reply of /v1/schedule, or the output of a scheduler',
+      'also render this schedule for each host; a reply of /v1/schedule, or the output of a scheduler',
     )
     .addOption(
       new Option('--only <part>', 'the folder is only this part of a configuration folder')
@@ -91,7 +91,7 @@ export function verwalterCommand(): Command {
   command
     .command('render')
     .description(
-      'render one role, or all roles of a node, without a daemon; for the exit status see docs/verwalter-render.md',
+      'render one role, or all roles of a host, without a daemon; for the exit status see docs/verwalter-render.md',
     )
     .argument('[vars]', 'variables of the role as JSON: role, template, deployment_id, verwalter_version and its own')
     .option('--vars-file <file>', 'file with the variables')
@@ -103,7 +103,7 @@ export function verwalterCommand(): Command {
     .option('--dry-run', 'print the files and commands, but write and run nothing', false)
     .option('-C, --check <dir>', 'render this template folder and print the result')
     .option('--all', 'render all roles that the schedule assigns to --node; runs no commands', false)
-    .option('--node <host>', 'with --all: the node (short host name)')
+    .option('--node <host>', 'with --all: the host (short host name)')
     .option('--out <dir>', 'with --all: write one text file per role to this folder')
     .option('--diff', 'with --all: print the differences from the existing files', false)
     .action(async (vars: string | undefined, options: Omit<RenderOnceOptions, 'vars'>) => {

@@ -48,7 +48,7 @@ export function addTimeTravelCommands(command: Command): void {
     .command('simulate')
     .description('run the scheduler on a simulated cluster; exit status 1 if a run fails')
     .requiredOption('--config-dir <dir>', 'configuration folder with the scheduler and runtime metadata')
-    .option('--nodes <n>', 'number of nodes; their names are node001, node002 and so on', whole(1, 10_000), 10)
+    .option('--nodes <n>', 'number of hosts; their names are node001, node002 and so on', whole(1, 10_000), 10)
     .option('--hours <h>', 'simulated hours', within(0, 10_000), 1)
     .option('--plan <file>', 'YAML file with metrics, data centres, faults and actions (docs/verwalter-time-travel.md)')
     .option('--seed <n>', 'seed of the random numbers; the same seed gives the same result', whole(0, 2 ** 32), 1)

@@ -301,7 +301,7 @@ export function queueAction(state: State, ticket: number, value: Json, env: Env)
     state,
     effects: [{ kind: 'action-refused', ticket, status, error }],
   });
-  if (state.leadership.role !== 'leader') return refuse(503, 'this node does not lead');
+  if (state.leadership.role !== 'leader') return refuse(503, 'this host does not lead');
   if (state.actions.length >= mostWaiting) return refuse(429, `${mostWaiting} actions wait for a round already`);
   const first = Math.floor(env.wallMs / 1000) * idsPerSecond;
   // Never reuse an id, or a client could get the result of another action. If the clock was set back, continue from the

@@ -126,7 +126,7 @@ function clusterChanged(before: State, leadership: Leadership, members: readonly
         kind: 'action-answered',
         id,
         status: 503,
-        value: { error: 'this node leads no longer; nothing was done' },
+        value: { error: 'this host leads no longer; nothing was done' },
       }))
     : [];
   const clean: State = lost

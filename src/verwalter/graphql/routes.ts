@@ -21,7 +21,7 @@ export function graphqlOf(world: GraphqlWorld): { readonly routes: readonly Rout
   const load = async (): Promise<GraphqlService> => (await import('./service.ts')).serviceOf(world);
   return {
     routes: [
-      graphqlRoute(path, 'GraphQL: the status of this node; subscriptions over WebSocket', load),
+      graphqlRoute(path, 'GraphQL: the status of this host; subscriptions over WebSocket', load),
       ...explorerRoutes({ path: '/v1/graphiql', endpoint: path, query: example }),
     ],
     stream: graphqlStream(path, load),

@@ -45,7 +45,7 @@ export function logRoutes({ logDir, logDirs }: LogRoutesOptions): Route[] {
   };
 
   return [
-    route('/v1/log', 'roles that have a log on this node, and aliases of other programs’ logs', async () =>
+    route('/v1/log', 'roles that have a log on this host, and aliases of other programs’ logs', async () =>
       json({
         roles: (await foldersIn(logDir)).filter((name) => roleNamePattern.test(name)),
         external: Object.keys(logDirs()).sort(),
@@ -57,7 +57,7 @@ export function logRoutes({ logDir, logDirs }: LogRoutesOptions): Route[] {
     route('/v1/log/role/:role', 'files of a role’s render log, newest first', async ({ params }) => {
       const folder = roleFolder(params.role);
       const files = folder === null ? null : await logSegments(folder);
-      return files === null ? problem(404, `the role "${params.role}" has no log on this node`) : listing(files);
+      return files === null ? problem(404, `the role "${params.role}" has no log on this host`) : listing(files);
     }),
     route('/v1/log/role/:role/*file', 'a file of a role’s render log, or "latest"; takes Range', async ({ params }) => {
       const folder = roleFolder(params.role);

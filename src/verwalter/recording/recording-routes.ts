@@ -27,7 +27,7 @@ export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'sched
       method: 'GET',
       path: '/v1/recordings',
       access: 'read',
-      summary: 'rounds that this node has led, the oldest first; ?from=MS&to=MS, ?changed=1: only schedule changes',
+      summary: 'rounds that this host has led, the oldest first; ?from=MS&to=MS, ?changed=1: only schedule changes',
       async handle({ query }) {
         const span = spanOf(query.get('from'), query.get('to'));
         if ('error' in span) return problem(400, span.error);
@@ -46,7 +46,7 @@ export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'sched
       handle: ({ params, query }) =>
         readable(async () => {
           const round = await recorder.read(Number(params.id));
-          if (round === null) return problem(404, 'no such round is recorded on this node');
+          if (round === null) return problem(404, 'no such round is recorded on this host');
           return json({
             ...roundJson(round),
             ...(query.get('scheduler') === '1' ? { scheduler: round.scheduler } : {}),
@@ -66,7 +66,7 @@ export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'sched
           if (before === null || after === null)
             return problem(
               404,
-              `${before === null ? from : to}: this node neither holds nor has recorded that schedule`,
+              `${before === null ? from : to}: this host neither holds nor has recorded that schedule`,
             );
           return json({ from, to, moves: diffSchedules(before, after) });
         }),
@@ -112,7 +112,7 @@ export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'sched
 
   async function whatIf(id: number, patch: JsonObject, files: Record<string, string> | null): Promise<HttpReply> {
     const answer = await timeTravel.whatIf(id, files, (input) => mergePatch(input, patch) as JsonObject);
-    if (answer === null) return problem(404, 'no such round is recorded on this node');
+    if (answer === null) return problem(404, 'no such round is recorded on this host');
     const { round, result } = answer;
     const { outcome, log, durationMs } = result;
     const failed = outcome.ok ? [] : [{ id, timestamp: round.timestamp, error: outcome.error }];

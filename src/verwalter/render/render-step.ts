@@ -123,7 +123,7 @@ function looked(
   const current = { ...round, active: { plan, fingerprint, before } };
   const opened = withLog({ ...state, round: current }, current);
   const line = plan.removed
-    ? 'role left this node: rendering it as removed'
+    ? 'role left this host: rendering it as removed'
     : `rendering schedule ${round.schedule.hash}`;
   const effects: RenderEffect[] = [...opened.effects, { kind: 'open-role', role }, { kind: 'note', role, line }];
   let next = opened.state;

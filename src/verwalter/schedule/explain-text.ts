@@ -13,7 +13,7 @@ export function explainText(explained: Explained, node: string | null, nowMs: nu
   const placed = hosts.filter(([, each]) => each.placed).length;
   const age = Math.max(0, Math.round((nowMs - timestamp) / 1000));
   const parts = [
-    `role ${oneLine(role)}: on ${placed} of ${hosts.length} node${hosts.length === 1 ? '' : 's'}, by schedule ${hash.slice(0, 8)} of ${new Date(timestamp).toISOString()} (confirmed ${age} s ago)`,
+    `role ${oneLine(role)}: on ${placed} of ${hosts.length} host${hosts.length === 1 ? '' : 's'}, by schedule ${hash.slice(0, 8)} of ${new Date(timestamp).toISOString()} (confirmed ${age} s ago)`,
     table(['NODE', 'PLACED', 'INSTANCES', 'SCORES', 'REASONS'], nodes.flatMap(nodeRows)),
     metricsText(explained, node),
   ];

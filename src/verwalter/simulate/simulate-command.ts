@@ -114,7 +114,7 @@ function happeningText(happening: Happening): string {
     case 'event':
       return `${at}  ${eventText(happening.event, happening.ends)}\n`;
     case 'leader':
-      return `${at}  ${happening.hostname === null ? 'no node is left to lead' : `${happening.hostname} leads`}\n`;
+      return `${at}  ${happening.hostname === null ? 'no host is left to lead' : `${happening.hostname} leads`}\n`;
     case 'changes':
       return happening.changes.map((change) => `${at}  ${change}\n`).join('');
     case 'failed':

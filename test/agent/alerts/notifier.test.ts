@@ -108,7 +108,7 @@ it('sends without a majority, and from the only node that has the receiver', asy
   expect(await run()).toEqual(['c: firing no-leader']);
 });
 
-it('keeps the alerts of a node that starts or is dead, until it is removed', async () => {
+it('keeps the alerts of a host that starts or is dead, until it is removed', async () => {
   const { world, running, run } = cluster();
   world.alerts = [alert('disk', 'c')];
   await run();

@@ -73,7 +73,7 @@ const ofContainers = (...containers: readonly ContainerFacts[]): readonly Findin
   ofNode({ tree: { kind: 'answers', version: '0.2.0', containers, problems: [] } });
 const ofCluster = (facts: Partial<ClusterFacts>): readonly Finding[] => clusterFindings({ ...cluster, ...facts });
 
-it('nothing is wrong with a node and a cluster that work', () => {
+it('nothing is wrong with a host and a cluster that work', () => {
   expect(ofContainers(container(0), container(1))).toEqual([]);
   expect(ofCluster({ members: [member('b')] })).toEqual([]);
 });
@@ -132,7 +132,7 @@ describe('instances', () => {
   });
 });
 
-describe('a node', () => {
+describe('a host', () => {
   it('reports a tree that does not answer, unless lithos is not set up', () => {
     expect(ofNode({ tree: { kind: 'absent' } })).toEqual([]);
     expect(ofNode({ tree: { kind: 'silent', reason: 'no tree is running at /x' } })).toMatchObject([
@@ -225,7 +225,7 @@ describe('a cluster', () => {
     expect(ofCluster({ election: { ...election, visible: 2, minCluster: 3 } })[0]?.message).toContain('3 needed');
   });
 
-  it('names the same host with a wrong clock on every node', () => {
+  it('names the same host with a wrong clock on every host', () => {
     const seenBy = (hostname: string, skews: Readonly<Record<string, number>>) =>
       ofCluster({ hostname, members: Object.entries(skews).map(([name, skewMs]) => member(name, { skewMs })) });
     const expected = [{ kind: 'clock-difference', host: 'c', message: 'The clock of c is 5.0 s ahead of that of b' }];
@@ -257,7 +257,7 @@ describe('a cluster', () => {
   });
 });
 
-describe('reports of the nodes', () => {
+describe('reports of the hosts', () => {
   const asked = { hostname: 'b', liveness: 'alive', knownSince: 0, report: null } as const;
   const old = {
     hostname: 'b',

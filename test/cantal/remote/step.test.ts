@@ -146,7 +146,7 @@ describe('connections to peers', () => {
     run.hear(1, { kind: 'beacon', beacon: beaconOf(2) });
     expect(run.open.size).toBe(0);
     expect(run.sent()).toEqual([]);
-    expect(run.state.peers.get(idOf(1))?.lastAttempt?.reason).toBe(`another node is there: ${idOf(2)}`);
+    expect(run.state.peers.get(idOf(1))?.lastAttempt?.reason).toBe(`another host is there: ${idOf(2)}`);
   });
 
   test('a connection without any message for 15 s is opened again, and gets the missed data', () => {

@@ -138,7 +138,7 @@ export class SyncCluster {
   /** Resolves when all running agents know that the others are alive and have shares. */
   async settled(): Promise<void> {
     for (const node of this.#agents.keys()) {
-      await this.#until(node, 'does not know all nodes', async () => {
+      await this.#until(node, 'does not know all hosts', async () => {
         const { nodes } = await this.get<{ readonly nodes: readonly string[] }>(node, '/v1/sync');
         return [...this.#agents.keys()].every((other) => nodes.includes(`node${other}`));
       });

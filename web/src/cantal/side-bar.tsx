@@ -116,7 +116,7 @@ function Identity({ status }: { status: Status }) {
     <dl class="pairs">
       {name !== undefined && name !== hostname && (
         <div>
-          <dt>node</dt>
+          <dt>host</dt>
           <dd>{name}</dd>
         </div>
       )}

@@ -54,7 +54,7 @@ export function DatacentersPage() {
       <Links sites={sites} />
       {sites.length > 0 && (
         <p class="muted">
-          To see the nodes of another data centre or to change something there, open its own page.
+          To see the hosts of another data centre or to change something there, open its own page.
           {refused > 0 && ` Connections refused for their key or their number: ${refused}.`}
         </p>
       )}
@@ -97,7 +97,7 @@ function figure(site: SiteView, text: (figures: NonNullable<SiteView['figures']>
 const siteColumns: readonly TableColumn<SiteView>[] = [
   { title: 'Name', cell: ({ name }) => name },
   { title: 'State', kind: 'text', cell: (site) => <State site={site} /> },
-  { title: 'Nodes', cell: (site) => figure(site, ({ nodes }) => `${nodes.alive} of ${nodes.known}`) },
+  { title: 'Hosts', cell: (site) => figure(site, ({ nodes }) => `${nodes.alive} of ${nodes.known}`) },
   { title: 'Leader', cell: (site) => figure(site, ({ leader }) => leader) },
   { title: 'CPU', cell: (site) => figure(site, ({ cpu }) => cpu && `${cpu.used} of ${cpu.total} cores`) },
   {

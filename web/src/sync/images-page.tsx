@@ -93,9 +93,9 @@ function Nodes({ path }: { path: string }) {
   return (
     <Frame title="Image" of={path} problem={problem}>
       {value !== null && (
-        <section aria-label="Nodes">
+        <section aria-label="Hosts">
           <h2>
-            Ready on {value.nodes.filter(({ state }) => state === 'ready').length} of {value.nodes.length} nodes
+            Ready on {value.nodes.filter(({ state }) => state === 'ready').length} of {value.nodes.length} hosts
           </h2>
           <ul class="images">
             {value.nodes.map((node) => (

@@ -23,7 +23,7 @@ export function BackupsPage() {
     <Frame title="Backups" problem={problem}>
       {value !== null && names.length === 0 && (
         <section>
-          <p class="muted">There are none yet: one is made when this node has rendered a schedule.</p>
+          <p class="muted">There are none yet: one is made when this host has rendered a schedule.</p>
         </section>
       )}
       {kinds.map(({ prefix, title, kept }) => {

@@ -47,7 +47,7 @@ function Nodes({ overview, now }: { overview: Overview; now: number }) {
     <section aria-labelledby="convergence-title">
       <div class="bar">
         <h2 id="convergence-title">
-          {done} of {all.length} nodes have converged on <code title={hash ?? undefined}>{shortHash(hash)}</code>
+          {done} of {all.length} hosts have converged on <code title={hash ?? undefined}>{shortHash(hash)}</code>
         </h2>
         <p class="muted">
           {leader === undefined
@@ -58,7 +58,7 @@ function Nodes({ overview, now }: { overview: Overview; now: number }) {
       <table class="cards plain-numbers">
         <thead>
           <tr>
-            <th scope="col">Node</th>
+            <th scope="col">Host</th>
             <th scope="col">State</th>
             <th scope="col">Holds</th>
             <th scope="col">Rendered</th>

@@ -33,7 +33,7 @@ export function DiffPage({ place }: PageProps) {
           </button>
         </div>
         <p class="muted note">
-          <code>current</code>, a snapshot, or the hash of one of the last eight schedules of this node.
+          <code>current</code>, a snapshot, or the hash of one of the last eight schedules of this host.
         </p>
       </section>
       <Difference before={before} after={after} />
@@ -137,7 +137,7 @@ function Moves({ moves }: { moves: readonly Move[] }) {
           <tr>
             <th scope="col">Role</th>
             <th scope="col">What</th>
-            <th scope="col">Node</th>
+            <th scope="col">Host</th>
             <th scope="col">Daemon</th>
             <th scope="col">Instances there</th>
             <th scope="col">How</th>
@@ -151,7 +151,7 @@ function Moves({ moves }: { moves: readonly Move[] }) {
                 <Mark tone={tones[move.kind]} />
                 {move.count} {move.kind}
               </td>
-              <td data-label="Node">{move.node}</td>
+              <td data-label="Host">{move.node}</td>
               <td data-label="Daemon">{move.daemon || <span class="muted">the role itself</span>}</td>
               <td data-label="Instances there">
                 {move.before === move.after ? move.after : `${move.before} → ${move.after}`}

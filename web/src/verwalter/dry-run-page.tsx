@@ -46,7 +46,7 @@ export function DryRunPage() {
         <section aria-labelledby="scheduler-title">
           <div class="bar">
             <h2 id="scheduler-title">Scheduler</h2>
-            <p class="muted">It runs over the last rounds that this node has recorded. Nothing is applied.</p>
+            <p class="muted">It runs over the last rounds that this host has recorded. Nothing is applied.</p>
           </div>
           <p class="run">
             <label>

@@ -35,7 +35,7 @@ function State({ election, names }: { election: Election; names: readonly Named[
           <Mark tone={tones[state] ?? 'warn'} />
           {state}
         </h2>
-        <p class="muted">this node {electionWords(state)}</p>
+        <p class="muted">this host {electionWords(state)}</p>
       </div>
       <dl class="figures">
         <Fact term="Leader">
@@ -48,18 +48,18 @@ function State({ election, names }: { election: Election; names: readonly Named[
           )}
         </Fact>
         <Fact term="Epoch">{formatCount(epoch)}</Fact>
-        <Fact term="Votes for this node">
+        <Fact term="Votes for this host">
           {votes.length} of {needed ?? unknown} needed
           {votes.length > 0 && <span class="muted"> ({votes.map((id) => nameOf(names, id)).join(', ')})</span>}
         </Fact>
         <Fact term="Voted for">{votedFor === null ? 'nobody' : nameOf(names, votedFor)}</Fact>
-        <Fact term="Nodes seen of those known">
+        <Fact term="Hosts seen of those known">
           {visible ?? unknown} of {known ?? unknown}
         </Fact>
         <Fact term={state === 'leader' ? 'Next ping' : 'Deadline'}>
           {endsInMs === null ? unknown : `in ${formatCount(Math.max(0, endsInMs))} ms`}
         </Fact>
-        <Fact term="Peer list">{election.peersAreFresh ? 'is fresh' : 'is stale: the node is passive'}</Fact>
+        <Fact term="Peer list">{election.peersAreFresh ? 'is fresh' : 'is stale: the host is passive'}</Fact>
         <Fact term="A minority may lead">{election.allowMinority ? 'yes' : 'no'}</Fact>
       </dl>
     </section>
@@ -114,7 +114,7 @@ function Timeline({ turns, names }: { turns: readonly Turn[]; names: readonly Na
               <th scope="col" class="number">
                 Epoch
               </th>
-              <th scope="col">This node</th>
+              <th scope="col">This host</th>
               <th scope="col">Leader</th>
             </tr>
           </thead>
@@ -130,7 +130,7 @@ function Timeline({ turns, names }: { turns: readonly Turn[]; names: readonly Na
                 <td data-label="Epoch" class="number">
                   {formatCount(epoch)}
                 </td>
-                <td data-label="This node">
+                <td data-label="This host">
                   <Mark tone={tones[role] ?? 'warn'} />
                   {role}
                 </td>

@@ -15,7 +15,7 @@ export function MovesTable({ moves, caption }: { moves: readonly Move[]; caption
           <tr>
             <th scope="col">What</th>
             <th scope="col">Role</th>
-            <th scope="col">Node</th>
+            <th scope="col">Host</th>
             <th scope="col" class="number">
               Instances
             </th>

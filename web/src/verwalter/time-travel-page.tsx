@@ -50,9 +50,9 @@ export function TimeTravelPage({ place }: PageProps) {
         {problem !== null && <p class="trouble">{problem}</p>}
         {rounds !== null && all.length === 0 && (
           <section>
-            <p>This node has led no round in that time.</p>
+            <p>This host has led no round in that time.</p>
             <p class="muted">
-              Rounds are recorded by the node that leads: look at the leader’s page, or further back. They stay for 24
+              Rounds are recorded by the host that leads: look at the leader’s page, or further back. They stay for 24
               hours (<code>--record-keep</code>).
             </p>
           </section>

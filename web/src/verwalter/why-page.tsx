@@ -66,18 +66,18 @@ function Explained({ role }: { role: string }) {
       <section aria-labelledby="why-title">
         <div class="bar">
           <h2 id="why-title">
-            {role} is on {placed} of {hosts.length} nodes
+            {role} is on {placed} of {hosts.length} hosts
           </h2>
           <p class="muted">
             schedule <code title={hash}>{shortHash(hash)}</code>, confirmed{' '}
             {formatAge(asNumber(member(value, 'timestamp')), Date.now())} ago
           </p>
-          <Link href={`/logs?role=${encodeURIComponent(role)}`}>its logs on this node</Link>
+          <Link href={`/logs?role=${encodeURIComponent(role)}`}>its logs on this host</Link>
         </div>
         <table class="cards why">
           <thead>
             <tr>
-              <th scope="col">Node</th>
+              <th scope="col">Host</th>
               <th scope="col">State</th>
               <th scope="col">Instances</th>
               <th scope="col">Why</th>
@@ -111,7 +111,7 @@ function NodeRow({ host, node }: { host: string; node: unknown }) {
   const reasons = asList(member(node, 'reasons')).map(String);
   return (
     <tr>
-      <th scope="row">{host === everyNode ? 'all nodes' : host}</th>
+      <th scope="row">{host === everyNode ? 'all hosts' : host}</th>
       <td data-label="State">
         {host !== everyNode && <Mark tone={isPlaced ? 'good' : 'idle'} />}
         {host === everyNode ? '–' : isPlaced ? 'placed' : 'not placed'}
@@ -159,7 +159,7 @@ function Metrics({ metrics, missing }: { metrics: unknown; missing: readonly str
         <table class="cards why">
           <thead>
             <tr>
-              <th scope="col">Node</th>
+              <th scope="col">Host</th>
               <th scope="col">Metric</th>
               <th scope="col">Value</th>
             </tr>

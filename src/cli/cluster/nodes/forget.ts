@@ -38,9 +38,9 @@ const preference = 'this-host';
 export function forgetCommand(): Command {
   const command = new Command('stellwerk forget')
     .description(
-      'Remove a node from the cluster: it no longer counts towards the majority, and leaves schedules and pages',
+      'Remove a host from the cluster: it no longer counts towards the majority, and leaves schedules and pages',
     )
-    .argument('<node>', 'host name or machine id')
+    .argument('<host>', 'host name or machine id')
     .option(
       '--force',
       'remove it even while it is running: its containers keep running, but it neither votes nor leads',
@@ -48,10 +48,10 @@ export function forgetCommand(): Command {
     )
     .option(
       '--without-majority',
-      'remove it even if the reachable nodes are not a majority. Only if the missing nodes are off: otherwise there may be two leaders',
+      'remove it even if the reachable hosts are not a majority. Only if the missing hosts are off: otherwise there may be two leaders',
       false,
     )
-    .option('--undo', 'take a removed node back', false);
+    .option('--undo', 'take a removed host back', false);
   withRemoteOptions(command, { preference }).action((node: string, options: ForgetOptions) =>
     onCluster('forget', options, (session) => forget(session, node, options), preference),
   );
@@ -101,11 +101,11 @@ function doneText(node: string, answer: Answer): readonly string[] {
   }
   if (before === true) return [`${removed?.hostname ?? node} was removed earlier.`];
   return [
-    `${removed?.hostname} is removed. The cluster has ${known} ${known === 1 ? 'node' : 'nodes'}; a leader needs ${needed}.`,
+    `${removed?.hostname} is removed. The cluster has ${known} ${known === 1 ? 'host' : 'hosts'}; a leader needs ${needed}.`,
     ...later,
     ...(expectedPeers === undefined
       ? []
-      : [`--expected-peers ${expectedPeers} is set and still counts the node. Lower it on every node.`]),
+      : [`--expected-peers ${expectedPeers} is set and still counts the host. Lower it on every host.`]),
     ...(work === undefined ? [] : workText(work)),
   ];
 }

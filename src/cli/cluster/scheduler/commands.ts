@@ -24,7 +24,7 @@ function withAgentOptions(command: Command, traits: RemoteTraits): Command {
 
 function addStatus(verwalter: Command): void {
   withAgentOptions(verwalter.command('status'), { preference, json: 'print the reply of GET /v1/status' })
-    .description('print the status of a node; exit status 1 if it has errors or no confirmed schedule')
+    .description('print the status of a host; exit status 1 if it has errors or no confirmed schedule')
     .action(async (options: Options) => {
       const { printStatus } = await import('./status.ts');
       const run = () => withAgent(options, preference, (agent) => printStatus(agent, options.json));
@@ -51,9 +51,9 @@ function addAction(verwalter: Command): void {
 
 function addExplain(verwalter: Command): void {
   withAgentOptions(verwalter.command('explain'), { preference, json: 'print the reply of /v1/explain/ROLE' })
-    .description('explain why a role runs on some nodes and not on others; only the leader has the metrics')
+    .description('explain why a role runs on some hosts and not on others; only the leader has the metrics')
     .argument('<role>', 'name of the role')
-    .argument('[node]', 'explain only this node (short host name)')
+    .argument('[node]', 'explain only this host (short host name)')
     .action(async (role: string, node: string | undefined, options: Options) => {
       const { explain } = await import('./explain.ts');
       const complain = (text: string): void => void process.stderr.write(`verwalter explain: ${text}\n`);
@@ -63,7 +63,7 @@ function addExplain(verwalter: Command): void {
 
 function addDiff(verwalter: Command): void {
   withAgentOptions(verwalter.command('diff'), { preference, json: 'print the differences as JSON' })
-    .description('compare two schedules by role and node; exit status 1 if they differ')
+    .description('compare two schedules by role and host; exit status 1 if they differ')
     .argument('<a>', 'file with a schedule or a recorded run, or the hash of a schedule that the agent has')
     .argument('<b>', 'schedule to compare with')
     .action(async (a: string, b: string, options: Options) => {

@@ -44,7 +44,7 @@ export async function explain(
   }
   const hosts = Object.keys(body.nodes);
   if (node !== null && !hosts.includes(node)) {
-    complain(`there is no node "${node}"; there ${hosts.length === 1 ? 'is' : 'are'} ${hosts.join(', ') || 'none'}`);
+    complain(`there is no host "${node}"; there ${hosts.length === 1 ? 'is' : 'are'} ${hosts.join(', ') || 'none'}`);
     return 1;
   }
   if (options.json !== true) print(explainText(body, node, nowMs()));

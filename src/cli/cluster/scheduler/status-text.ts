@@ -31,7 +31,7 @@ export function statusText(
     `peers      ${text(top.peers)} known${erroneousText(top)}`,
     `roles      ${roles.length === 0 ? 'none' : roles.map(({ role, state }) => `${text(role)} ${text(state)}`).join(', ')}`,
     ...(numberOf(top.pending_actions) > 0 ? [`actions    ${text(top.pending_actions)} wait for a round`] : []),
-    ...(top.debug_force_leader === true ? ['warning    this node was forced to lead (--debug-force-leader)'] : []),
+    ...(top.debug_force_leader === true ? ['warning    this host was forced to lead (--debug-force-leader)'] : []),
     ...warnings.map((warning) => `warning    ${warning}`),
     ...(held.hash === undefined
       ? []

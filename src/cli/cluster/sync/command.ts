@@ -12,10 +12,10 @@ import type { PushOptions, Source } from './push.ts';
 
 export function syncCommand(): Command {
   const command = new Command('stellwerk sync').description(
-    'Distribute images and other folders to all nodes, peer to peer',
+    'Distribute images and other folders to all hosts, peer to peer',
   );
   withUpload(
-    command.command('push').description('upload folders, one after the other, and wait until the nodes have them'),
+    command.command('push').description('upload folders, one after the other, and wait until the hosts have them'),
   )
     .argument('<DIR:/SHARE/NAME...>', 'local folder and its path in the cluster', collectSources)
     .option('--replace', 'replace the image at this path; the share must not be append-only', false)
@@ -27,13 +27,13 @@ export function syncCommand(): Command {
     .action(async (sources: readonly Source[], options: PushOptions) =>
       (await import('./push.ts')).push(sources, options),
     );
-  withUpload(command.command('remove').description('remove an image from all nodes as soon as nothing uses it'))
+  withUpload(command.command('remove').description('remove an image from all hosts as soon as nothing uses it'))
     .argument('<path>', '/SHARE/NAME', imagePath)
     .action(async (path: string, options: PushOptions) =>
       (await import('./push.ts')).push([{ folder: null, path }], options),
     );
   withRemoteOptions(
-    command.command('status').description('list the images of a node, or show one image on all nodes'),
+    command.command('status').description('list the images of a host, or show one image on all hosts'),
     { preference: 'announced-project', json: 'print JSON' },
   )
     .argument('[path]', '/SHARE or /SHARE/NAME', imagePath)
@@ -48,7 +48,7 @@ export function syncCommand(): Command {
   withRemoteOptions(
     command
       .command('clean')
-      .description('apply the retention rules of a node now, and print the reason for each image'),
+      .description('apply the retention rules of a host now, and print the reason for each image'),
     { preference: 'this-host' },
   )
     .option('--plan', 'remove nothing', false)
@@ -72,14 +72,14 @@ export function syncCommand(): Command {
     .action((options: HostOptions) => attempt('sync place', async () => (await import('./host.ts')).place(options)));
   return withNotes(command, {
     text: [
-      'A share is a folder with the same name on several nodes. To define the share /images, write the lines "directory: /srv/images" and "upload-keys: [ci]" to configs/images.yaml, and a public SSH key to keys/ci.key, on each node.',
+      'A share is a folder with the same name on several hosts. To define the share /images, write the lines "directory: /srv/images" and "upload-keys: [ci]" to configs/images.yaml, and a public SSH key to keys/ci.key, on each host.',
     ],
     exitStatus: [
       ['0', 'done'],
       ['1', 'refused, or the source changed while it was read; status and check: there is a problem'],
       ['2', 'wrong options, or no usable key'],
-      ['3', 'no node answered'],
-      ['4', 'the deadline has passed; the nodes continue to fetch from each other'],
+      ['3', 'no host answered'],
+      ['4', 'the deadline has passed; the hosts continue to fetch from each other'],
       ['130', 'interrupted'],
     ],
     environment: [
@@ -89,9 +89,9 @@ export function syncCommand(): Command {
     examples: [
       [
         'stellwerk sync push build/root:/images/api-1.3 --to web1',
-        'Upload an image once and wait until all nodes have it.',
+        'Upload an image once and wait until all hosts have it.',
       ],
-      ['stellwerk sync status /images/api-1.3', 'Show its state on each node.'],
+      ['stellwerk sync status /images/api-1.3', 'Show its state on each host.'],
     ],
     files: [[`${defaultSyncDir}/`, 'configs/SHARE.yaml, keys/NAME.key and master.key']],
   });
@@ -100,7 +100,7 @@ export function syncCommand(): Command {
 function withUpload(command: Command): Command {
   return command
     .addOption(
-      toOption('this-host', ' with the share; repeat it to name spare nodes')
+      toOption('this-host', ' with the share; repeat it to name spare hosts')
         .argParser((text: string, all: readonly string[]) => [...all, text])
         .default([]),
     )
@@ -110,7 +110,7 @@ function withUpload(command: Command): Command {
     )
     .option(
       '--wait <nodes>',
-      'all living nodes, a number of nodes, or safe: until every piece is on two nodes',
+      'all living hosts, a number of hosts, or safe: until every piece is on two hosts',
       wait,
       'all',
     )
@@ -139,6 +139,6 @@ function collectSources(text: string, all: readonly Source[] = []): readonly Sou
 
 function wait(text: string): Wait {
   if (text === 'all' || text === 'safe') return text;
-  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('expected all, safe or a number of nodes');
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('expected all, safe or a number of hosts');
   return Number(text);
 }

@@ -32,7 +32,7 @@ export class Reporter {
       [scan.special, 'devices, pipes and sockets left out'],
       [scan.setId, 'set-user-id and set-group-id bits left out'],
       [scan.withAttributes, 'files whose extended attributes are left out'],
-      [scan.private, 'files and folders that only root can read on the nodes'],
+      [scan.private, 'files and folders that only root can read on the hosts'],
     ] as const;
     this.#print({ kind: 'scanned', ...scan }, [
       `${this.#path}: ${scan.files} files, ${formatBytes(scan.bytes)}, read in ${this.#elapsed()}; id ${scan.id.slice(0, 12)}`,
@@ -49,9 +49,9 @@ export class Reporter {
     else {
       const { kind, ready, total, others } = event.outcome;
       const sent = this.#goal === 'ready' ? `; ${formatBytes(event.sentBytes)} sent in ${this.#elapsed()}` : '';
-      const line = `${this.#goal} on ${ready} of ${total} nodes${sent}`;
+      const line = `${this.#goal} on ${ready} of ${total} hosts${sent}`;
       if (event.safe && !this.#wasSafe && ready < total && total > 1)
-        this.#print({ kind: 'safe' }, ['every piece is on two nodes; they can finish without this command']);
+        this.#print({ kind: 'safe' }, ['every piece is on two hosts; they can finish without this command']);
       this.#wasSafe ||= event.safe;
       const states = event.nodes.map(({ state }) => state).join();
       if (kind === 'done') this.#print(event, [line, ...others.map((other) => `  ${other}`)]);

@@ -22,7 +22,7 @@ export async function status(
 ): Promise<number> {
   const view = accepted(await agent.get('/v1/sync')) as SyncView;
   const shares = view.shares.filter(({ name }) => path === undefined || name === shareOf(path));
-  if (path !== undefined && shares.length === 0) throw new Error(`this node has no share /${shareOf(path)}`);
+  if (path !== undefined && shares.length === 0) throw new Error(`this host has no share /${shareOf(path)}`);
   const images = shares.flatMap((share) => share.images);
   const show = (value: object, lines: readonly string[], isFine: boolean): number => {
     if (options.json) process.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
@@ -45,7 +45,7 @@ export async function status(
   const isFine = areFine(images) && [view, ...shares].every(({ problems }) => problems.length === 0);
   return show(
     { ...view, shares },
-    lines.length === 0 ? ['This node has no share. See: stellwerk sync --help'] : lines,
+    lines.length === 0 ? ['This host has no share. See: stellwerk sync --help'] : lines,
     isFine,
   );
 }
@@ -88,7 +88,7 @@ export async function clean({ cluster: agent, print }: Session, options: { reado
   print(
     { plan: options.plan, lines },
     ...(lines.length === 0
-      ? ['This node has no image.']
+      ? ['This host has no image.']
       : aligned(lines.map(({ action, path, reason }) => [action, path, reason].map(plain)))),
   );
   return exits.fine;

@@ -21,7 +21,7 @@ interface Options {
 export function backupCommand(): Command {
   return new Command('backup')
     .description(
-      'Writes all Stellwerk data on this host into one file: configuration, cluster key and tokens, schedules, shared records and the state of the node. Volumes are saved only with --include; the command names those that it leaves out. Run it as root; the agent can continue to run. The file contains secrets; only its owner can read it.',
+      'Writes all Stellwerk data on this host into one file: configuration, cluster key and tokens, schedules, shared records and the state of the host. Volumes are saved only with --include; the command names those that it leaves out. Run it as root; the agent can continue to run. The file contains secrets; only its owner can read it.',
     )
     .argument('<file>', 'the new file')
     .option(

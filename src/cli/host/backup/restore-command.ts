@@ -92,7 +92,7 @@ function doneText(restored: Restored, plan: Plan, manifest: Manifest, base: stri
   const ofOld = ['machine-id', 'host', 'hostname', 'name', 'join'].filter((name) => own[name] !== undefined);
   return [
     ...lines,
-    `This is another machine than ${manifest.hostname}, so it joins the cluster as a new node. If "stellwerk status" reports the former one as gone, run: stellwerk forget ${manifest.machineId ?? manifest.hostname}`,
+    `This is another machine than ${manifest.hostname}, so it joins the cluster as a new host. If "stellwerk status" reports the former one as gone, run: stellwerk forget ${manifest.machineId ?? manifest.hostname}`,
     ...(ofOld.length === 0 ? [] : [`${agentConfigFile} is that of the other machine. Check: ${ofOld.join(', ')}`]),
   ];
 }

@@ -28,7 +28,7 @@ export async function namesOnHost(asked: Asked): Promise<readonly string[]> {
   if (path.startsWith('stellwerk ') && name === 'app') return (await running(options.get('--to'))).apps;
   if (
     /^stellwerk (drain|undrain|forget|silence|move|exec|restart|volume import)$/.test(path) &&
-    ['node', 'host', '--host'].includes(name)
+    ['host', '--host'].includes(name)
   )
     return (await running(options.get('--to'))).hosts;
   return [];

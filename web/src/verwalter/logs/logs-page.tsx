@@ -93,7 +93,7 @@ function Shown({ entries, role, isRaw }: ShownProps) {
   if (count === 0) {
     return (
       <p class="muted">
-        {role === null ? 'Nothing was rendered on this node yet.' : `Nothing of ${role} was rendered on this node.`}
+        {role === null ? 'Nothing was rendered on this host yet.' : `Nothing of ${role} was rendered on this host.`}
       </p>
     );
   }

@@ -19,7 +19,7 @@ export function TailPage({ place }: PageProps) {
       <main class="empty">
         <h1>No log is named</h1>
         <p>
-          <Link href="/logs">To the logs of this node</Link>
+          <Link href="/logs">To the logs of this host</Link>
         </p>
       </main>
     );

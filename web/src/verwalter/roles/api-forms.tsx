@@ -125,7 +125,7 @@ export function AddProcess({ role, group, api, servers }: AddProps) {
 export function NumberPerServer({ value, onChange }: { value: number; onChange: (value: number) => void }) {
   return (
     <label>
-      on each server{' '}
+      on each host{' '}
       <input
         type="number"
         min={0}
@@ -154,7 +154,7 @@ export function ServerBoxes({
   const all = [...new Set([...servers, ...chosen])].sort();
   return (
     <fieldset class="server-boxes">
-      <legend>servers</legend>
+      <legend>hosts</legend>
       {all.map((server) => (
         <label key={server}>
           <input

@@ -18,7 +18,7 @@ export function ServiceTable({ role, group, servers }: Props) {
         <tr>
           <th scope="col">Process</th>
           <th scope="col">Service</th>
-          <th scope="col">Servers</th>
+          <th scope="col">Hosts</th>
           <th scope="col" class="number">
             On each
           </th>
@@ -48,7 +48,7 @@ function ServiceRows({ role, group, service, servers }: RowProps) {
       <tr>
         <th scope="row">{name}</th>
         <td data-label="Service">{service.service ?? unknown}</td>
-        <td data-label="Servers" class="wrap">
+        <td data-label="Hosts" class="wrap">
           {service.servers.length === 0 ? <span class="muted">none</span> : service.servers.join(', ')}
         </td>
         <td data-label="On each" class="number">
@@ -95,7 +95,7 @@ function EditService({ role, group, service, servers }: RowProps) {
     <fieldset class="inline" aria-label={`Edit ${group}/${name}`}>
       <ServerBoxes servers={servers} chosen={on} onChange={setChosen} />
       <PressButton
-        title="Save servers"
+        title="Save hosts"
         kind="primary"
         request={actionOf(
           { role, action: 'set_servers', group, service: name, servers: on },

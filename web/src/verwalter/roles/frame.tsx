@@ -53,7 +53,7 @@ export function Frame({ title, of, live, odd, children }: Props) {
       </header>
       {overview === null || situation === null ? (
         <main class="empty">
-          <p>Waiting for the first overview from this node’s agent…</p>
+          <p>Waiting for the first overview from this host’s agent…</p>
         </main>
       ) : (
         <main class={isLive ? undefined : 'stale'}>
@@ -78,7 +78,7 @@ function Facts({ overview, situation }: { overview: Overview; situation: Situati
       <p>
         <Link href="/roles">{roles === 1 ? '1 role' : `${formatCount(roles)} roles`}</Link> on{' '}
         <Link href="/servers">
-          {overview.nodes.length === 1 ? '1 server' : `${formatCount(overview.nodes.length)} servers`}
+          {overview.nodes.length === 1 ? '1 host' : `${formatCount(overview.nodes.length)} hosts`}
         </Link>
         <span class="muted"> · {overview.version}</span>
       </p>
@@ -125,7 +125,7 @@ function Notices({ situation }: { situation: Situation }) {
     <>
       {forcedLeader && (
         <p class="notice bad" role="alert">
-          <b>This node leads by force</b> (--debug-force-leader): nobody elected it. Never use this in a real cluster.
+          <b>This host leads by force</b> (--debug-force-leader): nobody elected it. Never use this in a real cluster.
         </p>
       )}
       {held !== null && <Guard held={held} />}
@@ -146,7 +146,7 @@ function Notices({ situation }: { situation: Situation }) {
           {failing.length > 0 && (
             <p class="notice warn">
               <Mark tone="warn" />
-              <b>Failing nodes: </b>
+              <b>Failing hosts: </b>
               {failing.map(({ node, words }, index) => (
                 <span key={node.id}>
                   {index > 0 && ', '}
@@ -230,14 +230,14 @@ export function ForceRender({ hostname }: { hostname: string }) {
       )}
       {expert && (
         <PressButton
-          title="… on all nodes"
-          description="All roles of all nodes are rendered again, changed or not"
-          confirm="Render all roles of all nodes again, and run their commands?"
+          title="… on all hosts"
+          description="All roles of all hosts are rendered again, changed or not"
+          confirm="Render all roles of all hosts again, and run their commands?"
           needsLeader={false}
           request={{
             path: '/v1/force_render_all?nodes=all',
             body: {},
-            title: 'Force re-render all on all nodes',
+            title: 'Force re-render all on all hosts',
             key: 'force everywhere',
           }}
         />

@@ -69,7 +69,7 @@ const stop: Button = {
   id: 'stop',
   title: 'Stop',
   kind: 'danger',
-  confirm: 'Stop all of {role} on all nodes?',
+  confirm: 'Stop all of {role} on all hosts?',
   icon: null,
   description: null,
   home: false,

@@ -106,7 +106,7 @@ function Role({ facts, ofKind, overview, now }: RoleProps) {
         <div class="presses aside">
           <Link href={logsHref(name)}>Logs</Link>
           <Link href={whyHref(name)}>Why here</Link>
-          <ForceRender hostname={self?.hostname ?? 'this node'} />
+          <ForceRender hostname={self?.hostname ?? 'this host'} />
         </div>
         {facts.actions.some(({ description }) => description !== null) && (
           <ul class="descriptions muted">

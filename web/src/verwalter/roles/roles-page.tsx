@@ -52,7 +52,7 @@ function RoleList({ overview, filter, all }: { overview: Overview; filter: strin
             also {unlisted} without a page
           </label>
         )}
-        <ForceRender hostname={self?.hostname ?? 'this node'} />
+        <ForceRender hostname={self?.hostname ?? 'this host'} />
         <input
           type="search"
           placeholder="Filter: words of name, title, badge"
@@ -73,7 +73,7 @@ function RoleList({ overview, filter, all }: { overview: Overview; filter: strin
                 Running
               </th>
               <th scope="col" class="number">
-                Nodes
+                Hosts
               </th>
               <th scope="col">State</th>
             </tr>
@@ -98,7 +98,7 @@ function RoleList({ overview, filter, all }: { overview: Overview; filter: strin
                     {formatCount(running)}
                     {wanted !== null && <span class="muted"> / {formatCount(wanted)}</span>}
                   </td>
-                  <td data-label="Nodes" class="number">
+                  <td data-label="Hosts" class="number">
                     {formatCount(sum?.nodes ?? 0)}
                   </td>
                   <td data-label="State">

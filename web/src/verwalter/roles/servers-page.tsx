@@ -22,7 +22,7 @@ export function ServersPage({ place }: PageProps) {
   const { value } = usePoll<unknown>('/v1/peers', everyMs);
   const filter = place.params.get('q') ?? '';
   return (
-    <Frame title="Servers" live={live}>
+    <Frame title="Hosts" live={live}>
       {(overview, now) => <Servers overview={overview} peers={value} now={now} filter={filter} />}
     </Frame>
   );
@@ -43,13 +43,13 @@ function Servers({
   const fits = matcher(filter);
   const rows = all.filter(({ id, hostname, name, addr }) => [id, hostname, name ?? '', addr].some(fits));
   return (
-    <section aria-label="Servers">
+    <section aria-label="Hosts">
       <div class="bar">
-        <h2>{rows.length === all.length ? all.length : `${rows.length} of ${all.length}`} servers</h2>
+        <h2>{rows.length === all.length ? all.length : `${rows.length} of ${all.length}`} hosts</h2>
         <input
           type="search"
           placeholder="Part of an id, name, address"
-          aria-label="Filter servers"
+          aria-label="Filter hosts"
           value={filter}
           onInput={(event) => setParams({ q: event.currentTarget.value })}
         />
