@@ -30,7 +30,12 @@ const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '..', 'pac
 
 /** Small modules that the home page shares with other pages. As separate files they would hardly compress. */
 const clusterModules =
-  /web\/src\/(live|connection-state|window-choice|summary|plots?|plot-poll|hosts|header|foldable|apps\/daemons|container-log\/address|verwalter\/roles\/(links|press-button))\.tsx?$/;
+  /web\/src\/(live|connection-state|window-choice|summary|plots|plot-poll|hosts|header|foldable|apps\/daemons|container-log\/address|verwalter\/roles\/(links|press-button))\.tsx?$/;
+
+/** The same for the pages with charts, and with processes. A group takes the imports that no earlier group has. */
+const chartModules =
+  /web\/src\/(plot|chart-marks|cantal\/(chart|zoom|lines|tip-table|label-words|long-list|cgroup-name))\.tsx?$/;
+const processModules = /web\/src\/cantal\/(cgroup-words|process-list|process-tree)\.tsx?$/;
 
 export default defineConfig({
   root: import.meta.dirname,
@@ -52,6 +57,8 @@ export default defineConfig({
         codeSplitting: {
           groups: [
             { name: 'shell', tags: ['$initial'] },
+            { name: 'charts', test: chartModules },
+            { name: 'processes', test: processModules },
             { name: 'cluster', test: clusterModules },
           ],
         },

@@ -1,4 +1,3 @@
-import './charts.css';
 import { type ComponentChildren, createContext } from 'preact';
 import { useContext, useEffect, useState } from 'preact/hooks';
 import type { Range } from './cantal/range.ts';

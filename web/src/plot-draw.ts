@@ -1,4 +1,5 @@
 import 'uplot/dist/uPlot.min.css';
+import './plot.css';
 import uPlot from 'uplot';
 import { tickText } from './chart-times.ts';
 import type { EventMark } from './events/marks.ts';

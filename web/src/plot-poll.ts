@@ -1,7 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { PlotAnswer } from './api.ts';
 import { asList } from './json.ts';
-import { emptyPlots, mergePlots, nextSince, type PlotData } from './plot-data.ts';
+import type { PlotData } from './plot-data.ts';
+import { emptyPlots, mergePlots, nextSince } from './plot-merge.ts';
 
 /** cantal scans every 2 s. */
 const pollMs = 2_000;
