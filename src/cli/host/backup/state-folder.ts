@@ -13,7 +13,7 @@ export function isStateFolder(folder: string): boolean {
 
 /** Metrics and the recorded input of the scheduler, which are by far the largest part. */
 export function isHistory(name: string): boolean {
-  return name === 'history' || name === 'recordings' || /\.(history|journal)$/.test(name);
+  return name === 'history' || name === 'recordings' || /\.(history|journal|archive)$/.test(name);
 }
 
 /** The record of what was rendered on a host is omitted, so that the agent renders everything again. */
