@@ -39,6 +39,9 @@ const examples: Record<string, [Record<string, string>, number, number, number][
   ],
   'listen-overflow': [[{ metric: 'net.TcpExt.ListenOverflows' }, counter, 0, 5]],
   'metrics-refused': [[{ metric: 'series.refused', group: 'cantal' }, counter, 0, 5]],
+  'app-metrics': [
+    [{ metric: 'scrape.problem', group: 'scrape', app: 'shop', process: 'web', reason: 'x' }, integer, 0, 1],
+  ],
 };
 
 it.each(builtInRules)('the built-in rule $name matches a faulty host and no healthy one', ({ name, expr, message }) => {

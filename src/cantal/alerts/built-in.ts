@@ -107,7 +107,7 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
   },
   {
     name: 'app-metrics',
-    expr: 'max by (app, process, reason) (cantal_scrape_problem{group="scrape"})',
+    expr: 'max by (app, process, reason) (cantal_scrape_problem{group="scrape"}) > 0',
     forMs: minuteMs,
     severity: 'warning',
     message: 'Metrics of {{ $labels.app }}/{{ $labels.process }} are missing: {{ $labels.reason }}',
