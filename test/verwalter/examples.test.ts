@@ -133,7 +133,7 @@ describe('self-healing', () => {
       placed: false,
       reasons: ['blacklisted: 5 of 10 running, 77 errors a second', 'no room: at most 0 here'],
     });
-    expect(explain.django.node1?.reasons[0]).toContain('15 of 30, spread over 3 hosts');
+    expect(explain.django.node1?.reasons[0]).toContain('15 of 30, spread over 3 nodes');
   });
 
   it('does not blacklist a node whose metrics are missing', async () => {
@@ -156,7 +156,7 @@ describe('self-healing', () => {
     expect(placed(await at(600, seen))).toEqual({ node2: 15, node3: 15 });
   });
 
-  it('tries one instance after 10 minutes, then readmits the host or excludes it for 20', async () => {
+  it('tries one instance after 10 minutes, then readmits the node or excludes it for 20', async () => {
     const at = await begun();
     const seen = (node2: Seen) => ({ node1: well, node2, node3: well });
     await at(10, seen(bad));

@@ -170,9 +170,9 @@ describe('verwalter explain', () => {
     const { code, out } = await run('django');
     expect(code).toBe(0);
     expect(out).toMatch(
-      /^role django: on 2 of 4 nodes, by schedule bbbbbbbb of 2027-01-15T08:00:00.000Z \(confirmed 12 s ago\)$/m,
+      /^role django: on 2 of 4 hosts, by schedule bbbbbbbb of 2027-01-15T08:00:00.000Z \(confirmed 12 s ago\)$/m,
     );
-    expect(out).toMatch(/^NODE +PLACED +INSTANCES +SCORES +REASONS$/m);
+    expect(out).toMatch(/^HOST +PLACED +INSTANCES +SCORES +REASONS$/m);
     expect(out).toMatch(/^node1 +yes +django × \d+ /m);
     expect(out).toMatch(/^node3 +no +django × 0 .*5 of 10 running, 77 errors a second/m);
     expect(out).toMatch(/^node4 +no +- +- +\(the scheduler gave none\)$/m);

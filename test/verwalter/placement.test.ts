@@ -67,7 +67,7 @@ describe('spread', () => {
     }
   });
 
-  it('moves only the instances of a lost node, and gives a new host no more than its share', async () => {
+  it('moves only the instances of a lost node, and gives a new node no more than its share', async () => {
     const [left, back] = await place([
       { total: 9, nodes: ['a', 'c'], previous: { a: 3, b: 3, c: 3 } },
       { total: 9, nodes: ['a', 'b', 'c'], previous: { a: 5, c: 4 } },
@@ -106,9 +106,9 @@ describe('spread', () => {
        return { schedule = { why = why:result() } }`,
     );
     expect(why.r?.a).toEqual({ placed: false, reasons: ['no room: at most 0 here'] });
-    expect(why.r?.b?.reasons).toEqual(['1 of 5, spread over 4 hosts; not more than 1 here']);
-    expect(why.r?.['*']?.reasons).toEqual(['1 of 5 have no place: every host is at its most']);
-    expect(why.s?.b).toEqual({ placed: false, reasons: ['all 1 are on other hosts'] });
+    expect(why.r?.b?.reasons).toEqual(['1 of 5, spread over 4 nodes; not more than 1 here']);
+    expect(why.r?.['*']?.reasons).toEqual(['1 of 5 have no place: every node is at its most']);
+    expect(why.s?.b).toEqual({ placed: false, reasons: ['all 1 are on other nodes'] });
   });
 });
 

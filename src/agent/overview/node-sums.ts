@@ -61,7 +61,7 @@ export function nodeSums(id: string, { byMetric }: Wanted, byHost: ByHost['byHos
       best.set(name, { metric, points });
   };
   for (const [host, answer] of Object.entries(byHost)) {
-    for (const each of seriesOf(answer[`${id} of nodes`])) if (each.key.node) add(`host ${each.key.node}`, each);
+    for (const each of seriesOf(answer[`${id} of nodes`])) if (each.key.node) add(`node ${each.key.node}`, each);
     for (const each of seriesOf(answer[`${id} of hosts`])) add(`host ${host}`, each);
   }
   return [...best.values()];

@@ -14,7 +14,7 @@ export function explainText(explained: Explained, node: string | null, nowMs: nu
   const age = Math.max(0, Math.round((nowMs - timestamp) / 1000));
   const parts = [
     `role ${oneLine(role)}: on ${placed} of ${hosts.length} host${hosts.length === 1 ? '' : 's'}, by schedule ${hash.slice(0, 8)} of ${new Date(timestamp).toISOString()} (confirmed ${age} s ago)`,
-    table(['NODE', 'PLACED', 'INSTANCES', 'SCORES', 'REASONS'], nodes.flatMap(nodeRows)),
+    table(['HOST', 'PLACED', 'INSTANCES', 'SCORES', 'REASONS'], nodes.flatMap(nodeRows)),
     metricsText(explained, node),
   ];
   const unknown = missing.filter((host) => node === null || host === node);
@@ -37,7 +37,7 @@ function metricsText({ metrics }: Explained, node: string | null): string {
   const rows = Object.entries(metrics)
     .filter(([host]) => node === null || host === node)
     .flatMap(([host, rules]) => Object.entries(rules).map(([rule, dataset]) => [host, rule, datasetText(dataset)]));
-  return rows.length === 0 ? 'metrics: the scheduler looked at none' : table(['NODE', 'METRIC', 'VALUE'], rows);
+  return rows.length === 0 ? 'metrics: the scheduler looked at none' : table(['HOST', 'METRIC', 'VALUE'], rows);
 }
 
 function numbers(named: Readonly<Record<string, number>>, between: string): string {

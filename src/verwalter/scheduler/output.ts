@@ -88,7 +88,7 @@ function warningsOf(data: JsonObject, knownHosts: ReadonlySet<string>): string[]
   const common = objectAt(data.roles, 'roles');
   for (const [role, vars] of Object.entries(common)) objectAt(vars, `roles.${role}`);
   for (const [host, node] of Object.entries(objectAt(data.nodes, 'nodes'))) {
-    const path = `hosts.${host}`;
+    const path = `nodes.${host}`;
     if (!knownHosts.has(host)) warnings.push(`${path}: no host has this hostname`);
     const { vars, roles } = objectAt(node, path);
     objectAt(vars, `${path}.vars`);

@@ -25,7 +25,7 @@ const noticedAfterMs = 5000;
 export function virtualNodes(count: number, site: string | null = null): readonly VirtualNode[] {
   return Array.from({ length: count }, (_, index) => ({
     id: (index + 1).toString(16).padStart(32, '0'),
-    hostname: `${site === null ? '' : `${site}-`}host${String(index + 1).padStart(Math.max(3, String(count).length), '0')}`,
+    hostname: `${site === null ? '' : `${site}-`}node${String(index + 1).padStart(Math.max(3, String(count).length), '0')}`,
   }));
 }
 

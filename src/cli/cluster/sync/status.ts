@@ -35,7 +35,7 @@ export async function status(
     return show(
       image,
       table(
-        'NODE',
+        'HOST',
         image.nodes.map((node) => [node.host, node]),
       ),
       areFine(image.nodes),
