@@ -98,7 +98,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
   });
 
   it('finds the app and shows its instances, volumes, jobs, certificates and log', async () => {
-    await page.getByRole('combobox').fill('shop');
+    await page.getByRole('combobox', { name: 'Find anything' }).fill('shop');
     await page.getByRole('option', { name: 'app shop' }).click();
     const { processes } = await cluster.app('shop');
     for (const { name, reason } of processes.flatMap(({ instances }) => instances))
@@ -188,7 +188,8 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
 
   it('counts the instances on the pages about the whole cluster', async () => {
     const pages = {
-      '': /shop\/web\s+3\s+running of 3 wanted/,
+      '': /web\s+3 of 3/,
+      cluster: /shop\/web\s+3\s+running of 3 wanted/,
       apps: /3 of 3.*requests\/s/s,
       services: /shop\/web×2/,
       images: /shop/,
@@ -197,7 +198,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     for (const [name, text] of Object.entries(pages)) {
       await visit(`/${name}`);
       await shows(page.locator('main'), text);
-      await inspect(name || 'cluster');
+      await inspect(name || 'home');
     }
     await page.getByRole('link', { name: 'shop', exact: true }).click();
     await page.waitForURL(/\/app\?name=shop/);

@@ -325,7 +325,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
         what: 'two deltas have come, and the figure has grown',
       });
       expect(
-        asked.slice(askedBefore).filter((path) => !['/status', '/v1/anomalies', '/v1/peers'].includes(path)),
+        asked
+          .slice(askedBefore)
+          .filter((path) => !['/status', '/v1/anomalies', '/v1/peers', '/v1/events'].includes(path)),
       ).toEqual([]);
       for (const { after, values } of deltas()) {
         // Contains only newer samples, because the page already has the older ones.

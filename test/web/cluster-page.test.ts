@@ -68,8 +68,8 @@ describe.skipIf(noBrowser('the page Cluster in a browser'))(
           },
           { what: 'all agents have the schedule of the leader' },
         );
-        const watched = await openPage(browser, `${agent?.origin}/cluster#token=${token}`);
-        await watched.page.getByRole('heading', { name: 'Schedule' }).waitFor();
+        const watched = await openPage(browser, `${agent?.origin}/#token=${token}`);
+        await watched.page.getByRole('heading', { name: 'Hosts' }).waitFor();
         await look(watched);
         expect(watched.complaints).toEqual([]);
         await watched.page.close();

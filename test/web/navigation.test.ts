@@ -37,7 +37,7 @@ describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: p
 
   it('finds pages, metrics, processes and hosts with the key /', async () => {
     const { page } = await open('/local/status');
-    await page.getByRole('combobox').waitFor();
+    await page.getByRole('combobox', { name: 'Find anything' }).waitFor();
     const find = async (text: string, name: RegExp, url: RegExp) => {
       await page.locator('main section').first().waitFor();
       await until(

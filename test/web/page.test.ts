@@ -96,6 +96,7 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     expect(server.actions).toEqual([{ button: { role: 'quickstart', action: 'double' } }]);
     expect(await button.evaluate((element) => element.matches(':focus'))).toBe(true);
     await page.getByText('load × 2').waitFor();
+    await page.getByRole('link', { name: 'Overview' }).click();
     await page.locator('.canvas').first().hover();
     await page.waitForTimeout(600);
     await screenshot(page, 'web-dark');
@@ -157,13 +158,12 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     const plain = files.filter((path) => /\.(js|css|html|svg)$/.test(path));
     expect(plain.length).toBeGreaterThanOrEqual(4);
     expect(plain.filter((path) => !existsSync(`${path}.br`) || !existsSync(`${path}.gz`))).toEqual([]);
-    // Everything that a browser with an empty cache loads until the plots are drawn. Pages of cantal are loaded when
-    // they are opened.
+    // Everything that a browser with an empty cache loads for this page. Other pages are loaded when they are opened.
     const loaded = new Set(['/index.html']);
     const page = await browser.newPage();
     page.on('request', (request) => loaded.add(new URL(request.url()).pathname));
     await page.goto(`http://127.0.0.1:${server.port}/cluster`);
-    await page.locator('.u-wrap').nth(1).waitFor();
+    await page.locator('table.containers').waitFor();
     await page.close();
     const own = [...loaded].filter((path) => existsSync(`${join(builtUi, path)}.gz`));
     expect(own.filter((path) => path.endsWith('.js')).length).toBeGreaterThanOrEqual(3);

@@ -102,7 +102,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await facts.getByText('Log', { exact: true }).click();
       await page.getByLabel('Filter roles').fill('');
       expect((await walkByKeyboard(watched, 8)).slice(0, 8)).toEqual([
-        ...['6 roles', '2 servers', 'Log', 'expert', 'careless'],
+        ...['6 roles', '2 hosts', 'Log', 'expert', 'careless'],
         ...[follower.hostname, 'also 1 without a page', 'Force re-render all'],
       ]);
       await press(page.locator('main'), 'Force re-render all');
@@ -180,7 +180,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await page.getByText('django-v1.29-main').first().waitFor();
       await page.getByLabel('Filter versions').fill('');
       expect(await page.locator('.scheduling').getByRole('link', { name: leader.hostname }).getAttribute('href')).toBe(
-        `${leader.origin}/role?name=django`,
+        `/on/${leader.hostname}/role?name=django`,
       );
       await finish(watched, 'version');
     });
@@ -304,7 +304,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
           .filter({ hasText: 'leader' })
           .getByRole('link', { name: new URL(leader.origin).host })
           .getAttribute('href'),
-      ).toBe(`${leader.origin}/servers`);
+      ).toBe(`/on/${leader.hostname}/servers`);
       await finish(watched, 'servers');
     });
 

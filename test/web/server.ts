@@ -40,6 +40,8 @@ export function serve(folder: string, token: string): Promise<TestServer> {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost');
     if (pathname === '/status') return json(response, 200, simulatedStatus(Date.now()));
     if (pathname === '/v1') return json(response, 200, { routes: [{ method: 'GET', path: '/v1/overview' }] });
+    if (pathname === '/v1/apps') return json(response, 200, { apps: [] });
+    if (pathname === '/v1/events') return json(response, 200, { events: [], notes: [] });
     if (pathname === '/v1/peers') return json(response, 200, { peers: [] });
     if (pathname === '/v1/anomalies') return json(response, 200, { timestamp: Date.now(), anomalies: [] });
     if (pathname === '/v1/plots') {

@@ -6,7 +6,6 @@ import { nowOf, useLive } from './live.ts';
 import { scheduleMatrix } from './matrix.ts';
 import { Nodes } from './nodes.tsx';
 import { usePlots } from './plot-poll.ts';
-import { Plots } from './plots.tsx';
 import { Schedule } from './schedule.tsx';
 import { Summary } from './summary.tsx';
 import { ActingContext, PressedList } from './verwalter/roles/press-button.tsx';
@@ -29,7 +28,6 @@ export function ClusterPage() {
       ) : (
         <main class={isLive ? undefined : 'stale'}>
           <Summary overview={overview} matrix={matrix} plots={plots} />
-          {plots.plots.length > 0 && <Plots data={plots} now={now} />}
           <Nodes overview={overview} now={now} />
           <Schedule overview={overview} decision={readDecision(overview.schedule?.data)} matrix={matrix} now={now} />
           <Containers nodes={overview.nodes} matrix={matrix} now={now} />

@@ -25,7 +25,7 @@ export function HomePage({ place }: PageProps) {
   const { overview } = live;
   const isLive = live.connection.kind === 'live';
   const apps = usePoll<AppsView>('/v1/apps', appsEveryMs).value?.apps;
-  const hasServices = overview !== null && hasOwnRoles(overview);
+  const hasServices = overview !== null && hasOwnScheduler(overview);
   return (
     <ActingContext.Provider value={{ leader: overview?.leaderId ?? null }}>
       <Header title="Overview" live={live} />
@@ -50,7 +50,8 @@ export function HomePage({ place }: PageProps) {
   );
 }
 
-function hasOwnRoles({ schedule }: Overview): boolean {
+function hasOwnScheduler({ schedule }: Overview): boolean {
+  if (member(schedule?.data, 'plots') !== undefined) return true;
   return Object.values(asRecord(member(schedule?.data, 'roles'))).some(
     (role) => !isApp(role) && !String(member(role, 'template')).startsWith('stellwerk/'),
   );
