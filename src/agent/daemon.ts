@@ -58,6 +58,8 @@ const longestStallMs = 60_000;
 const beatIntervalMs = 5_000;
 /** Limits how long a hanging disk delays the shutdown. systemd kills the process after 90 s. */
 const longestStopMs = 20_000;
+/** Writes that have begun before the stop can finish in this time. */
+const lingerMs = 2_000;
 
 /** Runs until SIGTERM or SIGINT and returns the exit code. Under systemd, reports the start, scans and shutdown. */
 export async function runDaemon({
@@ -118,10 +120,21 @@ export async function runDaemon({
   const stopped = await stopAll(stops);
   clearInterval(beat);
   watch.stop();
-  if (stopped) return exitCodes.stopped;
+  if (stopped) {
+    endDespiteLeftovers(warn);
+    return exitCodes.stopped;
+  }
   // Only a disk can block the shutdown; no other part waits without a limit.
   log.error(`not everything stopped within ${longestStopMs} ms; the last snapshot may be missing`);
   process.exit(exitCodes.storage);
+}
+
+/** A request that was under way during the stop can leave a socket or a timer, which would keep the process alive. */
+function endDespiteLeftovers(warn: (line: string) => void): void {
+  setTimeout(() => {
+    warn(`still open after the stop: ${[...new Set(process.getActiveResourcesInfo())].join(', ')}`);
+    process.exit(exitCodes.stopped);
+  }, lingerMs).unref();
 }
 
 /** Also catches a signal that arrives during the start. */
