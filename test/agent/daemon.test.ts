@@ -2,6 +2,9 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { runDaemon } from '../../src/agent/daemon.ts';
 import type { Logger } from '../../src/base/log.ts';
 
+// Only the built program has the file with the libraries.
+vi.mock('../../src/native/libraries.ts', () => ({ openLibraries: () => 0 }));
+
 it('ends after its stop even if a part has left a timer, and names what was open', async () => {
   const exit = vi.spyOn(process, 'exit').mockImplementation(() => undefined as never);
   const leftover = setInterval(() => {}, 60_000);

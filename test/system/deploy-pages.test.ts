@@ -168,7 +168,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await page.getByRole('img', { name: /^Requests: .*web now [1-9]/ }).waitFor();
     await page.getByRole('img', { name: /^Response time: median now \d.*events: .*r2/ }).waitFor();
     await page.getByRole('img', { name: /^Memory .*limit of web now 64.0 MiB/ }).waitFor();
-    await page.getByRole('img', { name: /^orders_open: web shop=<b>north now 63,/ }).waitFor();
+    await page.getByRole('img', { name: /^orders_open, highest instance: web shop=<b>north now 21,/ }).waitFor();
     await page
       .getByRole('table', { name: 'Slowest paths' })
       .getByRole('rowheader', { name: 'GET /', exact: true })
