@@ -3,7 +3,7 @@ import { useContext, useEffect, useState } from 'preact/hooks';
 import type { Range } from './cantal/range.ts';
 import type { Scope } from './events/address.ts';
 import { type EventMark, useEventMarks } from './events/marks.ts';
-import { ServedContext, serves } from './served.ts';
+import { useServes } from './served.ts';
 
 const none: readonly EventMark[] = [];
 const MarksContext = createContext(none);
@@ -17,7 +17,7 @@ interface Props {
 /** The charts within it mark the events of the scope. An agent that only monitors has none. */
 export function WithMarks({ scope, sinceMs, children }: Props) {
   const [marks, setMarks] = useState(none);
-  const isServed = serves('/v1/events', useContext(ServedContext));
+  const isServed = useServes('/v1/events');
   return (
     <MarksContext.Provider value={marks}>
       {isServed && scope && <Loader scope={scope} sinceMs={sinceMs} onMarks={setMarks} />}

@@ -1,15 +1,15 @@
-import { useContext } from 'preact/hooks';
 import { useStatus } from './cantal/status.ts';
 import { hostHref, sameOn } from './host-href.ts';
 import { sectionOf } from './sections.ts';
-import { ServedContext, serves, useInCluster } from './served.ts';
+import { useInCluster, useServes } from './served.ts';
 import { shownHost } from './shown-host.ts';
 import { useNames } from './verwalter/names.ts';
 
 /** The heading of the menu's part about one host. In a cluster, it switches to another host. */
 export function HostChoice({ path }: { path: string }) {
   const own = useStatus().value?.hostname ?? shownHost();
-  const peers = useNames(useInCluster() === true && serves('/v1/peers', useContext(ServedContext)) === true).slice(1);
+  const hasPeers = useServes('/v1/peers') === true;
+  const peers = useNames(useInCluster() === true && hasPeers).slice(1);
   if (own === null || peers.length === 0) return <p>{shownHost() ?? 'This host'}</p>;
   const open = (name: string): void => {
     const peer = peers.find(({ hostname }) => hostname === name);

@@ -20,9 +20,14 @@ export function serves(path: string, { value, problem }: Polled<unknown>): boole
   return asList(asRecord(value).routes).some((route) => asRecord(route).path === path);
 }
 
+/** Whether the agent serves the path. Null while unknown. */
+export function useServes(path: string): boolean | null {
+  return serves(path, useContext(ServedContext));
+}
+
 /** False for a monitoring-only agent, which has no cluster page. Null while unknown. */
 export function useScheduler(): boolean | null {
-  return serves('/v1/overview', useContext(ServedContext));
+  return useServes('/v1/overview');
 }
 
 /** Whether this agent is in a cluster. Null while unknown. */
