@@ -1,0 +1,152 @@
+// The keys `instances`, `priority` and `rebalance`, and the rules that connect them with other keys.
+import { isMap } from 'yaml';
+import { parseHumanDuration } from '../../../config/duration.ts';
+import { mapping, optional, record, required } from '../../../config/record.ts';
+import {
+  boolean,
+  decimal,
+  integer,
+  invalid,
+  matching,
+  oneOf,
+  type Schema,
+  scalar,
+  text,
+  type ValueOf,
+} from '../../../config/schema.ts';
+import { mostPriority } from '../../model/autoscale.ts';
+import { mostInstances } from '../../model/release.ts';
+import { key } from './declaration.ts';
+import type { Declared } from './manifest.ts';
+import type { Mistake } from './rules.ts';
+import { durationText, processName, variablePattern, withoutNulls } from './values.ts';
+
+const count = integer({ min: 0, max: mostInstances }, 'a count');
+const positiveCount = integer({ min: 1, max: mostInstances }, 'a count');
+
+const rate = scalar('a rate such as 50/s or 1000/min', (value) => {
+  const [, amount, unit] = /^(\d{1,9}(?:\.\d+)?) ?\/ ?(s|min)$/.exec(value) ?? [];
+  return Number(amount) >= 0.01 ? { amount: Number(amount), unit: unit as 's' | 'min' } : null;
+});
+
+const percentage = scalar('a percentage from 1% to 10000%, such as 70%', (value) => {
+  const percent = Number(/^(\d+(?:\.\d+)?) ?%$/.exec(value)?.[1]);
+  return percent >= 1 && percent <= 10_000 ? percent : null;
+});
+
+const idleTime = scalar('a duration from 1s to 7d with its unit, such as 15min or 2h', (value) => {
+  const parsed = parseHumanDuration(value);
+  return 'ms' in parsed && parsed.ms >= 1_000 && parsed.ms <= 7 * 86_400_000 ? parsed.ms : null;
+});
+
+const metric = record('a metric with its target', {
+  name: required(matching(/^[A-Za-z_:][\w:]{0,199}$/, 'the name of a metric, such as queue_length')),
+  target: required(decimal({ min: 0.001, max: 1e15 }, 'the value for one instance')),
+  process: optional(processName, null),
+  labels: optional(mapping(matching(variablePattern, 'the name of a label'), text), null),
+  combine: optional(oneOf(['sum', 'max']), null),
+});
+
+const range = record('a range of instances', {
+  min: optional(count, 1),
+  max: optional(positiveCount, null),
+  step: optional(positiveCount, null),
+  requests: optional(rate, null),
+  cpu: optional(percentage, null),
+  metric: optional(metric, null),
+  'sleep-after': optional(idleTime, null),
+});
+
+export type InstanceRange = ValueOf<typeof range>;
+type Instances = number | InstanceRange;
+
+const instances: Schema<Instances> = {
+  expected: `${count.expected}, or {min: COUNT, max: COUNT}`,
+  shape: { kind: 'either', of: [count, range] },
+  read(reading, given, name) {
+    const node = reading.resolve(given, name);
+    return node === invalid ? invalid : (isMap(node) ? range : count).read(reading, node, name);
+  },
+};
+
+function written(value: Instances): unknown {
+  if (typeof value === 'number') return value;
+  const { min, step, requests, cpu, metric, sleepAfter } = value;
+  return withoutNulls({
+    min,
+    max: mostOf(value),
+    step,
+    requests: requests && `${requests.amount}/${requests.unit}`,
+    cpu: cpu && `${cpu}%`,
+    metric: metric && withoutNulls({ ...metric, labels: metric.labels && Object.fromEntries(metric.labels) }),
+    'sleep-after': sleepAfter && durationText(sleepAfter),
+  });
+}
+
+export const scalingKeys = {
+  instances: key({
+    type: instances,
+    default: null,
+    defaultText: '2 with `http` on several hosts, else 1',
+    description: `The number of instances, at most ${mostInstances}, or a [range that follows the load](deploy-scaling.md) with the keys \`min\`, \`max\`, \`step\`, \`requests\`, \`cpu\`, \`metric\` and \`sleep-after\`.`,
+    example: '3',
+    show: written,
+  }),
+  priority: key({
+    type: integer({ min: -mostPriority, max: mostPriority }, 'a priority'),
+    default: null,
+    defaultText: '`0`',
+    description: 'On full hosts, processes with a lower priority [give way](deploy-scaling.md#giving-way) to it.',
+    example: '10',
+  }),
+  rebalance: key({
+    type: boolean,
+    default: null,
+    defaultText: '`true`',
+    description: 'Whether its instances [move](deploy-scaling.md#rebalancing) to a host that joins or returns.',
+    example: 'false',
+  }),
+} as const;
+
+/** The highest number of instances that the key allows. */
+export function mostOf(value: Instances | null | undefined): number {
+  return typeof value === 'object' && value !== null ? (value.max ?? Math.max(value.min, 1)) : (value ?? 1);
+}
+
+/** `processes` are all of the app. */
+export function rangeMistakes(
+  process: Declared,
+  hasRoutes: boolean,
+  processes: readonly Declared[],
+): readonly Mistake[] {
+  const { instances, once, cpuLimit, cpu: reserved } = process.keys;
+  if (typeof instances !== 'object' || instances === null) return [];
+  const { min, max, step, requests, cpu, metric, sleepAfter } = instances;
+  const [least, most] = [Math.max(min, 1), mostOf(instances)];
+  const target = requests ? 'requests' : cpu ? 'cpu' : metric && 'metric';
+  const source = metric?.process ? processes.find(({ name }) => name === metric.process) : process;
+  const names = processes.map(({ name }) => name).join(', ');
+  const rules = [
+    [once, '', 'a one-off has one instance'],
+    [min > most, '.min', `${min} is more than max, which is ${most}`],
+    [target && max === null, `.${target}`, 'a target needs max, the highest number of instances'],
+    [target && max === least, `.${target}`, `the number cannot follow a target, because max is ${max}; raise max`],
+    [step && !target, '.step', 'a step needs a target: requests, cpu or metric'],
+    [step && least < most && step > most - least, '.step', `more than the distance from ${least} to ${most}`],
+    [sleepAfter && min > 0, '.sleep-after', 'only a process with min: 0 sleeps; set min: 0, or remove this key'],
+    [min === 0 && !hasRoutes, '.min', 'only a request wakes a process, and this one has no http; set min: 1'],
+    [requests && !hasRoutes, '.requests', 'the process has no http, so it gets no requests; use cpu or metric'],
+    [
+      cpu && cpuLimit && (cpu / 100) * (reserved ?? cpuLimit) >= cpuLimit,
+      '.cpu',
+      'cpu-limit keeps an instance from exceeding this target; lower the target',
+    ],
+    [metric && !source, '.metric.process', `there is no process ${metric?.process}; the app has ${names}`],
+    [
+      metric && source && !source.keys.metrics,
+      '.metric',
+      `${source?.name} offers no metrics; give it a key such as metrics: /metrics`,
+    ],
+  ] as const;
+  return rules.filter(([applies]) => applies).map(([, key, message]) => [process.pathOf(`instances${key}`), message]);
+}
