@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import type { ContainerConfig } from '../../lithos/config/container.ts';
+import { instancesText } from '../model/autoscale.ts';
 import type { Program, Release, ReleaseProcess } from '../model/release.ts';
 
 type Table = Readonly<Record<string, unknown>>;
@@ -66,7 +67,7 @@ export function programChanges(before: Configured, after: Configured): readonly 
     memory: formatBytes(program.memory),
     cpu: program.cpu || 'none',
     'cpu-limit': container?.cpuLimit ?? 'none',
-    instances: program.instances ?? 'default',
+    instances: program.autoscale ? instancesText(program.autoscale) : (program.instances ?? 'default'),
     port: program.port === 'find' ? 'detect' : program.port,
     at: program.at,
   });

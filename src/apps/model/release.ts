@@ -1,4 +1,5 @@
 // The stored format of a release: release.json in the image /releases/APP/ID. Lua reads it, so no field is null.
+import type { Autoscale } from './autoscale.ts';
 import type { RouterOptions } from './router-options.ts';
 
 export const releaseFile = 'release.json';
@@ -139,6 +140,12 @@ export interface PublishedPort {
 export interface ReleaseProcess extends Program {
   /** Absent: 2 if a route leads to it and there are several hosts, otherwise 1. */
   readonly instances?: number;
+  /** With it, `instances` is its minimum, but at least 1. */
+  readonly autoscale?: Autoscale;
+  /** Absent: 0. */
+  readonly priority?: number;
+  /** Its instances stay where they are when a host joins or returns. */
+  readonly rebalance?: false;
   readonly port: number | 'find' | 'none';
   /** A path, `tcp`, `none`, or `auto`: like `tcp` if the program listens, otherwise like `none`. */
   readonly check: string;

@@ -72,6 +72,14 @@ local router = record {
   errorPages = optional(map(text '^[45]0%d$', path)),
 }
 
+local count, target = whole(1, shape.most_instances), number(1e-6, 1e15)
+local autoscale = record {
+  min = whole(0, shape.most_instances), max = count, step = optional(count), requests = optional(target), cpu = optional(target),
+  metric = optional(record { name = text '^[%w_:]+$', target = target, process = optional(name), labels = optional(map(variable, any)),
+    combine = optional(either(text '^sum$', text '^max$')) }),
+  sleepAfterMs = optional(duration),
+}
+
 local release = record {
   format = whole(1, 1),
   by = any,
@@ -82,6 +90,9 @@ local release = record {
   image = id,
   processes = map(name, program {
     instances = optional(whole(0, shape.most_instances)),
+    autoscale = optional(autoscale),
+    priority = optional(whole(-1000, 1000)),
+    rebalance = off,
     port = either(whole(1, 65535), either(text '^find$', text '^none$')),
     check = text('^%g+$', 1000),
     checkStatus = optional(list(either(text '^[2-5]%d%d$', text '^[2-5]xx$'))),
@@ -124,6 +135,8 @@ function shape.problem(spec)
   for process in pairs(spec.processes) do
     if spec.jobs[process] or process == 'prepare' or process == 'run' then return 'processes.' .. process end
     if spec.processes[process].once and spec.processes[process].port ~= 'none' then return ('processes.%s.port'):format(process) end
+    local range = spec.processes[process].autoscale
+    if range and (range.min > range.max or (range.min == 0) ~= (range.sleepAfterMs ~= nil)) then return ('processes.%s.autoscale'):format(process) end
     for _, other in ipairs(spec.processes[process].after or {}) do
       if not spec.processes[other] then return ('processes.%s.after'):format(process) end
     end

@@ -2,10 +2,10 @@
 // manual follow from this file. Run `npm run generate` after a change.
 
 import { list, mapping } from '../../../config/record.ts';
-import { boolean, checked, integer, oneOf, text } from '../../../config/schema.ts';
+import { boolean, checked, oneOf, text } from '../../../config/schema.ts';
 import { signalName, sigterm, stopSignal } from '../../../config/signal.ts';
 import { environment, run } from '../../../vagga/config/common.ts';
-import { mostInstances, usualStopMs } from '../../model/release.ts';
+import { usualStopMs } from '../../model/release.ts';
 import { buildKey } from './build.ts';
 import { buildCommandKey } from './build-command.ts';
 import { checkKey } from './check.ts';
@@ -16,6 +16,7 @@ import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Valu
 import { metricsKey } from './metrics-key.ts';
 import { publishKey } from './publish.ts';
 import { protocolKey, routerKeys } from './router-keys.ts';
+import { scalingKeys } from './scaling-keys.ts';
 import { secretKeys } from './secret-keys.ts';
 import { storageKey } from './storage-key.ts';
 import { prepareWithinKey, timezoneKey } from './time-keys.ts';
@@ -211,13 +212,7 @@ export const processOnlyKeys = {
   }),
   protocol: protocolKey,
   publish: publishKey,
-  instances: key({
-    type: integer({ min: 0, max: mostInstances }, 'a count'),
-    default: null,
-    defaultText: '2 with `http` on several hosts, else 1',
-    description: `The number of instances, at most ${mostInstances}.`,
-    example: '3',
-  }),
+  ...scalingKeys,
   volumes: key({
     type: mapping(values.mountPoint, volumeUse),
     default: new Map<string, string>(),

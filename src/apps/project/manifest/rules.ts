@@ -1,5 +1,6 @@
 // The rules that concern several keys.
 import { type Declared, has, type Manifest, routesOf } from './manifest.ts';
+import { mostOf, rangeMistakes } from './scaling-keys.ts';
 import { routeText } from './values.ts';
 
 export type Mistake = readonly [path: string, message: string];
@@ -7,6 +8,7 @@ export type Mistake = readonly [path: string, message: string];
 export function mistakesOf(manifest: Manifest): readonly Mistake[] {
   return [
     ...[...manifest.processes, ...manifest.jobs].flatMap(contradictions),
+    ...manifest.processes.flatMap((each) => rangeMistakes(each, routesOf(each).length > 0, manifest.processes)),
     ...conflicts(manifest),
     ...wrongOrders(manifest),
   ];
@@ -24,7 +26,7 @@ function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
       `${image ? 'image' : 'command'} selects another source; remove one of both`,
     ],
     [run && args, 'args', 'run replaces the entry point; add the arguments to run, or remove it'],
-    [volumes?.size && (instances ?? 1) > 1, 'instances', 'a process with volumes has at most one instance'],
+    [volumes?.size && mostOf(instances) > 1, 'instances', 'a process with volumes has at most one instance'],
     [volumes?.size && update?.order === 'start-first', 'update.order', 'a process with volumes must stop first'],
     [port === 'none' && http?.length, 'http', 'a process with port: none cannot answer requests'],
     [port === 'none' && checksPort, 'check', 'a process with port: none cannot be checked by port; use {run: COMMAND}'],
@@ -36,7 +38,7 @@ function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
     ],
     [keys.once && http?.length, 'http', 'a one-off cannot answer requests'],
     [keys.once && keys.publish?.length, 'publish', 'a one-off has no ports'],
-    [keys.once && (instances ?? 1) !== 1, 'instances', 'a one-off has one instance'],
+    [keys.once && typeof instances === 'number' && instances !== 1, 'instances', 'a one-off has one instance'],
   ] as const;
   return rules.filter(([applies]) => applies).map(([, key, message]) => [pathOf(key), message]);
 }

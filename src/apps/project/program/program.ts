@@ -25,6 +25,7 @@ import { configPathOf, imageModeKeys } from './image-mode.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { ownAddresses } from './own-addresses.ts';
 import { publishOf } from './publish.ts';
+import { scalingOf } from './scaling.ts';
 import { sealedWordsOf, secretsOf } from './secrets.ts';
 import { sharedVolumes, type VolumeMount, volumeMountsOf } from './sharing.ts';
 import { stoppingOf } from './stopping.ts';
@@ -73,7 +74,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   }
   const volumes = volumeNames(choose('volumes'));
   if (keys.imageVolumes) choose('image-volumes');
-  const instances = choose('instances', [], volumes.length > 0 || keys.once ? 1 : null);
+  const scaling = scalingOf(input, routes.length > 0, volumes.length > 0 || keys.once ? 1 : null);
   const update: ReleaseProcess['update'] = {
     watchMs: choose('update.watch'),
     readyWithinMs: choose('update.ready-within', [check.readyWithin, [keys.once ? onceMs : null, 'default']]),
@@ -85,7 +86,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   const { sealedWords } = sealedWordsOf(input, check.fields.checkCommand?.words ?? []);
   return {
     ...container,
-    ...(instances === null ? {} : { instances }),
+    ...scaling,
     port,
     ...(port === 'find' && preferredPortOf(input, environ)),
     ...check.fields,
