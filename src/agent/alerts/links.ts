@@ -28,6 +28,6 @@ export function linkTo({ base }: Links, page: string | null | undefined): string
 
 /** The command that opens the page without a direct connection. */
 export function uiCommandFor(page: string | null | undefined): string {
-  const [, app] = /^\/app\?name=([a-z\d-]+)$/.exec(page ?? '') ?? [];
+  const [, app] = /^\/app\?name=([a-z\d_-]+)$/.exec(page ?? '') ?? [];
   return app !== undefined ? `stellwerk ui ${app}` : !page || page === '/' ? 'stellwerk ui' : `stellwerk ui '${page}'`;
 }

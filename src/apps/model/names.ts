@@ -1,6 +1,9 @@
 // How apps and their instances are called in lithos.
 
-export const appNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
+/** Of processes, volumes, stages and the apps that are no stage. */
+export const plainNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
+/** Also `APP_STAGE`. */
+export const appNamePattern = /^(?=.{1,32}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:_[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)?$/;
 /** Roles of the included scheduler. */
 export const reservedAppNames: readonly string[] = ['hosts', 'router'];
 

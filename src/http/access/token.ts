@@ -1,4 +1,5 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { covers } from './covered-roles.ts';
 
 /** Each role includes the ones before it: read; request actions from the scheduler; change the agent's behaviour. */
 export const tokenRoles = ['view', 'act', 'admin'] as const;
@@ -17,7 +18,9 @@ export interface Grant {
  */
 export function refusalFor(grant: Grant | undefined, role: string | null | undefined): string | null {
   const allowed = grant?.schedulerRoles ?? null;
-  return allowed === null || allowed.includes(role ?? '') ? null : `this token may act on ${allowed.join(', ')} only`;
+  return allowed === null || allowed.some((each) => covers(each, role ?? ''))
+    ? null
+    : `this token may act on ${allowed.join(', ')} only`;
 }
 
 export interface Token extends Grant {

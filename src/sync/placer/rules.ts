@@ -1,5 +1,6 @@
 import { formatBytes } from '../../base/quantities.ts';
 import { isBelow } from '../../config/paths.ts';
+import { covers } from '../../http/access/covered-roles.ts';
 import { inRanges } from '../../lithos/config/common.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import { isAuthentic } from '../../ssh/signature.ts';
@@ -24,9 +25,18 @@ export interface Authority {
 
 /** Names of the key file and of the people that may sign this ticket with its key. */
 export function signersOf({ key, path }: Ticket, { share, grants }: Authority): readonly string[] {
-  const people = grants.filter(({ holder, paths }) => holder === key && paths.some((top) => isBelow(path, top)));
+  const people = grants.filter(
+    ({ holder, paths }) => holder === key && paths.some((top) => isBelow(path, top) || isOfStage(path, top, share)),
+  );
   const file = share.keys.get(key);
   return [...people.map(({ name }) => name), ...(file === undefined ? [] : [file])];
+}
+
+/** Only the shares that `stellwerk setup` writes have apps as their folders. */
+function isOfStage(path: string, top: string, { name, grantKeys }: Share): boolean {
+  const [app = ''] = namesOf(path);
+  const isOfApps = ['apps', 'releases'].includes(name) && grantKeys.includes('stellwerk-hosts');
+  return isOfApps && top.startsWith(`/${name}/`) && covers(top.slice(name.length + 2), app);
 }
 
 /** Whether the key of the ticket could also sign one for this path. */

@@ -1,4 +1,5 @@
 import { isDeeper, isObject, type Json } from '../../base/json.ts';
+import { covers } from '../../http/access/covered-roles.ts';
 import { actionHeader } from '../../http/answers/answer.ts';
 import { type HttpReply, type HttpRequest, problem, type Route } from '../../http/route.ts';
 import { defaultDeadlineMs, longestDeadlineMs } from '../actions/action-desk.ts';
@@ -27,7 +28,8 @@ export function actionRoutes(
       if (isDeeper(body, maxActionNesting)) {
         return problem(400, `nested too deeply; an action has at most ${maxActionNesting} levels`);
       }
-      const refused = roleProblem(request) ?? adminProblem(request, verwalter.schedule()?.data);
+      const refused =
+        roleProblem(request, verwalter.schedule()?.data) ?? adminProblem(request, verwalter.schedule()?.data);
       if (refused !== null) return problem(403, refused);
       const deadlineMs = deadlineOf(request);
       if (typeof deadlineMs === 'string') return problem(400, deadlineMs);
@@ -90,7 +92,7 @@ function withSenderRoles({ grant, body, passedOn }: HttpRequest, schedule: unkno
 }
 
 /** A token limited to certain roles may only send buttons of those roles. */
-function roleProblem({ grant, body }: HttpRequest): string | null {
+function roleProblem({ grant, body }: HttpRequest, schedule: unknown): string | null {
   const allowed = grant?.schedulerRoles ?? null;
   if (allowed === null) return null;
   const may = `this token may act on ${allowed.join(', ')} only`;
@@ -98,5 +100,15 @@ function roleProblem({ grant, body }: HttpRequest): string | null {
     return `${may}: {"button": {"role": …}} and nothing else`;
   }
   const { role } = body.button;
-  return typeof role === 'string' && allowed.includes(role) ? null : may;
+  if (typeof role !== 'string') return may;
+  return allowed.includes(role) || (mayBeStage(role, schedule) && allowed.some((each) => covers(each, role)))
+    ? null
+    : may;
+}
+
+/** The role `web_admin` of another scheduler is no stage of `web`. */
+function mayBeStage(role: string, schedule: unknown): boolean {
+  if (!isObject(schedule) || !mayRunApps(schedule)) return false;
+  const known = isObject(schedule.roles) ? schedule.roles[role] : undefined;
+  return known === undefined || (isObject(known) && known.template === 'stellwerk/app');
 }

@@ -1,7 +1,7 @@
 // The key `storage`.
 import { mapping, optional, record } from '../../../config/record.ts';
 import { boolean, integer, matching, nullable, oneOf } from '../../../config/schema.ts';
-import { appNamePattern } from '../../model/names.ts';
+import { plainNamePattern } from '../../model/names.ts';
 import { key } from './declaration.ts';
 import * as values from './values.ts';
 
@@ -14,7 +14,7 @@ const fields = record('the storage of a volume', {
 });
 
 export const storageKey = key({
-  type: mapping(matching(appNamePattern, 'the name of a volume'), fields),
+  type: mapping(matching(plainNamePattern, 'the name of a volume'), fields),
   default: null,
   description:
     'How each [volume](volumes.md) is kept, by its name: `copies`, `failover`, `limit`, `snapshots` and `backup`.',

@@ -10,7 +10,7 @@ import { list } from '../../../config/record.ts';
 import { checked, decimal, invalid, matching, path, type Schema, scalar, text } from '../../../config/schema.ts';
 import { parseReference } from '../../../oci/reference.ts';
 import type { Run } from '../../../vagga/config/common.ts';
-import { appNamePattern, reservedAppNames, reservedProcessNames } from '../../model/names.ts';
+import { appNamePattern, plainNamePattern, reservedAppNames, reservedProcessNames } from '../../model/names.ts';
 import type { ReleaseRoute } from '../../model/release.ts';
 import { isDomain, isSitePath } from '../../router/names.ts';
 
@@ -18,12 +18,12 @@ const nameRule = 'a name of at most 32 lower-case letters, digits and inner dash
 export const variablePattern = /^[A-Za-z_]\w*$/;
 
 export function appNameProblem(name: string): string | null {
-  if (!appNamePattern.test(name)) return `${JSON.stringify(name)}; expected ${nameRule}`;
+  if (!plainNamePattern.test(name)) return `${JSON.stringify(name)}; expected ${nameRule}`;
   return reservedAppNames.includes(name) ? `the name ${name} is reserved; choose another` : null;
 }
 
 function nameExcept(reserved: readonly string[]): Schema<string> {
-  return checked(matching(appNamePattern, nameRule), (value) =>
+  return checked(matching(plainNamePattern, nameRule), (value) =>
     reserved.includes(value) ? { problem: `the name ${value} is reserved; choose another` } : { value },
   );
 }
@@ -184,5 +184,5 @@ export const reach = scalar('APP/PROCESS, or an IPv4 network such as 10.0.3.0/24
   const [first = '', second, ...more] = value.split('/');
   if (more.length > 0) return null;
   if (isIPv4(first)) return /^(?:[12]?\d|3[0-2])$/.test(second ?? '32') ? `${first}/${second ?? 32}` : null;
-  return appNamePattern.test(first) && appNamePattern.test(second ?? '') ? value : null;
+  return appNamePattern.test(first) && plainNamePattern.test(second ?? '') ? value : null;
 });

@@ -1,6 +1,6 @@
 // The values of the key `volumes`.
 import { checked, text } from '../../../config/schema.ts';
-import { appNamePattern } from '../../model/names.ts';
+import { plainNamePattern } from '../../model/names.ts';
 
 export interface VolumeUse {
   readonly name: string;
@@ -30,7 +30,7 @@ export function volumeNames(volumes: ReadonlyMap<string, string> | null | undefi
 
 export const volumeUse = checked(text, (value) => {
   const { name, subpath } = volumeUseOf(value);
-  if (!appNamePattern.test(name))
+  if (!plainNamePattern.test(name))
     return {
       problem: `${JSON.stringify(value)}; expected a name of at most 32 lower-case letters, digits and inner dashes, perhaps with /FOLDER or :ro`,
     };

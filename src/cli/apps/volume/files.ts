@@ -5,7 +5,7 @@ import { createWriteStream, lstatSync, mkdtempSync, renameSync, rmSync, statSync
 import { open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Writable } from 'node:stream';
-import { appNamePattern } from '../../../apps/model/names.ts';
+import { plainNamePattern } from '../../../apps/model/names.ts';
 import type { Moment } from '../../../apps/volumes/choose.ts';
 import type { TarResult } from '../../../apps/volumes/tar-messages.ts';
 import type { VolumesView, VolumeView } from '../../../apps/volumes/view.ts';
@@ -133,7 +133,7 @@ export async function importVolume(
 ): Promise<number> {
   if (file === standardStream && process.stdin.isTTY) throw new UsageError('name a file, or redirect the input');
   const { app, name } = await volumeName(session, word);
-  if (!appNamePattern.test(name)) throw new UsageError(`${name}: use lower-case letters, digits and dashes`);
+  if (!plainNamePattern.test(name)) throw new UsageError(`${name}: use lower-case letters, digits and dashes`);
   const view = await volumesOn(session.cluster, app);
   const host = hostForImport(view, name, options.host);
   const input = file === standardStream ? process.stdin : (await open(file)).createReadStream();
