@@ -24,12 +24,24 @@ local most_delegations = 100
 ---@field roles? string[]|'all' The apps on which it may act. An agent of version 0.2.0 does not tell.
 ---@field take_from? any `takeFrom` of the button.
 
+--- The app whose stage this one is, or nil. `stagePattern` of src/http/access/covered-roles.ts describes the name.
+---@param name string
+---@return string?
+function domains.production_of(name)
+  return not (name:find '%-_' or name:find '%-$') and name:match '^([%l%d][%l%d-]*)_[%l%d][%l%d-]*$' or nil
+end
+
+--- `labelOf` of src/apps/model/stages.ts.
+---@param name string
+---@return string
+local function label_of(name) return (name:gsub('_', name:find '_' == 3 and '-' or '--')) end
+
 ---@param round table
 ---@param app table
 ---@param route { domain: string? }
 ---@return string
 function domains.of(round, app, route)
-  return route.domain or round.state.domain and app.name .. '.' .. round.state.domain or domains.all_names
+  return route.domain or round.state.domain and label_of(app.name) .. '.' .. round.state.domain or domains.all_names
 end
 
 ---@param domain string
@@ -158,8 +170,9 @@ end
 ---@param name string
 ---@return boolean
 local function may_act(sender, name)
-  local roles = sender.roles
-  return roles == 'all' or type(roles) == 'table' and func.filter(roles, function(role) return role == name end)[1] ~= nil
+  local roles, production = sender.roles, domains.production_of(name)
+  local function covers(role) return role == name or production ~= nil and (role == production or role == production .. '_') end
+  return roles == 'all' or type(roles) == 'table' and func.filter(roles, covers)[1] ~= nil
 end
 
 ---@param owner table
@@ -191,10 +204,11 @@ local function missing_consent(round, app, held, claim, sender)
   end
   local label, rest = claim.domain:match '^([^.]*)%.(.*)$'
   local named = rest and rest == round.state.domain and round.apps[label]
-  if named and not named.removed or label == app.name and rest == round.state.domain then
+  local holder = named and not named.removed and label or rest == round.state.domain and label == label_of(app.name) and app.name
+  if holder then
     -- An app has its default domain even while it does not use it. It does not depend on the owner of a wildcard.
-    if not lacking { label } then return nil end
-    if not held[claim.domain] then return label, claim.domain end
+    if not lacking { holder } then return nil end
+    if not held[claim.domain] then return holder, claim.domain end
   end
   local owners, domain = owners_of(held, claim)
   if lacking(owners) then return owners[1], domain end
@@ -238,6 +252,38 @@ local function conflict_text(claim, holder)
     address_of(claim), holder, holder)
 end
 
+--- Why a stage cannot have the addresses of the release, or nil. The rights of the sender make no difference.
+---@param round table
+---@param app table
+---@param spec table
+---@param sender Sender
+---@return string?
+local function stage_problem(round, app, spec, sender)
+  local name = domains.production_of(app.name)
+  if not name then return nil end
+  for host, known in pairs(round.state.hosts) do
+    if not known.level then return ('A stage needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(host) end
+  end
+  for _, giver in ipairs(type(sender.take_from) == 'table' and sender.take_from or {}) do
+    if giver == name then return 'A stage cannot take addresses from production.' end
+  end
+  local production = round.apps[name] or { name = name }
+  local reserved = { [domains.of(round, production, {})] = true }
+  for _, each in ipairs(round.apps[name] and domains.specs_of(production) or {}) do
+    for _, claim in ipairs(wishes(round, production, each)) do
+      for _, domain in ipairs(matching(claim.domain)) do reserved[domain] = true end
+    end
+  end
+  for _, claim in ipairs(wishes(round, app, spec)) do
+    if claim.domain == domains.all_names then
+      return 'A stage needs a domain of its own. Run stellwerk setup --domain NAME, or set http below stages in stellwerk.yaml.'
+    elseif reserved[claim.domain] then
+      return ('%s belongs to %s, so its stage cannot have it. Set another domain below stages in stellwerk.yaml.'):format(claim.domain, name)
+    end
+  end
+  return nil
+end
+
 ---@class Admission
 ---@field refusal? string
 ---@field takes table<string, string> The app from which the release takes each address.
@@ -252,7 +298,8 @@ end
 function domains.admit(round, app, spec, sender)
   local result, held, added = { takes = {}, warnings = {} }, holdings(round), {}
   local givers, problem = givers_of(round, app, sender)
-  if not givers then return { refusal = problem, takes = {}, warnings = {} } end
+  problem = stage_problem(round, app, spec, sender) or problem
+  if problem or not givers then return { refusal = problem, takes = {}, warnings = {} } end
   for _, claim in ipairs(wishes(round, app, spec)) do
     local address, taker = address_of(claim), domains.taker_of(round, app, claim)
     local same = func.filter(held[claim.domain] or {}, function(each) return each.claim.path == claim.path or claim.redirect or each.claim.redirect end)
@@ -341,7 +388,7 @@ end
 function domains.delegate(round, app, button)
   local address, to = button.address, button.to
   if type(address) ~= 'string' or #address > 500 or not address:find '^[%l%d*_][%g]*$' then return { error = 'The address must be DOMAIN or DOMAIN/PATH.' } end
-  if type(to) ~= 'string' or #to > 32 or not to:find '^[%l%d][%l%d-]*$' then return { error = tostring(to) .. ' cannot be the name of an app.' } end
+  if type(to) ~= 'string' or #to > 32 or not (to:find '^[%l%d][%l%d-]*$' or domains.production_of(to)) then return { error = tostring(to) .. ' cannot be the name of an app.' } end
   local delegated = func.copy(app.delegated or {})
   local apps = func.filter(delegated[address] or {}, function(each) return each ~= to end)
   if button.remove then

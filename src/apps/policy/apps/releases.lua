@@ -34,6 +34,7 @@ function releases.images(spec)
   for _, programs in ipairs { spec.processes, spec.jobs, { prepare = spec.prepare, shell = spec.shell } } do
     for _, program in pairs(programs) do set[program.image] = true end
   end
+  for _, image in ipairs(spec.promotion and spec.promotion.images or {}) do set[image] = true end
   return func.keys(set)
 end
 

@@ -1,0 +1,144 @@
+--- The expiry of stages, and the data with which they start. Only an app whose name makes it a stage can have either.
+local domains = require 'stellwerk/apps/domains'
+local func = require 'stellwerk/func'
+local promote = require 'stellwerk/apps/promote'
+local releases = require 'stellwerk/apps/releases'
+local stored = require 'stellwerk/apps/stored'
+local volumes = require 'stellwerk/apps/volumes'
+local stages = {}
+
+--- `expiryRangeMs` of src/apps/model/stages.ts.
+local least_ms, most_ms = 1000, 365 * 86400000
+--- Each pull request leaves the record of a removed stage, and the schedule has a size limit.
+local remembered_ms = 30 * 86400000
+
+--- `StageWishes` of src/apps/model/stages.ts.
+---@class StageButton
+---@field expiresAfterMs? any
+---@field data? any
+
+--- Whether a living host has files for the volume, or for any volume of the app, that the state does not know.
+---@param round table
+---@param app table
+---@param name string?
+---@return boolean
+local function has_folder(round, app, name)
+  for _, host in ipairs(round.host_list) do
+    for key, copy in pairs(host.facts and host.facts.volumes or {}) do
+      local owner, volume = key:match '^([^/]*)/(.*)$'
+      local is_deleted = app.was_wiped and copy.id and copy.state ~= 'restored'
+      if owner == app.name and volume == (name or volume) and volumes.has_files(copy) and not is_deleted then return true end
+    end
+  end
+  return false
+end
+
+--- Why the app cannot get this expiry, or nil.
+---@param round table
+---@param app table
+---@param wish any
+---@return string?
+local function expiry_problem(round, app, wish)
+  if wish == nil then return nil end
+  if not domains.production_of(app.name) then return ('%s is no stage, so it cannot expire.'):format(app.name) end
+  if wish == 'never' then return nil end
+  if math.type(wish) ~= 'integer' or wish < least_ms or wish > most_ms then return 'A stage can expire after 1 s to 365 days.' end
+  if app.expiry or app.removed and not next(app.volumes) and not has_folder(round, app) then return nil end
+  return ('%s was deployed without --expires, so it and its data stay. To replace it with a stage that expires, first run: stellwerk remove %s --volumes')
+    :format(app.name, app.name)
+end
+
+---@param round table
+---@param app table
+---@param wish any
+local function renew(round, app, wish)
+  local after_ms = wish ~= 'never' and (wish or app.expiry and app.expiry.afterMs)
+  app.expiry = after_ms and { at = round.now + after_ms, afterMs = after_ms } or nil
+end
+
+--- The snapshots of `data` that get a volume, and the names of the volumes that exist. Or nil and a refusal.
+---@param round table
+---@param app table
+---@param data any
+---@return table<string, { host: table, snapshot: string }>?
+---@return table
+local function seeds_of(round, app, data)
+  local seeds, kept = {}, {}
+  if data == nil then return seeds, kept end
+  if type(data) ~= 'table' or not domains.production_of(app.name) then return nil, { error = 'Only a stage can start with other data.' } end
+  for name, seed in pairs(data) do
+    local host = type(name) == 'string' and type(seed) == 'table' and type(seed.snapshot) == 'string' and seed.snapshot:find '^[%w_-]+$'
+      and round.hosts[seed.host or '']
+    if not host then return nil, { error = 'data must have a host and a snapshot for each volume.' } end
+    if app.volumes[name] or has_folder(round, app, name) then
+      -- The same snapshot is a repetition of the request.
+      if (app.identities[name] or {}).snapshot ~= seed.snapshot then kept[#kept + 1] = name end
+    elseif not (stored.has_snapshot(host, app, name, seed.snapshot) and host.facts.volumes) then
+      return nil, { error = ('%s does not report the copied data of the volume "%s".'):format(host.name, name), retry = true }
+    else
+      seeds[name] = { host = host, snapshot = seed.snapshot }
+    end
+  end
+  return seeds, kept
+end
+
+--- Adds the wishes of a stage to the handler of the action `deploy`. They take effect together with the release or not
+-- at all, so an interrupted command leaves no volume without its expiry.
+---@param deploy fun(round: table, app: table, button: table, sender: Sender): table
+---@return fun(round: table, app: table, button: table, sender: Sender): table
+function stages.with_wishes(deploy)
+  return function(round, app, button, sender)
+    local problem = expiry_problem(round, app, button.expiresAfterMs)
+    if problem then return { error = problem } end
+    local seeds, kept = seeds_of(round, app, button.data)
+    if not seeds then return kept end
+    for name, seed in pairs(seeds) do promote.claim(round, app, name, seed.host, seed.snapshot) end
+    local answer = deploy(round, app, button, sender)
+    if answer.error then
+      for name in pairs(seeds) do app.volumes[name], app.identities[name] = nil, nil end
+      return answer
+    end
+    -- The volumes have no folder yet, and nothing to lose.
+    local update = releases.update(app)
+    if update and update.saving then
+      update.saving.volumes = func.filter(update.saving.volumes, function(name) return not seeds[name] end)
+      if not update.saving.volumes[1] then update.saving = nil end
+    end
+    renew(round, app, button.expiresAfterMs)
+    if kept[1] then answer.note = ('%s keeps the data that it has in: %s.'):format(app.name, table.concat(kept, ', ')) end
+    return answer
+  end
+end
+
+--- The action `expire`, which stands for the deployment of an unchanged release.
+---@param round table
+---@param app table
+---@param button StageButton
+---@return table answer
+function stages.expire(round, app, button)
+  local problem = app.removing and app.name .. ' is being removed. Try again when that is complete.'
+    or expiry_problem(round, app, button.expiresAfterMs)
+  if problem then return { error = problem } end
+  renew(round, app, button.expiresAfterMs)
+  return {}
+end
+
+--- Removes the stages whose time has come. `press` applies a button, which is refused while the host of a volume is lost.
+---@param round table
+---@param press fun(round: table, name: string, button: table): table?
+function stages.step(round, press)
+  for _, name in ipairs(func.keys(round.apps)) do
+    local app = round.apps[name]
+    local is_stage, is_gone = domains.production_of(name) ~= nil, app.removing or app.removed
+    if is_gone or not is_stage then
+      -- The volumes that `remove` has left are kept like those of any app.
+      app.expiry = nil
+      if is_stage and app.removed and not next(app.volumes) and round.now - app.changed > remembered_ms then round.apps[name] = nil end
+    elseif app.expiry and round:reached(app.expiry.at) and not (press(round, name, { action = 'remove', volumes = true }) or {}).error then
+      app.expiry, app.actions[1].expired = nil, true
+      round:note(app, 'has expired')
+    end
+  end
+end
+
+return stages
