@@ -135,6 +135,7 @@ export interface StreamSocket {
   readonly path: string;
   /** The sender, as in HttpRequest. */
   readonly principal: string;
+  readonly grant?: Grant | undefined;
   /** Bytes that the client has not accepted. */
   backlog(): number;
   /** Always sends the text. A client with too much unread data is then disconnected. */

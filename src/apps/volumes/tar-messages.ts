@@ -2,6 +2,7 @@
 //
 // Export: the host sends `data` and `end`, then `done`. Import: the host sends `ready`, the client sends `data` and `end`,
 // and the host answers `done`. The receiver confirms with `taken`. After `done` or `failed`, the client closes the socket.
+// Import with `from`: the hosts exchange the data, and the client gets only `copied` and then `done`.
 import { PassThrough, type Readable } from 'node:stream';
 
 /** The socket is at /v1/volume-tar/APP/VOLUME, with a `TarQuery`. */
@@ -14,6 +15,9 @@ export interface TarQuery {
   readonly snapshot?: string;
   /** A file or folder in the volume. */
   readonly path?: string;
+  /** For an import: the app whose volume of the same name supplies the files from a new snapshot, and its host. */
+  readonly from?: string;
+  readonly fromHost?: string;
 }
 
 /** What was exported, or the snapshot that the import has made. */
@@ -28,6 +32,8 @@ export type TarMessage =
   | { readonly data: string }
   | { readonly taken: number }
   | { readonly end: true }
+  /** Bytes so far. */
+  | { readonly copied: number }
   | { readonly done: TarResult }
   | { readonly failed: string };
 

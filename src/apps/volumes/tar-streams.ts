@@ -1,16 +1,21 @@
 // Carries tar streams between a client and the keeper of any host, and only over encrypted connections.
+
 import { TLSSocket } from 'node:tls';
 import { errorText } from '../../base/error-text.ts';
 import { isOwnAddress } from '../../base/own-address.ts';
 import type { Audit } from '../../http/access/audit.ts';
+import { refusalFor } from '../../http/access/token.ts';
 import { subjectOf } from '../../http/answers/streams.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket } from '../../http/peers/peer-socket.ts';
 import type { PeerStream } from '../../http/peers/peer-streams.ts';
 import type { Stream, StreamClient, StreamSocket } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { appNamePattern } from '../model/names.ts';
 import { type Keeper, KeeperError } from './keeper/api.ts';
+import { isVolumeName } from './keeper/store.ts';
 import { hostNamed } from './routes.ts';
+import { copyTransfer } from './tar-copy.ts';
 import { blockBytes, TarFlow, type TarMessage, type TarQuery, type TarResult, tarPath } from './tar-messages.ts';
 
 export interface TarStreamOptions {
@@ -25,6 +30,8 @@ export interface TarStreamOptions {
 interface TarRequest extends TarQuery {
   /** APP/VOLUME */
   readonly volume: string;
+  /** Reading the folder itself would keep its process from starting. */
+  readonly needsSnapshot?: true;
 }
 
 type Post = (text: string) => void;
@@ -36,13 +43,15 @@ function failed(post: Post, reason: string): StreamClient {
   return { receive() {}, leave() {} };
 }
 
-async function exportTar(keeper: Keeper, { volume, snapshot: named, path }: TarRequest, flow: TarFlow) {
+async function exportTar(keeper: Keeper, { volume, snapshot: named, path, needsSnapshot }: TarRequest, flow: TarFlow) {
   // A snapshot for a copy is thinned like a timed one.
   const [taken] = await (named !== undefined
     ? [{ id: named }]
     : keeper
         .snapshot([volume], { reason: 'copy' })
-        .catch((error) => (error instanceof KeeperError && error.code === 'unsupported' ? [] : Promise.reject(error))));
+        .catch((error) =>
+          error instanceof KeeperError && error.code === 'unsupported' && !needsSnapshot ? [] : Promise.reject(error),
+        ));
   const { meta, stream } = await keeper
     .export(volume, { ...(taken && { snapshot: taken.id }), ...(path !== undefined && { path }) })
     .catch((error) => {
@@ -123,21 +132,34 @@ function remoteTransfer({ keys, connector }: TarStreamOptions, addr: string, req
 }
 
 /** Returns the reason if the query is refused. */
-function requestOf(query: URLSearchParams, { path: asked, remoteAddress }: StreamSocket): TarRequest | string {
-  // With ssh, `stellwerk receive` connects from the host itself.
-  if (!isOwnAddress(remoteAddress))
+function requestOf(query: URLSearchParams, { path: asked, remoteAddress, grant }: StreamSocket): TarRequest | string {
+  const names = ['direction', 'host', 'snapshot', 'path', 'from', 'fromHost'];
+  const [direction, host, snapshot, path, from, fromHost] = names.map((name) => query.get(name));
+  // With ssh, `stellwerk receive` connects from the host itself. A copy sends no files to the client.
+  if (!isOwnAddress(remoteAddress) && !(from && direction === 'import'))
     return 'the files of a volume are not sent over an unencrypted connection; use --to ssh://USER@HOST, or run this on a host';
-  const [direction, host, snapshot, path] = ['direction', 'host', 'snapshot', 'path'].map((name) => query.get(name));
   if ((direction !== 'export' && direction !== 'import') || !host)
     return 'the query needs direction=export or direction=import, and host=NAME';
   const volume = subjectOf(`${tarPath}*`, asked, query);
-  return { volume, direction, host, ...(snapshot && { snapshot }), ...(path && { path }) };
+  if (!from) return { volume, direction, host, ...(snapshot && { snapshot }), ...(path && { path }) };
+  if (direction !== 'import' || !fromHost || !appNamePattern.test(from) || !isVolumeName(volume))
+    return 'from=APP needs direction=import and fromHost=NAME';
+  return refusalFor(grant, from) ?? { volume, direction, host, from, fromHost };
+}
+
+function transferOn(options: TarStreamOptions, request: TarRequest, post: Post): StreamClient {
+  const { peers, keeper } = options;
+  const node = hostNamed(peers, request.host);
+  if (node === undefined) return failed(post, `${request.host} is unknown or lost`);
+  return node.id === peers.self.id
+    ? localTransfer(keeper, request, post)
+    : remoteTransfer(options, node.addr, request, post);
 }
 
 function clientTransfer(options: TarStreamOptions, query: URLSearchParams, socket: StreamSocket): StreamClient {
-  const { peers, keeper, audit } = options;
+  const { peers, audit } = options;
   const startMs = performance.now();
-  const command = ['direction', 'snapshot', 'path'].flatMap((name) => query.get(name) ?? []).join(' ');
+  const command = ['direction', 'snapshot', 'path', 'from'].flatMap((name) => query.get(name) ?? []).join(' ');
   const note = (status: number, error: string | null): void => {
     const { principal, remoteAddress: address, path } = socket;
     const tookMs = Math.round(performance.now() - startMs);
@@ -149,12 +171,15 @@ function clientTransfer(options: TarStreamOptions, query: URLSearchParams, socke
   };
   const request = requestOf(query, socket);
   if (typeof request === 'string') return failed(post, request);
-  const node = hostNamed(peers, request.host);
-  if (node === undefined) return failed(post, `${request.host} is unknown or lost`);
-  note(101, null);
-  return node.id === peers.self.id
-    ? localTransfer(keeper, request, post)
-    : remoteTransfer(options, node.addr, request, post);
+  if (hostNamed(peers, request.host) !== undefined) note(101, null);
+  const { from, fromHost = '', ...target } = request;
+  if (from === undefined) return transferOn(options, target, post);
+  const volume = target.volume.replace(/^[^/]*/, from);
+  return copyTransfer(
+    (its) => transferOn(options, { volume, direction: 'export', host: fromHost, needsSnapshot: true }, its),
+    (its) => transferOn(options, target, its),
+    (message) => post(JSON.stringify(message)),
+  );
 }
 
 export function tarStreams(options: TarStreamOptions): { readonly stream: Stream; readonly peerStream: PeerStream } {
@@ -163,7 +188,8 @@ export function tarStreams(options: TarStreamOptions): { readonly stream: Stream
       path: `${tarPath}*`,
       access: 'admin',
       rolePrefix: '',
-      summary: 'WebSocket: a tar stream of APP/VOLUME; ?direction=export|import&host=HOST[&snapshot=ID][&path=PATH]',
+      summary:
+        'WebSocket: a tar stream of APP/VOLUME; ?direction=export|import&host=HOST[&snapshot=ID][&path=PATH][&from=APP&fromHost=HOST]',
       open: (query, _send, socket) => clientTransfer(options, query, socket),
     },
     peerStream: {

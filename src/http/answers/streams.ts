@@ -2,6 +2,7 @@ import { STATUS_CODES } from 'node:http';
 import { unescape as percentDecoded } from 'node:querystring';
 import type { AccessControl, Asked } from '../access/access.ts';
 import type { Audit } from '../access/audit.ts';
+import type { Grant } from '../access/token.ts';
 import type { HttpApp, ServerSocket } from '../backends/backend.ts';
 import type { Stream, StreamClient, StreamSocket } from '../route.ts';
 import { type NewestOnly, newestOnly } from './newest-only.ts';
@@ -21,6 +22,7 @@ interface Client {
   readonly asked: Asked;
   readonly path: string;
   readonly principal: string;
+  readonly grant: Grant | undefined;
   newest: NewestOnly | null;
   own: StreamClient | null;
 }
@@ -100,7 +102,17 @@ export function serveStreams(app: HttpApp, streams: readonly Stream[], settings:
         query.delete('token');
         const { principal } = decision;
         accept(
-          { query, subprotocol, remoteAddress, path, principal, asked, newest: null, own: null },
+          {
+            query,
+            subprotocol,
+            remoteAddress,
+            path,
+            principal,
+            grant: ('grant' in decision ? decision.grant : null) ?? undefined,
+            asked,
+            newest: null,
+            own: null,
+          },
           subprotocol ?? '',
         );
       },
@@ -193,12 +205,13 @@ function demandOf(stream: Stream, path: string, query: URLSearchParams): Pick<As
 }
 
 function socketFace(socket: ServerSocket<Client>, isOpen: () => boolean): StreamSocket {
-  const { subprotocol, remoteAddress, path, principal } = socket.getUserData();
+  const { subprotocol, remoteAddress, path, principal, grant } = socket.getUserData();
   return {
     subprotocol,
     remoteAddress,
     path,
     principal,
+    grant,
     backlog: () => (isOpen() ? socket.getBufferedAmount() : 0),
     post(text) {
       if (!isOpen()) return;

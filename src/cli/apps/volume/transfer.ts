@@ -22,6 +22,7 @@ async function transfer(
   volume: string,
   query: TarQuery,
   use: (flow: TarFlow, ready: Promise<unknown>) => Promise<void>,
+  { signal, onCopied }: { readonly signal?: AbortSignal; readonly onCopied?: (bytes: number) => void } = {},
 ): Promise<TarResult> {
   const socket = await (await cluster.link()).socket(`${tarPath}${volume}?${new URLSearchParams({ ...query })}`);
   const flow = new TarFlow((message) => socket.send(JSON.stringify(message)));
@@ -31,6 +32,7 @@ async function transfer(
         const message = JSON.parse(String(bytes)) as TarMessage;
         if ('failed' in message) reject(new Error(message.failed));
         else if ('done' in message) resolve(message.done);
+        else if ('copied' in message) onCopied?.(message.copied);
         else if (!('ready' in message)) flow.receive(message);
       } catch (error) {
         reject(error);
@@ -44,6 +46,8 @@ async function transfer(
         .then(refuse, () => refuse(null));
     });
     socket.on('error', reject);
+    if (signal?.aborted) reject(signal.reason);
+    signal?.addEventListener('abort', () => reject(signal.reason));
     socket.on('close', (_code, reason) => reject(new Error(String(reason) || 'the connection was lost')));
   });
   try {
@@ -66,4 +70,15 @@ export function upload(cluster: Link, volume: string, host: string, input: Async
     await ready;
     await flow.send(input, blockBytes.import);
   });
+}
+
+/** An import that the hosts do among themselves. */
+export function copy(
+  cluster: Link,
+  volume: string,
+  query: Required<Pick<TarQuery, 'host' | 'from' | 'fromHost'>>,
+  signal: AbortSignal,
+  onCopied: (bytes: number) => void,
+) {
+  return transfer(cluster, volume, { ...query, direction: 'import' }, async () => {}, { signal, onCopied });
 }
