@@ -225,6 +225,7 @@ export type MoverProtocol = {
   image: [{ readonly path: string }, { readonly image: ClusterImage | null }];
   clean: PlacerProtocol['clean'];
   index: PlacerProtocol['index'];
+  piece: PlacerProtocol['piece'];
   stop: [Nothing, Nothing];
 };
 

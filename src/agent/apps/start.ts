@@ -33,6 +33,7 @@ import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
 import { AppChanges } from './app-changes.ts';
 import { contentsRoutes } from './contents-routes.ts';
+import { imageRoutes } from './image-routes.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
 import { betterLeaders, hurryRounds } from './rounds.ts';
@@ -205,6 +206,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         scheduling,
       }),
       ...contentsRoutes({ state, releases, records, placed: () => sync.summary.ready, peers, http }),
+      ...imageRoutes({ sync, peers, http }),
       ...secretRoutes(records, () => settings()?.secrets_key ?? null, Date.now),
       ...router.routes,
       exchange.route,

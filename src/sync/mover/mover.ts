@@ -151,6 +151,7 @@ export class Mover {
     },
     clean: (request) => this.#placer.call('clean', request),
     index: (image) => this.#placer.call('index', image),
+    piece: (piece) => this.#placer.call('piece', piece),
     stop: () => this.#placer.stop().then(() => ({})),
   };
 

@@ -120,7 +120,8 @@ export class Builder {
     const { path, id } = incoming;
     const { store, judged, authority } = this.keeper;
     const isSibling = (other: Ticket): boolean => dirname(other.path) === dirname(path);
-    const nearness = ({ ticket }: Judged): number => Number(ticket.path === path) + Number(isSibling(ticket));
+    const nearness = ({ ticket }: Judged): number =>
+      Number(ticket.path === path) + Number(isSibling(ticket)) + 2 * Number(ticket.id === id);
     const donors = [...judged.values()]
       .filter(({ record, ticket }) => record.placed !== undefined && mayUploadTo(incoming, ticket.path, authority))
       .sort((a, b) => nearness(b) - nearness(a) || b.ticket.time - a.ticket.time)

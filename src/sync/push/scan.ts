@@ -39,6 +39,8 @@ export interface Scan extends ScanFacts {
   index(): Buffer;
   /** For an image whose files are not all below `root`. */
   read?(chunks: readonly Chunk[]): Buffer;
+  /** For an image that is not on this machine. Returns a whole piece. */
+  fetch?(piece: number): Promise<Buffer>;
 }
 
 type Content = readonly [digests: readonly string[], hasAttributes: boolean];

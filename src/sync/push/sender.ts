@@ -55,7 +55,7 @@ export class Sender {
     },
     piece: async (request, sent) => {
       if (request.found !== undefined) return this.#excerpt(request);
-      const plain = this.#read(request);
+      const plain = await this.#read(request);
       void sent.then(() => giveBack(plain));
       const deflated = this.#shouldDeflate(plain);
       return { data: this.#count(deflated ? await promisify(deflate)(plain, fast) : plain), deflated };
@@ -84,9 +84,26 @@ export class Sender {
     return this.#layout;
   }
 
-  #read({ piece, only }: PieceRef): Buffer {
-    const { root } = this.#content();
+  async #fetch(fetch: NonNullable<Scan['fetch']>, piece: number, chunks: readonly Chunk[]): Promise<Buffer> {
+    try {
+      const [all, whole] = [chunksOf(this.#pieces(), piece, null), await fetch(piece)];
+      if (!areChunks(whole, all)) throw new Error('a piece has other content');
+      let end = 0;
+      const parts = all.map((chunk) => {
+        end += chunk.size;
+        return whole.subarray(end - chunk.size, chunks.includes(chunk) ? end : 0);
+      });
+      return Buffer.concat(parts);
+    } catch (error) {
+      this.failure = new PushFailure('refused', `${this.#content().root} cannot be read: ${(error as Error).message}`);
+      throw this.failure;
+    }
+  }
+
+  #read({ piece, only }: PieceRef): Buffer | Promise<Buffer> {
+    const { root, fetch } = this.#content();
     const chunks = chunksOf(this.#pieces(), piece, only);
+    if (fetch !== undefined) return this.#fetch(fetch, piece, chunks);
     try {
       const bytes = this.#content().read?.(chunks) ?? readFromFolder(root, chunks);
       if (!areChunks(bytes, chunks)) throw new Error('a file has other content');
