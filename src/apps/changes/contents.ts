@@ -18,6 +18,17 @@ export function imagesOf(release: Release): readonly string[] {
   return [...new Set([release.image, ...[...programsOf(release).values()].map(({ image }) => image)])];
 }
 
+/** Includes those that run only after a promotion. */
+export function keptImagesOf(release: Release): readonly string[] {
+  return [
+    ...new Set([
+      ...imagesOf(release),
+      ...(release.shell ? [release.shell.image] : []),
+      ...(release.promotion?.images ?? []),
+    ]),
+  ];
+}
+
 export async function containerOf(images: ImageReader, { image, config }: Program): Promise<ContainerConfig | null> {
   const text = await images.config(image, config);
   const loaded = text === null ? null : readContainer(config, Buffer.from(text));

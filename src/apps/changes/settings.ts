@@ -104,7 +104,7 @@ export function programChanges(before: Configured, after: Configured): readonly 
 }
 
 const coveredOfApp = [
-  ...['format', 'app', 'by', 'commit', 'note', 'source', 'sourceFiles', 'image', 'shell'],
+  ...['format', 'app', 'by', 'commit', 'note', 'source', 'sourceFiles', 'image', 'shell', 'promotion'],
   ...['processes', 'jobs', 'prepare', 'secrets', 'routes', 'limits', 'tls'],
 ];
 

@@ -38,21 +38,70 @@ const registryRequests = 6;
 
 type Input = ProgramInput & { readonly draft: Draft };
 
-/** Builds the images of a project, and records all values in `settings`. Throws a ManifestError for mistakes. */
-export async function buildProject(context: BuildContext, settings: Settings): Promise<Built> {
-  const { keys, originOf } = context.project.manifest;
-  const command = chooser(appKeys, keys, originOf, settings)('build-command');
-  if (command === null) return buildImages(context, settings);
-  const { runBuildCommand } = await import('./sources/build-command.ts');
-  return buildImages({ ...context, buildOutput: await runBuildCommand(context, command) }, settings);
+/** The images of one or more variants of a project. Their ids are known only after all configs are in them. */
+interface Workshop {
+  readonly drafts: Drafts;
+  readonly sourceOf: ReturnType<typeof openSources>;
+  imageOf(draft: Draft): PackedImage;
 }
 
-async function buildImages(context: BuildContext, settings: Settings): Promise<Built> {
+type Finish = () => Pick<Built, 'content' | 'files'>;
+
+/** One way to run the images of a project. */
+export interface BuildVariant extends Partial<Pick<BuildContext, 'project' | 'seal' | 'warn'>> {
+  readonly settings: Settings;
+}
+
+/** Builds the images of a project, and records all values in `settings`. Throws a ManifestError for mistakes. */
+export async function buildProject(context: BuildContext, settings: Settings): Promise<Built> {
+  return (await buildVariants(context, settings, [{ settings }]))[0] as Built;
+}
+
+/** Builds images that have the container configs of all variants. Each result lists all images. */
+export async function buildVariants(
+  given: BuildContext,
+  settings: Settings,
+  variants: readonly BuildVariant[],
+): Promise<readonly Built[]> {
+  const context = await withBuildOutput(given, settings);
+  const [drafts, packed] = [new Drafts(context), new Map<Draft, PackedImage>()];
+  const imageOf = (draft: Draft): PackedImage => {
+    const { tree, source } = draft;
+    const image = packed.get(draft) ?? {
+      ...pack(tree, `the image of ${context.project.folder}`, keptBy(source, context)),
+      source: source.id ?? source.title,
+    };
+    packed.set(draft, image);
+    return image;
+  };
+  const workshop = { drafts, sourceOf: openSources(context), imageOf };
+  const finishes: Finish[] = [];
+  for (const { settings, ...own } of variants)
+    finishes.push(await addPrograms({ ...context, ...own }, settings, workshop));
+  const results = finishes.map((finish) => finish());
+  const all = [...new Set([...drafts.all, ...packed.keys()])];
+  const [images, sources] = [all.map(imageOf), [...new Set(all.map(({ source }) => source.title))]];
+  return results.map((result) => ({ ...result, images, sources }));
+}
+
+async function withBuildOutput(context: BuildContext, settings: Settings): Promise<BuildContext> {
+  const { keys, originOf } = context.project.manifest;
+  const command = chooser(appKeys, keys, originOf, settings)('build-command');
+  if (command === null) return context;
+  const { runBuildCommand } = await import('./sources/build-command.ts');
+  return { ...context, buildOutput: await runBuildCommand(context, command) };
+}
+
+async function addPrograms(
+  context: BuildContext,
+  settings: Settings,
+  { drafts, sourceOf, imageOf }: Workshop,
+): Promise<Finish> {
   const { keys, originOf, ...manifest } = context.project.manifest;
   const site = staticSite(context.project);
   const daemons = manifest.processes.filter((each) => each !== site);
   const main = mainProgram(context.project, [...daemons, ...manifest.jobs]);
-  const [drafts, sourceOf] = [new Drafts(context), openSources(context)];
+  const isIdle = ({ name }: Declared): boolean => context.project.stage?.idleJobs.includes(name) === true;
   await openReadyImages([...daemons, ...manifest.jobs], sourceOf);
   const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
     const inherits = main !== null && own !== main && !hasOwnImage(own) && !own.keys.command;
@@ -74,16 +123,6 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
     const isApart = owner.keys.files || (hasOwnImage(owner) && (owner !== main || site !== null));
     const draft = drafts.of(source, isApart ? owner : null, declared);
     return { ...context, declared, source, draft, tree: draft.tree, settings: below };
-  };
-  const packed = new Map<Draft, PackedImage>();
-  const imageOf = (draft: Draft): PackedImage => {
-    const { tree, source } = draft;
-    const image = packed.get(draft) ?? {
-      ...pack(tree, `the image of ${context.project.folder}`, keptBy(source, context)),
-      source: source.id ?? source.title,
-    };
-    packed.set(draft, image);
-    return image;
   };
   const finished = <T>([{ draft }, program]: readonly [Input, T]): T & Pick<Program, 'image'> => ({
     image: imageOf(draft).id,
@@ -108,7 +147,10 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   const jobInputs: (readonly [Input, at: string])[] = [];
   for (const job of manifest.jobs) {
     warnOfJob(context, job, main);
-    jobInputs.push([await inputOf(job, 'job', settings.below('jobs', job.name)), job.at]);
+    jobInputs.push([
+      await inputOf(job, 'job', isIdle(job) ? new Settings() : settings.below('jobs', job.name)),
+      job.at,
+    ]);
   }
   const inherited =
     main && inheritedVolumes(context, withImageVolumes(main, await sourceOf(main)), await sourceOf(main));
@@ -126,23 +168,22 @@ async function buildImages(context: BuildContext, settings: Settings): Promise<B
   const prepare = prepareInput && addJob(prepareInput, mounts);
   const shell = shellInput && addShell(shellInput, mounts);
   const served = drafts.served(mainDraft, Object.values(routing.static), main === null);
-  return {
+  const storage = storageOf(context, [...new Set(mounts.map(({ volume }) => volume))], settings);
+  return () => ({
     content: {
       format: 1,
       ...(context.project.compose && { source: 'compose', sourceFiles: context.project.compose.files }),
       image: imageOf(served).id,
       processes: byName(processes),
-      jobs: byName(jobs),
+      jobs: byName(jobs.filter(([{ declared }]) => !isIdle(declared))),
       ...(prepare ? { prepare: finished([prepareInput, prepare]) } : {}),
       ...prepareTime,
       ...(shell ? { shell: finished([shellInput, shell]) } : {}),
       ...routing,
-      ...storageOf(context, [...new Set(mounts.map(({ volume }) => volume))], settings),
+      ...storage,
     },
-    images: drafts.all.map(imageOf),
-    sources: [...new Set(drafts.all.map(({ source }) => source.title))],
     files: mainDraft.files,
-  };
+  });
 }
 
 /** A registry needs several round trips for each tag, so ask for the tags together. `sourceOf` keeps the results. */

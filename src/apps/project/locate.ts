@@ -30,6 +30,17 @@ export interface Project {
   readonly starter?: Starter;
   /** Set if the manifest is converted from Compose files. */
   readonly compose?: ComposeSource;
+  /** Set if the manifest is that of a stage. */
+  readonly stage?: StageTraits;
+}
+
+export interface StageTraits {
+  /** The most specific key of `stages` that applies. */
+  readonly key: string;
+  /** They are built, so that the images suit production too, but they do not run. */
+  readonly idleJobs: readonly string[];
+  /** What the stage lacks of production, as complete sentences. */
+  readonly notes: readonly string[];
 }
 
 /** The nearest folder, from this one upwards, that has stellwerk.yaml or vagga.yaml. Throws a ManifestError. */

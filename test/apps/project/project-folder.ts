@@ -42,6 +42,7 @@ export async function build(
   outdatedHosts: readonly string[] = [],
   hostArchitectures: readonly (string | null)[] = [],
   more: Partial<BuildContext> = {},
+  builder = buildProject,
 ) {
   write({ 'stellwerk.yaml': manifest });
   const [warnings, settings, cache] = [[] as string[], new Settings(), new BuildCache({ XDG_CACHE_HOME: top })];
@@ -55,7 +56,7 @@ export async function build(
     warn: (text: string) => warnings.push(text),
     ...more,
   };
-  const { content, images } = await buildProject(context, settings);
+  const { content, images } = await builder(context, settings);
   const open = (image?: string) => {
     const { scan } = images.find(({ id }) => id === image)!;
     return { scan, ...layoutOf(readIndex(scan.index())) };

@@ -1,4 +1,5 @@
 // The settings that the user adds to a Compose project: `x-stellwerk` and stellwerk.yaml.
+
 import { isObject } from '../../../base/json.ts';
 import type { LoadedConfig } from '../../../config/load.ts';
 import { readValues, type SourcePlace } from '../../../config/plain-values.ts';
@@ -7,6 +8,7 @@ import { camel } from '../../../config/record.ts';
 import { webKeys } from '../manifest/assemble.ts';
 import { type ManifestKeys, manifestSchema, type ProcessKeys } from '../manifest/keys.ts';
 import { has, isPathOf, only } from '../manifest/manifest.ts';
+import { merged } from '../manifest/merge.ts';
 import { type Conversion, keyText } from './convert/conversion.ts';
 import type { ComposePath } from './load/model.ts';
 
@@ -56,28 +58,6 @@ function movedTo({ value, problemAt }: Layer, process: string): Layer {
         path.startsWith(prefix) && isPathOf(path.slice(prefix.length), top) ? path.slice(prefix.length) : path,
         message,
       ),
-  };
-}
-
-/** These values are replaced as a whole, because their parts make sense only together. */
-function isWhole(value: object): boolean {
-  return (
-    Array.isArray(value) ||
-    'kind' in value ||
-    ('run' in value && 'every' in value) ||
-    ('path' in value && 'status' in value) ||
-    'context' in value
-  );
-}
-
-function merged(lower: unknown, upper: unknown): unknown {
-  if (upper == null || lower == null) return upper ?? lower;
-  if (lower instanceof Map && upper instanceof Map)
-    return new Map([...lower, ...[...upper].map(([key, value]) => [key, merged(lower.get(key), value)] as const)]);
-  if (!isObject(lower) || !isObject(upper) || isWhole(upper)) return upper;
-  return {
-    ...lower,
-    ...Object.fromEntries(Object.entries(upper).map(([key, value]) => [key, merged(lower[key], value)])),
   };
 }
 

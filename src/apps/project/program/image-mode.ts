@@ -1,14 +1,21 @@
 // The keys of a container config that the image mode needs.
 
+import { hashText } from '../../../base/canonical-json.ts';
 import { groupsOf } from '../../../oci/user.ts';
 import { appId } from '../../model/app-sandbox.ts';
 import type { Ids } from '../sources/source.ts';
 import { furtherGroups } from './adjustments.ts';
 import type { ProgramDraft } from './input.ts';
 
-/** In the image mode, /config belongs to the image: many have their volume there. */
-export function configPathOf({ declared, source }: ProgramDraft): string {
-  return `${source.mode === 'image' ? '/.stellwerk' : '/config'}/${declared.name}.yaml`;
+/**
+ * In the image mode, /config belongs to the image: many have their volume there. A stage shares the config of production
+ * if it has the same `text`. Configs that name each other need their paths first, and give no text.
+ */
+export function configPathOf({ declared, source, project, tree }: ProgramDraft, text?: string): string {
+  const stem = `${source.mode === 'image' ? '/.stellwerk' : '/config'}/${declared.name}`;
+  if (project.stage === undefined || (text !== undefined && tree.read(`${stem}.yaml`)?.toString() === text))
+    return `${stem}.yaml`;
+  return `${stem}.${hashText(text ?? project.stage.key).slice(0, 12)}.yaml`;
 }
 
 /** A value of undefined removes the key from the user's config. */

@@ -27,7 +27,7 @@ import { ownAddresses } from './own-addresses.ts';
 import { publishOf } from './publish.ts';
 import { scalingOf } from './scaling.ts';
 import { sealedWordsOf, secretsOf } from './secrets.ts';
-import { sharedVolumes, type VolumeMount, volumeMountsOf } from './sharing.ts';
+import { isNamedByOthers, sharedVolumes, type VolumeMount, volumeMountsOf } from './sharing.ts';
 import { stoppingOf } from './stopping.ts';
 import { userOf } from './user.ts';
 import { checkData, readOnlyPaths, volumesOf } from './volumes.ts';
@@ -177,7 +177,6 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   const volumes = volumesOf(input, user, memory.limit);
   const home = homeOf(input, environ, user, volumes);
   const stopping = stoppingOf(input, usesSignal);
-  const config = configPathOf(input);
   const values = {
     executable,
     arguments: args,
@@ -199,6 +198,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
     ...(run === 'idle' && { idle: true }),
   };
   const text = configText(own, values, volumes);
+  const config = configPathOf(input, isNamedByOthers(declared.name, mounts) ? undefined : text);
   const { problems } = readContainer(own.file || config, Buffer.from(text));
   if (problems.length > 0) throw errorOf(problems.map((problem) => ({ ...problem, line: 0 })));
   tree.write(config, text);

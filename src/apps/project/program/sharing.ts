@@ -49,6 +49,15 @@ export function sharedVolumes(program: string, all: readonly VolumeMount[]): obj
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
+/** Whether the config of another process has the path of this one's in `shared-volumes`. */
+export function isNamedByOthers(program: string, all: readonly VolumeMount[]): boolean {
+  const processes = all.filter(({ isProcess }) => isProcess);
+  return processes.some(
+    (own) =>
+      own.program === program && processes.some((each) => each.volume === own.volume && each.program !== program),
+  );
+}
+
 /** The volumes of the main program, which `prepare` and `stellwerk run` get. */
 export function inheritedVolumes(
   { outdatedHosts, warn }: BuildContext,
