@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { production } from '../../apps/model/stages.ts';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { attempt, exits } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
@@ -9,12 +10,13 @@ import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { remove, scale, setPause } from './change.ts';
 import { type MoveOptions, move } from './move.ts';
 import { measuredApps, usageOf } from './requests.ts';
+import { type StageOptions, withStage } from './stage-option.ts';
 import { topLines } from './status-text.ts';
 import { detailLines, detailSeconds } from './top-details.ts';
 import type { RollbackOptions } from './volume/rollback.ts';
 
 function forApp(name: string, description: string): Command {
-  return new Command(`stellwerk ${name}`)
+  return withStage(new Command(`stellwerk ${name}`))
     .description(description)
     .argument('[app]', 'name of the app (default: that of the project folder)');
 }
@@ -91,8 +93,8 @@ export function topCommand(): Command {
       .option('--all', 'all apps, also in a project folder', false)
       .option('--once', 'print it once; the default if the output is not a terminal', false),
   ).action((named: string | undefined, options: RemoteOptions & { readonly once: boolean; readonly all: boolean }) =>
-    onCluster('top', options, async ({ cluster, ownApp }) => {
-      const only = named ?? (options.all ? null : await ownApp());
+    onCluster('top', options, async ({ cluster, appOrAll }) => {
+      const only = await appOrAll(named, options.all);
       const text = async (): Promise<string> => {
         const [{ apps }, longer] = await Promise.all([
           measuredApps(cluster, only, 10),
@@ -144,26 +146,32 @@ export function resumeCommand(): Command {
 
 export function removeCommand(): Command {
   const command = withWaiting(
-    new Command('stellwerk remove')
+    withStage(new Command('stellwerk remove'))
       .description('Stop an app, forget its releases, and free its domains and doors')
-      .argument('<app>', 'name of the app; required also in its project folder')
+      .argument('[app]', 'name of the app; in its project folder, it is optional only with --stage')
       .option(
         '--volumes',
         'also delete the data in its volumes; "stellwerk volume list" shows if that can be undone',
         false,
       ),
-  ).action((app: string, options: WaitOptions & { readonly volumes: boolean }) =>
-    onCluster('remove', options, (session) => remove(session, app, options)),
+  ).action(
+    (app: string | undefined, options: WaitOptions & StageOptions & { readonly volumes: boolean }, self: Command) => {
+      if (app === undefined && (options.stage ?? production) === production)
+        self.error("error: missing required argument 'app'");
+      return onCluster('remove', options, async (session) => remove(session, await session.appOr(app), options));
+    },
   );
   return withNotes(command, {
-    text: ['Without --volumes, the next app with this name gets the volumes. --volumes also works after the removal.'],
+    text: [
+      'Without --volumes, the next app with this name gets the volumes. --volumes also works after the removal. The stages of an app stay until they are removed themselves.',
+    ],
     exitStatus: exitStatus('the app is removed', 'the removal continues after the deadline'),
   });
 }
 
 export function moveCommand(): Command {
   const command = withWaiting(
-    new Command('stellwerk move')
+    withStage(new Command('stellwerk move'))
       .description('Move volumes with their data to another host, or continue lost ones from their copy')
       .argument('<name>', 'APP/PROCESS or APP/VOLUME; in a project folder, PROCESS or VOLUME')
       .argument('[host]', 'its new host, or its present one; default: the host with the newest copy')

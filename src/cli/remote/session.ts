@@ -2,14 +2,17 @@ import { type Cluster, type ClusterOptions, connectCluster } from '../../client/
 import { attempt, UsageError } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { appNames } from '../apps/requests.ts';
+import { inStage, type StageOptions } from '../apps/stage-option.ts';
 import type { Preference, RemoteOptions } from './options.ts';
 import { currentProject, defaultTargets } from './targets.ts';
 
 /** What a command works with. */
 export interface Session {
   readonly cluster: Cluster;
-  /** The app of the project folder, if it is deployed. */
+  /** The app of the project folder, if it is deployed. With --stage, it never stands for anything but that stage. */
   ownApp(): Promise<string | null>;
+  /** The given name, else null for `all`, else `ownApp`. */
+  appOrAll(named: string | undefined, all: boolean): Promise<string | null>;
   /** The given name, or that of the project folder. Throws a UsageError if there is neither. */
   appOr(named: string | undefined): Promise<string>;
   /** Prints the lines. With --json, prints the facts instead, and the lines as their `text`. */
@@ -33,24 +36,29 @@ export function onCluster(
 
 /** Runs a function with a connection, and closes it afterwards. */
 export async function inSession(
-  options: Partial<RemoteOptions>,
+  options: Partial<RemoteOptions> & StageOptions,
   run: (session: Session) => Promise<number>,
   preference?: Preference,
 ): Promise<number> {
   const cluster = await connect(options, preference);
+  const { stage } = options;
+  async function appOr(named: string | undefined): Promise<string> {
+    const name = named ?? (await currentProject())?.name;
+    if (name === undefined) throw new UsageError('the name is missing; give it, or run this in a project folder');
+    return inStage(name, stage);
+  }
+  async function ownApp(): Promise<string | null> {
+    if (stage !== undefined) return (await currentProject()) && appOr(undefined);
+    const names = await appNames(cluster);
+    const name = names.length === 0 ? null : (await currentProject())?.name;
+    return names.find((each) => each === name) ?? null;
+  }
   try {
     return await run({
       cluster,
-      async ownApp() {
-        const names = await appNames(cluster);
-        const name = names.length === 0 ? null : (await currentProject())?.name;
-        return names.find((each) => each === name) ?? null;
-      },
-      async appOr(named) {
-        const name = named ?? (await currentProject())?.name;
-        if (name === undefined) throw new UsageError('the name is missing; give it, or run this in a project folder');
-        return name;
-      },
+      ownApp,
+      appOr,
+      appOrAll: async (named, all) => ((named ?? stage) !== undefined ? appOr(named) : all ? null : ownApp()),
       print(facts, ...lines) {
         process.stdout.write(
           options.json ? `${JSON.stringify({ ...facts, text: lines.join('\n') })}\n` : plainText(lines),

@@ -1,7 +1,11 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { expiryRangeMs, production } from '../../../apps/model/stages.ts';
 import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
+import { parseHumanDuration } from '../../../config/duration.ts';
 import { withRemoteOptions } from '../../remote/options.ts';
+import { stageName, withStage } from '../stage-option.ts';
 import type { DeployOptions } from './deploy.ts';
+import type { PromoteOptions } from './promote.ts';
 import type { SecretOptions } from './secret.ts';
 
 const sharedNotes: CommandNotes = {
@@ -42,6 +46,15 @@ export function deployCommand(): Command {
     .option('--no-cache', 'run all steps of a Dockerfile, also those that have not changed')
     .option('--verbose', 'print the output of all steps of a Dockerfile', false)
     .option('--take-from <app>', 'move the addresses that this release shares with that app to this one', collect)
+    .option(
+      '--stage <name>',
+      'deploy the project as this stage: an app with its own URL, secrets and volumes',
+      stageName,
+    )
+    .addOption(
+      new Option('--data-from <app>', 'start new volumes of the stage with snapshots of that app').conflicts('release'),
+    )
+    .addOption(expiresOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
@@ -56,6 +69,7 @@ export function deployCommand(): Command {
       ['stellwerk deploy --plan', 'Show what would be deployed, and where.'],
       ['stellwerk deploy -f compose.prod.yaml --without traefik', 'Deploy a Compose file without its own proxy.'],
       ['stellwerk deploy --take-from old-shop', 'Move the domains of old-shop that stellwerk.yaml names to this app.'],
+      ['stellwerk deploy --stage pr-12 --data-from shop --expires 3d', 'Run a preview with a copy of the data.'],
       ['stellwerk deploy shop --image shop.tar --to ssh://deploy@web1', 'Deploy the output of "docker save".'],
     ],
     files: [
@@ -76,7 +90,7 @@ export function secretCommand(): Command {
     .action(async (app: string | undefined, name: string | undefined, options: SecretOptions) =>
       (await import('./secret.ts')).secret(app, name, options),
     );
-  return withNotes(withRelease(command), {
+  return withNotes(withRelease(withStage(command)), {
     ...sharedNotes,
     text: [
       'The value is encrypted on this machine. One final line break is removed. If the app runs, the change is deployed as a new release of the same images; if that fails, the old value stays.',
@@ -88,6 +102,43 @@ export function secretCommand(): Command {
       ['openssl rand -hex 32 | stellwerk secret SECRET_KEY', 'Set a random value for the app in this folder.'],
       ['stellwerk secret < .env', 'Set all values of the file in one release.'],
     ],
+  });
+}
+
+export function promoteCommand(): Command {
+  const command = new Command('stellwerk promote')
+    .description('Deploy exactly the images of one stage to another or to production, without building')
+    .argument('<stage>', 'the stage that has the images', stageName)
+    .argument('[target]', 'the stage that gets them', stageName, production)
+    .option('--app <app>', 'name of the app (default: that of the project folder)')
+    .option('--release <rN>', 'an earlier release of the stage instead of the one that serves', releaseNumber)
+    .option('--plan', 'print the addresses and the placement; send nothing', false)
+    .addOption(expiresOption())
+    .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
+    .action(async (from: string, to: string, options: PromoteOptions) =>
+      (await import('./promote.ts')).promote(from, to, options),
+    );
+  return withNotes(withRelease(command), {
+    ...sharedNotes,
+    text: [
+      'The target keeps its secrets and volumes. It gets the settings that stellwerk.yaml had for it when the stage was built. The update runs "prepare" and is watched like any other.',
+    ],
+    examples: [
+      ['stellwerk promote staging', 'Deploy to production what runs in the stage staging.'],
+      ['stellwerk promote pr-12 staging --app shop', 'Deploy a preview to staging, from any folder.'],
+    ],
+  });
+}
+
+function expiresOption(): Option {
+  const description = 'remove the stage with its volumes this long after its last deployment, such as 3d; or never';
+  return new Option('--expires <duration>', description).argParser((text) => {
+    if (text === 'never') return text;
+    const parsed = parseHumanDuration(text);
+    // A number without a unit may be meant as days.
+    if ('ms' in parsed && /[a-z]/.test(text) && parsed.ms >= expiryRangeMs.least && parsed.ms <= expiryRangeMs.most)
+      return Math.round(parsed.ms);
+    throw new InvalidArgumentError('Expected a duration from 1s to 365d, such as 12h or 3d, or never.');
   });
 }
 

@@ -13,6 +13,7 @@ import type { Setting } from '../../../apps/project/settings.ts';
 import { formatProblem } from '../../../config/problem.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { appView } from '../requests.ts';
+import { inStage } from '../stage-option.ts';
 import { type Session, servingRelease } from './session.ts';
 
 export interface ComposeDeployment {
@@ -49,10 +50,11 @@ export function throwProblems(stack: Stack): void {
   if (problems.length > (choices.length > 0 ? 1 : 0)) throw errorOf(problems);
 }
 
-export async function composeDeployment(session: Session, stack: Stack): Promise<ComposeDeployment> {
+/** A new stage makes the choices that production has made. */
+export async function composeDeployment(session: Session, stack: Stack, stage?: string): Promise<ComposeDeployment> {
   const { report } = session;
   for (const warning of stack.loaded.warnings) report.warn(formatProblem(warning));
-  const deployed = await deployedOf(session).catch((error: Error) => {
+  const deployed = await deployedOf(session, stage).catch((error: Error) => {
     throwProblems(stack);
     throw error;
   });
@@ -70,9 +72,10 @@ export async function composeDeployment(session: Session, stack: Stack): Promise
   };
 }
 
-async function deployedOf(session: Session): Promise<Deployed> {
-  const view = await appView(session.cluster, session.app);
-  const release = await servingRelease(session, view);
+async function deployedOf(session: Session, stage: string | undefined): Promise<Deployed> {
+  const own = stage === undefined ? null : await appView(session.cluster, inStage(session.app, stage));
+  const view = own ?? (await appView(session.cluster, session.app));
+  const release = await servingRelease({ ...session, app: view?.name ?? session.app }, view);
   const volumes = [...(view?.processes.flatMap((each) => each.volumes) ?? []), ...(view?.idleVolumes ?? [])];
   return {
     routed: release?.routes.flatMap(({ process }) => process ?? []) ?? [],

@@ -1,17 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
+import { production, stageOf } from '../../../apps/model/stages.ts';
 import { buildProject, packRelease } from '../../../apps/project/build.ts';
 import { BuildCache } from '../../../apps/project/cache.ts';
 import { appIn } from '../../../apps/project/candidates.ts';
 import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
 import { lastCommit } from '../../../apps/project/git.ts';
+import type { Project } from '../../../apps/project/locate.ts';
 import { type Setting, Settings } from '../../../apps/project/settings.ts';
+import type { BuildContext } from '../../../apps/project/sources/source.ts';
 import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
+import { inStage, type StageOptions } from '../stage-option.ts';
 import { buildText, historyText } from './changes.ts';
 import { keptChanges, plannedLines } from './differences.ts';
 import { hostsForBuild } from './hosts.ts';
@@ -19,10 +23,18 @@ import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, settingsLines, takeLines } from './plan-text.ts';
 import { chooseSecrets, seal } from './release-secrets.ts';
 import { send, signerOf } from './send.ts';
-import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
+import {
+  type Connect,
+  onRelease,
+  type ReleaseOptions,
+  type Session,
+  secretsOf,
+  start,
+  storedRelease,
+} from './session.ts';
 import { deployUnchanged } from './unchanged.ts';
 
-export interface DeployOptions extends ReleaseOptions, ComposeOptions {
+export interface DeployOptions extends ReleaseOptions, ComposeOptions, StageOptions {
   readonly plan: boolean;
   readonly yes: boolean;
   readonly release?: number;
@@ -36,36 +48,74 @@ const awakeMs = 5_000;
 /** For the hosts to report to a new leader. */
 const reportsMs = 15_000;
 
-export function deploy(named: string | undefined, options: DeployOptions): Promise<void> {
+export function deploy(given: string | undefined, options: DeployOptions): Promise<void> {
   return onRelease('deploy', options, async (connect) => {
-    if (options.release !== undefined) {
-      const app = named ?? (await appIn(process.cwd()))?.name;
-      if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
-      return deployStored(await connect(app), options.release, options);
-    }
-    const opened = await openProject(connect, named, options);
-    const { session, project } = opened;
-    const { keys, originOf } = project.manifest;
-    const settings = new Settings();
-    settings.pick(
-      'name',
-      [
-        [named, 'command line'],
-        [keys.name, originOf('name')],
-        [project.name, opened.compose?.nameOrigin ?? 'name of the folder'],
-      ],
-      '',
-    );
-    settings.pick<unknown>(
-      'cluster',
-      [
-        [options.to, '--to'],
-        [keys.cluster, originOf('cluster')],
-      ],
-      session.cluster.targets(),
-    );
-    return deployProject(opened, settings, options);
+    const own = given === undefined ? null : stageOf(inStage(given, options.stage));
+    const stage = own?.stage ?? options.stage ?? production;
+    if (stage !== production) return deployStage(connect, own?.app ?? given, stage, options);
+    if (options.expires !== undefined) throw new UsageError('only a stage can expire; add --stage NAME');
+    if (options.dataFrom !== undefined)
+      throw new UsageError('only a stage can start with other data; add --stage NAME');
+    if (options.release !== undefined) return deployStored(await connect(await appOr(given)), options.release, options);
+    const opened = await openProject(connect, given, options);
+    return deployProject(opened, firstSettings(opened, given, options), options);
   });
+}
+
+async function appOr(named: string | undefined): Promise<string> {
+  const app = named ?? (await appIn(process.cwd()))?.name;
+  if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
+  return app;
+}
+
+/** `named` is the name of production. */
+async function deployStage(connect: Connect, named: string | undefined, stage: string, options: DeployOptions) {
+  const stages = await import('./stage.ts');
+  const run = async (session: Session, deploying: () => Promise<number>): Promise<number> => {
+    await stages.checkStage(session);
+    if (options.dataFrom !== undefined) await (await import('./data-from.ts')).checkSource(session, options.dataFrom);
+    const code = await deploying();
+    if (!options.plan) await stages.printExpiry(session);
+    return code;
+  };
+  const { release } = options;
+  if (release !== undefined) {
+    const session = await connect(inStage(await appOr(named), stage));
+    return run(session, () => deployStored(session, release, options));
+  }
+  const envFile = options.envFile ?? stages.envFilesOf(stage);
+  const opened = await openProject(connect, named, { ...options, ...(envFile && { envFile }) }, stage);
+  const session = await connect(inStage(opened.session.app, stage));
+  const project = stages.openStage(session, opened.project, stage, envFile !== undefined);
+  const settings = firstSettings(opened, named, options);
+  return run(session, () => deployProject({ ...opened, session, project }, settings, options, opened.project));
+}
+
+function firstSettings(
+  { session, project, compose }: OpenedProject,
+  named: string | undefined,
+  options: DeployOptions,
+) {
+  const { keys, originOf } = project.manifest;
+  const settings = new Settings();
+  settings.pick(
+    'name',
+    [
+      [named, 'command line'],
+      [keys.name, originOf('name')],
+      [project.name, compose?.nameOrigin ?? 'name of the folder'],
+    ],
+    '',
+  );
+  settings.pick<unknown>(
+    'cluster',
+    [
+      [options.to, '--to'],
+      [keys.cluster, originOf('cluster')],
+    ],
+    session.cluster.targets(),
+  );
+  return settings;
 }
 
 async function deployStored(session: Session, number: number, options: DeployOptions): Promise<number> {
@@ -85,10 +135,12 @@ async function deployStored(session: Session, number: number, options: DeployOpt
   return start(session, release, number);
 }
 
+/** With `base`, the project is a stage of that one. */
 async function deployProject(
   { session, project, compose }: OpenedProject,
   settings: Settings,
   options: DeployOptions,
+  base?: Project,
 ): Promise<number> {
   const isPlan = options.plan;
   const { app, cluster, report } = session;
@@ -107,18 +159,17 @@ async function deployProject(
   const tell = (text: string): void => report.progress('build', text);
   const warn = (text: string): void => report.warn(text);
   const { builder, verbose } = options;
-  const built = await buildProject(
-    {
-      ...{ project, cache, ...hosts, tell, warn, force: !options.cache },
-      // A process keeps running only if its unchanged values are sealed as before.
-      seal: (text) => seal(session, known, text, true),
-      ...(builder !== 'vagga' && { builder }),
-      // The output of --plan must remain a valid manifest.
-      ...(!isPlan && { finished: (text: string, ms: number) => report.part('build', text, ms) }),
-      ...(verbose && { output: (line: string) => report.output(line) }),
-    },
-    settings,
-  );
+  const context: BuildContext = {
+    ...{ project, cache, ...hosts, tell, warn, force: !options.cache },
+    // A process keeps running only if its unchanged values are sealed as before.
+    seal: (text) => seal(session, known, text, true),
+    ...(builder !== 'vagga' && { builder }),
+    // The output of --plan must remain a valid manifest.
+    ...(!isPlan && { finished: (text: string, ms: number) => report.part('build', text, ms) }),
+    ...(verbose && { output: (line: string) => report.output(line) }),
+  };
+  const stages = base && (await import('./stage.ts'));
+  const built = await (stages ? stages.buildStage(context, base, settings) : buildProject(context, settings));
   const release: Release = {
     ...built.content,
     app,
@@ -142,7 +193,12 @@ async function deployProject(
   for (const doubt of doubts) warn(doubt);
   const planned = await planOf(session, { release, bytes });
   const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
+  const { dataFrom } = options;
+  const copies = dataFrom === undefined ? null : await import('./data-from.ts');
+  const lacking = (dataFrom && (await copies?.missingData(session, dataFrom, release))) || [];
   if (sign === null) {
+    for (const { app: source, name } of lacking)
+      report.note(`The volume "${name}" would start with the data of ${source}.`);
     const { plannedChanges } = await import('./planned-changes.ts');
     const changes =
       serving && old && (await plannedChanges(cluster, { ...serving, release: old }, release, built.images));
@@ -154,13 +210,21 @@ async function deployProject(
     );
   }
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
-  if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running' && !plan.takes)
+  if (
+    view !== null &&
+    serving?.id === packed.id &&
+    view.updates[0]?.outcome !== 'running' &&
+    !plan.takes &&
+    lacking.length === 0
+  ) {
+    await stages?.renewExpiry(session, view);
     return deployUnchanged(
       session,
       sign,
       { release, packed, images: built.images },
       (await appView(cluster, app)) ?? view,
     );
+  }
 
   await confirmWarnings(plan, options, doubts.length > 0);
   const number = serving?.id === packed.id ? serving.number : plan.release;
@@ -169,12 +233,13 @@ async function deployProject(
   report.step('connect', cluster.targets()[0] ?? '', connectedMs);
   report.step('build', buildText(cache, built, old?.image), builtMs);
   await send(session, sign, packed, built.images);
-  const code = await start(session, release, packed.id);
+  const data = lacking.length === 0 ? undefined : await copies?.copyData(session, lacking, release, plan);
+  const code = await start(session, release, packed.id, data);
   cache.removeUnused();
   return code;
 }
 
-async function planOf({ app, cluster, report, options }: Session, request: PlanRequest): Promise<PlanAnswer> {
+export async function planOf({ app, cluster, report, options }: Session, request: PlanRequest): Promise<PlanAnswer> {
   const body = { ...request, takeFrom: options.takeFrom };
   const ask = async (): Promise<PlanAnswer> =>
     accepted(await patiently(() => cluster.post(`/v1/apps/${app}/plan`, body, { timeoutMs: 30_000 }))) as PlanAnswer;
@@ -186,15 +251,15 @@ async function planOf({ app, cluster, report, options }: Session, request: PlanR
 }
 
 /** The plan has printed the warnings. Scripts cannot answer, so they continue. */
-async function confirmWarnings(
+export async function confirmWarnings(
   { unused = [], refusal }: PlanAnswer,
-  { yes }: DeployOptions,
+  { yes }: Pick<DeployOptions, 'yes'>,
   hasDoubts = false,
 ): Promise<void> {
   if ((unused.length > 0 || hasDoubts) && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
 }
 
-function printPlan(
+export function printPlan(
   { app, report }: Session,
   all: readonly Setting[],
   plan: PlanAnswer,

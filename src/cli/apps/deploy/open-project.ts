@@ -16,13 +16,15 @@ export interface OpenedProject {
   readonly compose?: ComposeDeployment;
 }
 
+/** The session and the project are those of production, also with a `stage`. */
 export async function openProject(
   connect: Connect,
   named: string | undefined,
   options: ComposeOptions,
+  stage?: string,
 ): Promise<OpenedProject> {
   const candidate = await composeCandidate(process.cwd(), options);
-  const opened = candidate && (await openCompose(connect, named, candidate, options));
+  const opened = candidate && (await openCompose(connect, named, candidate, options, stage));
   if (opened) return opened;
   const found = projectIn(process.cwd());
   const given = options.image === undefined ? found : await withImage(found ?? projectAt(process.cwd()), options.image);
@@ -42,6 +44,7 @@ async function openCompose(
   named: string | undefined,
   candidate: ComposeCandidate,
   { image }: ComposeOptions,
+  stage: string | undefined,
 ): Promise<OpenedProject | null> {
   const { composeDeployment, throwProblems, usesCompose } = await import('./compose.ts');
   const { stack, isPreferred } = candidate;
@@ -50,6 +53,6 @@ async function openCompose(
     throw error;
   });
   if (!(await usesCompose(candidate, (name) => ({ ...session, app: named ?? name })))) return null;
-  const compose = await composeDeployment(session, stack);
+  const compose = await composeDeployment(session, stack, stage);
   return { session, compose, project: image === undefined ? compose.project : await withImage(compose.project, image) };
 }

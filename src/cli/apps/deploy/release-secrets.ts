@@ -10,7 +10,7 @@ import type { Session } from './session.ts';
 
 export function chooseSecrets(
   { app, report }: Session,
-  { manifest }: Project,
+  { manifest, stage }: Project,
   { secrets, unverified = [] }: SecretsView,
   settings: Settings,
 ): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
@@ -24,7 +24,7 @@ export function chooseSecrets(
     ],
     [],
   );
-  const origins = new Map([...namedByPrograms(manifest), ...shared.map((name) => [name, origin] as const)]);
+  const origins = new Map([...namedByPrograms(manifest, stage), ...shared.map((name) => [name, origin] as const)]);
   const unused = set.filter((name) => !origins.has(name));
   if (unused.length > 0)
     report.warn(`Not listed in secrets (${origin}), and therefore left out: ${unused.join(', ')}.`);
@@ -42,16 +42,21 @@ export function chooseSecrets(
 }
 
 /** The secrets that single programs require, each with the place that names it. */
-export function namedByPrograms({ processes, jobs, originOf }: Manifest): ReadonlyMap<string, string> {
+export function namedByPrograms(
+  { processes, jobs, originOf }: Manifest,
+  stage?: Project['stage'],
+): ReadonlyMap<string, string> {
   return new Map(
-    [...processes, ...jobs].flatMap(({ keys, sealed, pathOf }) => [
-      ...(keys.secrets ?? [])
-        .filter((name) => name !== otherSecrets)
-        .map((name) => [name, originOf(pathOf('secrets'))] as const),
-      ...[...(keys.secretFiles ?? [])]
-        .filter(([path]) => !sealed?.files.has(path))
-        .map(([path, { secret }]) => [secret, originOf(pathOf(`secret-files.${path}`))] as const),
-    ]),
+    [...processes, ...jobs.filter(({ name }) => !stage?.idleJobs.includes(name))].flatMap(
+      ({ keys, sealed, pathOf }) => [
+        ...(keys.secrets ?? [])
+          .filter((name) => name !== otherSecrets)
+          .map((name) => [name, originOf(pathOf('secrets'))] as const),
+        ...[...(keys.secretFiles ?? [])]
+          .filter(([path]) => !sealed?.files.has(path))
+          .map(([path, { secret }]) => [secret, originOf(pathOf(`secret-files.${path}`))] as const),
+      ],
+    ),
   );
 }
 

@@ -1,21 +1,24 @@
 import type { SecretsView } from '../../../apps/model/api.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import type { Release } from '../../../apps/model/release.ts';
+import { stageOf } from '../../../apps/model/stages.ts';
 import { packRelease } from '../../../apps/project/build.ts';
 import { appIn } from '../../../apps/project/candidates.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { accepted } from '../../../client/agent.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
+import { parseWire } from '../../../lithos/secrets/secret.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { timeText } from '../../cluster/status/text.ts';
 import { appView, patiently } from '../requests.ts';
+import { inStage, type StageOptions } from '../stage-option.ts';
 import { seal } from './release-secrets.ts';
 import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
 import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
 
-export interface SecretOptions extends ReleaseOptions {
+export interface SecretOptions extends ReleaseOptions, StageOptions {
   readonly remove: boolean;
   readonly from?: string;
 }
@@ -28,19 +31,21 @@ const mostNamed = 3;
 export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
   return onRelease('secret', options, async (connect) => {
     const project = await appIn(process.cwd());
-    const namesApp =
-      second !== undefined || (appNamePattern.test(first ?? '') && !(options.remove && project !== null));
-    const [app, name] = namesApp ? [first, second] : [project?.name, first];
+    // In a project folder, `api_key` is a secret, although it could be the stage of an app.
+    const isVariable = options.remove || (stageOf(first ?? '') !== null && variablePattern.test(first ?? ''));
+    const namesApp = second !== undefined || (appNamePattern.test(first ?? '') && !(isVariable && project !== null));
+    const [given, name] = namesApp ? [first, second] : [project?.name, first];
     // The word is not repeated, because it may be NAME=VALUE or the value.
-    if ((name !== undefined && !variablePattern.test(name)) || (namesApp && !appNamePattern.test(app ?? '')))
+    if ((name !== undefined && !variablePattern.test(name)) || (namesApp && !appNamePattern.test(given ?? '')))
       throw new UsageError('expected [APP] NAME, such as "shop API_KEY"; the value is read from standard input');
-    if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
+    if (given === undefined) throw new UsageError('name the app, or run this command in its project folder');
+    const app = inStage(given, options.stage);
     if (options.remove && name === undefined) throw new UsageError('--remove needs the name of a secret');
     if (options.from !== undefined && name !== undefined) throw new UsageError('--from takes the names from its file');
     // A single word in lower case may be meant as the name of a secret.
     const hint = namesApp
-      ? `"${app}" was taken as an app. For one secret, run: stellwerk secret ${project?.name ?? 'APP'} ${app}`
-      : 'For one secret, run: stellwerk secret NAME';
+      ? `"${given}" was taken as an app. For one secret, run: stellwerk secret ${inStage(project?.name ?? 'APP', options.stage)} ${given}`
+      : `For one secret, run: stellwerk secret ${options.stage === undefined ? '' : `--stage ${options.stage} `}NAME`;
     const several = name === undefined ? await readAssignments(options.from, hint) : null;
     const session = await connect(app);
     const known = await secretsOf(session);
@@ -50,7 +55,7 @@ export function secret(first: string | undefined, second: string | undefined, op
     if (name === undefined) {
       if (several === null) return list(session, known);
       const isUnknown = names.length === 0 && (await appView(session.cluster, app)) === null;
-      if (isUnknown && project !== null && project.name !== app && options.from === undefined)
+      if (isUnknown && project !== null && project.name !== (stageOf(app)?.app ?? app) && options.from === undefined)
         throw new UsageError(
           `nothing was set: there is no app ${app}. ${hint}\nFor NAME=VALUE lines of a new app, add: --from -`,
         );
@@ -100,6 +105,11 @@ async function restore(session: Session, changes: Changes, known: SecretsView): 
   await store(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), now);
 }
 
+function hashOf(sealed: string): string {
+  const wire = parseWire(sealed);
+  return 'problem' in wire ? sealed : `${wire.keyHash} ${wire.secretHash}`;
+}
+
 async function change(session: Session, changes: Changes, known: SecretsView): Promise<number> {
   const { app, cluster, report } = session;
   const names = [...changes.keys()];
@@ -116,6 +126,15 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
       ? `${names[0]} of ${app} is removed.`
       : `${names.join(', ')} ${verb} set. The first release of ${app} gets ${pronoun}.`;
     report.print({ kind: 'result', app, release: null, outcome: 'stored' }, [text]);
+    return exits.fine;
+  }
+  // A CI job sets the secrets of its preview at each push, which must not restart it.
+  const isSet = ([name, sealed]: readonly [string, string | null]): boolean =>
+    [old.secrets[name], known.secrets[name]?.sealed].every((each) => each && sealed && hashOf(each) === hashOf(sealed));
+  if (stageOf(app) !== null && [...changes].every(isSet)) {
+    report.print({ kind: 'result', app, release: view.release, outcome: 'unchanged' }, [
+      `${app} already has these values.`,
+    ]);
     return exits.fine;
   }
   const sign = await signerOf(session);

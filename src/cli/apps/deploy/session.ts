@@ -2,6 +2,7 @@
 
 import type { AppView, SecretsView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
+import { type StageWishes, stageOf } from '../../../apps/model/stages.ts';
 import { ManifestError } from '../../../apps/project/failure.ts';
 import { appNameProblem } from '../../../apps/project/manifest/values.ts';
 import { accepted } from '../../../client/agent.ts';
@@ -11,6 +12,7 @@ import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import { connect } from '../../remote/session.ts';
 import { appView, patiently } from '../requests.ts';
+import { inStage } from '../stage-option.ts';
 import { hintAtData } from '../volume/rollback.ts';
 import { rollOut } from './follow.ts';
 import { Report } from './report.ts';
@@ -19,6 +21,9 @@ export interface ReleaseOptions extends RemoteOptions {
   readonly wait: boolean;
   /** The apps whose addresses the release may take. */
   readonly takeFrom?: readonly string[];
+  /** These two concern only stages. */
+  readonly expires?: number | 'never';
+  readonly dataFrom?: string;
 }
 
 export interface Session {
@@ -40,12 +45,13 @@ export function onRelease(
   const report = new Report(options.json);
   let cluster: Cluster | undefined;
   const open: Connect = async (app, listed = []) => {
-    const problem = appNameProblem(app);
+    const own = stageOf(app);
+    const problem = appNameProblem(own?.app ?? app);
     if (problem !== null) throw new UsageError(`name of the app: ${problem}`);
     cluster ??= await (options.to === undefined && listed.length > 0
       ? connectCluster(options, listed)
       : connect(options));
-    return { app, cluster, report, options };
+    return { app: inStage(own?.app ?? app, own?.stage), cluster, report, options };
   };
   return attempt(name, async () => {
     try {
@@ -83,12 +89,14 @@ export async function start(
   { app, cluster, report, options }: Session,
   { processes, prepare, prepareWithinMs = 0 }: Release,
   release: string | number,
+  data?: StageWishes['data'],
 ): Promise<number> {
   const limits = Object.values(processes).map(
     ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
   );
-  const { takeFrom } = options;
-  const action = { action: 'deploy', release, ...(takeFrom && { takeFrom }) } as const;
+  const { takeFrom, expires } = options;
+  const wishes = { ...(takeFrom && { takeFrom }), ...(expires && { expiresAfterMs: expires }), ...(data && { data }) };
+  const action = { action: 'deploy', release, ...wishes } as const;
   const code = await rollOut({
     client: cluster,
     app,

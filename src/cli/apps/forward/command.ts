@@ -3,10 +3,11 @@ import { withNotes } from '../../../base/command-notes.ts';
 import { portNumber } from '../../remote/local-port.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
+import { withStage } from '../stage-option.ts';
 
 export function forwardCommand(): Command {
   const command = withRemoteOptions(
-    new Command('stellwerk forward')
+    withStage(new Command('stellwerk forward'))
       .description('Open a port on 127.0.0.1 that leads to a process of an app, until Ctrl-C')
       .argument('<name>', 'APP/PROCESS; in a project folder also PROCESS')
       .argument('[port]', 'the local port; 0 for any (default: that of the process if it is free)', portNumber),

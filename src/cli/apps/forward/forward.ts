@@ -13,7 +13,7 @@ import { appView } from '../requests.ts';
 
 export async function forward(session: Session, given: string, wanted: number | undefined): Promise<number> {
   const { cluster, print } = session;
-  const name = given.includes('/') ? given : `${await session.appOr(undefined)}/${given}`;
+  const name = given.includes('/') ? await session.appOr(given) : `${await session.appOr(undefined)}/${given}`;
   const [app = '', processName] = name.split('/');
   const path = forwardPath + name.split('/').map(encodeURIComponent).join('/');
   await carry(cluster, `${path}?check`, null);

@@ -3,6 +3,7 @@ import type { Moment } from '../../../apps/volumes/choose.ts';
 import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
 import { type RemoteOptions, withRemoteOptions, withWaiting } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
+import { withStage } from '../stage-option.ts';
 import { exportVolume, fetchPath, importVolume, type ReadOptions } from './files.ts';
 import { list, listSnapshots, takeSnapshots } from './list.ts';
 import { discard, remove, rename, unremove } from './naming.ts';
@@ -42,9 +43,7 @@ function listCommand(): Command {
     .argument('[app]', 'name of the app (default: that of the project folder, or all apps)')
     .option('--all', 'all apps, also in a project folder', false)
     .action((app: string | undefined, options: RemoteOptions & { readonly all: boolean }) =>
-      onCluster('volume list', options, async (session) =>
-        list(session, app ?? (options.all ? null : await session.ownApp())),
-      ),
+      onCluster('volume list', options, async (session) => list(session, await session.appOrAll(app, options.all))),
     );
   return withNotes(withRemoteOptions(command), { exitStatus: exitStatus('success') });
 }
@@ -205,7 +204,7 @@ export function volumeCommand(): Command {
     ...[listCommand, snapshotsCommand, snapshotCommand, restoreCommand, fetchCommand],
     ...[exportCommand, importCommand, renameCommand, removeCommand],
   ];
-  for (const make of subcommands) command.addCommand(make());
+  for (const make of subcommands) command.addCommand(withStage(make()));
   return withNotes(command, {
     text: ['Everybody who may read can use list and snapshots. The other commands need the right to act on the app.'],
     examples: [

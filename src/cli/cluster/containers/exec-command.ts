@@ -1,13 +1,15 @@
 import { Command } from 'commander';
+import { stageApp } from '../../../apps/model/stages.ts';
 import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
 import type { ClusterOptions } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
 import { appNamed, appNames, appsView, overviewOf } from '../../apps/requests.ts';
+import { inStage, type StageOptions, withStage } from '../../apps/stage-option.ts';
 import { withCluster } from '../../remote/options.ts';
 import { inSession, type Session } from '../../remote/session.ts';
 
-interface ProgramOptions extends ClusterOptions {
+interface ProgramOptions extends ClusterOptions, StageOptions {
   readonly host?: string;
   readonly release?: number;
   readonly terminal?: boolean;
@@ -55,7 +57,7 @@ export function runCommand(): Command {
 
 /** Everything after the program belongs to it. */
 function optionsOf(verb: Verb): Command {
-  const command = withCluster(new Command(`stellwerk ${verb}`));
+  const command = withStage(withCluster(new Command(`stellwerk ${verb}`)));
   if (verb === 'exec') command.option('--host <host>', 'the container on this host');
   else command.option('--release <rN>', 'a kept release instead of the one that serves', releaseNumber);
   return command.option('-t, --terminal', 'give the program a terminal').passThroughOptions();
@@ -80,17 +82,20 @@ function start(verb: Verb, first: string, rest: readonly string[], before: Progr
   const after = afterName(verb, rest);
   const all = after instanceof Error ? before : { ...before, ...after.options };
   return inSession(all, async (session) => {
-    // Such an option may have chosen the cluster, so it cannot belong to the program.
-    const own = all.to !== before.to || (await isName(session, first)) ? null : await session.ownApp();
+    // Such an option may have chosen the cluster or the stage, so it cannot belong to the program.
+    const own =
+      all.to !== before.to || all.stage !== before.stage || (await isName(session, first, all.stage))
+        ? null
+        : await session.ownApp();
     if (own !== null) return execute(verb, session, own, [first, ...rest], before);
     if (after instanceof Error) throw after;
-    return execute(verb, session, first, after.argv, all);
+    return execute(verb, session, inStage(first, all.stage), after.argv, all);
   });
 }
 
-async function isName({ cluster }: Session, word: string): Promise<boolean> {
+async function isName({ cluster }: Session, word: string, stage: string | undefined): Promise<boolean> {
   const [head = ''] = word.split('/');
-  if ((await appNames(cluster)).includes(head)) return true;
+  if ((await appNames(cluster)).some((name) => name === head || name === stageApp(head, stage))) return true;
   return (
     head !== word &&
     (await overviewOf(cluster)).nodes.some(({ containers }) => containers.some(({ sandbox }) => sandbox === head))

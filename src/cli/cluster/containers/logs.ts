@@ -9,6 +9,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
 import { appNames } from '../../apps/requests.ts';
+import { withStage } from '../../apps/stage-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { checkPeriod, type PeriodOptions, sinceTime, timeForms, untilTime } from '../../remote/period-options.ts';
 import { onCluster } from '../../remote/session.ts';
@@ -28,7 +29,7 @@ interface LogsOptions extends RemoteOptions, PeriodOptions {
 const searchTimeoutMs = 45_000;
 
 export function logsCommand(): Command {
-  const command = new Command('stellwerk logs')
+  const command = withStage(new Command('stellwerk logs'))
     .description('Print the output of containers on all hosts, with host and instance in front of each line')
     .argument('[name]', 'APP[/PROCESS[.N]] or SANDBOX[/PROCESS[.N]] (default: the app of the project folder)')
     .option('-f, --follow', 'continue with new lines until interrupted', false)

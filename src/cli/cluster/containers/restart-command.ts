@@ -2,13 +2,14 @@ import { Command } from 'commander';
 import { sandboxOf } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { appsView } from '../../apps/requests.ts';
+import { withStage } from '../../apps/stage-option.ts';
 import { type WaitOptions, withWaiting } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
 import type { RestartOptions } from './restart.ts';
 
 export function restartCommand(): Command {
   const command = withWaiting(
-    new Command('stellwerk restart')
+    withStage(new Command('stellwerk restart'))
       .description('Restart the matching containers on all hosts, one after the other')
       .argument('[name]', 'APP[/PROCESS[.N]] or SANDBOX[/PROCESS[.N]] (default: the app of the project folder)')
       .option('--host <host>', 'only those on this host')

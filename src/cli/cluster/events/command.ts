@@ -6,12 +6,13 @@ import { exits, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { plain, plainText } from '../../../terminal/plain.ts';
 import { appNames } from '../../apps/requests.ts';
+import { type StageOptions, withStage } from '../../apps/stage-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { checkPeriod, type PeriodOptions, sinceTime, timeForms, untilTime } from '../../remote/period-options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 import { eventLines } from './text.ts';
 
-interface EventsOptions extends RemoteOptions, PeriodOptions {
+interface EventsOptions extends RemoteOptions, PeriodOptions, StageOptions {
   readonly app?: string;
   readonly host?: string;
   readonly kind?: readonly string[];
@@ -19,7 +20,7 @@ interface EventsOptions extends RemoteOptions, PeriodOptions {
 }
 
 export function eventsCommand(): Command {
-  const command = new Command('stellwerk events')
+  const command = withStage(new Command('stellwerk events'))
     .description('Print what has happened: deployments, scaling, kills, lost hosts, certificates and problems')
     .argument('[app]', 'only the events of this app, and lost and returned hosts (default: all events)')
     .option('--app <app>', 'the same as the argument')
@@ -57,9 +58,10 @@ function kinds(text: string): readonly string[] {
   throw new InvalidArgumentError(`Expected some of ${eventKinds.join(', ')}.`);
 }
 
-async function list({ cluster }: Session, named: string | undefined, options: EventsOptions): Promise<number> {
-  const { app = named, host, since, until, kind, limit } = options;
-  if (named !== undefined && app !== named) throw new UsageError(`name one app, not both ${named} and ${app}`);
+async function list({ cluster, appOr }: Session, named: string | undefined, options: EventsOptions): Promise<number> {
+  const { app: given = named, host, since, until, kind, limit } = options;
+  if (named !== undefined && given !== named) throw new UsageError(`name one app, not both ${named} and ${given}`);
+  const app = options.stage === undefined ? given : await appOr(given);
   checkPeriod(options);
   const reply = await cluster.get(eventsPath({ app, host, since, until, kinds: kind, limit }));
   if (reply.status === 404 || (reply.status === 200 && typeof reply.value === 'string'))

@@ -7,6 +7,7 @@ import { exits } from '../../../client/exits.ts';
 import { type DatacentersView, datacentersPath, type SiteView } from '../../../datacenters/api.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { type MeasuredApp, measuredApps } from '../../apps/requests.ts';
+import { withStage } from '../../apps/stage-option.ts';
 import { appListLines } from '../../apps/status-list.ts';
 import { appLines, hasProblem, idleVolumeLines, releaseLines } from '../../apps/status-text.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
@@ -22,14 +23,14 @@ interface StatusOptions extends RemoteOptions {
 
 export function statusCommand(): Command {
   const command = withRemoteOptions(
-    new Command('stellwerk status')
+    withStage(new Command('stellwerk status'))
       .description('Print all problems of the cluster, most serious first, and what runs where')
       .argument('[app]', 'only this app, with its releases (default: that of the project folder, otherwise all)')
       .option('--all', 'the whole cluster, also in a project folder', false)
       .option('--watch', 'print it again every 2 s', false),
   ).action((named: string | undefined, options: StatusOptions) =>
-    onCluster('status', options, async ({ cluster, ownApp }) => {
-      const app = named ?? (options.all ? null : await ownApp());
+    onCluster('status', options, async ({ cluster, appOrAll }) => {
+      const app = await appOrAll(named, options.all);
       const look = () => statusOf(cluster, app, options.json);
       if (options.watch) return watch(async () => (await look()).text, options.json);
       const { text, isFine } = await look();

@@ -1,0 +1,140 @@
+// `stellwerk promote`: a release of one app becomes a release of another, with the same images.
+import { inflateSync } from 'node:zlib';
+import { keptImagesOf } from '../../../apps/changes/contents.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import { production } from '../../../apps/model/stages.ts';
+import { packRelease } from '../../../apps/project/build.ts';
+import { appIn } from '../../../apps/project/candidates.ts';
+import type { PackedImage } from '../../../apps/project/image/pack.ts';
+import { routeText } from '../../../apps/project/manifest/values.ts';
+import { promoted } from '../../../apps/project/stages/variants.ts';
+import { accepted } from '../../../client/agent.ts';
+import { UsageError } from '../../../client/exits.ts';
+import { digestOf } from '../../../native/sync.ts';
+import { readIndex } from '../../../sync/image/index-text.ts';
+import { layoutOf } from '../../../sync/image/layout.ts';
+import { appNamed, appsView, appView, patiently } from '../requests.ts';
+import { inStage } from '../stage-option.ts';
+import { confirmWarnings, planOf, printPlan } from './deploy.ts';
+import { send, signerOf } from './send.ts';
+import {
+  onRelease,
+  type ReleaseOptions,
+  type Session,
+  secretsOf,
+  servingRelease,
+  start,
+  storedRelease,
+} from './session.ts';
+import { checkStage, printExpiry, renewExpiry } from './stage.ts';
+import { deployUnchanged } from './unchanged.ts';
+
+export interface PromoteOptions extends ReleaseOptions {
+  readonly app?: string;
+  readonly release?: number;
+  readonly plan: boolean;
+  readonly yes: boolean;
+}
+
+export function promote(from: string, to: string, options: PromoteOptions): Promise<void> {
+  return onRelease('promote', options, async (connect) => {
+    if (from === to) throw new UsageError(`${from} is both the source and the target`);
+    if (from === production)
+      throw new UsageError(`a release of production has no settings for stages; run: stellwerk deploy --stage ${to}`);
+    if (to === production && options.expires !== undefined) throw new UsageError('only a stage can expire');
+    const app = options.app ?? (await appIn(process.cwd()))?.name;
+    if (app === undefined) throw new UsageError('name the app with --app, or run this command in its project folder');
+    const [source, target] = [await connect(inStage(app, from)), await connect(inStage(app, to))];
+    if (to !== production) await checkStage(target);
+    const code = await promoteRelease(source, target, to, options);
+    if (to !== production && !options.plan) await printExpiry(target);
+    return code;
+  });
+}
+
+/** Only a release that has served is promoted, and only by its number while another one is on its way. */
+async function chosenRelease({ app, cluster }: Session, wanted: number | undefined): Promise<number> {
+  const { release, releases, updates } = appNamed(await appsView(cluster, app), app);
+  if (wanted === undefined && updates[0]?.outcome === 'running')
+    throw new Error(`r${updates[0].release} of ${app} is being deployed; try again when that has ended`);
+  const served = releases.filter(({ state }) => state === 'serving' || state === 'served').map(({ number }) => number);
+  const number = wanted ?? release;
+  if (number !== null && served.includes(number)) return number;
+  const others = served.length === 0 ? '' : `; these have: ${served.map((each) => `r${each}`).join(', ')}`;
+  throw new Error(`${wanted === undefined ? 'no release' : `no release r${wanted}`} of ${app} has served${others}`);
+}
+
+async function promoteRelease(source: Session, target: Session, stage: string, options: PromoteOptions) {
+  const { app, cluster, report } = target;
+  const sign = options.plan ? null : await signerOf(target);
+  const from = await chosenRelease(source, options.release);
+  const { promotion, commit, note } = await storedRelease(source, from);
+  if (promotion === undefined) throw new Error(`r${from} of ${source.app} was not built by stellwerk deploy --stage`);
+  const view = await appView(cluster, app);
+  const [old, { secrets, unverified = [] }] = await Promise.all([servingRelease(target, view), secretsOf(target)]);
+  if (unverified.length > 0)
+    throw new Error(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
+  const { content, kept, lacks } = promoted(promotion, { app, stage, old, secrets });
+  if (lacks.length > 0) throw new Error(lacks.join('\n'));
+  if (kept.length > 0) report.note(`${app} keeps its own values for ${kept.join(', ')}.`);
+  const origin = `from ${source.app} r${from}`;
+  const release: Release = {
+    ...content,
+    app,
+    by: cluster.user,
+    ...(commit && { commit }),
+    note: note ? `${origin}: ${note}` : origin,
+  };
+  const doubts = doubtsOf(release, old);
+  for (const doubt of doubts) report.warn(doubt);
+
+  const images = await Promise.all(keptImagesOf(release).map((id) => imageOf(source, id)));
+  const present = old === null ? [] : keptImagesOf(old);
+  const bytes = images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
+  const plan = await planOf(target, { release, bytes });
+  if (sign === null) return printPlan(target, [], plan, null);
+  if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
+  const packed = packRelease(release);
+  const serving = view?.releases.find(({ number }) => number === view.release);
+  if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running') {
+    await renewExpiry(target, view);
+    return deployUnchanged(target, sign, { release, packed, images }, view);
+  }
+  await confirmWarnings(plan, options, doubts.length > 0);
+  report.print({ kind: 'release', app, release: plan.release }, [
+    `${app} r${plan.release}   the images of ${source.app} r${from}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
+  ]);
+  await send(target, sign, packed, images);
+  return start(target, release, packed.id);
+}
+
+/** The stage may have been built from other Compose files or variables than the target. */
+function doubtsOf(release: Release, old: Release | null): readonly string[] {
+  if (old === null) return [];
+  const lost = old.routes.map(routeText).filter((address) => !release.routes.map(routeText).includes(address));
+  const [before, now] = [old, release].map(({ sourceFiles }) => sourceFiles?.join(' and '));
+  return [
+    ...(lost.length === 0 ? [] : [`${release.app} loses the address ${lost.join(', ')}.`]),
+    ...(before && now && before !== now
+      ? [`${release.app} was deployed from ${before}, and the stage from ${now}.`]
+      : []),
+  ];
+}
+
+async function imageOf({ app, cluster }: Session, id: string): Promise<PackedImage> {
+  async function part(query: string): Promise<Buffer> {
+    const reply = await patiently(() => cluster.get(`/v1/apps/${app}/images/${id}${query}`, 45_000));
+    return Buffer.from((accepted(reply) as { readonly data: string }).data, 'base64');
+  }
+  const index = inflateSync(await part(''));
+  const digest = digestOf(index);
+  if (!digest.startsWith(id)) throw new Error(`the index of the image ${id} of ${app} is not the one that was built`);
+  const { bytes, files } = layoutOf(readIndex(index));
+  const scan = {
+    ...{ id: digest, root: `the image ${id} of ${app}`, bytes, files: files.length, indexBytes: index.length },
+    ...{ special: 0, setId: 0, withAttributes: 0, private: 0 },
+    index: () => index,
+    fetch: (piece: number) => part(`?piece=${piece}`),
+  };
+  return { id, scan };
+}

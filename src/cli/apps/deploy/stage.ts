@@ -1,0 +1,79 @@
+// The part of `deploy` that is particular to stages.
+import { listText } from '../../../apps/changes/settings.ts';
+import type { AppView } from '../../../apps/model/api.ts';
+import { expiryText, production, stageOf } from '../../../apps/model/stages.ts';
+import { type Built, buildVariants } from '../../../apps/project/build.ts';
+import { ownKeys, type Project, projectFolder } from '../../../apps/project/locate.ts';
+import { Settings } from '../../../apps/project/settings.ts';
+import type { BuildContext } from '../../../apps/project/sources/source.ts';
+import { stagedProject } from '../../../apps/project/stages/manifest.ts';
+import { anyStage, matchingKeys } from '../../../apps/project/stages/select.ts';
+import { promotionOf, type Variant } from '../../../apps/project/stages/variants.ts';
+import { upgradeText } from '../../../apps/project/upgrade-text.ts';
+import { resolve } from '../../../base/local-path.ts';
+import { appsView, appView, sendAction } from '../requests.ts';
+import { namedByPrograms } from './release-secrets.ts';
+import type { Session } from './session.ts';
+
+/** The value of `compose.env-files` below `stages`. */
+export function envFilesOf(stage: string): readonly string[] | undefined {
+  const folder = projectFolder(process.cwd());
+  const stages = folder === null ? null : ownKeys(folder).value.stages;
+  const files = matchingKeys(stages?.keys() ?? [], stage).map((key) => stages?.get(key)?.compose?.envFiles);
+  return files.findLast((each) => each != null)?.map((file) => resolve(folder ?? '', file));
+}
+
+/** `project` is that of production. Prints what the stage lacks of it. */
+export function openStage({ report }: Session, project: Project, stage: string, hasEnvFile: boolean): Project {
+  const staged = stagedProject(project, stage);
+  for (const note of staged.stage?.notes ?? []) report.note(note);
+  const shared = new Set(staged.manifest.processes.flatMap(({ sealed }) => [...(sealed?.environ.keys() ?? [])]));
+  if (shared.size > 0 && !hasEnvFile)
+    report.note(
+      `The stage gets ${listText([...shared])} from the same env files as production. For values of its own, use --env-file.`,
+    );
+  return staged;
+}
+
+/** Refuses before the build what the scheduler would refuse after it. */
+export async function checkStage({ app, cluster, options }: Session): Promise<void> {
+  const { outdated = cluster.targets().slice(0, 1), apps = [] } = await appsView(cluster, app);
+  if (outdated.length > 0) throw new Error(upgradeText('a stage', outdated));
+  const view = apps.find(({ name }) => name === app);
+  if (typeof options.expires === 'number' && view !== undefined && !view.removing && view.expiresAt === undefined)
+    throw new Error(
+      `${app} was deployed without --expires, so it and its data stay. To replace it with a stage that expires, first run: stellwerk remove ${app} --volumes`,
+    );
+}
+
+/** `context.project` is that of the stage, and `base` that of production. */
+export async function buildStage(context: BuildContext, base: Project, settings: Settings): Promise<Built> {
+  const keys = [...new Set([anyStage, ...(base.manifest.keys.stages?.keys() ?? [])])];
+  // Production comes first, so that its configs have their usual names.
+  const projects = [[production, base] as const, ...keys.map((key) => [key, stagedProject(base, key)] as const)];
+  const others = projects.map(([, project]) => ({ project, settings: new Settings(), seal: () => '', warn() {} }));
+  const all = await buildVariants(context, settings, [...others, { settings }]);
+  const variants = projects.map(([key, { manifest, stage: traits }], index): [string, Variant] => {
+    const required = [...new Set([...(manifest.keys.secrets ?? []), ...namedByPrograms(manifest, traits).keys()])];
+    return [key, { content: (all[index] as Built).content, required, isListed: manifest.keys.secrets !== null }];
+  });
+  const own = all.at(-1) as Built;
+  return { ...own, content: { ...own.content, promotion: promotionOf(Object.fromEntries(variants), own.content) } };
+}
+
+/** An unchanged release renews the expiry like any other. */
+export async function renewExpiry(session: Session, { expiresAt }: AppView): Promise<void> {
+  const { app, cluster, options } = session;
+  if (expiresAt === undefined && options.expires === undefined) return;
+  const wish = options.expires === undefined ? {} : { expiresAfterMs: options.expires };
+  const { revision } = await sendAction(cluster, app, { action: 'expire', ...wish });
+  const view = await appView(cluster, app, '');
+  if (view !== null && view.revision < revision) await appView(cluster, app, view.tag);
+}
+
+export async function printExpiry({ app, cluster, report }: Session): Promise<void> {
+  const expiresAt = (await appView(cluster, app, ''))?.expiresAt;
+  if (expiresAt === undefined) return;
+  const text = `${app} is the stage ${stageOf(app)?.stage}. ${expiryText(expiresAt, Date.now())}`;
+  report.print({ kind: 'expiry', app, expiresAt }, [text]);
+}
