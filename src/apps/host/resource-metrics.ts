@@ -19,6 +19,11 @@ interface Measured {
 
 const sources = { memory: 'cgroup.memory.working_set', limit: 'cgroup.memory.max', cpu: 'cgroup.cpu.usage' } as const;
 
+/** The prefix depends on the host. */
+function withoutPrefix(cgroup: string): string {
+  return cgroup.slice(cgroup.indexOf(sandboxOf('')));
+}
+
 export class ResourceMetrics {
   #processes: ReadonlyMap<string, Measured> = new Map();
   #known: { readonly locals: readonly MeasuredInstance[]; readonly revision: number } | null = null;
@@ -39,7 +44,7 @@ export class ResourceMetrics {
         all.push({ group: 'app', name, labels, kind, value });
       let isCounted = false;
       for (const id of ids.cpu) {
-        const [cgroup, micros] = [source.index.labels(id)?.cgroup ?? '', source.tip(id)];
+        const [cgroup, micros] = [withoutPrefix(source.index.labels(id)?.cgroup ?? ''), source.tip(id)];
         if (micros === null) continue;
         const [now, before] = [Number(micros), this.#cpu.get(cgroup) ?? Number(micros)];
         measured.cpuMicros += now < before ? now : now - before;
@@ -62,6 +67,11 @@ export class ResourceMetrics {
     return all;
   }
 
+  /** The total of an instance in the last scan. */
+  cpuMicros(app: string, name: string): number | undefined {
+    return this.#cpu.get(`${sandboxOf(app)}:${name}.0`);
+  }
+
   #find(locals: readonly MeasuredInstance[], { index }: SeriesSource): void {
     const processes = new Map<string, Measured>();
     const byCgroup = new Map<string, Measured>();
@@ -78,8 +88,7 @@ export class ResourceMetrics {
     for (const use of ['memory', 'limit', 'cpu'] as const) {
       for (const id of index.withLabel('metric', sources[use])) {
         const { cgroup = '', pid } = index.labels(id) ?? {};
-        // The prefix depends on the host.
-        if (pid === undefined) byCgroup.get(cgroup.slice(cgroup.indexOf(sandboxOf(''))))?.ids[use].push(id);
+        if (pid === undefined) byCgroup.get(withoutPrefix(cgroup))?.ids[use].push(id);
       }
     }
     this.#processes = processes;

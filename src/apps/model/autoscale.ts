@@ -34,3 +34,50 @@ export interface MetricTarget {
 export function instancesText({ min, max }: Pick<Autoscale, 'min' | 'max'>): string {
   return min === max ? String(min) : `${min} to ${max}`;
 }
+
+/** What the scheduler remembers about a process with a range. `Size` in apps/sizes.lua describes the fields. */
+export interface SizeState {
+  readonly count: number;
+  readonly since: number;
+  readonly grown: number;
+  readonly reason?: string;
+  readonly held?: string;
+  readonly limit?: number;
+  readonly yields?: string;
+  readonly resumes?: number;
+}
+
+/** An automatic change of the instances of a process, kept until the hosts have added it to their timeline. */
+export interface Adjustment {
+  /** Counts the adjustments of the app. */
+  readonly number: number;
+  readonly at: number;
+  readonly process: string;
+  /** A sentence without its full stop. */
+  readonly text: string;
+}
+
+/** `Balance` in apps/rebalance.lua describes the fields. */
+export interface BalanceState {
+  readonly hosts: Readonly<Record<string, Presence>>;
+  readonly move?: { readonly app: string; readonly old: string; readonly new: string; readonly host: string };
+  readonly pause?: number;
+}
+
+export interface Presence {
+  readonly away?: number;
+  readonly had?: number;
+  readonly back?: number;
+}
+
+/** The automatic number of instances in /v1/apps. */
+export interface ScalingView {
+  readonly min: number;
+  readonly max: number;
+  /** The load for one instance, such as `50 requests/s`. */
+  readonly targets: readonly string[];
+  /** The time of the last change, and its reason as a sentence without its full stop. */
+  readonly last: { readonly at: number; readonly text: string } | null;
+  /** Why the number does not follow the load at present. */
+  readonly held: string | null;
+}

@@ -9,14 +9,14 @@ export function releaseNumber(text: string): number {
 }
 
 /** Reads `PROCESS=N…`. */
-export function countsOf(words: readonly string[]): ReadonlyMap<string, number> {
+export function countsOf(words: readonly string[]): ReadonlyMap<string, number | 'auto'> {
   if (words.length === 0) throw new UsageError('PROCESS=N is missing, such as web=4');
-  const counts = new Map<string, number>();
+  const counts = new Map<string, number | 'auto'>();
   for (const word of words) {
-    const [, process, count] = /^([\w-]+)=(\d{1,6})$/.exec(word) ?? [];
-    if (process === undefined) throw new UsageError(`${word}: expected PROCESS=N, such as web=4`);
+    const [, process, count] = /^([\w-]+)=(\d{1,6}|auto)$/.exec(word) ?? [];
+    if (process === undefined) throw new UsageError(`${word}: expected PROCESS=N, such as web=4, or PROCESS=auto`);
     if (counts.has(process)) throw new UsageError(`${process} is named twice`);
-    counts.set(process, Number(count));
+    counts.set(process, count === 'auto' ? count : Number(count));
   }
   return counts;
 }

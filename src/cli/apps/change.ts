@@ -14,7 +14,7 @@ import { placeText, shortfallLines } from './status-text.ts';
 export async function scale(
   session: Session,
   app: string,
-  counts: ReadonlyMap<string, number>,
+  counts: ReadonlyMap<string, number | 'auto'>,
   { deadline }: WaitOptions,
 ): Promise<number> {
   const before = appNamed(await appsView(session.cluster, app), app);

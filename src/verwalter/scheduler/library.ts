@@ -1,5 +1,6 @@
 import actions from '../../apps/policy/apps/actions.lua';
 import after from '../../apps/policy/apps/after.lua';
+import autoscale from '../../apps/policy/apps/autoscale.lua';
 import copies from '../../apps/policy/apps/copies.lua';
 import domains from '../../apps/policy/apps/domains.lua';
 import doors from '../../apps/policy/apps/doors.lua';
@@ -15,8 +16,10 @@ import once from '../../apps/policy/apps/once.lua';
 import place from '../../apps/policy/apps/place.lua';
 import plan from '../../apps/policy/apps/plan.lua';
 import ports from '../../apps/policy/apps/ports.lua';
+import priority from '../../apps/policy/apps/priority.lua';
 import promote from '../../apps/policy/apps/promote.lua';
 import publish from '../../apps/policy/apps/publish.lua';
+import rebalance from '../../apps/policy/apps/rebalance.lua';
 import releases from '../../apps/policy/apps/releases.lua';
 import renames from '../../apps/policy/apps/renames.lua';
 import replace from '../../apps/policy/apps/replace.lua';
@@ -27,6 +30,7 @@ import saving from '../../apps/policy/apps/saving.lua';
 import secrets from '../../apps/policy/apps/secrets.lua';
 import shape from '../../apps/policy/apps/shape.lua';
 import sharing from '../../apps/policy/apps/sharing.lua';
+import sizes from '../../apps/policy/apps/sizes.lua';
 import stored from '../../apps/policy/apps/stored.lua';
 import transfer from '../../apps/policy/apps/transfer.lua';
 import tunnels from '../../apps/policy/apps/tunnels.lua';
@@ -60,6 +64,7 @@ import toolbox from './lib/toolbox.lua';
 const appSteps = {
   actions,
   after,
+  autoscale,
   copies,
   domains,
   doors,
@@ -75,8 +80,10 @@ const appSteps = {
   place,
   plan,
   ports,
+  priority,
   promote,
   publish,
+  rebalance,
   releases,
   renames,
   replace,
@@ -87,6 +94,7 @@ const appSteps = {
   secrets,
   shape,
   sharing,
+  sizes,
   stored,
   transfer,
   tunnels,

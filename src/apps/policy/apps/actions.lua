@@ -13,6 +13,7 @@ local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
 local saving = require 'stellwerk/apps/saving'
 local shape = require 'stellwerk/apps/shape'
+local sizes = require 'stellwerk/apps/sizes'
 local toolbox = require 'stellwerk/toolbox'
 local transfer = require 'stellwerk/apps/transfer'
 local updates = require 'stellwerk/apps/update'
@@ -127,11 +128,16 @@ function of_app.scale(_, app, button)
   local process, refused = process_of(app, button.process)
   if refused then return refused end
   local count = button.instances
+  if count == 'auto' then
+    app.scaled[button.process] = nil
+    return {}
+  end
   if math.type(count) ~= 'integer' or count < 0 or count > shape.most_instances then
     return refusal('instances must be a whole number from 0 to %d.', shape.most_instances)
   end
   if count > 1 and #process.volumes > 0 then return refusal('%s has a volume, so it can have only one instance.', button.process) end
-  app.scaled[button.process] = count ~= process.instances and { count = count, by = text_of(button.by, 'unknown'), manifest = process.instances } or nil
+  local scaled = { count = count, by = text_of(button.by, 'unknown'), manifest = process.instances, range = sizes.range_key(process) }
+  app.scaled[button.process] = (process.autoscale or count ~= process.instances) and scaled or nil
   return {}
 end
 
@@ -242,7 +248,7 @@ local function keep_action(app, button)
     action = button.action,
     by = text_of(button.by, nil),
     process = has_process and text_of(button.process, nil) or nil,
-    instances = button.action == 'scale' and button.instances or nil,
+    instances = button.action == 'scale' and math.tointeger(button.instances) or nil,
   })
   app.actions[kept_actions + 1] = nil
 end

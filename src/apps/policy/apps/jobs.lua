@@ -3,6 +3,7 @@ local cron = require 'stellwerk/cron'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
+local priority = require 'stellwerk/apps/priority'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
 local jobs = {}
@@ -18,6 +19,10 @@ function jobs.start(round, app, kind, name, release)
   program.memory, program.cpu = room.memory, room.cpu
   local demand = sharing.demand(app, releases.spec(app, release), program)
   local host, reason, lacks_image = place.choose(round, app, demand, { { host = round.input.current_host } })
+  if not host and not lacks_image then
+    -- Callers wait for room that is coming as they wait for an image.
+    lacks_image = priority.make_room(round, priority.claim_of_job(app, name, releases.spec(app, release), demand), {}, 1) and 'room' or nil
+  end
   if not host then return nil, reason, lacks_image end
   instance.reason, instance.pending = reason, kind ~= 'run' and round:mark() or nil
   instance.on_leader = host.name == round.input.current_host or nil

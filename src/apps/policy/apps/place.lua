@@ -89,6 +89,8 @@ local function count_siblings(round, siblings)
   return by_zone, by_host
 end
 
+place.is_less, place.count_siblings = is_less, count_siblings
+
 local function reason_for(app, program, host, siblings)
   local home, volume = place.home(app, program)
   if home then return ('it has the volume "%s"'):format(volume) end

@@ -10,12 +10,14 @@ local leftovers = require 'stellwerk/apps/leftovers'
 local once = require 'stellwerk/apps/once'
 local naming = require 'stellwerk/apps/naming'
 local place = require 'stellwerk/apps/place'
+local priority = require 'stellwerk/apps/priority'
 local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
 local router = require 'stellwerk/apps/router'
 local secrets = require 'stellwerk/apps/secrets'
 local shape = require 'stellwerk/apps/shape'
 local sharing = require 'stellwerk/apps/sharing'
+local sizes = require 'stellwerk/apps/sizes'
 local wanted = require 'stellwerk/apps/wanted'
 local plan = {}
 
@@ -50,7 +52,7 @@ local function pause_problem(round, app, spec)
     local running = func.filter(func.values(app.instances), function(each) return each.process == name end)
     if #running == 1 and running[1].ready and wanted.count(round, app, spec, name) > 0 and not wanted.stops_first(process) then
       local host, reasons = place.choose(round, app, process, {}, true)
-      if not host and not releases.alike(old, spec, name) then
+      if not host and not releases.alike(old, spec, name) and not priority.has_room(round, priority.claim(app, name, process, process, 0)) then
         return ('%s/%s: %s\nIf it may pause, set update: {order: stop-first}.'):format(app.name, name, place.text(process, reasons))
       end
     end
@@ -71,15 +73,18 @@ end
 
 --- Places the release as if the app's instances had ended.
 local function predict(round, app, spec, processes)
-  local free, problem = func.map(round.host_list, function(host) return { host.free_memory, host.free_cpu } end), nil
+  local restore, taken, problem = priority.save_room(round), {}, nil
   local old = releases.spec(app, app.release)
   for _, instance in pairs(app.instances) do place.reserve(round:host(instance.host), instances.room(app, instance), -1) end
   for name, process in pairs(spec.processes) do
     local placed, entry = {}, { name = name, memory = process.memory, cpu = process.cpu, hosts = {}, unplaced = json.null }
     entry.wanted, processes[#processes + 1] = wanted.count(round, app, spec, name), not process.once and entry or nil
-    local demand = sharing.demand(app, spec, process)
+    local demand, range = sharing.demand(app, spec, process), sizes.range(app, name, process)
+    -- The instances above the minimum depend on the load and on the room that is left.
+    if range then entry.wanted, entry.most = sizes.least(range), range.max end
     while #placed < entry.wanted do
       local host, reasons = place.choose(round, app, demand, placed, true)
+      host = host or priority.predict(round, priority.claim(app, name, process, demand, #placed), taken)
       if not host then entry.unplaced = reasons break end
       place.reserve(host, process, 1)
       for _, volume in ipairs(process.volumes) do app.volumes[volume] = host.name end
@@ -89,7 +94,7 @@ local function predict(round, app, spec, processes)
       problem = problem or ('%s/%s: %s'):format(app.name, name, place.text(demand, entry.unplaced))
     end
   end
-  for index, host in ipairs(round.host_list) do host.free_memory, host.free_cpu = table.unpack(free[index]) end
+  restore()
   return problem
 end
 

@@ -5,6 +5,7 @@ local func = require 'stellwerk/func'
 local handover = require 'stellwerk/apps/handover'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
+local priority = require 'stellwerk/apps/priority'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
 local volumes = require 'stellwerk/apps/volumes'
@@ -72,8 +73,11 @@ local function fill(round, app, goal, list, count, report)
   while #list < count do
     if place.is_spent(round) then return false end
     local demand = sharing.demand(app, goal.spec, goal.program)
+    local claim = priority.claim(app, goal.name, goal.program, demand, #list)
+    if priority.defers(claim) then return false end
     local host, reason, lacks_image, awaited = place.choose(round, app, demand, list)
     if not host then
+      if not lacks_image and priority.make_room(round, claim, list, count) then return false end
       if awaited then place.await_more(round, app, demand, list, awaited, count) end
       report.unplaced, report.lacks_image = reason, lacks_image
       return not lacks_image
@@ -145,7 +149,7 @@ end
 
 --- Moves one instance if a single host has them all and another one has room.
 local function spread_out(round, app, goal, all)
-  if #all < 2 or #all ~= goal.count or releases.update(app) then return end
+  if #all < 2 or #all ~= goal.count or releases.update(app) or goal.program.rebalance == false then return end
   for _, instance in ipairs(all) do
     if instance.host ~= all[1].host or not instance.ready or instance.finished or instance.replace or instance.leaving then return end
   end
@@ -204,6 +208,7 @@ end
 
 --- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy, successor, listens, port, answer] }` by process.
 function replace.step(round, app)
+  priority.begin(round, app)
   local goals, by_process = wanted.goals(round, app), {}
   for _, instance in pairs(app.instances) do
     if not instance.kind and blocks_volume(round, app, goals, instance) then instances.retire(round, app, instance) end
@@ -236,6 +241,7 @@ function replace.step(round, app)
     local has_no_room = report.unplaced and not report.lacks_image and group.leaving == 0
     report.busy = lacks and not has_no_room or nil
     report.outdated = #group.outdated > count_of(group.outdated, 'lost') or nil
+    priority.settle(round, app, goal, group, report)
     report.port, report.answer = detected_port(app, goal, all, before[name]), usual_answer(round, app, goal, all, before[name])
     app.processes[name] = report
   end

@@ -5,6 +5,7 @@ local once = require 'stellwerk/apps/once'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
+local sizes = require 'stellwerk/apps/sizes'
 local volumes = require 'stellwerk/apps/volumes'
 local wanted = {}
 
@@ -17,11 +18,10 @@ end
 
 function wanted.stops_first(process) return #process.volumes > 0 or process.update.order == 'stop-first' end
 
---- `scale` applies until the number in the manifest changes.
 function wanted.count(round, app, spec, name)
-  local process, scaled = spec.processes[name], app.scaled[name]
+  local process = spec.processes[name]
   if process.once then return 0 end
-  local count = scaled and scaled.manifest == process.instances and scaled.count or process.instances
+  local count = sizes.override(app, name, process) or process.autoscale and sizes.count(app, name, process.autoscale) or process.instances
   count = count or (round.host_count > 1 and wanted.is_routed(spec, name) and 2 or 1)
   return #process.volumes > 0 and math.min(count, 1) or count
 end

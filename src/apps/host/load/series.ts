@@ -1,0 +1,83 @@
+// Condenses the recent samples of one kind of load into the figures that the scheduler needs.
+
+/** A host's share of the load of a process. The hosts keep the past, so that a new leader knows it at once. */
+export interface Load {
+  /** The mean of the last seconds. */
+  readonly now: number;
+  /** The mean of the last half minute. */
+  readonly mean: number;
+  /** The highest load of the last minutes that would make a process grow. Absent: some of that time is unknown. */
+  readonly peak?: number;
+  /** The last sample lacks an instance, so the figures are too low. */
+  readonly partial?: true;
+}
+
+/** apps/autoscale.lua has the same values. */
+export const loadRules = { nowMs: 4_000, calmMs: 240_000, surge: 1.2, deviations: 3 } as const;
+const meanMs = 30_000;
+/** A single failed scrape does not delay shrinking. */
+const longestGapMs = 15_000;
+/** Smaller changes are not reported, because each report causes a round. */
+const precision = { now: 0.1, mean: 0.02, peak: 0.02 } as const;
+
+interface Sample {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly value: number;
+}
+
+export class LoadSeries {
+  readonly #isCounted: boolean;
+  #samples: readonly Sample[] = [];
+  /** Only those that no later one exceeds, so the first is the highest. */
+  #peaks: readonly { readonly atMs: number; readonly value: number }[] = [];
+  #complete: { readonly fromMs: number; readonly toMs: number } | null = null;
+  /** Null before the first sample. */
+  reported: Load | null = null;
+
+  /** `isCounted`: the values are rates of events, which vary by chance. */
+  constructor(isCounted: boolean) {
+    this.#isCounted = isCounted;
+  }
+
+  /** Returns whether `reported` has changed. Differences up to `negligible` do not change it. */
+  add(sample: Sample, isPartial: boolean, negligible: number): boolean {
+    const { fromMs, toMs } = sample;
+    this.#samples = [...this.#samples.filter((each) => each.toMs > toMs - meanMs), sample];
+    const [now, mean] = [this.#meanOf(toMs, loadRules.nowMs), this.#meanOf(toMs, meanMs)];
+    const chance = this.#isCounted ? loadRules.deviations * Math.sqrt((now * 1000) / loadRules.nowMs) : 0;
+    const value = Math.max(mean, Math.min(now / loadRules.surge, now - chance));
+    const higher = this.#peaks.filter((each) => each.atMs > toMs - loadRules.calmMs && each.value > value);
+    this.#peaks = [...higher, { atMs: toMs, value }];
+    if (this.#complete !== null && fromMs - this.#complete.toMs > longestGapMs) this.#complete = null;
+    if (!isPartial) this.#complete = { fromMs: this.#complete?.fromMs ?? fromMs, toMs };
+    const isKnown = this.#complete !== null && toMs - this.#complete.fromMs >= loadRules.calmMs;
+    const load: Load = {
+      now: rounded(now),
+      mean: rounded(mean),
+      ...(isKnown && { peak: rounded(this.#peaks[0]?.value ?? value) }),
+      ...(isPartial && { partial: true }),
+    };
+    if (this.reported !== null && !differs(this.reported, load, negligible)) return false;
+    this.reported = load;
+    return true;
+  }
+
+  /** Time without samples counts as no load, so that the first samples cannot cause growth by chance. */
+  #meanOf(endMs: number, lengthMs: number): number {
+    const overlap = ({ fromMs, toMs }: Sample): number => Math.max(0, toMs - Math.max(fromMs, endMs - lengthMs));
+    return this.#samples.reduce((sum, each) => sum + each.value * overlap(each), 0) / lengthMs;
+  }
+}
+
+function rounded(value: number): number {
+  return Number(value.toPrecision(4));
+}
+
+function differs(before: Load, after: Load, negligible: number): boolean {
+  if (before.partial !== after.partial || (before.peak === undefined) !== (after.peak === undefined)) return true;
+  return (['now', 'mean', 'peak'] as const).some((name) => {
+    const [a = 0, b = 0] = [before[name], after[name]];
+    return Math.abs(a - b) > Math.max(negligible, precision[name] * a);
+  });
+}

@@ -1,0 +1,46 @@
+import type {
+  Adjustment,
+  Autoscale,
+  BalanceState,
+  MetricTarget,
+  Presence,
+  SizeState,
+} from '../../src/apps/model/autoscale.ts';
+import { number, oneOf, optional, record, table, text } from './strict-schema.ts';
+
+export const autoscale = record<Autoscale>({
+  min: number,
+  max: number,
+  step: optional(number),
+  requests: optional(number),
+  cpu: optional(number),
+  metric: optional(
+    record<MetricTarget>({
+      name: text,
+      target: number,
+      process: optional(text),
+      labels: optional(table(text)),
+      combine: optional(oneOf('sum', 'max')),
+    }),
+  ),
+  sleepAfterMs: optional(number),
+});
+
+export const size = record<SizeState>({
+  count: number,
+  since: number,
+  grown: number,
+  reason: optional(text),
+  held: optional(text),
+  limit: optional(number),
+  yields: optional(text),
+  resumes: optional(number),
+});
+
+export const adjustment = record<Adjustment>({ number, at: number, process: text, text });
+
+export const balance = record<BalanceState>({
+  hosts: table(record<Presence>({ away: optional(number), had: optional(number), back: optional(number) })),
+  move: optional(record<NonNullable<BalanceState['move']>>({ app: text, old: text, new: text, host: text })),
+  pause: optional(number),
+});
