@@ -11,6 +11,9 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <sys/socket.h>
+#include <uv.h>
+
+#include <memory>
 
 namespace stellwerk {
 namespace {
@@ -140,10 +143,56 @@ Napi::Value netlinkSocket(const Napi::CallbackInfo& info) {
   if (setsockopt(fd.get(), SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room) != 0) {
     setsockopt(fd.get(), SOL_SOCKET, SO_SNDBUF, &room, sizeof room);
   }
+  // A packet queue gets a message for each waiting connection, and discards the packet if that does not fit.
+  if (setsockopt(fd.get(), SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof room) != 0) {
+    setsockopt(fd.get(), SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
+  }
   if (fcntl(fd.get(), F_SETFL, O_NONBLOCK) != 0) {
     return wrapFailure(info.Env(), Failure::of("open netlink", "fcntl", "O_NONBLOCK"));
   }
   return Napi::Number::New(info.Env(), fd.release());
+}
+
+// State of one call of waitReadable. It polls a copy, because libuv allows only one handle for a descriptor.
+struct SocketWaiter {
+  SocketWaiter(Napi::Env env, Fd&& copy)
+      : env(env), deferred(Napi::Promise::Deferred::New(env)), copy(std::move(copy)),
+        context(env, "stellwerk:waitReadable") {}
+
+  Napi::Env env;
+  Napi::Promise::Deferred deferred;
+  Fd copy;
+  Napi::AsyncContext context;
+  uv_poll_t poll = {};
+};
+
+void onSocketReadable(uv_poll_t* handle, int, int) {
+  auto* reader = static_cast<SocketWaiter*>(handle->data);
+  uv_close(reinterpret_cast<uv_handle_t*>(handle),
+           [](uv_handle_t* closed) { delete static_cast<SocketWaiter*>(closed->data); });
+  const Napi::HandleScope handles(reader->env);
+  const Napi::CallbackScope scope(reader->env, reader->context);
+  reader->deferred.Resolve(reader->env.Null());
+}
+
+Napi::Value waitReadable(const Napi::CallbackInfo& info) {
+  if (info.Length() < 1 || !info[0].IsNumber()) {
+    return refuse(info, "waitReadable: expected a descriptor");
+  }
+  const Napi::Env env = info.Env();
+  Fd copy(fcntl(info[0].As<Napi::Number>().Int32Value(), F_DUPFD_CLOEXEC, 3));
+  if (!copy) {
+    return wrapFailure(env, Failure::of("wait for a message", "fcntl", "F_DUPFD_CLOEXEC"));
+  }
+  auto reader = std::make_unique<SocketWaiter>(env, std::move(copy));
+  uv_loop_t* loop = nullptr;
+  if (napi_get_uv_event_loop(env, &loop) != napi_ok || uv_poll_init(loop, &reader->poll, reader->copy.get()) != 0) {
+    return wrapFailure(env, Failure::of("wait for a message", "uv_poll_init"));
+  }
+  reader->poll.data = reader.get();
+  uv_poll_start(&reader->poll, UV_READABLE, onSocketReadable);
+  uv_unref(reinterpret_cast<uv_handle_t*>(&reader->poll));
+  return reader.release()->deferred.Promise(); // onSocketReadable frees it
 }
 
 } // namespace
@@ -151,6 +200,7 @@ Napi::Value netlinkSocket(const Napi::CallbackInfo& info) {
 void exportNetworkCalls(Napi::Env env, Napi::Object exports) {
   exports.Set("createBridge", Napi::Function::New(env, makeBridge));
   exports.Set("openNetlink", Napi::Function::New(env, netlinkSocket));
+  exports.Set("waitReadable", Napi::Function::New(env, waitReadable));
   exports.Set("plugGuest", Napi::Function::New(env, plugGuest));
   exports.Set("routeGuest", Napi::Function::New(env, routeGuest));
   exports.Set("listenIn", Napi::Function::New(env, socketInGuest<listenIn>));

@@ -261,6 +261,8 @@ export interface ContainerAddon {
   peerCredentials(fd: number): { readonly pid: number; readonly uid: number; readonly gid: number } | NativeFailure;
   /** Opens a non-blocking netlink(7) socket in the network namespace `net`, by default in that of this process. */
   openNetlink(protocol: number, net?: number): number | NativeFailure;
+  /** Resolves when the descriptor has data or an error. It does not keep the process alive. */
+  waitReadable(fd: number): Promise<null> | NativeFailure;
   /** Creates a bridge in this process's network and brings it up. */
   createBridge(name: string, address: string, prefix: number): true | NativeFailure;
   /**

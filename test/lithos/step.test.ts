@@ -736,3 +736,37 @@ describe('a daemon with restart: on-failure', () => {
     expect(phaseAfter(exit(0), load('b'))).toBe('starting');
   });
 });
+
+describe('an instance with sleep-after', () => {
+  const door = { port: 20_000, target: null, drainMs: 0, sleepAfterMs: 1_000 };
+  const network = { door, doors: [], networks: [], hostPorts: [], resolvConf: '' };
+  const allowed: Event = { kind: 'configured', desired: desired([{ ...wanted(name), network }]), nowMs: 0 };
+  const sleep: Event = { kind: 'sleep', name, nowMs: 10 };
+  const wake: Event = { kind: 'wake', name, nowMs: 30 };
+  const falling = [configured(), spawned(), reported, allowed, sleep];
+  const instanceAfter = (...events: readonly Event[]) => play(...events).state.instances.get(name);
+
+  it('begins asleep, unless it is running already', () => {
+    expect(instanceAfter(allowed)?.phase).toBe('asleep');
+    expect(nextDeadlineMs(play(allowed).state)).toBeNull();
+    expect(instanceAfter(found(), allowed)?.phase).toBe('running');
+  });
+
+  it('stops without a failure, and starts without a pause or a restart', () => {
+    expect(acts(play(...falling).effects)).toEqual([`stop ${name}`]);
+    expect(instanceAfter(...falling, ended(20))).toMatchObject({ phase: 'asleep', lastEnd: null, failing: null });
+    expect(instanceAfter(...falling, ended(20), wake)).toMatchObject({ phase: 'starting', restarts: 0 });
+    expect(acts(play(...falling, ended(20), wake, wake).effects)).toEqual([]);
+  });
+
+  it('starts for a restart, or when it loses the key, also while it is stopping', () => {
+    for (const event of [configured('a', 30), { kind: 'restart', name, nowMs: 30 } as const]) {
+      expect(instanceAfter(allowed, event)?.phase).toBe('starting');
+      expect(instanceAfter(...falling, event, ended(2_000))?.phase).toBe('starting');
+    }
+  });
+
+  it('is removed without a start', () => {
+    expect(acts(play(allowed, empty()).effects)).toEqual([`forget ${name}`]);
+  });
+});

@@ -55,7 +55,9 @@ export function runningContainer(
   const asked = nodes.filter(({ id, hostname, reachable }) => reachable && [null, id, hostname].includes(host));
   const running = asked.flatMap((node) =>
     node.containers
-      .filter((each) => each.phase === 'running' && (each.name === name || `${each.sandbox}/${each.process}` === name))
+      // The tree wakes a container for a session.
+      .filter(({ phase }) => phase === 'running' || phase === 'asleep')
+      .filter((each) => each.name === name || `${each.sandbox}/${each.process}` === name)
       .map((each) => ({ node, name: each.name })),
   );
   const [first] = running;

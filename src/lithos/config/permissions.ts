@@ -78,7 +78,12 @@ export function networkWish({ sandbox, process }: Entry): { network?: NetworkWis
   if (doorNetwork === null) return {};
   return {
     network: {
-      door: door && { port: door.port, target: door.target, drainMs: door.drain },
+      door: door && {
+        port: door.port,
+        target: door.target,
+        drainMs: door.drain,
+        ...(door.sleepAfter !== null && { sleepAfterMs: door.sleepAfter }),
+      },
       doors: reaches.filter((target) => parseNetwork(target) === null),
       networks: reaches.filter((target) => allowsNetwork(doorNetwork, target)),
       hostPorts: doorNetwork.hostPorts,

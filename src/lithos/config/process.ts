@@ -6,6 +6,8 @@ import type { ConfigProblem, Position } from '../../config/problem.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
 import {
   boolean,
+  checked,
+  decimal,
   integer,
   invalid,
   matching,
@@ -29,11 +31,16 @@ const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digit
 /** A typo must not start a million containers. */
 export const mostInstances = 10_000;
 
+const idleTime = checked(decimal({ min: 1, max: 366 * 86_400 }, 'seconds'), (seconds) => ({
+  value: Math.round(seconds * 1000),
+}));
+
 const door = record('a door', {
   port: required(integer({ min: doorPorts.first, max: doorPorts.last }, 'a port')),
   // Null: the port on which the program listens.
   target: optional(nullable(integer({ min: 1, max: 65_535 }, 'a port')), null),
   drain: optional(duration, 30_000),
+  'sleep-after': optional(nullable(idleTime), null),
 });
 
 const reached = scalar('an IPv4 network as 10.0.3.0/24, or a door as SANDBOX/NAME', (value) =>

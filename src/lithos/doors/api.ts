@@ -1,5 +1,6 @@
 // What the agent and the tree tell each other about doors.
 import type { NumberRange } from '../../config/ids.ts';
+import type { SleepReport } from '../sleep/api.ts';
 import type { TunnelTable } from '../tunnel/api.ts';
 
 /** Apps and the router connect to this address. Connections go to all ready instances of the cluster in turn. */
@@ -87,6 +88,11 @@ export interface Door {
   readonly remote: Readonly<Record<string, number>>;
   /** For sticky sessions: the containers of all instances, including those of this host. */
   readonly members?: readonly Member[];
+  /**
+   * Present if the router waits long enough at this door for a start. `allowed`: its instance may be asleep, so silence
+   * is no fault. `suspended`: none may sleep now, so the tree aborts the attempts that get no answer.
+   */
+  readonly sleep?: 'allowed' | 'suspended';
 }
 
 export interface Member {
@@ -106,7 +112,7 @@ export interface Member {
 export type CheckVerdicts = Readonly<Record<string, { readonly pid: number; readonly ok: boolean }>>;
 
 /** `network` of a container's status. */
-export interface InstanceNetwork {
+export interface InstanceNetwork extends SleepReport {
   readonly address: string;
   /** All listening TCP sockets, as `0.0.0.0:3000` or `[::1]:3000`. */
   readonly listens: readonly string[];

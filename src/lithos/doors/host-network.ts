@@ -1,10 +1,13 @@
+import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { isLoopback } from '../../base/address.ts';
-import { forgetUdpFlows, translatedPeer } from '../netlink/conntrack.ts';
+import { forgetUdpFlows, translatedPeer, wasRedirected } from '../netlink/conntrack.ts';
 import { ensureBridge, removeLink } from '../netlink/links.ts';
 import { type NftTable, nftTable } from '../netlink/nft-table.ts';
+import { type QueueWay, queueWays } from '../netlink/nft-terms.ts';
 import { type Netlink, openNetlink, withNetlink } from '../netlink/socket.ts';
 import { abortSocket, tcpSockets, udpSockets } from '../netlink/tcp-sockets.ts';
+import { usedSet } from '../sleep/rules.ts';
 import type { Port } from './api.ts';
 import { reuseWaitingPorts } from './forwarding.ts';
 import { containerNetwork, contains, gatewayAddresses, gatewayInterface } from './networks.ts';
@@ -23,6 +26,16 @@ export interface HostNetwork extends NftTable {
   redirectFlows(before: UdpTargets, after: UdpTargets): void;
   /** The ports on which programs of the host listen, except on loopback. */
   usedPorts(): readonly Port[];
+  readonly sleep: SleepSupport;
+}
+
+export interface SleepSupport {
+  /** Throws if the kernel cannot hold packets. */
+  queueWay(): QueueWay;
+  /** What doors, names and published ports have recently led to instances with `sleep-after`, by their address. */
+  packets(): ReadonlyMap<string, number>;
+  /** Whether a container has an open connection that came in one of these ways. */
+  hasClients(container: Netlink): boolean;
 }
 
 /** Throws if this host cannot have the network. */
@@ -57,6 +70,16 @@ export function openHostNetwork(): HostNetwork {
       withNetlink('sockets', (own) =>
         openPorts(tcpSockets(own, 'listening'), udpSockets(own), (address) => !isLoopback(address)),
       ),
+    sleep: {
+      queueWay() {
+        const found = queueWays.find((way) => table.supports([{ kind: 'queue', number: 0, way }]));
+        if (found === undefined) throw new Error('the kernel lacks the module nft_queue');
+        return found;
+      },
+      packets: () => table.destinationCounts(usedSet.name),
+      hasClients: (container) =>
+        tcpSockets(container, 'connected').some((each) => isIPv4(each.peer.host) && wasRedirected(netfilter, each)),
+    },
     remove() {
       removeLink(gatewayInterface);
       table.remove();

@@ -5,7 +5,7 @@ import type { Rule } from '../netlink/nft-terms.ts';
 import { type Door, halfAddresses, type Member, repeatSource, stickyAddresses } from './api.ts';
 import type { Lease } from './lease.ts';
 import { gatewayNetwork, routerNetwork } from './networks.ts';
-import type { Target } from './routes.ts';
+import { doorTargets, type Target } from './routes.ts';
 import { accept, asked, askedPort, destination, inTurn, source, tcp } from './rules.ts';
 import { asThisHost, type HostWay } from './tunnel-rules.ts';
 
@@ -44,10 +44,6 @@ function countOf(targets: readonly Target[]): number {
 
 function byName<T extends { readonly name: string }>(all: readonly T[]): readonly T[] {
   return all.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-}
-
-function targetOf(lease: Lease | undefined): readonly Target[] {
-  return lease?.isOpen && lease.port !== null ? [{ address: lease.address, port: lease.port, weight: 1 }] : [];
 }
 
 function hasFailed({ wasOpen, isOpen, drainUntilMs }: Lease): boolean {
@@ -90,7 +86,7 @@ function stickyLanes({ door: { members }, leases, local, remote }: Behind): read
     const isSelected = member.host !== undefined && siblings.length > 1;
     const targets =
       member.host === undefined
-        ? targetOf(leases.find(({ name }) => name === member.name))
+        ? doorTargets(leases.find(({ name }) => name === member.name))
         : remote.filter(({ address }) => address === member.host);
     const way = { targets, ...(isSelected && { ports: portsOf(siblings.indexOf(member), siblings.length) }) };
     return member.isDown || targets.length === 0 ? [] : [{ scores: scoresOf(member), way }];
@@ -129,7 +125,7 @@ export function laneRules(behind: Behind, ways: readonly HostWay[]): LaneRules {
   const places = selectable(behind);
   const selected = places.flatMap((lease, index): readonly Rule[] => {
     const match: Rule = [source('@hosts'), tcp, { kind: 'source-port', ...portsOf(index, places.length) }];
-    return lease?.isOpen ? inTurn(match, targetOf(lease)) : [[...match, accept]];
+    return lease?.isOpen ? inTurn(match, doorTargets(lease)) : [[...match, accept]];
   });
   return {
     destinations: [

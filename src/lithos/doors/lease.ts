@@ -1,6 +1,9 @@
 // The place of one instance in the door network, and the decisions about its door.
 
+import type { QueueWay } from '../netlink/nft-terms.ts';
 import type { TcpSocket } from '../netlink/tcp-sockets.ts';
+import type { Waking } from '../sleep/api.ts';
+import type { Sleep } from '../sleep/step.ts';
 import type { CheckVerdicts } from './api.ts';
 import { linkPrefix } from './networks.ts';
 import type { NetworkWish } from './wish.ts';
@@ -27,6 +30,10 @@ export interface Lease {
   readonly isReady: boolean;
   /** Null unless it drains. */
   readonly drainUntilMs: number | null;
+  readonly sleep?: Sleep | undefined;
+  /** Where connections for it wait during `sleep`. */
+  readonly hold?: { readonly queue: number; readonly way: QueueWay } | undefined;
+  readonly woke?: Waking;
 }
 
 export const noRun = { pid: null, port: null, isOpen: false, ports: [], isReady: false, drainUntilMs: null } as const;

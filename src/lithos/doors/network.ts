@@ -5,6 +5,7 @@ import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
 import type { LocalBlockage, PathsStatus } from '../paths/api.ts';
 import { localPaths } from '../paths/local-paths.ts';
+import { type SleepControl, sleepers } from '../sleep/shell.ts';
 import type { Instance } from '../supervise/state.ts';
 import { BadRequest } from '../tree/bad-request.ts';
 import type { TunnelStatus } from '../tunnel/api.ts';
@@ -28,12 +29,13 @@ import { readSavedDoors } from './saved.ts';
 export interface DoorNetworkOptions {
   readonly runtimeDir: string;
   readonly tunnelKeyFile: string;
-  readonly log: Pick<TreeLog, 'warn' | 'error'>;
+  readonly log: Pick<TreeLog, 'info' | 'warn' | 'error'>;
   readonly nowMs: () => number;
   /** The instance has no connections left, or its time to drain is over. */
   readonly drained: (name: string) => void;
   /** The address, the ports or the door of an instance have changed. */
   readonly changed: () => void;
+  readonly control: SleepControl;
 }
 
 /** Connects the leases to running programs, the agent and the kernel. */
@@ -42,8 +44,8 @@ export interface DoorNetwork extends Pick<PacketFilter, 'allow' | 'namesOf'> {
   enable(): void;
   /** Call before each start. Returns words for the knot's plan. Throws unless the container will be isolated. */
   admit(instance: DesiredInstance): readonly string[];
-  /** Call when instances have changed. */
-  follow(instances: ReadonlyMap<string, Instance>): void;
+  /** Call when instances have changed. Sleeping ones are missing until the tree `isConfigured`. */
+  follow(instances: ReadonlyMap<string, Instance>, isConfigured: boolean): void;
   /** Shuts the door. Returns the latest time of `drained`, or null if the instance can be stopped now. */
   drain(name: string): number | null;
   putDoors(table: DoorTable): void;
@@ -85,6 +87,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
   });
   const filter = packetFilter({ file, saved, tunnel, leases, log });
   const programs = programWatch({ leases, nowMs, exited: settle, drained });
+  const sleep = sleepers({ leases, filter, programs, control: options.control, log, nowMs });
   const paths = localPaths({ filter: filter.forTests, warn: (message) => log.warn(`path tests: ${message}`) });
   let isEnabled = saved.leases.length > 0;
   let checkedAtMs = performance.now();
@@ -123,6 +126,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
   function settle(): void {
     if (!isEnabled) return;
     filter.write();
+    sleep.advance();
     fitLinks();
     paths.start();
     const atMs = Math.min(inspectAtMs, ...programs.all().map(({ lookAtMs }) => lookAtMs));
@@ -150,11 +154,14 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
       filter.writeOrThrow();
       return ['routed-network', link, address, doorAddress];
     },
-    follow(instances) {
+    follow(instances, isConfigured) {
+      for (const { name, phase, desired } of instances.values()) {
+        if (phase === 'asleep' && desired?.network && !leases.get(name)) leases.grant(desired, desired.network);
+      }
       for (const lease of leases.all()) {
         const instance = instances.get(lease.name);
-        if (instance === undefined) release(lease.name);
-        else programs.follow(lease, instance);
+        if (instance !== undefined) programs.follow(lease, instance);
+        else if (isConfigured || lease.sleep === undefined) release(lease.name);
       }
       settle();
     },
@@ -179,7 +186,9 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     putChecks(verdicts) {
       checkedAtMs = performance.now();
       leases.judge(verdicts);
-      if (isEnabled) filter.write();
+      if (!isEnabled) return;
+      filter.write();
+      sleep.advance();
     },
     putReadiness(verdicts) {
       for (const [name, { pid, ok }] of Object.entries(verdicts)) {
@@ -193,7 +202,8 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     statusOf(name) {
       const lease = leases.get(name);
       if (lease === undefined) return {};
-      return { network: instanceNetwork(lease, programs.get(name), filter.refusedOf(lease.address)) };
+      const network = instanceNetwork(lease, programs.get(name), filter.refusedOf(lease.address));
+      return { network: { ...network, ...sleep.reportOf(lease) } };
     },
     status: () =>
       isEnabled
@@ -207,6 +217,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     close() {
       isEnabled = false;
       clearTimeout(timer);
+      sleep.close();
       attempt(paths.close);
       filter.close();
     },

@@ -9,7 +9,7 @@ import { guestLease, guestLinks } from '../paths/guests.ts';
 import type { Tunnel } from '../tunnel/tunnel.ts';
 import type { DoorsStatus, DoorTable, PublishingStatus } from './api.ts';
 import { enableForwarding, findUplinks, restoreForwarding } from './forwarding.ts';
-import { type HostNetwork, openHostNetwork } from './host-network.ts';
+import { type HostNetwork, openHostNetwork, type SleepSupport } from './host-network.ts';
 import type { Lease } from './lease.ts';
 import type { LeaseTable } from './lease-table.ts';
 import { measurePacketSizes, type PacketSizes, usualSizes } from './mtu.ts';
@@ -55,6 +55,8 @@ export interface PacketFilter {
   publishing(): PublishingStatus;
   /** Null unless the rules are in effect. */
   forTests(): { readonly hasTestDoor: boolean } | null;
+  /** Null until the host has the network. */
+  sleepSupport(): SleepSupport | null;
   /** Undoes the changes to the host. */
   remove(): void;
   close(): void;
@@ -142,7 +144,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       redirectFlows(host, udpTargets(routes));
       saveDoors(file, { table, uplinks, allowed, ...leases.saved() });
       enableForwarding(uplinks, links());
-      watchStalled(table?.doors.some(({ remote }) => Object.keys(remote).length > 0) === true);
+      watchStalled(table?.doors ?? []);
       isChanged = false;
       status = { version: table?.version ?? null, problem: null };
     } catch (error) {
@@ -199,6 +201,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
     status: () => status,
     publishing: () => ({ allowed, used, problems: publishing.problems }),
     forTests: () => (host === null || status.problem !== null ? null : { hasTestDoor: hasTestDoor() }),
+    sleepSupport: () => host?.sleep ?? null,
     remove() {
       if (host === null) return;
       restoreForwarding(uplinks);
@@ -206,6 +209,6 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       host.remove();
       saveDoors(file, { ...leases.saved(), table, allowed, leases: [], uplinks: [] });
     },
-    close: () => watchStalled(false),
+    close: () => watchStalled([]),
   };
 }

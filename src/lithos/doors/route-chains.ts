@@ -4,13 +4,24 @@ import type { Rule } from '../netlink/nft-terms.ts';
 import type { Port } from './api.ts';
 import type { Reuse } from './reuse.ts';
 import type { NameRoutes, Route, Routes } from './routes.ts';
-import { accept, askedPort, destination, fromInitiator, gone, goto, inTurn, tcp, translated } from './rules.ts';
+import {
+  accept,
+  askedPort,
+  destination,
+  fromInitiator,
+  gone,
+  goto,
+  inTurn,
+  tcp,
+  translated,
+  waitChain,
+} from './rules.ts';
 
 export function toPort({ protocol, port }: Port): Rule {
   return [{ kind: protocol }, askedPort(port)];
 }
 
-function nameChain({ address, routes, instances }: NameRoutes): Chain {
+function nameChain({ address, routes, instances, queue }: NameRoutes): Chain {
   return {
     name: `name-${address}`,
     rules: [
@@ -20,6 +31,7 @@ function nameChain({ address, routes, instances }: NameRoutes): Chain {
         [tcp],
         instances.map((each) => ({ address: each, weight: 1 })),
       ),
+      ...(queue === undefined ? [] : [[tcp, goto(waitChain(queue))]]),
     ],
   };
 }

@@ -10,6 +10,18 @@ export interface Target {
   readonly address: string;
   readonly port: number;
   readonly weight: number;
+  /** The container is asleep, and connections wait in this queue. */
+  readonly queue?: number;
+}
+
+export function containerTarget({ address, hold }: Lease, port: number): Target {
+  return { address, port, weight: 1, ...(hold && { queue: hold.queue }) };
+}
+
+/** What the door leads to in this container. The port of a sleeping one is unknown. */
+export function doorTargets(lease: Lease | undefined): readonly Target[] {
+  if (lease?.hold) return [containerTarget(lease, 0)];
+  return lease?.isOpen && lease.port !== null ? [containerTarget(lease, lease.port)] : [];
 }
 
 export interface Route extends Port {
@@ -24,6 +36,8 @@ export interface NameRoutes {
   readonly routes: readonly Route[];
   /** The addresses of the ready instances on this host. */
   readonly instances: readonly string[];
+  /** That of an instance on this host that is asleep. */
+  readonly queue?: number;
 }
 
 export interface Routes {
@@ -64,7 +78,7 @@ export function remoteTargets(
 
 export function routesOf({ table, leases, addresses, published }: RoutesInput): Routes {
   const hosts = new Set(liveHosts(table));
-  const serving = new Map(leases.filter(isServing).map((lease) => [lease.name, lease]));
+  const serving = new Map(leases.filter((lease) => lease.hold || isServing(lease)).map((lease) => [lease.name, lease]));
   const doors = new Set([
     ...(table?.doors ?? []).map(({ port }) => port),
     ...leases.map(({ wish }) => wish.door?.port),
@@ -76,8 +90,8 @@ export function routesOf({ table, leases, addresses, published }: RoutesInput): 
 
   function route(process: NamedProcess, { protocol, port }: Port): Route {
     const local = instancesOf(process)
-      .filter((lease) => portsOf(lease).includes(portText({ protocol, port })))
-      .map(({ address }) => ({ address, port, weight: 1 }));
+      .filter((lease) => lease.hold || portsOf(lease).includes(portText({ protocol, port })))
+      .map((lease) => containerTarget(lease, port));
     const remote = process.ports
       .filter((each) => each.protocol === protocol && each.port === port)
       .flatMap((each) => remoteTargets(each.remote, each.door, hosts));
@@ -88,7 +102,9 @@ export function routesOf({ table, leases, addresses, published }: RoutesInput): 
     const instances = instancesOf(process);
     const ports = new Set([...process.ports.map(portText), ...instances.flatMap(portsOf)]);
     const routes = [...ports].map((text) => route(process, parsePort(text)));
-    return { address, routes, instances: instances.map((lease) => lease.address) };
+    const queue = instances.find(({ hold }) => hold)?.hold?.queue;
+    const awake = instances.flatMap((lease) => (lease.hold ? [] : lease.address));
+    return { address, routes, instances: awake, ...(queue !== undefined && { queue }) };
   }
 
   function publishedRoute(alternatives: readonly Publication[]): readonly Route[] {
@@ -123,7 +139,7 @@ export function udpTargets({ names, sideDoors, published }: Routes): UdpTargets 
         .filter(({ protocol }) => protocol === 'udp')
         .map(({ port, local, remote }) => [
           `${address}:${port}`,
-          [...local, ...remote].map((target) => `${target.address}:${target.port}`),
+          [...local, ...remote].flatMap((target) => (target.queue ? [] : `${target.address}:${target.port}`)),
         ]),
     ),
   );

@@ -37,15 +37,27 @@ export function goto(chain: string): Term {
   return { kind: 'goto', chain };
 }
 
-/** Each rule takes its share of what the rules before it have left. A target without a port keeps that of the client. */
+export function waitChain(queue: number): string {
+  return `wait-${queue}`;
+}
+
+/**
+ * Each rule takes its share of what the rules before it have left. A target without a port keeps that of the client. One
+ * with a queue is asleep.
+ */
 export function inTurn(
   match: Rule,
-  targets: readonly { readonly address: string; readonly port?: number; readonly weight: number }[],
+  targets: readonly {
+    readonly address: string;
+    readonly port?: number;
+    readonly queue?: number;
+    readonly weight: number;
+  }[],
 ): readonly Rule[] {
   let left = targets.reduce((sum, { weight }) => sum + weight, 0);
-  return targets.map(({ weight, ...target }) => {
+  return targets.map(({ weight, queue, ...target }) => {
     const turn: Rule = weight === left ? [] : [{ kind: 'turn', share: weight, of: left }];
     left -= weight;
-    return [...match, ...turn, { kind: 'dnat', ...target }];
+    return [...match, ...turn, queue === undefined ? { kind: 'dnat', ...target } : goto(waitChain(queue))];
   });
 }

@@ -3,6 +3,7 @@ import { groupBy } from '../../base/group-by.ts';
 import type { NumberRange } from '../../config/ids.ts';
 import type { Chain, Ruleset } from '../netlink/nft-table.ts';
 import type { Rule, Term } from '../netlink/nft-terms.ts';
+import { countUse, sleeperAddresses, usedSet, waitChains } from '../sleep/rules.ts';
 import { type Door, type DoorTable, doorAddress, fallbackAddresses } from './api.ts';
 import type { Uplink } from './forwarding.ts';
 import { type Behind, laneRules } from './lanes.ts';
@@ -19,7 +20,7 @@ import {
 } from './networks.ts';
 import { noReuse, type Reuse } from './reuse.ts';
 import { forwardPublished, passedOn, routeChains, toPort } from './route-chains.ts';
-import { allHosts, liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
+import { allHosts, doorTargets, liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
 import {
   accept,
   anyDoor,
@@ -70,6 +71,7 @@ export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
   const hosts = liveHosts(table);
   const doors = doorsOf(input);
   const ways = hostWays(table);
+  const sleepers = sleeperAddresses(input.leases);
   const behind = behindDoors(doors, input.leases, new Set(hosts)).map((each) =>
     reuse(`door-${each.door.port}`, [each, ways], () => {
       const { destinations, sources } = laneRules(each, ways);
@@ -78,7 +80,9 @@ export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
   );
   return {
     counts: refusedSet,
+    destinationCounts: usedSet,
     sets: {
+      sleepers,
       hosts: allHosts(table),
       callers: table?.hosts ?? [],
       alive: [...gatewayAddresses, ...hosts, ...leases.map(({ address }) => address)],
@@ -92,9 +96,10 @@ export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
       ),
       ...behind.map(({ chain }) => chain),
       ...doorLists(doors, routes),
+      ...waitChains(input.leases),
       ...routeChains(routes, reuse),
       ...resolverChains(leases, resolvers),
-      ...filterChains(ways, uplinks, routes, refuseFromTunnel(table)),
+      ...filterChains(ways, uplinks, routes, refuseFromTunnel(table), countUse(sleepers)),
       ...tunnelChains(table),
       ...clampChains(input.sizes ?? usualSizes),
       ...isolationChains(leases, doors, names, reuse),
@@ -180,10 +185,11 @@ function behindDoors(doors: readonly Door[], all: readonly Lease[], hosts: Reado
   const byDoor = groupBy(all, ({ sandbox, wish }) => `${sandbox} ${wish.door?.port}`);
   return doors.map((door) => {
     const own = byDoor.get(`${door.sandbox} ${door.port}`) ?? [];
-    const leases = own.map((lease) => ({ ...lease, isOpen: lease.isOpen && lease.isAlive }));
-    const local = leases.flatMap(({ address, port, isOpen }) =>
-      isOpen && port !== null ? [{ address, port, weight: 1 }] : [],
-    );
+    const leases = own.map((lease) => ({
+      ...lease,
+      isOpen: (lease.isOpen && lease.isAlive) || lease.hold !== undefined,
+    }));
+    const local = leases.flatMap(doorTargets);
     return { door, leases, local, remote: remoteTargets(door.remote, door.port, hosts) };
   });
 }
@@ -252,6 +258,7 @@ function filterChains(
   uplinks: readonly Uplink[],
   routes: Routes,
   fromTunnel: readonly Rule[],
+  counting: readonly Rule[],
 ): readonly Chain[] {
   const refuse = goto('refuse');
   // Also covers a new connection that inherits the tracking entry of an earlier attempt from the same port.
@@ -273,12 +280,13 @@ function filterChains(
     {
       name: 'filter-output',
       hook: { type: 'filter', at: 'output', priority: -1 },
-      rules: [toGoneTarget, toGoneContainer],
+      rules: [...counting, toGoneTarget, toGoneContainer],
     },
     {
       name: 'filter-forward',
       hook: { type: 'filter', at: 'forward', priority: -1 },
       rules: [
+        ...counting,
         toGoneTarget,
         toGoneContainer,
         [asked(containerNetwork), { kind: 'asked', within: gatewayNetwork, not: true }, fromInitiator, gone, refuse],

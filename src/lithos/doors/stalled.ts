@@ -1,8 +1,8 @@
 // Aborts repeatable requests that wait for a silent host. nginx has no setting for TCP_USER_TIMEOUT.
 import { type KernelFile, openKernelFile } from '../instance/kernel-file.ts';
 import { withNetlink } from '../netlink/socket.ts';
-import { abortSocket, tcpSockets } from '../netlink/tcp-sockets.ts';
-import { repeatableSource } from './api.ts';
+import { abortSocket, isConnecting, type TcpSocket, tcpSockets } from '../netlink/tcp-sockets.ts';
+import { type Door, repeatableSource } from './api.ts';
 import { contains, routerNetwork } from './networks.ts';
 
 /** The first retransmission, after 0.2 s, switches to the short pause in time for the second one. */
@@ -16,16 +16,31 @@ function retransmissions(snmp: string): string | undefined {
   return values[names.indexOf('RetransSegs')];
 }
 
-function abortStalled(): void {
+/** `sleep` is that of the door to which the socket leads. */
+export function isStalled(socket: TcpSocket, sleep: Door['sleep']): boolean {
+  const { local, peer, timeouts } = socket;
+  if (!contains(routerNetwork, peer.host) || sleep === 'allowed') return false;
+  // The first retransmission of a SYN comes after the time that the router waits at other doors.
+  if (sleep === 'suspended' && isConnecting(socket)) return timeouts > 0;
+  return local.host === repeatableSource && timeouts >= leastTimeouts;
+}
+
+function abortStalled(doors: readonly Door[]): void {
+  const sleeps = new Map(doors.map(({ port, sleep }) => [port, sleep]));
+  const source = doors.some(({ sleep }) => sleep === 'suspended') ? undefined : repeatableSource;
   withNetlink('sockets', (own) => {
-    for (const socket of tcpSockets(own, 'connected', repeatableSource)) {
-      if (socket.timeouts >= leastTimeouts && contains(routerNetwork, socket.peer.host)) abortSocket(own, socket);
+    for (const socket of tcpSockets(own, 'connected', source)) {
+      if (socket.timeouts > 0 && isStalled(socket, sleeps.get(socket.peer.port))) abortSocket(own, socket);
     }
   });
 }
 
-/** Returns a function that switches the watch on or off. It lists sockets only after the host has retransmitted something. */
-export function stalledWatch(warn: (message: string) => void): (isOn: boolean) => void {
+/**
+ * Returns a function that sets the doors. The watch runs while one of them leads to another host, and lists sockets only
+ * after this host has retransmitted something.
+ */
+export function stalledWatch(warn: (message: string) => void): (doors: readonly Door[]) => void {
+  let doors: readonly Door[] = [];
   let snmp: KernelFile | null = null;
   let timer: NodeJS.Timeout | undefined;
   let last: string | undefined;
@@ -40,7 +55,7 @@ export function stalledWatch(warn: (message: string) => void): (isOn: boolean) =
       last = retransmissions(snmp.read());
       if (last !== before) {
         lossMs = performance.now();
-        abortStalled();
+        abortStalled(doors);
       }
       timer = setTimeout(look, performance.now() - lossMs < afterLossMs ? pausesMs.afterLoss : pausesMs.atRest);
     } catch (error) {
@@ -49,7 +64,9 @@ export function stalledWatch(warn: (message: string) => void): (isOn: boolean) =
     }
   }
 
-  return (isOn) => {
+  return (next) => {
+    doors = next;
+    const isOn = doors.some(({ remote }) => Object.keys(remote).length > 0);
     if (!isOn) clearTimeout(timer);
     timer = isOn ? (timer ?? setTimeout(look, pausesMs.afterLoss)) : undefined;
   };

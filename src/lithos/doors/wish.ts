@@ -2,7 +2,13 @@ import type { NumberRange } from '../../config/ids.ts';
 
 /** What an instance gets in the door network. Changes apply without a restart. */
 export interface NetworkWish {
-  readonly door: { readonly port: number; readonly target: number | null; readonly drainMs: number } | null;
+  readonly door: {
+    readonly port: number;
+    readonly target: number | null;
+    readonly drainMs: number;
+    /** It stops after this time without use, and starts for the next connection. */
+    readonly sleepAfterMs?: number;
+  } | null;
   /** Doors of other sandboxes that it may connect to, as `SANDBOX/NAME`. */
   readonly doors: readonly string[];
   /** Networks that it may connect to, besides the internet. */

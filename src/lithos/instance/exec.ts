@@ -30,6 +30,8 @@ export interface Execs {
    * takes no further part in the session.
    */
   open(name: string, by: string, socket: Socket): ExecRefusal | null;
+  /** Checks do not count. */
+  hasSession(name: string): boolean;
 }
 
 export interface ExecsOptions {
@@ -47,10 +49,11 @@ const mostAtOnce = 32;
 const mostChecksPerContainer = 2;
 
 export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
-  /** By pid: the container of a check, or null for another session. */
-  const running = new Map<number, string | null>();
+  /** By pid. `checked` is the container of a check, or null for another session. */
+  const running = new Map<number, { readonly name: string; readonly checked: string | null }>();
 
   return {
+    hasSession: (name) => [...running.values()].some((each) => each.name === name && each.checked === null),
     open(name, by, socket) {
       const target = entranceOf(name);
       if ('refusal' in target) return { status: 404, error: target.refusal };
@@ -62,7 +65,7 @@ export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
         return { status: 403, error: refused };
       }
       const [most, what] = checked === null ? [mostAtOnce, 'exec sessions'] : [mostChecksPerContainer, 'checks'];
-      const open = [...running.values()].filter((each) => each === checked).length;
+      const open = [...running.values()].filter((each) => each.checked === checked).length;
       if (open >= most) return { status: 503, error: `${most} ${what} are already open` };
       const { plan, knotPid, knotStartTime, secrets } = target;
       const helper = spawn(knotProgram(), ['--exec', plan, `${knotPid}`, `${knotStartTime}`], {
@@ -75,7 +78,7 @@ export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
       const { pid } = helper;
       if (pid === undefined)
         return { status: 503, error: 'no process can be started (processes or files at their limit?)' };
-      running.set(pid, checked);
+      running.set(pid, { name, checked });
       helper.once('exit', () => running.delete(pid));
       const environment = helper.stdio[3] as Writable;
       environment.on('error', () => {});

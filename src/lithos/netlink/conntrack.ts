@@ -26,7 +26,19 @@ const ip = { source: 1, destination: 2 } as const;
 const protocol = { number: 1, source: 2, destination: 3 } as const;
 
 /** The address that an IPv4 connection leads to after translation, or null if it is not tracked. */
-export function translatedPeer(netfilter: Netlink, { local, peer }: TcpSocket): string | null {
+export function translatedPeer(netfilter: Netlink, socket: TcpSocket): string | null {
+  return entryOf(netfilter, socket)?.(tuples.reply, ip.source) ?? null;
+}
+
+/** Whether the client of this accepted IPv4 connection has asked for another address than that of the socket. */
+export function wasRedirected(netfilter: Netlink, socket: TcpSocket): boolean {
+  const addressIn = entryOf(netfilter, socket);
+  if (addressIn === undefined || addressIn(tuples.reply, ip.source) !== socket.local.host) return false;
+  return addressIn(tuples.original, ip.destination) !== socket.local.host;
+}
+
+/** Returns a function that reads the addresses of the entry. The kernel finds it by the packets of either direction. */
+function entryOf(netfilter: Netlink, { local, peer }: TcpSocket): ((tuple: number, end: number) => string) | undefined {
   const tuple = attribute(tuples.original, [
     attribute(parts.ip, [
       attribute(ip.source, addressBytes(local.host)),
@@ -39,7 +51,7 @@ export function translatedPeer(netfilter: Netlink, { local, peer }: TcpSocket): 
     ]),
   ]);
   const [entry] = netfilter.ask('find a connection', message(getEntry, 0, header, tuple), ['ENOENT']);
-  return entry === undefined ? null : valueAt(entry.subarray(4), tuples.reply, parts.ip, ip.source).join('.');
+  return entry && ((which, end) => valueAt(entry.subarray(4), which, parts.ip, end).join('.'));
 }
 
 export interface UdpFlow {

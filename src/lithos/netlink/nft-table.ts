@@ -17,7 +17,15 @@ export interface Ruleset {
   /** Sets of addresses by name. All rulesets of a table must have the same names. */
   readonly sets: Readonly<Record<string, readonly string[]>>;
   /** The set for terms of kind `count`. */
-  readonly counts: { readonly name: string; readonly size: number; readonly timeoutMs: number };
+  readonly counts: CountingSet;
+  /** The set for terms of kind `count-destination`. */
+  readonly destinationCounts: CountingSet;
+}
+
+export interface CountingSet {
+  readonly name: string;
+  readonly size: number;
+  readonly timeoutMs: number;
 }
 
 export interface Count {
@@ -36,6 +44,10 @@ export interface NftTable {
   /** False if any program has changed any table since `apply`. */
   isCurrent(): boolean;
   counts(set: string): readonly Count[];
+  /** Packets by address. */
+  destinationCounts(set: string): ReadonlyMap<string, number>;
+  /** Whether the kernel has the modules for the rule. The table must exist. */
+  supports(rule: Rule): boolean;
   remove(): void;
 }
 
@@ -117,16 +129,17 @@ export function nftTable(netfilter: Netlink, table: string): NftTable {
     return request('newSet', flags.create, attribute(setKeys.name, name), attribute(setKeys.id, id), ...key, ...more);
   }
 
-  function declarations({ sets, counts }: Ruleset): readonly Buffer[] {
-    const dynamic = [
+  function declarations({ sets, counts, destinationCounts }: Ruleset): readonly Buffer[] {
+    const dynamic = ({ size, timeoutMs }: CountingSet): readonly Buffer[] => [
       attribute(setKeys.flags, dynamicSet),
-      attribute(setKeys.description, [attribute(1, counts.size)]),
-      attribute(setKeys.timeout, Buffer.concat([Buffer.alloc(4), bigEndian(counts.timeoutMs, 4)])),
+      attribute(setKeys.description, [attribute(1, size)]),
+      attribute(setKeys.timeout, Buffer.concat([Buffer.alloc(4), bigEndian(timeoutMs, 4)])),
     ];
     return [
       request('newTable', flags.create),
-      newSet(counts.name, 0, keyTypes.connection, 12, ...dynamic),
-      ...Object.keys(sets).map((name, index) => newSet(name, index + 1, keyTypes.address, 4)),
+      newSet(counts.name, 0, keyTypes.connection, 12, ...dynamic(counts)),
+      newSet(destinationCounts.name, 1, keyTypes.address, 4, ...dynamic(destinationCounts)),
+      ...Object.keys(sets).map((name, index) => newSet(name, index + 2, keyTypes.address, 4)),
     ];
   }
 
@@ -211,15 +224,34 @@ export function nftTable(netfilter: Netlink, table: string): NftTable {
       elements(set).map(({ key, body }) => ({
         source: key.subarray(0, 4).join('.'),
         asked: `${key.subarray(4, 8).join('.')}:${key.readUInt16BE(8)}`,
-        // NFTA_EXPR_DATA, NFTA_COUNTER_PACKETS.
-        packets: Number(valueAt(body, elementKeys.expression, 2, 2).readBigUInt64BE()),
+        packets: packetsOf(body),
       })),
+    destinationCounts: (set) => new Map(elements(set).map(({ key, body }) => [key.join('.'), packetsOf(body)])),
+    supports(rule) {
+      const name = 'trial';
+      try {
+        commit([
+          newChain({ name, rules: [] }),
+          ...newRules(name, [rule]),
+          request('deleteRule', 0, attribute(ruleKeys.chain, name)),
+          request('deleteChain', 0, attribute(chainKeys.name, name)),
+        ]);
+        return true;
+      } catch {
+        return false;
+      }
+    },
     remove() {
       written = null;
       // Deleting a missing table is an error.
       commit([request('newTable', flags.create), request('deleteTable', 0)]);
     },
   };
+}
+
+/** NFTA_EXPR_DATA, NFTA_COUNTER_PACKETS. */
+function packetsOf(element: Buffer): number {
+  return Number(valueAt(element, elementKeys.expression, 2, 2).readBigUInt64BE());
 }
 
 const texts = new WeakMap<Chain, readonly string[]>();

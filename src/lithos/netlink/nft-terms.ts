@@ -15,6 +15,10 @@ import {
 /** `asked` is the destination of the connection before translation. */
 type AddressField = 'source' | 'destination' | 'asked';
 
+/** Kernels offer packet queues through the module nft_queue, or through the target NFQUEUE of iptables, or both. */
+export const queueWays = ['nft', 'xtables'] as const;
+export type QueueWay = (typeof queueWays)[number];
+
 export type Term =
   /** An address, a network, or `@SET`. */
   | { readonly kind: AddressField; readonly within: string; readonly not?: true }
@@ -27,6 +31,8 @@ export type Term =
   | { readonly kind: 'turn'; readonly share: number; readonly of: number }
   /** Counts in a set by source, asked address and asked port. */
   | { readonly kind: 'count'; readonly set: string }
+  | { readonly kind: 'count-destination'; readonly set: string }
+  | { readonly kind: 'queue'; readonly number: number; readonly way: QueueWay }
   | { readonly kind: 'dnat'; readonly address: string; readonly port?: number }
   /** With `ports`, a source port outside that range is replaced too. */
   | { readonly kind: 'snat'; readonly address: string; readonly ports?: NumberRange }
@@ -63,8 +69,10 @@ const layouts = {
   nat: ['isDestination', 'family', 'address', 'lastAddress', 'port', 'lastPort'],
   numgen: ['target', 'modulus', 'isRandom'],
   payload: ['target', 'header', 'offset', 'length'],
+  queue: ['number'],
   reject: ['isReset', 'icmpCode'],
   rt: ['target', 'key'],
+  target: ['name', 'revision', 'options'],
 } as const;
 
 type Expression = readonly Buffer[];
@@ -146,6 +154,20 @@ function verdict(kind: keyof typeof verdicts, ...more: readonly Buffer[]): Expre
   return expression('immediate', { target: 0, data: [attribute(2, [attribute(1, verdicts[kind]), ...more])] });
 }
 
+function queue({ number, way }: Term & { readonly kind: 'queue' }): Expression {
+  if (way === 'nft') return expression('queue', { number: bigEndian(number, 2) });
+  // struct xt_NFQ_info, with its padding.
+  return expression('target', {
+    name: 'NFQUEUE',
+    revision: 0,
+    options: Buffer.concat([hostWord(number), hostWord(0)]),
+  });
+}
+
+function countIn(set: string): Expression {
+  return expression('dynset', { set, updates: 1, key: register, expression: expression('counter', {}) });
+}
+
 function expressionsOf(term: Term): readonly Expression[] {
   const target = register;
   switch (term.kind) {
@@ -206,8 +228,12 @@ function expressionsOf(term: Term): readonly Expression[] {
         loadAddress('source'),
         loadAsked('address', register + 1),
         loadAsked('port', register + 2),
-        expression('dynset', { set: term.set, updates: 1, key: register, expression: expression('counter', {}) }),
+        countIn(term.set),
       ];
+    case 'count-destination':
+      return [loadAddress('destination'), countIn(term.set)];
+    case 'queue':
+      return [queue(term)];
     case 'dnat':
     case 'snat':
       return translate(term);

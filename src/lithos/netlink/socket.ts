@@ -32,6 +32,43 @@ export function openNetlink(protocol: keyof typeof protocols, pid?: number): Net
   };
 }
 
+/** A socket to which the kernel also sends messages that nobody has asked for. It lasts as long as the process. */
+export interface NetlinkListener {
+  /** Throws like `ask`. */
+  tell(step: string, request: Buffer, tolerated?: readonly string[]): void;
+}
+
+/** After a lack of descriptors. */
+const listenAgainMs = 100;
+
+export function listenNetlink(
+  protocol: keyof typeof protocols,
+  receive: (bodies: readonly Buffer[]) => void,
+): NetlinkListener {
+  const fd = containerAddon().openNetlink(protocols[protocol]);
+  if (isFailure(fd)) throw new Error(fd.message);
+  const read = (): string | null => {
+    const { bodies, code } = readAnswers(fd);
+    if (bodies.length > 0) receive(bodies);
+    return code;
+  };
+  const listen = (): void => {
+    read();
+    const readable = containerAddon().waitReadable(fd);
+    if (isFailure(readable)) setTimeout(listen, listenAgainMs).unref();
+    else void readable.then(listen);
+  };
+  listen();
+  return {
+    tell(step, request, tolerated = []) {
+      writeSync(fd, request);
+      const code = read();
+      // An overflow concerns the other messages.
+      if (code !== null && code !== 'ENOBUFS' && !tolerated.includes(code)) throw new Error(`${step}: ${code}`);
+    },
+  };
+}
+
 export function withNetlink<T>(protocol: keyof typeof protocols, use: (socket: Netlink) => T): T {
   const socket = openNetlink(protocol);
   try {

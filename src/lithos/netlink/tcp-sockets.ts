@@ -84,6 +84,11 @@ function hostAt(raw: Buffer, at: number): string {
   return addressText(raw.subarray(at, at + (raw[0] === ipv4Family ? 4 : 16)));
 }
 
+/** Whether it waits for the answer to its SYN. */
+export function isConnecting({ raw }: TcpSocket): boolean {
+  return raw[1] === states.synSent;
+}
+
 /** The owner gets ECONNABORTED, and the peer a reset. */
 export function abortSocket(netlink: Netlink, { raw }: TcpSocket): void {
   const asked = message(types.destroy, 0, request(raw.readUInt8(0), 0, raw.subarray(4, 4 + idBytes)));

@@ -97,7 +97,8 @@ function rowText({ instance, seen, told }: Row, nowMs: number, paint: Paint): st
   else if (told.phase === 'waiting') {
     const inMs = told.nextStartAtMs === null ? null : told.nextStartAtMs - nowMs;
     parts.push(paint('warning', inMs === null ? 'waiting' : `starts in ${formatDuration(inMs)}`));
-  } else if (told.phase !== 'running' || seen === null) parts.push(paint('warning', told.phase));
+  } else if (told.phase === 'asleep') parts.push('asleep');
+  else if (told.phase !== 'running' || seen === null) parts.push(paint('warning', told.phase));
   if (told.restarts > 0) parts.push(`${told.restarts} restart${told.restarts === 1 ? '' : 's'}`);
   if (told.adopted) parts.push('adopted');
   if (told.oomKills > 0) parts.push(paint('bad', `${told.oomKills} killed: out of memory`));

@@ -29,6 +29,8 @@ export interface Chores {
 
 /** A knot writes its status within milliseconds of its start. A cgroup empties equally fast after an exit. */
 export const busyTickMs = 50;
+/** Connections are waiting for this start. */
+const wakingTickMs = 10;
 const idleTickMs = 1_000;
 /** Files, logs and cgroups of all instances are examined at each idle tick, but not at each busy one. */
 const examineMs = 900;
@@ -76,8 +78,9 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
   }
 
   function delayMs(): number {
-    const isUnreported = [...state().instances.values()].some(({ program, knot }) => knot !== null && program === null);
-    if (isUnreported || leaves.hasReleased()) return busyTickMs;
+    const unreported = [...state().instances.values()].filter(({ program, knot }) => knot !== null && program === null);
+    if (unreported.some(({ name }) => network.statusOf(name).network?.sleep)) return wakingTickMs;
+    if (unreported.length > 0 || leaves.hasReleased()) return busyTickMs;
     return Math.min(idleTickMs, Math.max(1, (nextDeadlineMs(state()) ?? Number.POSITIVE_INFINITY) - nowMs()));
   }
 

@@ -109,7 +109,9 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
     // The status already says why this run ended.
     leaves.resetOomKills(name);
     const [instance, last] = [state().instances.get(name), status?.knotPid === pid ? status : null];
-    if (instance !== undefined) timeoutKills = killsAfter(timeoutKills, instance, last, nowMs());
+    // Sleep is routine. A deployment reports a program that ignores its stop signal.
+    if (instance !== undefined && !instance.fallsAsleep)
+      timeoutKills = killsAfter(timeoutKills, instance, last, nowMs());
     dispatch({ kind: 'ended', name, status: last, nowMs: nowMs() });
     options.exited();
   }

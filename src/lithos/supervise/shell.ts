@@ -30,6 +30,8 @@ export interface ShellOptions {
   readonly nowMs: () => number;
   /** Called when the status of a container may have changed. */
   readonly changed: () => void;
+  /** Whether a person runs a program in the container. */
+  readonly hasSession: (name: string) => boolean;
   /** Called after a shutdown, when the last container has exited. */
   readonly stopped: () => void;
 }
@@ -63,6 +65,12 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
     nowMs,
     drained: terminate,
     changed: options.changed,
+    control: {
+      instanceOf: (name) => current.instances.get(name),
+      hasSession: options.hasSession,
+      stop: (name) => dispatch({ kind: 'sleep', name, nowMs: nowMs() }),
+      start: (name) => dispatch({ kind: 'wake', name, nowMs: nowMs() }),
+    },
   });
   const leaves = cgroupLeaves(master, (text) => log.warn(text));
   const knots = knotPool({ master, listeners, leaves, network, nowMs, state, dispatch, exited: planTick });
@@ -72,6 +80,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
   /** Events caused by effects are queued until all effects of the step are done. */
   const waiting: Event[] = [];
   let isStepping = false;
+  let isConfigured = false;
   let isClosed = false;
 
   function dispatch(event: Event): void {
@@ -85,7 +94,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
       for (const effect of stepped.effects) attempt(effect);
     }
     isStepping = false;
-    network.follow(current.instances);
+    network.follow(current.instances, isConfigured);
     if (current.stopping && current.instances.size === 0) options.stopped();
   }
 
@@ -144,6 +153,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
 
   function follow(desired: DesiredState, endedJobs: ReadonlyMap<string, ContainerEnd>): void {
     network.allow(publishPorts(configs.loaded()));
+    isConfigured = true;
     dispatch({ kind: 'configured', desired, endedJobs, nowMs: nowMs() });
     // A host can return after its volume has continued elsewhere, under the same name.
     for (const { name, phase, desired: wanted } of [...current.instances.values()]) {

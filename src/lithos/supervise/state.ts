@@ -32,6 +32,8 @@ export interface Instance {
   /** When the stop signal was sent, or at the latest will be after draining. It is sent once. */
   readonly stopSentAtMs: number | null;
   readonly killSent: boolean;
+  /** It is stopping in order to sleep. */
+  readonly fallsAsleep?: boolean;
   readonly adopted: boolean;
   readonly restarts: number;
   /** The number of those restarts that the current knot did in place. */
@@ -127,6 +129,7 @@ export type Event =
   | { readonly kind: 'out-of-memory'; readonly name: string; readonly kills: number; readonly nowMs: number }
   /** A user requests a restart of a running instance, or an earlier start of a waiting one. */
   | { readonly kind: 'restart'; readonly name: string; readonly nowMs: number }
+  | { readonly kind: 'sleep' | 'wake'; readonly name: string; readonly nowMs: number }
   | { readonly kind: 'tick'; readonly nowMs: number }
   | { readonly kind: 'shutdown'; readonly nowMs: number };
 

@@ -30,6 +30,7 @@ const sigterm = 15;
  * - A knot that runs the desired definition gets no signal.
  * - A Job is started at most once.
  * - A daemon with `restart: on-failure` that has exited with 0 starts again only on request or with a new definition.
+ * - An instance with `sleep-after` that is new or asleep starts only on request.
  * - An instance does not start while another one has one of its exclusive volumes, unless their configs share it.
  */
 export function step(state: State, event: Event): Step {
@@ -52,6 +53,10 @@ export function step(state: State, event: Event): Step {
       return outOfMemory(state, event.name, event.kills, event.nowMs);
     case 'restart':
       return then(restart(state, event.name, event.nowMs), event.nowMs);
+    case 'sleep':
+      return fallAsleep(state, event.name, event.nowMs);
+    case 'wake':
+      return then(wake(state, event.name, event.nowMs), event.nowMs);
     case 'tick':
       return due(state, event.nowMs);
     case 'shutdown':
@@ -182,12 +187,15 @@ function configured(state: State, event: Event & { readonly kind: 'configured' }
   for (const wanted of desired) {
     const instance = state.instances.get(wanted.name);
     if (instance === undefined) {
-      const fresh = newInstance(wanted, state.remembered.get(wanted.name), nowMs);
+      const before = state.remembered.get(wanted.name);
+      const fresh = maySleep(wanted) && !before?.failing ? sleeping(wanted, nowMs) : newInstance(wanted, before, nowMs);
       const lastEnd = event.endedJobs?.get(wanted.name);
       const added = lastEnd === undefined ? done(put(next, fresh)) : afterEnd(next, { ...fresh, lastEnd }, nowMs);
       next = added.state;
       effects.push(...added.effects);
-    } else if (instance.phase === 'ended' && !staysEnded(instance, wanted)) {
+    } else if (
+      instance.phase === 'asleep' ? !maySleep(wanted) : instance.phase === 'ended' && !staysEnded(instance, wanted)
+    ) {
       next = put(next, newInstance(wanted, undefined, nowMs));
     } else if (instance.phase === 'waiting' && isRedefined(instance, wanted)) {
       const nextStartAtMs = earliestStart(wanted, instance.lastStartMs, null, nowMs);
@@ -245,6 +253,28 @@ function newInstance(wanted: DesiredInstance, before: Remembered | undefined, no
   };
 }
 
+function maySleep(desired: DesiredInstance | null): desired is DesiredInstance {
+  return desired?.network?.door?.sleepAfterMs !== undefined;
+}
+
+/** A sleep is no end, and the next start is no restart. */
+function sleeping(wanted: DesiredInstance, nowMs: number): Instance {
+  return { ...newInstance(wanted, undefined, nowMs), phase: 'asleep', nextStartAtMs: null };
+}
+
+function fallAsleep(state: State, name: string, nowMs: number): Step {
+  const instance = state.instances.get(name);
+  if (instance?.phase !== 'running') return done(state);
+  const stopped = stop({ ...instance, fallsAsleep: true }, nowMs);
+  return { state: put(state, stopped.instance), effects: stopped.effects };
+}
+
+function wake(state: State, name: string, nowMs: number): Step {
+  const instance = state.instances.get(name);
+  if (instance?.phase !== 'asleep') return done(state);
+  return done(put(state, { ...instance, phase: 'waiting', nextStartAtMs: nowMs }));
+}
+
 /** A clock that was set back must not keep it down for longer than the gap. */
 function earliestStart(
   wanted: DesiredInstance,
@@ -273,7 +303,8 @@ function restart(state: State, name: string, nowMs: number): Step {
   // Without a definition it could not be started again.
   if (instance === undefined || instance.desired === null || state.stopping) return done(state);
   if (instance.desired.jobRecord !== undefined) return done(state);
-  const fresh: Instance = { ...instance, gapMs: null };
+  if (instance.phase === 'asleep') return wake(state, name, nowMs);
+  const fresh: Instance = { ...instance, gapMs: null, ...(instance.fallsAsleep && { fallsAsleep: false }) };
   if (instance.phase === 'waiting' || instance.phase === 'ended') {
     const nextStartAtMs = earliestStart(instance.desired, instance.lastStartMs, null, nowMs);
     return done(put(state, { ...fresh, phase: 'waiting', nextStartAtMs }));
@@ -378,6 +409,8 @@ function afterEnd(state: State, instance: Instance, nowMs: number, mostGapMs = I
   if (desired === null || state.stopping) {
     return { state: drop(state, instance.name), effects: [...effects, { kind: 'forget', name: instance.name }] };
   }
+  if (instance.fallsAsleep)
+    return done(put(state, maySleep(desired) ? sleeping(desired, nowMs) : newInstance(desired, undefined, nowMs)));
   const idle: Instance = {
     ...instance,
     knot: null,

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { earliestTimer } from '../../base/earliest-timer.ts';
 import { version } from '../../base/version.ts';
 import { refusalTexts } from '../config/load-desired.ts';
@@ -34,6 +35,8 @@ export interface Supervisor
   logCheck(name: string, problem: string): void;
   /** Keeps what `stellwerk doctor` has found. */
   putFaults(faults: readonly HostFault[]): void;
+  /** Starts an instance that is asleep. Resolves when it runs, but after a few seconds at the latest. */
+  rouse(name: string): Promise<void>;
   /** Returns the target for running an additional program in a container. */
   entranceOf(name: string): ExecTarget | { readonly refusal: string };
   /** Stops all containers. `stopped` is called when they have exited. Returns the longest kill-timeout. */
@@ -50,6 +53,8 @@ export interface Supervisor
 const settleMs = 1_000;
 /** The longest time that a busy host needs to start a container. */
 const startMs = 15_000;
+/** Clients of the socket wait 5 s for an answer. */
+const rouseMs = 4_000;
 
 export function supervisor(options: ChoresOptions): Supervisor {
   const { master, log, nowMs } = options;
@@ -99,6 +104,14 @@ export function supervisor(options: ChoresOptions): Supervisor {
     putFaults(found) {
       toldFaults = found;
     },
+    async rouse(name) {
+      const isSleepy = (): boolean =>
+        network.statusOf(name).network?.sleep !== undefined && state().instances.get(name)?.phase !== 'running';
+      for (const untilMs = performance.now() + rouseMs; isSleepy() && performance.now() < untilMs; ) {
+        shell.dispatch({ kind: 'wake', name, nowMs: nowMs() });
+        await pause(busyTickMs);
+      }
+    },
     entranceOf: (name) => entranceOf(state(), master.stateDir, name),
     start() {
       leaves.open();
@@ -131,6 +144,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
       strictPatterns: [...configs.loaded().patterns].flatMap(([name, sandbox]) => (sandbox.allowImageMode ? [] : name)),
       refused: refusalTexts(configs.loaded()),
       checksVolumes: true,
+      knowsSleep: true,
       faults: faults(),
       ...network.status(),
     }),

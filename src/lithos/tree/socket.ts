@@ -5,6 +5,7 @@ import { parseJson } from '../../base/json.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import { parseDoorTable, parseVerdicts } from '../doors/requests.ts';
+import { checkSender } from '../instance/check-sender.ts';
 import type { ExecRefusal } from '../instance/exec.ts';
 import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
 import { BadRequest } from './bad-request.ts';
@@ -33,6 +34,7 @@ export interface SocketHandlers {
   shutdown(): unknown;
   /** Null: there is no such instance. */
   restart(name: string, by: string): unknown;
+  rouse(name: string): Promise<void>;
   /** Takes over the connection, or returns why it does not. */
   exec(name: string, by: string, socket: Socket): ExecRefusal | null;
 }
@@ -59,7 +61,7 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
       .then(async (body) => answer(200, (await handler(body)) ?? {}))
       .catch((error: Error) => answer(error instanceof BadRequest ? error.status : 500, { error: error.message }));
   });
-  server.on('upgrade', (asked: IncomingMessage, socket: Socket, head: Buffer) => {
+  server.on('upgrade', async (asked: IncomingMessage, socket: Socket, head: Buffer) => {
     socket.on('error', () => socket.destroy());
     const refuse = (status: number, error: string): void => {
       const first = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n`;
@@ -73,7 +75,10 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
     if (name === undefined) return refuse(404, `there is no connection of this kind at ${path}`);
     // The client must wait for the response, because data sent earlier would be lost.
     if (head.length > 0) return refuse(400, 'data before the answer');
-    const refusal = handlers.exec(name, senderOf(query), socket);
+    const by = senderOf(query);
+    if (by !== checkSender) await handlers.rouse(name);
+    if (socket.destroyed) return;
+    const refusal = handlers.exec(name, by, socket);
     if (refusal !== null) refuse(refusal.status, refusal.error);
   });
   server.on('clientError', (_, socket) => {

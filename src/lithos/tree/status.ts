@@ -31,6 +31,8 @@ export interface TreeStatus {
   readonly refused?: Readonly<Record<string, string>>;
   /** It knows the identities of volumes. Older trees omit the field. */
   readonly checksVolumes?: true;
+  /** It knows `sleep-after`. Older trees omit the field. */
+  readonly knowsSleep?: true;
   /** Version 0.2.0 omits the field. */
   readonly faults?: readonly HostFault[];
 }
@@ -57,8 +59,11 @@ export interface RestartAnswer {
   readonly withinMs: number;
 }
 
-/** `waiting` means that the next start is not due yet. Only a Job becomes `ended`, or a finished daemon with `restart: on-failure`. */
-export type ContainerPhase = 'waiting' | 'starting' | 'running' | 'stopping' | 'ended';
+/**
+ * `waiting` means that the next start is not due yet. Only a Job becomes `ended`, or a finished daemon with
+ * `restart: on-failure`. Only an instance with `sleep-after` becomes `asleep`.
+ */
+export type ContainerPhase = 'waiting' | 'starting' | 'running' | 'stopping' | 'ended' | 'asleep';
 
 export interface ContainerStatus {
   /** `SANDBOX/PROCESS.N` */

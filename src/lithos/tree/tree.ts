@@ -96,7 +96,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     process.on(signal, () => manager.needsTime(tree.shutdown() + cleanUpMs));
   const programs = execs({ master, log, entranceOf: (name) => tree.entranceOf(name) });
   const changes = changeFeed();
-  const tree = supervisor({
+  const tree: Supervisor = supervisor({
     master,
     log,
     metrics: metricsFile(process.env.CANTAL_PATH),
@@ -105,6 +105,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     node: process.env.STELLWERK_NODE ?? null,
     nowMs: Date.now,
     changed: changes.changed,
+    hasSession: programs.hasSession,
     stopped: () => finish('stopped'),
   });
   // The tree's unit has no watchdog, so no periodic notification is needed.
