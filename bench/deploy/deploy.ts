@@ -4,8 +4,9 @@ import { type BenchRow, failedRow } from '../row.ts';
 import { overhead, shutting } from './doors.ts';
 import { deployments, drains, hostOff, kills } from './failures.ts';
 import { times } from './times.ts';
+import { wake } from './wake.ts';
 
-const parts = { times, deployments, drains, kills, overhead, door: shutting, off: hostOff };
+const parts = { times, deployments, drains, kills, overhead, door: shutting, off: hostOff, wake };
 
 /** Each part gets a new cluster of three hosts. DEPLOY_PART selects parts; DEPLOY_ROUNDS and DEPLOY_RATE resize them. */
 export async function measure(): Promise<readonly BenchRow[]> {

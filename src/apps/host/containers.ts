@@ -12,6 +12,7 @@ import type { InstanceFacts } from './facts.ts';
 import { type CheckedProcess, commandOf, instanceFacts, isAdmitted, needsNoPort, portOf } from './instance-facts.ts';
 import { portWaitMs, preferredWaitMs } from './port-wait.ts';
 import { runCommand } from './run-command.ts';
+import { sleepFacts } from './sleep.ts';
 
 /** An instance that the schedule assigns to this host. */
 export interface LocalInstance {
@@ -137,8 +138,13 @@ export function containerFacts(
     const found = containers.get(container);
     const refusal = status.refused?.[`${sandboxOf(app.name)}/${name}`] ?? renderErrors.get(app.name);
     const limit = programIn(specOf(app, instance.release), instance.process)?.memoryLimit;
-    if (found) facts[`${app.name}/${name}`] = instanceFacts(found, process, checker.result(container), nowMs, limit);
-    else if (refusal && !instance.stopping)
+    const obstacle = found?.network?.sleepObstacle;
+    if (found) {
+      facts[`${app.name}/${name}`] = sleepFacts(found, app, instance, nowMs) ?? {
+        ...instanceFacts(found, process, checker.result(container), nowMs, limit),
+        ...(obstacle !== undefined && { sleep_obstacle: obstacle }),
+      };
+    } else if (refusal && !instance.stopping)
       facts[`${app.name}/${name}`] = { fatal: true, detail: `cannot start: ${refusal}` };
   }
   return facts;

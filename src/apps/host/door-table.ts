@@ -4,6 +4,7 @@ import type { Door, DoorTable } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, appsOf, containerName, type InstanceState } from '../model/state.ts';
 import { namedProcesses, publications } from './name-table.ts';
+import { doorSleep } from './sleep.ts';
 import { tunnelTable } from './tunnel.ts';
 import { isClosed, wayTo } from './ways.ts';
 
@@ -44,15 +45,17 @@ export function doorTable(
   }
   const apps = appsOf(state);
   const doors = apps.flatMap((app) =>
-    Object.entries(app.doors).map(
-      ([name, port]): Door => ({
+    Object.entries(app.doors).map(([name, port]): Door => {
+      const behind = serving(app, name, dead, (each) => each.port);
+      return {
         port,
         sandbox: sandboxOf(app.name),
         name,
-        remote: remote(serving(app, name, dead, (each) => each.port)),
+        remote: remote(behind),
         ...members(app, name),
-      }),
-    ),
+        ...doorSleep(app, name, behind),
+      };
+    }),
   );
   const names = namedProcesses(apps, {
     hostname,

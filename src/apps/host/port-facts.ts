@@ -12,7 +12,7 @@ function processesOf(locals: readonly LocalInstance[], { containers }: TreeStatu
   return locals.flatMap(({ app, name, container, instance, process }) => {
     const key = `${app.name}/${name}`;
     const [own, { pid, network } = {}] = [facts[key], byName.get(container)];
-    if (!process || !own || !pid || !network) return [];
+    if (!process || !own || !pid || !network || own.asleep) return [];
     const ok = own.ready === true && !(own.failing && instance.shut !== undefined);
     return { key, container, own, pid, ok, network, hasDoor: process.port !== 'none' };
   });

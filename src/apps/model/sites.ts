@@ -28,4 +28,6 @@ export interface SiteLocation {
   /** Takes the place of `limits` if the app restricts access. */
   readonly restricted_limits?: Release['limits'];
   readonly router?: Release['router'];
+  /** The process may sleep, so requests wait for its start. */
+  readonly wakes?: true;
 }

@@ -3,6 +3,7 @@
 import { hashJson, hashText } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
 import { isBelow } from '../../config/paths.ts';
+import { longestWakeMs } from '../../lithos/sleep/step.ts';
 import { appNamePattern } from '../model/names.ts';
 import type { RouterOptions } from '../model/router-options.ts';
 import type { RouterRole, Site, SiteLocation } from '../model/sites.ts';
@@ -23,6 +24,8 @@ export type Location = {
   readonly prefix: string;
   readonly body_bytes: number;
   readonly time_ms: number;
+  /** Present if the process may sleep: how long a request waits for its start. */
+  readonly wake_ms?: number;
   readonly options: Options;
 };
 
@@ -46,6 +49,8 @@ export interface Routing {
 /** The process that static files have in the request log and in metrics. */
 const staticProcess = 'static';
 const dayMs = 86_400_000;
+/** The host of the instance gives up first, and the request then gets the page for an app that is starting. */
+const wakeMs = longestWakeMs + 5_000;
 
 export function routingOf(sites: RouterRole['sites']): Routing {
   const problems: string[] = [];
@@ -110,6 +115,7 @@ function locationOf(path: string, location: SiteLocation): Location {
     prefix: path === '/' ? '' : path,
     body_bytes: within(limits?.bodyBytes ?? 1, 1, Number.MAX_SAFE_INTEGER),
     time_ms: within(limits?.timeMs ?? 1, 1, dayMs),
+    ...(location.wakes === true && { wake_ms: wakeMs }),
     options: { ...options, ...(basicAuth && { hasPassword: true }) },
   };
 }

@@ -27,7 +27,9 @@ function instances.room(app, instance)
   local is_earlier = serving and instance.release ~= app.release and not instance.kind
   if is_earlier and releases.alike(releases.spec(app, instance.release), serving, instance.process) then program = serving.processes[instance.process] end
   local is_bound = instance.kind and instance.kind ~= 'job' and (program.volumes or {})[1]
-  return (is_bound or instance.finished) and { memory = 0, cpu = 0 } or program
+  -- An instance with a volume keeps its room while it sleeps, because it could not move after waking.
+  local is_resting = instance.asleep and not instance.waking and not program.volumes[1]
+  return (is_bound or instance.finished or is_resting) and { memory = 0, cpu = 0 } or program
 end
 
 --- What its host reports about it, or nil.
@@ -157,11 +159,13 @@ function instances.observe(round, app)
       -- It may still use its volume when the host returns, and its successor must wait for that.
       local has_volume = not app.removing and place.home(app, instances.program(app, instance)) == host.name
       instance.ready, is_gone = nil, instance.leaving and not has_volume
+      instance.asleep, instance.waking = nil, nil
     elseif reported then
       local facts = reported[app.name .. '/' .. name]
       is_gone = not facts and instance.stopping and host.facts.applied.roles >= instance.stopping.serial
       facts = facts or {}
       instance.ready, instance.port, instance.detail = facts.ready, facts.port, facts.detail
+      instance.asleep, instance.waking, instance.sleep_obstacle = facts.asleep, facts.waking, facts.sleep_obstacle
       instance.target = instance.target or facts.target
       instance.failing = facts.failing and (instance.failing or round.now) or nil
       instance.was_ready, instance.finished = instance.was_ready or facts.ready, facts.finished

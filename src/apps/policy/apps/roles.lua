@@ -61,7 +61,8 @@ local function process_config(round, app, instance)
     aliases = aliases_of(app, instance),
     restart = not instance.kind and program.restart or nil,
     volumes = volumes.expected(app, program, spec),
-    door = has_door and { port = app.doors[instance.process], target = tonumber(program.port) or instance.target, drain = program.update.drainMs / 1000 } or nil,
+    door = has_door and { port = app.doors[instance.process], target = tonumber(program.port) or instance.target, drain = program.update.drainMs / 1000,
+      ['sleep-after'] = instance.sleep_after and instance.sleep_after / 1000 } or nil,
   }
 end
 

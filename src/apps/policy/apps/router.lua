@@ -32,6 +32,7 @@ end
 local function location_of(app, process, spec)
   local location, options = { app = app.name, process = process, door = app.doors[process], router = spec.router }, spec.router or {}
   location[(options.basicAuth or options.allow) and 'restricted_limits' or 'limits'] = spec.limits
+  location.wakes = ((spec.processes[process or ''] or {}).autoscale or {}).sleepAfterMs and true
   return location
 end
 

@@ -1,0 +1,54 @@
+// What people see of sleeping instances.
+import { formatDuration } from '../../base/quantities.ts';
+import type { AppView, ProcessView } from './api.ts';
+import { type AppState, specOf } from './state.ts';
+
+/** Of a process with `min: 0`. */
+export interface SleepView {
+  readonly afterMs: number;
+  /** `asleep`: none of its instances runs. They count as ready. */
+  readonly state: 'awake' | 'asleep' | 'waking';
+  /** When its last instance fell asleep. Null while it is awake. */
+  readonly since: number | null;
+  /** Why it does not sleep, as the rest of a sentence that begins with "because". */
+  readonly obstacle: string | null;
+}
+
+export function sleepView(app: AppState, process: string): { readonly sleep?: SleepView } {
+  const afterMs = specOf(app, app.release)?.processes[process]?.autoscale?.sleepAfterMs;
+  if (afterMs === undefined) return {};
+  const all = Object.values(app.instances).filter((each) => each.process === process && !each.kind && !each.leaving);
+  const isAsleep = all.length > 0 && all.every(({ asleep }) => asleep !== undefined);
+  const obstacles = all.flatMap(({ host, older_host: older, sleep_obstacle: own }) => {
+    if (older !== undefined) return `${older} has an older version of Stellwerk; upgrade it`;
+    return own === undefined ? [] : `${host} cannot hold its requests: ${own}`;
+  });
+  return {
+    sleep: {
+      afterMs,
+      state: isAsleep ? (all.some(({ waking }) => waking) ? 'waking' : 'asleep') : 'awake',
+      since: isAsleep ? Math.max(...all.map(({ asleep = 0 }) => asleep)) : null,
+      obstacle: app.scaled[process] ? 'stellwerk scale has set its number of instances' : (obstacles[0] ?? null),
+    },
+  };
+}
+
+/** Whether nothing of the app runs, apart from jobs. */
+export function isAppAsleep({ processes }: Pick<AppView, 'processes'>): boolean {
+  const lasting = processes.filter(({ once, wanted }) => once === undefined && wanted > 0);
+  return lasting.length > 0 && lasting.every(({ sleep }) => sleep?.state === 'asleep');
+}
+
+/** The rest of a sentence about the process. */
+export function sleepRuleText({ afterMs, obstacle }: SleepView): string {
+  if (obstacle !== null) return `does not sleep, because ${obstacle}`;
+  return `sleeps after ${formatDuration(afterMs)} without requests`;
+}
+
+/** A line about a process with `min: 0`. `timeText` formats the beginning of its sleep. */
+export function sleepLines({ name, sleep }: ProcessView, timeText: (ms: number) => string): readonly string[] {
+  if (sleep === undefined) return [];
+  if (sleep.state === 'waking') return [`${name} is waking. Requests wait until it is ready.`];
+  if (sleep.since === null) return [`${name} ${sleepRuleText(sleep)}.`];
+  return [`${name} has been asleep since ${timeText(sleep.since)}. The next request wakes it.`];
+}
