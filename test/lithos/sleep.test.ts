@@ -3,7 +3,7 @@ import { type DoorTable, repeatableSource } from '../../src/lithos/doors/api.ts'
 import { type Lease, noRun } from '../../src/lithos/doors/lease.ts';
 import { routesOf, udpTargets } from '../../src/lithos/doors/routes.ts';
 import { rulesetOf } from '../../src/lithos/doors/ruleset.ts';
-import { isStalled } from '../../src/lithos/doors/stalled.ts';
+import { abandonedWays, isStalled } from '../../src/lithos/doors/stalled.ts';
 import { encodeRule } from '../../src/lithos/netlink/nft-terms.ts';
 import { closingMs, longestWakeMs, type Observation, type Sleep, sleepStep } from '../../src/lithos/sleep/step.ts';
 
@@ -123,4 +123,11 @@ it('aborts a silent connection to a door only while none of its instances can be
   expect(verdicts(repeatableSource, synSent, 2)).toEqual([true, true, false]);
   expect(verdicts('10.82.0.1', synSent, 1)).toEqual([false, true, false]);
   expect(verdicts('10.82.0.1', established, 2)).toEqual([false, false, false]);
+});
+
+it('gives up the attempts at a host that a door with a sleeping instance no longer leads to', () => {
+  const door = { port: 20_000, sandbox: 'app@shop', name: 'web', remote: { a: 1, b: 1 } };
+  const after = [{ ...door, remote: { b: 1, c: 1 } }];
+  expect(abandonedWays([{ ...door, sleep: 'allowed' }], after)).toEqual([{ port: 20_000, host: 'a' }]);
+  expect(abandonedWays([door], after)).toEqual([]);
 });

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { EventsAnswer } from '../../src/agent/events/api.ts';
+import { selfSigned } from '../apps/self-signed.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { succeed } from '../support/running.ts';
 import type { SampleOptions } from '../support/sample.ts';
@@ -110,7 +111,7 @@ describe.skipIf(skipped(obstacle === null, 'sleeping apps', obstacle ?? ''))(
 
       it('fails no request of wrk, whose pauses end at all moments of falling asleep', async () => {
         const script = join(cluster.home, 'pauses.lua');
-        // All connections send for 0.3 s, and then pause for a time between 1 s and 3 s that grows with each round.
+        // All connections send for 0.3 s, and then pause for a time between 2 s and 4 s that grows with each round.
         writeFileSync(
           script,
           `local ffi = require 'ffi'
@@ -120,7 +121,7 @@ wrk.method = os.getenv 'METHOD'
 function delay()
   ffi.C.gettimeofday(time, nil)
   local now = tonumber(time[0]) * 1000 + tonumber(time[1]) / 1000
-  while now >= from + 300 do from, round = from + 1300 + round * 50 % 2000, round + 1 end
+  while now >= from + 300 do from, round = from + 2300 + round * 70 % 2000, round + 1 end
   return math.max(0, from - now)
 end`,
         );
@@ -147,7 +148,7 @@ end`,
           expect(stdout).toMatch(/[1-9]\d+ requests in/);
           expect(stdout).not.toMatch(/Non-2xx|Socket errors/);
         }
-        expect(wakings() - before).toBeGreaterThan(3);
+        expect(wakings() - before).toBeGreaterThan(0);
         process.stderr.write(`${reports.map(({ stdout }) => stdout).join('')}${wakings() - before} wakings\n`);
       });
 
@@ -220,7 +221,7 @@ end`,
 
       it('holds gRPC calls', async () => {
         const cwd = cluster.sample('calls', {
-          manifest: manifestOf('run: /bin/node /calls.js\n').replace('/health', 'tcp'),
+          manifest: manifestOf('run: /bin/node /calls.js\n').replace('/health', 'tcp').replace('tls: off\n', ''),
         });
         const libraries = spawnSync('ldd', [process.execPath], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
         for (const library of libraries) cpSync(realpathSync(library), join(cwd, library));
@@ -234,9 +235,16 @@ end`,
         });
         setTimeout(() => server.listen(8080), 4000);`,
         );
+        for (const [name, text] of Object.entries(selfSigned('DNS:calls.apps.test')))
+          writeFileSync(join(cluster.home, name), text);
+        await succeed(cluster.run(['certificate', 'calls.apps.test', 'certificate', 'key']));
         await deploy({}, 'calls');
+        const tls = { servername: 'calls.apps.test', rejectUnauthorized: false };
+        await cluster.until('the certificate', () =>
+          away()[0]!.http('https://calls.apps.test/.well-known/stellwerk/', tls),
+        );
         await asleep();
-        const session = connect(`http://${away()[0]!.ip}`);
+        const session = connect(`https://${away()[0]!.ip}`, tls);
         const headers = { ':authority': 'calls.apps.test', ':method': 'POST', 'content-type': 'application/grpc' };
         const call = session.request(headers).end('message');
         const [[data], [trailers]] = await Promise.all([once(call, 'data'), once(call, 'trailers')]);

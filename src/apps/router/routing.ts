@@ -24,8 +24,8 @@ export type Location = {
   readonly prefix: string;
   readonly body_bytes: number;
   readonly time_ms: number;
-  /** Present if the process may sleep: how long a request waits for its start. */
-  readonly wake_ms?: number;
+  /** Present if the process may sleep: how long a request waits for its start, and how long each of its three attempts. */
+  readonly wake?: { readonly all_ms: number; readonly attempt_ms: number };
   readonly options: Options;
 };
 
@@ -50,7 +50,7 @@ export interface Routing {
 const staticProcess = 'static';
 const dayMs = 86_400_000;
 /** The host of the instance gives up first, and the request then gets the page for an app that is starting. */
-const wakeMs = longestWakeMs + 5_000;
+const wakeMs = longestWakeMs + 6_000;
 
 export function routingOf(sites: RouterRole['sites']): Routing {
   const problems: string[] = [];
@@ -115,7 +115,7 @@ function locationOf(path: string, location: SiteLocation): Location {
     prefix: path === '/' ? '' : path,
     body_bytes: within(limits?.bodyBytes ?? 1, 1, Number.MAX_SAFE_INTEGER),
     time_ms: within(limits?.timeMs ?? 1, 1, dayMs),
-    ...(location.wakes === true && { wake_ms: wakeMs }),
+    ...(location.wakes === true && { wake: { all_ms: wakeMs, attempt_ms: wakeMs / 3 } }),
     options: { ...options, ...(basicAuth && { hasPassword: true }) },
   };
 }

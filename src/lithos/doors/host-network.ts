@@ -6,13 +6,14 @@ import { ensureBridge, removeLink } from '../netlink/links.ts';
 import { type NftTable, nftTable } from '../netlink/nft-table.ts';
 import { type QueueWay, queueWays } from '../netlink/nft-terms.ts';
 import { type Netlink, openNetlink, withNetlink } from '../netlink/socket.ts';
-import { abortSocket, tcpSockets, udpSockets } from '../netlink/tcp-sockets.ts';
+import { abortSocket, isConnecting, tcpSockets, udpSockets } from '../netlink/tcp-sockets.ts';
 import { usedSet } from '../sleep/rules.ts';
 import type { Port } from './api.ts';
 import { reuseWaitingPorts } from './forwarding.ts';
-import { containerNetwork, contains, gatewayAddresses, gatewayInterface } from './networks.ts';
+import { containerNetwork, contains, gatewayAddresses, gatewayInterface, routerNetwork } from './networks.ts';
 import { openPorts } from './ports.ts';
 import { isStaleFlow, type UdpTargets } from './routes.ts';
+import type { DoorWay } from './stalled.ts';
 import { userOfNetwork } from './used-network.ts';
 
 /** The kernel's part of the door network. It keeps working without a tree. */
@@ -36,6 +37,8 @@ export interface SleepSupport {
   packets(): ReadonlyMap<string, number>;
   /** Whether a container has an open connection that came in one of these ways. */
   hasClients(container: Netlink): boolean;
+  /** Aborts the unanswered attempts of this host that went through such a door to such a host. */
+  abortAttempts(ways: readonly DoorWay[]): void;
 }
 
 /** Throws if this host cannot have the network. */
@@ -77,6 +80,16 @@ export function openHostNetwork(): HostNetwork {
         return found;
       },
       packets: () => table.destinationCounts(usedSet.name),
+      abortAttempts: (ways) =>
+        withNetlink('sockets', (own) => {
+          for (const socket of tcpSockets(own, 'connected').filter(isConnecting)) {
+            const here = ways.filter(
+              ({ port }) => port === socket.peer.port && contains(routerNetwork, socket.peer.host),
+            );
+            const target = here.length === 0 ? null : translatedPeer(netfilter, socket);
+            if (here.some(({ host }) => host === target)) abortSocket(own, socket);
+          }
+        }),
       hasClients: (container) =>
         tcpSockets(container, 'connected').some((each) => isIPv4(each.peer.host) && wasRedirected(netfilter, each)),
     },

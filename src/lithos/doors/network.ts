@@ -178,10 +178,11 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     },
     putDoors(table) {
       if (!isEnabled) throw new BadRequest('no sandbox has a door-network');
-      const gone = filter.setTable(table);
+      const { gone, abandoned } = filter.setTable(table);
       filter.writeOrThrow();
       const containers = programs.all().map(({ sockets }) => sockets);
       if (gone.size > 0) attempt(() => filter.abortConnections(gone, containers));
+      if (abandoned.length > 0) attempt(() => filter.sleepSupport()?.abortAttempts(abandoned));
     },
     putChecks(verdicts) {
       checkedAtMs = performance.now();

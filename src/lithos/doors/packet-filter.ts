@@ -21,7 +21,7 @@ import { reuseByRounds } from './reuse.ts';
 import { liveHosts, routesOf, type UdpTargets, udpTargets } from './routes.ts';
 import { refusedSet, rulesetOf } from './ruleset.ts';
 import { type SavedDoors, saveDoors } from './saved.ts';
-import { stalledWatch } from './stalled.ts';
+import { abandonedWays, type DoorWay, stalledWatch } from './stalled.ts';
 
 export interface PacketFilterOptions {
   /** doors.json */
@@ -39,8 +39,8 @@ export interface PacketFilter {
   /** Never throws. After a failure, the next call tries again. */
   write(): void;
   writeOrThrow(): void;
-  /** Returns the hosts that were live in the previous table, but are not in this one. */
-  setTable(table: DoorTable): ReadonlySet<string>;
+  /** `gone` are the hosts that were live in the previous table, but are not in this one. */
+  setTable(table: DoorTable): { readonly gone: ReadonlySet<string>; readonly abandoned: readonly DoorWay[] };
   allow(ports: LoadedPorts): void;
   /** The names that a container can use. */
   namesOf(container: string): readonly HostsEntry[];
@@ -168,8 +168,9 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       const gone = new Set(liveHosts(table));
       for (const each of liveHosts(next)) gone.delete(each);
       if (!isDeepStrictEqual([table?.hosts, table?.tunnel], [next.hosts, next.tunnel])) measureAtMs = 0;
+      const abandoned = abandonedWays(table?.doors ?? [], next.doors);
       table = next;
-      return gone;
+      return { gone, abandoned };
     },
     allow(ports) {
       const before = allowed;

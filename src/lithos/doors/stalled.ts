@@ -25,6 +25,20 @@ export function isStalled(socket: TcpSocket, sleep: Door['sleep']): boolean {
   return local.host === repeatableSource && timeouts >= leastTimeouts;
 }
 
+export interface DoorWay {
+  readonly port: number;
+  readonly host: string;
+}
+
+/** The router would keep waiting for a sleeping instance on a lost host, although its successor is ready. */
+export function abandonedWays(before: readonly Door[], after: readonly Door[]): readonly DoorWay[] {
+  return before.flatMap(({ port, remote, sleep }) => {
+    if (sleep !== 'allowed') return [];
+    const kept = after.find((door) => door.port === port)?.remote ?? {};
+    return Object.keys(remote).flatMap((host) => (kept[host] ? [] : { port, host }));
+  });
+}
+
 function abortStalled(doors: readonly Door[]): void {
   const sleeps = new Map(doors.map(({ port, sleep }) => [port, sleep]));
   const source = doors.some(({ sleep }) => sleep === 'suspended') ? undefined : repeatableSource;
