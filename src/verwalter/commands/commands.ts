@@ -3,6 +3,7 @@ import { Command, Option } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { version } from '../../base/version.ts';
 import type { RenderOnceOptions } from '../render/render-once.ts';
+import type { AppSimulation } from '../simulate/simulate.ts';
 import { addTimeTravelCommands } from './time-travel-commands.ts';
 
 // Actions import heavy modules lazily, so that `stellwerk verwalter --help` loads neither Lua nor Handlebars.
@@ -30,7 +31,7 @@ const notes: CommandNotes = {
 };
 
 /** The commands that work on files. src/cli/cluster/scheduler adds those that ask an agent. */
-export function verwalterCommand(): Command {
+export function verwalterCommand(loadApps: () => Promise<AppSimulation>): Command {
   const command = new Command('stellwerk verwalter')
     .description('Check, run and debug schedulers and templates, and query a running agent')
     .version(version, '-V, --version', 'print the version');
@@ -119,6 +120,6 @@ export function verwalterCommand(): Command {
         },
       );
     });
-  addTimeTravelCommands(command);
+  addTimeTravelCommands(command, loadApps);
   return withNotes(command, notes);
 }

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { progressLine } from '../../terminal/progress-line.ts';
 import type { Terminal } from '../replay/replay-command.ts';
+import type { AppSimulation } from '../simulate/simulate.ts';
 
 const line = progressLine(process.stderr);
 const terminal: Terminal = {
@@ -26,7 +27,7 @@ function whole(least: number, most: number) {
 }
 
 /** The commands `replay` and `simulate`. */
-export function addTimeTravelCommands(command: Command): void {
+export function addTimeTravelCommands(command: Command, loadApps: () => Promise<AppSimulation>): void {
   command
     .command('replay')
     .description(
@@ -47,15 +48,18 @@ export function addTimeTravelCommands(command: Command): void {
   command
     .command('simulate')
     .description('run the scheduler on a simulated cluster; exit status 1 if a run fails')
-    .requiredOption('--config-dir <dir>', 'configuration folder with the scheduler and runtime metadata')
+    .option('--config-dir <dir>', 'configuration folder with the scheduler and runtime metadata; optional with an app')
     .option('--nodes <n>', 'number of hosts; their names are node001, node002 and so on', whole(1, 10_000), 10)
     .option('--hours <h>', 'simulated hours', within(0, 10_000), 1)
-    .option('--plan <file>', 'YAML file with metrics, data centres, faults and actions (docs/verwalter-time-travel.md)')
+    .option(
+      '--plan <file>',
+      'YAML file with an app, metrics, data centres, faults and actions (docs/verwalter-time-travel.md)',
+    )
     .option('--seed <n>', 'seed of the random numbers; the same seed gives the same result', whole(0, 2 ** 32), 1)
     .option('--record <dir>', 'folder for recordings of the runs, for replay')
     .option('--json', 'print the whole simulation as JSON', false)
     .action(async (options) => {
       const { simulateCommand } = await import('../simulate/simulate-command.ts');
-      process.exitCode = await simulateCommand(options, terminal);
+      process.exitCode = await simulateCommand({ ...options, loadApps }, terminal);
     });
 }

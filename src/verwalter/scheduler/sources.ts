@@ -28,6 +28,10 @@ export function readSources(configDir: string): SchedulerSources {
   return withMain(root, hasOwn ? files : { 'main.lua': includedScheduler, ...files });
 }
 
+export function includedSources(): SchedulerSources {
+  return withMain('', { 'main.lua': includedScheduler });
+}
+
 /** Reads all sources in the folder of a main.lua. Errors name the file. */
 export function readTree(root: string): SchedulerSources {
   return withMain(root, readFiles(root));

@@ -142,13 +142,17 @@ function round(value: number): number {
 }
 
 /** The load is lowest twelve hours from the peak. */
-function loadAt(plan: Plan, load: { base: number; peak: number; peakAt: number }, atMs: number): number {
+export function loadAt(plan: Plan, load: { base: number; peak: number; peakAt: number }, atMs: number): number {
   const dayMs = 86_400_000;
   const phase = (2 * Math.PI * ((plan.start + atMs - load.peakAt) % dayMs)) / dayMs;
   const curve = load.base + ((load.peak - load.base) * (1 + Math.cos(phase))) / 2;
+  return withLoadEvents(plan, curve, atMs);
+}
+
+export function withLoadEvents(plan: Plan, load: number, atMs: number): number {
   return plan.events.reduce(
     (value, { tag, value: event }) => (tag === 'Load' && during(event, atMs) ? value * event.factor : value),
-    curve,
+    load,
   );
 }
 

@@ -1,7 +1,7 @@
 import { parseJson } from '../../base/json.ts';
 import { parseDuration } from '../../config/duration.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
-import { boolean, checked, decimal, integer, matching, scalar, type ValueOf } from '../../config/schema.ts';
+import { boolean, checked, decimal, integer, matching, path, scalar, type ValueOf } from '../../config/schema.ts';
 import { tagged } from '../../config/tagged.ts';
 import { siteNamePattern } from '../../datacenters/report.ts';
 
@@ -34,6 +34,37 @@ const json = checked(
 /** 2027-01-15, a Friday, at midnight. */
 const defaultStartMs = 1_799_971_200_000;
 
+/** Cluster-wide load per second. It follows a daily curve from `base` to `peak`. */
+const load = record('a load', {
+  base: required(amount),
+  peak: required(amount),
+  'peak-at': optional(duration, 14 * 3_600_000),
+  noise: optional(share, 0),
+});
+
+const app = record('a simulated app', {
+  manifest: required(path),
+  /** By process. */
+  requests: optional(
+    mapping(
+      name,
+      tagged({
+        Load: load,
+        /** The last column of each line has the number of requests in one interval. */
+        Trace: record('a trace', { file: required(path), every: optional(duration, 60_000) }),
+      }),
+    ),
+    new Map(),
+  ),
+  /** From the start of an instance until it is ready. */
+  'start-up': optional(duration, 10_000),
+  /** An instance is overloaded above this multiple of its target. */
+  overload: optional(decimal({ min: 1, max: 100 }, 'a factor'), 1.25),
+  /** Of each host. */
+  cores: optional(decimal({ min: 0.1, max: 4096 }, 'cores'), 4),
+  gibibytes: optional(decimal({ min: 0.5, max: 1e6 }, 'the memory in GiB'), 16),
+});
+
 const planFields = record('a simulation plan', {
   start: optional(instant, defaultStartMs),
   /** Each one is a cluster with the same configuration. Empty: one cluster without links. */
@@ -41,18 +72,15 @@ const planFields = record('a simulation plan', {
     mapping(site, record('a data centre', { nodes: required(integer({ min: 1, max: 10_000 })) })),
     new Map(),
   ),
+  /** An app that is deployed at the start. */
+  app: optional(app, null),
   /** By rule id, as in the schedule's query_metrics. */
   metrics: optional(
     mapping(
       name,
       tagged({
-        /** Cluster-wide load per second, split among reachable nodes. It follows a daily curve around `base`. */
-        Load: record('a load', {
-          base: required(amount),
-          peak: required(amount),
-          'peak-at': optional(duration, 14 * 3_600_000),
-          noise: optional(share, 0),
-        }),
+        /** It is split among the reachable nodes. */
+        Load: load,
         /** A value per node. */
         Constant: record('a constant', { value: required(amount), noise: optional(share, 0) }),
         /** A daemon's container count on each node, as cantal reports it. It follows the schedule after `delay`. */
@@ -127,14 +155,22 @@ export const planSchema = checked(planFields, (plan) => {
     if ('from' in value) return [value.from, value.to];
     return 'datacenter' in value ? (value.datacenter ?? []) : [];
   });
+  if (plan.app !== null && plan.datacenters.size > 0) return { problem: 'a plan has either app or datacenters' };
   const unknown = named.find((each) => !plan.datacenters.has(each));
   return unknown === undefined
     ? { value: plan }
     : { problem: `an event names ${unknown}, which is not in datacenters` };
 });
 
-export const emptyPlan: Plan = { start: defaultStartMs, datacenters: new Map(), metrics: new Map(), events: [] };
+export const emptyPlan: Plan = {
+  start: defaultStartMs,
+  datacenters: new Map(),
+  app: null,
+  metrics: new Map(),
+  events: [],
+};
 
 export type Plan = ValueOf<typeof planFields>;
+export type PlanApp = ValueOf<typeof app>;
 export type PlanEvent = Plan['events'][number];
 export type MetricModel = Plan['metrics'] extends ReadonlyMap<string, infer Model> ? Model : never;

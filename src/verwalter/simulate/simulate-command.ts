@@ -1,25 +1,29 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
+import { aligned } from '../../terminal/table.ts';
 import { readMetadata } from '../configuration/metadata.ts';
 import { problemText } from '../configuration/yaml-text.ts';
 import { openRecorder } from '../recording/recorder.ts';
 import type { Terminal } from '../replay/replay-command.ts';
 import { countsText, movesSummary, moveTable } from '../schedule/move-table.ts';
 import { startRunner } from '../scheduler/runner.ts';
-import { readSources } from '../scheduler/sources.ts';
+import { includedSources, readSources } from '../scheduler/sources.ts';
 import type { PlanEvent } from './plan.ts';
 import { emptyPlan, planSchema } from './plan.ts';
-import { type Happening, type Simulated, simulate } from './simulate.ts';
+import { type AppSimulation, type Happening, type Simulated, type SimulateOptions, simulate } from './simulate.ts';
 
 export interface SimulateCommandOptions {
   readonly nodes: number;
   readonly hours: number;
   readonly plan?: string;
-  readonly configDir: string;
+  /** Absent: the included scheduler. */
+  readonly configDir?: string;
   readonly seed: number;
   readonly record?: string;
   readonly json: boolean;
+  /** Loads the code for a plan with an app, which this part cannot import. */
+  readonly loadApps?: (() => Promise<AppSimulation>) | undefined;
 }
 
 const mostLines = 40;
@@ -35,14 +39,20 @@ export async function simulateCommand(
     for (const problem of plan.problems) complain(`${formatProblem(problem)}\n`);
     return 2;
   }
+  const { configDir } = options;
+  const simulateApp = plan?.value.app ? await options.loadApps?.() : undefined;
+  if (configDir === undefined && simulateApp === undefined) {
+    complain('--config-dir is missing. Only a plan with the key app works without it.\n');
+    return 2;
+  }
   let sources: ReturnType<typeof readSources>;
   try {
-    sources = readSources(options.configDir);
+    sources = configDir === undefined ? includedSources() : readSources(configDir);
   } catch (error) {
     complain(`${(error as Error).message}\n`);
     return 2;
   }
-  const metadata = readMetadata(join(options.configDir, 'runtime'));
+  const metadata = configDir === undefined ? { data: {}, problems: [] } : readMetadata(join(configDir, 'runtime'));
   for (const problem of metadata.problems) complain(`${problemText(problem)}\n`);
   let clock = 0;
   const { record: folder } = options;
@@ -63,7 +73,7 @@ export async function simulateCommand(
   const started = performance.now();
   const told: Happening[] = [];
   try {
-    const story = simulate({
+    const given: SimulateOptions = {
       plan: plan?.value ?? emptyPlan,
       nodes: options.nodes,
       durationMs: options.hours * 3_600_000,
@@ -77,9 +87,16 @@ export async function simulateCommand(
         await recorders.get(site)?.written();
       },
       progress(done, all) {
-        if (done % 100 === 0) progress?.(`${done} of ${all} rounds`);
+        if (done % 100 === 0) progress?.(`${done} of ${all} ${simulateApp ? 'seconds' : 'rounds'}`);
       },
-    });
+    };
+    let story: ReturnType<AppSimulation>;
+    try {
+      story = simulateApp?.(given, dirname(options.plan ?? '')) ?? simulate(given);
+    } catch (error) {
+      complain(`${(error as Error).message}\n`);
+      return 2;
+    }
     for (;;) {
       const step = await story.next();
       if (step.done === true) {
@@ -156,11 +173,23 @@ function eventText(event: PlanEvent, ends: boolean): string {
   }
 }
 
+function sizingText({ sizing = [] }: Simulated): string {
+  const rows = sizing.map(({ process, rule, instanceHours, overloadedMinutes, changes }) => [
+    process,
+    rule,
+    instanceHours.toFixed(1),
+    overloadedMinutes.toFixed(1),
+    String(changes),
+  ]);
+  const head = ['process', 'sized by', 'instance-hours', 'overloaded minutes', 'changes'];
+  return rows.length === 0 ? '' : `\n${aligned([head, ...rows]).join('\n')}\n\n`;
+}
+
 function summaryText(result: Simulated, wallMs: number): string {
   const warnings = result.warnings.map((warning) => `warning: ${warning}\n`).join('');
   const perMinute = (result.rounds / wallMs) * 60_000;
   return (
-    `${warnings}${result.rounds} rounds, ${result.failed} failed, ${result.differing} gave another schedule: ` +
+    `${sizingText(result)}${warnings}${result.rounds} rounds, ${result.failed} failed, ${result.differing} gave another schedule: ` +
     `${countsText(result.moves)}; ${result.elections} leader(s); ` +
     `${(wallMs / 1000).toFixed(1)} s, ${perMinute.toFixed(0)} rounds a minute\n`
   );

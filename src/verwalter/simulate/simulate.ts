@@ -16,7 +16,7 @@ export type Happening = { readonly atMs: number; readonly datacenter?: string } 
   | { readonly kind: 'event'; readonly event: PlanEvent; readonly ends: boolean }
   | { readonly kind: 'leader'; readonly hostname: string | null }
   | { readonly kind: 'moves'; readonly round: number; readonly moves: readonly Move[] }
-  /** The schedule's `changes`. Only with data centres, where many decisions move no instance. */
+  /** The schedule's `changes`. Only with data centres, where many decisions move no instance, and with an app. */
   | { readonly kind: 'changes'; readonly round: number; readonly changes: readonly string[] }
   | { readonly kind: 'failed'; readonly round: number; readonly error: string }
 );
@@ -30,13 +30,26 @@ export interface Simulated {
   readonly elections: number;
   readonly schedulerMs: number;
   readonly warnings: readonly string[];
+  /** With an app: how each way of sizing has done, for the processes with a target for requests. */
+  readonly sizing?: readonly SizingResult[];
 }
+
+export interface SizingResult {
+  readonly process: string;
+  readonly rule: string;
+  readonly instanceHours: number;
+  readonly overloadedMinutes: number;
+  readonly changes: number;
+}
+
+/** Plays a plan with the key `app`. `folder` has its files. It throws before it returns if one of them is wrong. */
+export type AppSimulation = (options: SimulateOptions, folder: string) => AsyncGenerator<Happening, Simulated>;
 
 /** Matches a leader's pause between rounds. A virtual round takes no time. */
 const roundMs = 5000;
 
-function* eventsAt({ events }: Plan, atMs: number): Generator<Happening> {
-  const isNow = (ms: number): boolean => ms > atMs - roundMs && ms <= atMs;
+export function* eventsAt({ events }: Plan, atMs: number, stepMs: number): Generator<Happening> {
+  const isNow = (ms: number): boolean => ms > atMs - stepMs && ms <= atMs;
   for (const event of events) {
     if (isNow(event.value.at)) yield { kind: 'event', atMs, event, ends: false };
     if (event.tag !== 'Action' && isNow(event.value.at + event.value.for))
@@ -58,7 +71,7 @@ export async function* simulate(options: SimulateOptions): AsyncGenerator<Happen
 
   for (let round = 1; round <= rounds; round++) {
     const atMs = (round - 1) * roundMs;
-    yield* eventsAt(plan, atMs);
+    yield* eventsAt(plan, atMs, roundMs);
     options.progress?.(round, rounds);
     links.network.runTo(atMs);
     for (const site of sites) {
@@ -68,7 +81,7 @@ export async function* simulate(options: SimulateOptions): AsyncGenerator<Happen
       if (site.leader !== leader) yield { kind: 'leader', ...where, hostname: site.leader };
       const datacenters = links.input(site, view);
       if (view === null) continue;
-      const result = await site.round(view, atMs, datacenters);
+      const result = await site.round(view, atMs, { datacenters });
       schedulerMs += result.durationMs;
       if (!result.ok) {
         failed++;

@@ -1,8 +1,8 @@
-import type { JsonObject } from '../../base/json.ts';
+import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Output } from '../../datacenters/report.ts';
 import type { QueuedAction } from '../decide/state.ts';
 import type { RoundToRecord } from '../recording/body-of-round.ts';
-import { schedulerInput } from '../round/input.ts';
+import { type InputParts, schedulerInput } from '../round/input.ts';
 import { recordedOutcome } from '../round/recorded-outcome.ts';
 import { runInput } from '../round/round.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
@@ -31,6 +31,8 @@ export type SiteRound = { readonly durationMs: number } & (
       /** Null: the schedule is the same. */
       readonly moves: readonly Move[] | null;
       readonly warnings: readonly string[];
+      /** The errors in the answers to actions. */
+      readonly refusals: readonly string[];
       readonly datacenters: Output;
     }
 );
@@ -94,7 +96,15 @@ export class SimulatedSite {
     return view;
   }
 
-  async round({ leader, members, reached }: ClusterView, atMs: number, datacenters?: JsonObject): Promise<SiteRound> {
+  get hasActions(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  async round(
+    { leader, members, reached }: ClusterView,
+    atMs: number,
+    more: Pick<InputParts, 'datacenters' | 'hosts' | 'images'>,
+  ): Promise<SiteRound> {
     const { seed, sources, runner, runtime, strictScheduler = false, strictSchedule = false } = this.#options;
     const { last: parent, elections: epoch } = this;
     const parents: readonly Schedule[] = parent === null ? [] : [parent];
@@ -112,7 +122,7 @@ export class SimulatedSite {
       parentsMeta: parents.map(({ hash, timestamp: at, origin }) => ({ hash, timestamp: at, origin, holders: [] })),
       actions: this.#waiting,
       runtime,
-      datacenters,
+      ...more,
       metrics,
       metricsCollectedAtMs: Object.keys(metrics).length === 0 ? null : timestamp,
       metricsMissing: [],
@@ -143,12 +153,15 @@ export class SimulatedSite {
     );
     if (!outcome.ok) return { ...outcome, durationMs };
     this.#waiting = [];
+    const refusals = Object.values(outcome.answers).flatMap((answer) =>
+      isObject(answer) && typeof answer.error === 'string' ? [answer.error] : [],
+    );
     // Reuse the object of an unchanged schedule, so that it is not compared or stored twice.
     const data: JsonObject = isNew || parent === null ? outcome.data : parent.data;
     this.last = { timestamp, hash: outcome.hash, origin: leader.id, data };
-    if (!isNew) return { ...outcome, durationMs, moves: null };
+    if (!isNew) return { ...outcome, durationMs, refusals, moves: null };
     for (const rule of rulesOf(data)) this.asked.add(rule);
     this.#history = [{ sinceMs: atMs, data }, ...this.#history].slice(0, historyLength);
-    return { ...outcome, durationMs, moves: diffSchedules(parent?.data ?? {}, data) };
+    return { ...outcome, durationMs, refusals, moves: diffSchedules(parent?.data ?? {}, data) };
   }
 }
