@@ -100,7 +100,9 @@ export class LoadMeter {
     if (lastMs !== null && nowMs < lastMs)
       this.#watched = new Map([...this.#watched].map(([key, each]) => [key, { ...each, series: {} }]));
     if (lastMs === null || nowMs <= lastMs) return false;
-    const ready = sources.locals.filter(({ instance }) => instance.ready && !instance.kind && !instance.stopping);
+    const ready = sources.locals.filter(
+      ({ instance }) => instance.ready && !(instance.kind || instance.stopping || instance.asleep),
+    );
     this.#readySince = new Map(ready.map((each) => [keyOf(each), this.#readySince.get(keyOf(each)) ?? nowMs]));
     [this.#earlier, this.#readings] = [this.#readings, new Map()];
     let hasChanged = false;

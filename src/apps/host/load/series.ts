@@ -17,8 +17,10 @@ export const loadRules = { nowMs: 4_000, calmMs: 240_000, surge: 1.2, deviations
 const meanMs = 30_000;
 /** A single failed scrape does not delay shrinking. */
 const longestGapMs = 15_000;
-/** Smaller changes are not reported, because each report causes a round. */
-const precision = { now: 0.1, mean: 0.02, peak: 0.02 } as const;
+/** Each report causes a round. So only a clear rise is reported at once, and other changes at these intervals. */
+const routineMs = 15_000;
+const clearRise = { now: 0.1, mean: 0.05 } as const;
+const precision = 0.02;
 
 interface Sample {
   readonly fromMs: number;
@@ -45,8 +47,7 @@ export class LoadSeries {
     const { fromMs, toMs } = sample;
     this.#samples = [...this.#samples.filter((each) => each.toMs > toMs - meanMs), sample];
     const [now, mean] = [this.#meanOf(toMs, loadRules.nowMs), this.#meanOf(toMs, meanMs)];
-    const chance = this.#isCounted ? loadRules.deviations * Math.sqrt((now * 1000) / loadRules.nowMs) : 0;
-    const value = Math.max(mean, Math.min(now / loadRules.surge, now - chance));
+    const value = Math.max(mean, Math.min(now / loadRules.surge, now - this.#chance(now, loadRules.nowMs)));
     const higher = this.#peaks.filter((each) => each.atMs > toMs - loadRules.calmMs && each.value > value);
     this.#peaks = [...higher, { atMs: toMs, value }];
     if (this.#complete !== null && fromMs - this.#complete.toMs > longestGapMs) this.#complete = null;
@@ -58,9 +59,28 @@ export class LoadSeries {
       ...(isKnown && { peak: rounded(this.#peaks[0]?.value ?? value) }),
       ...(isPartial && { partial: true }),
     };
-    if (this.reported !== null && !differs(this.reported, load, negligible)) return false;
+    // All hosts use the same moments, so that one round takes several reports.
+    const isDue = Math.floor(fromMs / routineMs) !== Math.floor(toMs / routineMs);
+    const before = this.reported;
+    if (before && !this.#isUrgent(before, load, negligible) && !(isDue && differs(before, load, negligible)))
+      return false;
     this.reported = load;
     return true;
+  }
+
+  #isUrgent(before: Load, after: Load, negligible: number): boolean {
+    if (before.partial !== after.partial || (before.peak === undefined) !== (after.peak === undefined)) return true;
+    const exceeds = (value: number, known: number, share: number, lengthMs: number): boolean =>
+      value - known > Math.max(negligible, share * known, this.#chance(value, lengthMs));
+    return (
+      exceeds(after.now, Math.max(before.now, before.mean), clearRise.now, loadRules.nowMs) ||
+      exceeds(after.mean, Math.max(before.now, before.mean), clearRise.mean, meanMs)
+    );
+  }
+
+  /** By how much a mean over this time can be too high by chance. */
+  #chance(value: number, lengthMs: number): number {
+    return this.#isCounted ? loadRules.deviations * Math.sqrt((value * 1000) / lengthMs) : 0;
   }
 
   /** Time without samples counts as no load, so that the first samples cannot cause growth by chance. */
@@ -75,9 +95,8 @@ function rounded(value: number): number {
 }
 
 function differs(before: Load, after: Load, negligible: number): boolean {
-  if (before.partial !== after.partial || (before.peak === undefined) !== (after.peak === undefined)) return true;
   return (['now', 'mean', 'peak'] as const).some((name) => {
     const [a = 0, b = 0] = [before[name], after[name]];
-    return Math.abs(a - b) > Math.max(negligible, precision[name] * a);
+    return Math.abs(a - b) > Math.max(negligible, precision * a);
   });
 }

@@ -43,11 +43,12 @@ end
 --- The hosts with a ready instance of the process, as a set.
 ---@param app table
 ---@param name string
+---@param counts_sleeping boolean A sleeping process has no load, but it cannot tell that of another one.
 ---@return table<string, true>
-local function hosts_of(app, name)
+local function hosts_of(app, name, counts_sleeping)
   local found = {}
   for _, instance in pairs(app.instances) do
-    if instance.process == name and instance.ready then found[instance.host] = true end
+    if instance.process == name and instance.ready and (counts_sleeping or not instance.asleep) then found[instance.host] = true end
   end
   return found
 end
@@ -61,7 +62,7 @@ end
 local function demand_of(round, app, name, range, kind)
   local demand = { kind = kind, target = kind == 'metric' and range.metric.target or range[kind], now = 0, mean = 0, peak = 0 }
   local source = kind == 'metric' and range.metric.process or name
-  local running, loads, adds, silent = hosts_of(app, source), {}, kind ~= 'metric', nil
+  local running, loads, adds, silent = hosts_of(app, source, source == name), {}, kind ~= 'metric', nil
   for host_name, known in pairs(round.state.hosts) do
     local host = round.hosts[host_name]
     local reported = ((host.facts or {}).load or {})[app.name .. '/' .. name] or {}

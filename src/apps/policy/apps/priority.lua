@@ -88,7 +88,7 @@ local function evictions(claim, donors, host)
     for _, instance in ipairs(donor.staying) do
       local may_stop = instance.host == host.name and not instance.leaving and spare > 0 and (not instance.ready or spare_ready > 0)
       local room = may_stop and not is_watched(donor.app, instance) and instances.room(donor.app, instance)
-      if room and (host.free_memory < claim.demand.memory or room.cpu > 0) and not fits() then
+      if room and room.memory > 0 and (host.free_memory < claim.demand.memory or room.cpu > 0) and not fits() then
         found[#found + 1], spare, spare_ready = { donor = donor, instance = instance }, spare - 1, spare_ready - (instance.ready and 1 or 0)
         place.reserve(host, room, -1)
       end

@@ -112,7 +112,7 @@ local function steady_processes(round, app)
   local found = {}
   for _, instance in pairs(app.instances) do
     local name, host = instance.process, round:host(instance.host)
-    if not instance.kind and not instance.finished and found[name] ~= false then
+    if not (instance.kind or instance.finished or instance.asleep) and found[name] ~= false then
       local is_steady = instance.ready and not (instance.leaving or instance.replace or instance.failing or instance.shut or host.drained)
       found[name] = is_steady and host.has_reported and not (app.processes[name] or { busy = true }).busy and (found[name] or {})
       if found[name] then table.insert(found[name], instance) end
