@@ -202,8 +202,8 @@ export function asking({ post, mostKeptBytes, ...deskOptions }: AskingOptions): 
           count += 1;
           const client: Client = { kind: 'reader', socket, received: 0, acknowledged: 0 };
           const id = join(client);
-          const { subprotocol, remoteAddress, path, principal } = socket;
-          const asked = { subprotocol, remoteAddress, path, principal };
+          const { subprotocol, remoteAddress, path, principal, grant } = socket;
+          const asked = { subprotocol, remoteAddress, path, principal, grant };
           post({ kind: 'open', client: id, stream: at, query: query.toString(), ...asked });
           const face = faceOf(id, client);
           return {

@@ -134,12 +134,13 @@ export function owner({ routes, streams, peerStreams, report }: Owned, post: Pos
         Number.POSITIVE_INFINITY,
       );
       client.drained = newest.drained;
-      const { subprotocol, remoteAddress, path, principal } = asked;
+      const { subprotocol, remoteAddress, path, principal, grant } = asked;
       const opened = stream.open(new URLSearchParams(asked.query), (message) => newest.offer(() => textOf(message)), {
         subprotocol,
         remoteAddress,
         path,
         principal,
+        grant,
         backlog: () => (isOpen() ? backlog(client) : 0),
         post: (text) => {
           if (isOpen()) send(id, client, text);

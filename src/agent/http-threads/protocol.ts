@@ -1,6 +1,6 @@
 import type { MessagePort, Worker } from 'node:worker_threads';
 import type { AuditEntry } from '../../http/access/audit.ts';
-import type { KeptToken } from '../../http/access/token.ts';
+import type { Grant, KeptToken } from '../../http/access/token.ts';
 import type { Answer } from '../../http/answers/written-answer.ts';
 import type { PeerTlsPort } from '../../http/peers/peer-tls.ts';
 import type { HttpRequest, Route, Stream } from '../../http/route.ts';
@@ -28,6 +28,7 @@ export type ToOwner =
       readonly remoteAddress: string;
       readonly path: string;
       readonly principal: string;
+      readonly grant: Grant | undefined;
     }
   | { readonly kind: 'openPeer'; readonly client: number; readonly stream: number }
   | { readonly kind: 'said'; readonly client: number; readonly message: string | Uint8Array }

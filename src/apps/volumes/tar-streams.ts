@@ -144,6 +144,7 @@ function requestOf(query: URLSearchParams, { path: asked, remoteAddress, grant }
   if (!from) return { volume, direction, host, ...(snapshot && { snapshot }), ...(path && { path }) };
   if (direction !== 'import' || !fromHost || !appNamePattern.test(from) || !isVolumeName(volume))
     return 'from=APP needs direction=import and fromHost=NAME';
+  if (grant === undefined) return `a copy needs a token that may act on ${from}`;
   return refusalFor(grant, from) ?? { volume, direction, host, from, fromHost };
 }
 
