@@ -3,7 +3,10 @@ import { appEvents } from '../../src/agent/events/of-apps.ts';
 import { appNamePattern } from '../../src/apps/model/names.ts';
 import type { Release } from '../../src/apps/model/release.ts';
 import { labelOf, stageHints, stageOf } from '../../src/apps/model/stages.ts';
+import type { JsonObject } from '../../src/base/json.ts';
 import { covers } from '../../src/http/access/covered-roles.ts';
+import { type Authority, mayUploadTo } from '../../src/sync/placer/rules.ts';
+import type { Ticket } from '../../src/sync/trust/ticket.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { valueIn } from './policy-value.ts';
 import { Shop } from './scheduled.ts';
@@ -12,7 +15,13 @@ const dayMs = 86_400_000;
 const stage = 'shop_pr-1';
 
 class Stages extends Shop {
+  roles: readonly string[] = ['shop'];
   #count = 0;
+
+  override input(buttons: readonly object[]): JsonObject {
+    const actions = buttons.map((button, index) => [index + 1, { button, sender_roles: this.roles }]);
+    return { ...super.input(buttons), actions: Object.fromEntries(actions) };
+  }
 
   static async create(domain: string | null = 'apps.test'): Promise<Stages> {
     const cluster = new Stages(2);
@@ -83,6 +92,14 @@ describe('the name of a stage', () => {
     expect(covered('shop')).toEqual(['shop', 'shop_pr-1', 'shop_qa']);
     expect(covered('shop_')).toEqual(['shop_pr-1', 'shop_qa']);
     expect(covered('shop_qa')).toEqual(['shop_qa']);
+    const uploadable = (grantKeys: readonly string[]) => {
+      const grants = [{ name: 'anna', holder: 'key', paths: ['/apps/shop'] }];
+      const authority = { share: { name: 'apps', keys: new Map(), grantKeys }, grants } as unknown as Authority;
+      return apps.filter((app) => mayUploadTo({ key: 'key' } as Ticket, `/apps/${app}/image`, authority));
+    };
+    expect(uploadable(['stellwerk-hosts'])).toEqual(covered('shop'));
+    // The operator's own share of that name has no apps.
+    expect(uploadable([])).toEqual(['shop']);
   });
 });
 
@@ -108,6 +125,15 @@ describe('the addresses of a stage', () => {
     cluster.host('h2').more = {};
     expect(await cluster.send(stage, {}, at('test.example.com'))).toContain('a newer version of Stellwerk on h2');
   });
+});
+
+it('lets a stage reach production only for somebody who may act on production', async () => {
+  const cluster = await Stages.create();
+  const release = { processes: { web: processOf('i0', { reaches: ['shop/db'] }) } };
+  cluster.roles = ['shop_'];
+  expect(await cluster.send(stage, {}, release)).toBe('A stage that reaches shop/db needs the right to act on shop.');
+  cluster.roles = ['shop'];
+  expect(await cluster.send(stage, {}, release)).toBeUndefined();
 });
 
 describe('the expiry of a stage', () => {

@@ -232,8 +232,9 @@ async function deployProject(
   report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
   report.step('connect', cluster.targets()[0] ?? '', connectedMs);
   report.step('build', buildText(cache, built, old?.image), builtMs);
-  await send(session, sign, packed, built.images);
+  // Before the upload, because the hosts delete images that no release has used for ten minutes.
   const data = lacking.length === 0 ? undefined : await copies?.copyData(session, lacking, release, plan);
+  await send(session, sign, packed, built.images);
   const code = await start(session, release, packed.id, data);
   cache.removeUnused();
   return code;

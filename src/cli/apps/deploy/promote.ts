@@ -68,7 +68,7 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   const { app, cluster, report } = target;
   const sign = options.plan ? null : await signerOf(target);
   const from = await chosenRelease(source, options.release);
-  const { promotion, commit, note } = await storedRelease(source, from);
+  const { promotion, commit, note, by } = await storedRelease(source, from);
   if (promotion === undefined) throw new Error(`r${from} of ${source.app} was not built by stellwerk deploy --stage`);
   const view = await appView(cluster, app);
   const [old, { secrets, unverified = [] }] = await Promise.all([servingRelease(target, view), secretsOf(target)]);
@@ -102,7 +102,7 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   }
   await confirmWarnings(plan, options, doubts.length > 0);
   report.print({ kind: 'release', app, release: plan.release }, [
-    `${app} r${plan.release}   the images of ${source.app} r${from}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
+    `${app} r${plan.release}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
   ]);
   await send(target, sign, packed, images);
   return start(target, release, packed.id);
