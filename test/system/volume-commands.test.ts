@@ -142,6 +142,23 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(foreign).toContain('HTTP 403');
   });
 
+  it('starts a stage with the data of its app, for somebody who may act on that app only', async () => {
+    const preview = ['deploy', '-i', at('anna'), '--stage', 'pr-1', '--data-from', 'shop', '--expires', '1h'];
+    expect(await output(...preview)).toContain('http://shop--pr-1.apps.test');
+    const exec = async (...words: readonly string[]) =>
+      (await succeed(cluster.run(['exec', ...words], { cwd: at('shop') }))).stdout;
+    const swap = 'cat /tmp/note /files/note; echo preview > /tmp/note';
+    expect(await exec('--stage', 'pr-1', 'sh', '-c', swap)).toBe('second\nthird\n');
+    expect(await output(...preview)).toContain('shop_pr-1 keeps the data that it has in: data, files.');
+    expect([note(), await exec('shop_pr-1', 'cat', '/tmp/note')]).toEqual(['second', 'preview\n']);
+
+    await output('promote', '-i', at('anna'), 'pr-1', 'qa', '--expires', '1s', '--no-wait');
+    await output('remove', '--stage', 'pr-1', '--volumes');
+    await until(async () => (await output('events', '--stage', 'qa')).includes('The stage has expired'));
+    await until(async () => JSON.parse((await run('status', '--all', '--json')).stdout).apps.length === 1);
+    expect(await refusal('deploy', '-i', at('anna'), 'shop-admin', '--stage', 'qa')).toContain('may act on shop only');
+  });
+
   it('undoes a migration with rollback --with-data', async () => {
     await succeed(deploy('/tmp: data, /files: files', 'prepare: [/bin/sh, -c, "echo migrated > /tmp/note"]\n'));
     const hinted = await output('rollback');

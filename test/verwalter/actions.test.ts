@@ -205,6 +205,8 @@ describe('a token', () => {
     expect((await act('web', { button: { role: 'web', action: 'restart' } })).status).toBe(200);
     for (const body of [
       { button: { role: 'celery' } },
+      // Only an app has stages.
+      { button: { role: 'web_admin' } },
       { button: { role: 'web' }, add: 1 },
       { button: { role: ['web'] } },
       { add: 1 },
