@@ -91,15 +91,22 @@ export async function remove(session: Session, word: string, { yes, deadline }: 
   return exits.fine;
 }
 
-function hostsWithRemoved({ snapshots }: VolumeView): readonly string[] {
-  return [...new Set(snapshots.flatMap(({ removedAtMs, hosts }) => (removedAtMs === null ? [] : hosts)))];
+/** An earlier volume of the same name may have been removed on another host. It must not return instead of the last one. */
+export function hostsOfLastRemoval({ snapshots }: Pick<VolumeView, 'snapshots'>): readonly string[] {
+  const lastMs = Math.max(0, ...snapshots.map(({ removedAtMs }) => removedAtMs ?? 0));
+  const sinceMs = Math.min(
+    lastMs,
+    ...snapshots.flatMap(({ removedAtMs, atMs }) => (removedAtMs === lastMs ? atMs : [])),
+  );
+  const last = snapshots.filter(({ removedAtMs }) => removedAtMs !== null && removedAtMs >= sinceMs);
+  return [...new Set(last.flatMap(({ hosts }) => hosts))];
 }
 
 export async function unremove(session: Session, word: string, { deadline }: WaitOptions): Promise<number> {
   const { cluster, print } = session;
   const { volume } = await oneVolume(session, word);
   const { app, name, state } = volume;
-  const hosts = hostsWithRemoved(volume);
+  const hosts = hostsOfLastRemoval(volume);
   if (volume.generation !== null && hosts.length > 0)
     throw new Error(
       `there is a new volume ${titleOf(volume)}; rename it first, or export a removed snapshot with --at`,
