@@ -28,7 +28,7 @@ const statusOf = (shop: LoadedShop): string => appLines({ ...shop.view, usage: n
 
 describe('a range of instances', { timeout: 120_000 }, () => {
   it('has the same rules on the hosts and in the scheduler', async () => {
-    const fields = '{ nowMs = now_ms, calmMs = calm_ms, surge = surge, deviations = deviations }';
+    const fields = '{ nowMs = now_ms, calmMs = calm_ms, surge = surge, deviations = deviations, slack = slack }';
     expect(await valueIn('apps/autoscale', fields)).toEqual(loadRules);
   });
 

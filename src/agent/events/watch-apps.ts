@@ -47,5 +47,5 @@ export function watchApps({ timeline, replica, compare, nowMs }: AppWatchOptions
 
 function stampOf(app: AppState | undefined): string {
   const [update] = app?.updates ?? [];
-  return `${app?.changed} ${update?.outcome} ${update?.failure !== undefined}`;
+  return `${app?.changed} ${update?.outcome} ${update?.failure !== undefined} ${app?.adjustments?.[0]?.at}`;
 }

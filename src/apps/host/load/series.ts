@@ -13,7 +13,7 @@ export interface Load {
 }
 
 /** apps/autoscale.lua has the same values. */
-export const loadRules = { nowMs: 4_000, calmMs: 240_000, surge: 1.2, deviations: 3 } as const;
+export const loadRules = { nowMs: 4_000, calmMs: 240_000, surge: 1.2, deviations: 3, slack: 1.04 } as const;
 const meanMs = 30_000;
 /** A single failed scrape does not delay shrinking. */
 const longestGapMs = 15_000;
@@ -47,7 +47,9 @@ export class LoadSeries {
     const { fromMs, toMs } = sample;
     this.#samples = [...this.#samples.filter((each) => each.toMs > toMs - meanMs), sample];
     const [now, mean] = [this.#meanOf(toMs, loadRules.nowMs), this.#meanOf(toMs, meanMs)];
-    const value = Math.max(mean, Math.min(now / loadRules.surge, now - this.#chance(now, loadRules.nowMs)));
+    // The scheduler allows a slack above the peak. That suits the mean, but a burst would cause growth again.
+    const burst = Math.min(now / loadRules.surge, now - this.#chance(now, loadRules.nowMs));
+    const value = Math.max(mean, burst * loadRules.slack);
     const higher = this.#peaks.filter((each) => each.atMs > toMs - loadRules.calmMs && each.value > value);
     this.#peaks = [...higher, { atMs: toMs, value }];
     if (this.#complete !== null && fromMs - this.#complete.toMs > longestGapMs) this.#complete = null;

@@ -10,6 +10,8 @@ local autoscale = {}
 local tolerance, surge, deviations, now_ms = 1.1, 1.2, 3, 4000
 --- A process shrinks only to a number that was enough for this long.
 local calm_ms = 240000
+--- Each host has its peak at another moment, so their sum is too high by about this factor.
+local slack = 1.04
 --- It loses at most half of its instances in this time.
 local shrink_ms = 30000
 --- With `step`, a process grows exactly at its target. So it shrinks only clearly below it.
@@ -145,7 +147,7 @@ local function shrunk(round, range, size, demands)
   local count, cause = 0, nil
   for _, demand in ipairs(demands) do
     if demand.missing or not demand.peak then return nil end
-    local needed = enough(range, demand.peak / demand.target / (range.step and step_margin or 1))
+    local needed = enough(range, demand.peak / demand.target / (range.step and step_margin or slack))
     if needed > count then count, cause = needed, load_text(range, demand, demand.peak) end
   end
   if count >= size.count or has_lost_host(round) then return nil end
