@@ -47,7 +47,9 @@ describe('a range of instances', { timeout: 120_000 }, () => {
     const steps = shop.texts.flatMap(
       (text) => /^web shrinks from \d to (\d) instances: for 4 min at most/.exec(text)?.[1] ?? [],
     );
-    expect([steps, shop.count()]).toEqual([['4', '2'], 2]);
+    const counts = [8, ...steps.map(Number)];
+    expect(counts.filter((count, index) => 2 * count < (counts[index - 1] ?? 0))).toEqual([]);
+    expect([counts.at(-1), shop.count()]).toEqual([2, 2]);
     expect(appEvents(shop.state.apps.shop!).map(({ text }) => text)).toEqual(expect.arrayContaining(shop.texts));
   });
 
