@@ -31,6 +31,8 @@ export const drainLookMs = 100;
 const shortestLookMs = 20;
 /** A program that has no port yet is examined again after this part of its age. */
 const lookShare = 1 / 30;
+/** Connections are waiting, however long the program needs. */
+const wakingLookMs = 50;
 /** Of one container. Each port causes rules on all hosts. */
 const mostPorts = 100;
 
@@ -75,7 +77,8 @@ export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOpt
     const isAwaited = lease.wish.door !== null && !leases.get(lease.name)?.isOpen;
     // A program that has just opened a port often opens more.
     const pauseMs = Math.min(now - run.changedMs, isAwaited ? (now - run.sinceMs) * lookShare : idleAtMs - now);
-    run.lookAtMs = Math.min(idleAtMs, now + Math.max(shortestLookMs, pauseMs));
+    const mostMs = lease.sleep?.phase === 'waking' ? wakingLookMs : Number.POSITIVE_INFINITY;
+    run.lookAtMs = Math.min(idleAtMs, now + Math.max(shortestLookMs, Math.min(mostMs, pauseMs)));
   }
 
   function lookForConnections(lease: Lease, run: Run, untilMs: number): void {

@@ -68,8 +68,8 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
     control: {
       instanceOf: (name) => current.instances.get(name),
       hasSession: options.hasSession,
-      stop: (name) => dispatch({ kind: 'sleep', name, nowMs: nowMs() }),
-      start: (name) => dispatch({ kind: 'wake', name, nowMs: nowMs() }),
+      stop: (name) => request('sleep', name),
+      start: (name) => request('wake', name),
     },
   });
   const leaves = cgroupLeaves(master, (text) => log.warn(text));
@@ -138,6 +138,12 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
       default:
         effect satisfies never;
     }
+  }
+
+  /** Only a tick notices that the program of a new knot runs. */
+  function request(kind: 'sleep' | 'wake', name: string): void {
+    dispatch({ kind, name, nowMs: nowMs() });
+    planTick();
   }
 
   function terminate(name: string): void {

@@ -109,6 +109,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
         network.statusOf(name).network?.sleep !== undefined && state().instances.get(name)?.phase !== 'running';
       for (const untilMs = performance.now() + rouseMs; isSleepy() && performance.now() < untilMs; ) {
         shell.dispatch({ kind: 'wake', name, nowMs: nowMs() });
+        planTick();
         await pause(busyTickMs);
       }
     },
