@@ -51,6 +51,7 @@ const packages = {
   wg: 'wireguard-tools',
   wirefilter: 'vde-wirefilter',
   'wireguard-go': 'wireguard-go',
+  wrk: 'wrk',
 } as const;
 
 export type Program = keyof typeof packages;
