@@ -19,6 +19,7 @@ import type {
   UpdateState,
   VolumeState,
 } from '../../src/apps/model/state.ts';
+import { adjustment, autoscale, balance, size } from './scaling-schema.ts';
 import {
   boolean,
   either,
@@ -75,6 +76,9 @@ const programFields: Fields<Program> = {
 const releaseProcess = record<ReleaseProcess>({
   ...programFields,
   instances: optional(number),
+  autoscale: optional(autoscale),
+  priority: optional(number),
+  rebalance: optional(oneOf(false)),
   port: either(number, oneOf('find', 'none')),
   check: text,
   checkStatus: optional(list(text)),
@@ -325,7 +329,11 @@ const app = record<AppState>({
   jobs: table(job),
   doors: table(number),
   side_doors: optional(table(number)),
-  scaled: table(record<Each<AppState['scaled']>>({ count: number, by: text, manifest: optional(number) })),
+  scaled: table(
+    record<Each<AppState['scaled']>>({ count: number, by: text, manifest: optional(number), range: optional(text) }),
+  ),
+  sizes: optional(table(size)),
+  adjustments: optional(list(adjustment)),
   volumes: table(text),
   identities: optional(table(volume)),
   survey: optional(mark),
@@ -363,6 +371,7 @@ export const validateAppsState = validator(
     serial: number,
     wake: optional(number),
     side_door: optional(number),
+    balance: optional(balance),
     images: optional(
       record<At<AppsState, 'images'>>({
         zones: table(text),

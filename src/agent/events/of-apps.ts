@@ -17,6 +17,9 @@ export function appEvents(app: AppState): readonly EventRecord[] {
   return [
     ...app.updates.flatMap((update) => [updateEvent(app, update), ...outcomeEvents(app, update)]),
     ...(app.actions ?? []).flatMap((action) => actionEvents(app.name, action)),
+    ...(app.adjustments ?? []).map(({ number, at, text }) =>
+      recordOf(['adjustment', app.name, at, number], { at, kind: 'scale', level: 'info', app: app.name, text }),
+    ),
   ];
 }
 
@@ -69,7 +72,10 @@ function outcomeEvents(app: AppState, update: UpdateState): readonly EventRecord
 function actionEvents(app: string, { at, action, by, process, instances }: KeptAction): readonly EventRecord[] {
   if (action === 'deploy' || action === 'rollback') return [];
   const text = {
-    scale: `${process} is scaled to ${instances} ${instances === 1 ? 'instance' : 'instances'}`,
+    scale:
+      instances === undefined
+        ? `${process} follows its manifest again`
+        : `${process} is scaled to ${instances} ${instances === 1 ? 'instance' : 'instances'}`,
     restart: `Restart of ${process ?? 'all instances'}`,
     pause: 'The app is paused',
     resume: 'The app is resumed',

@@ -22,6 +22,7 @@ import type { AppFacts, InstanceFacts, RequestCounts } from './facts.ts';
 import type { HostImages } from './host-images.ts';
 import { imageFacts } from './images.ts';
 import type { KeepFileWriter } from './keep-files.ts';
+import { LoadMeter, type LoadSources } from './load/meter.ts';
 import { publishingFacts, readinessChanges, withPorts } from './port-facts.ts';
 import { ResourceMetrics } from './resource-metrics.ts';
 import { RouteProgress } from './route-progress.ts';
@@ -68,6 +69,7 @@ export class AppHost {
   readonly #volumes = new HostVolumes();
   readonly #resources = new ResourceMetrics();
   readonly #scraper = new Scraper();
+  readonly #load = new LoadMeter();
   readonly #routes = new RouteProgress();
   #dead: ReadonlyMap<string, number> = new Map();
   #reachedAt: ReadonlyMap<string, string> = new Map();
@@ -141,6 +143,7 @@ export class AppHost {
       instances: instances === null || lacksVolumes ? undefined : instances,
       volumes: volumes?.copies,
       requests: this.#requests(state, nowMs),
+      load: this.#load.facts(),
       ...imageFacts(this.#options.sync()),
       wiped: this.#wiped,
       sandboxes: Object.fromEntries(others.map(({ sandbox }) => [sandbox, true])),
@@ -152,7 +155,20 @@ export class AppHost {
   metrics(): readonly OwnMetric[] {
     const source = this.#locals.length === 0 ? undefined : this.#options.moment?.();
     const resources = source === undefined ? [] : this.#resources.metrics(this.#locals, source);
-    return [...checkMetrics(this.#locals, this.#checker), ...resources, ...this.#scraper.metrics()];
+    const scraped = this.#scraper.metrics();
+    if (!this.#load.isIdle) this.#measureLoad(scraped);
+    return [...checkMetrics(this.#locals, this.#checker), ...resources, ...scraped];
+  }
+
+  #measureLoad(scraped: readonly OwnMetric[]): void {
+    const { router, onChange } = this.#options;
+    const sources: LoadSources = {
+      locals: this.#locals,
+      requests: (...question) => router.requests(...question)?.requests ?? null,
+      cpuMicros: (app, name) => this.#resources.cpuMicros(app, name),
+      scraped,
+    };
+    if (this.#load.sample(sources, Date.now())) onChange();
   }
 
   stop(): void {
@@ -181,6 +197,7 @@ export class AppHost {
     );
     const name = nameInSchedule(data, peers.self);
     this.#locals = state === null ? [] : localInstances(state, name, router);
+    this.#load.follow(state);
     this.table = state === null ? null : doorTable(state, name, this.#dead, nowMs, this.#reachedAt);
   }
 

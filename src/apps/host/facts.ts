@@ -2,6 +2,7 @@
 
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
+import type { ProcessLoad } from './load/meter.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 
@@ -47,6 +48,8 @@ export interface AppFacts {
   readonly leases?: Table<true> | undefined;
   /** By `APP/PROCESS`, while an update watches the app. */
   readonly requests: Table<RequestCounts>;
+  /** By `APP/PROCESS`, for the processes that follow a target. Absent if there is none. */
+  readonly load?: Table<ProcessLoad> | undefined;
   /** Bytes that new images may use. */
   readonly disk: number | undefined;
   /** Why an image `APP/ID` does not arrive. */

@@ -1,4 +1,5 @@
 // The HTTP API of apps. Times are milliseconds since the epoch.
+import type { ScalingView } from './autoscale.ts';
 import type { Release } from './release.ts';
 
 /** `button` of an action, without `role`, which is the name of the app. */
@@ -22,7 +23,7 @@ export type AppAction = { readonly by?: string } & (
       readonly withData?: boolean;
       readonly token?: string;
     }
-  | { readonly action: 'scale'; readonly process: string; readonly instances: number }
+  | { readonly action: 'scale'; readonly process: string; readonly instances: number | 'auto' }
   | { readonly action: 'restart'; readonly process?: string }
   | { readonly action: 'pause'; readonly message?: string }
   | { readonly action: 'resume' }
@@ -221,6 +222,8 @@ export interface ProcessView {
   readonly once?: 'waiting' | 'running' | 'done' | 'disabled';
   /** Set while `scale` overrides the manifest. */
   readonly scaled: { readonly by: string; readonly manifest: number | null } | null;
+  /** Set if `instances` is a range. */
+  readonly scaling?: ScalingView;
   readonly door: number | null;
   /** Reserved for each instance. */
   readonly memory: number;
@@ -348,6 +351,8 @@ export interface PlanAnswer {
   readonly urls: readonly string[];
   readonly processes: readonly (Pick<ProcessView, 'name' | 'wanted' | 'memory' | 'cpu' | 'unplaced'> & {
     readonly hosts: Readonly<Record<string, number>>;
+    /** The maximum of a range. `wanted` is then its minimum. */
+    readonly most?: number;
   })[];
   readonly warnings: readonly string[];
   /** The app from which it takes each address. */

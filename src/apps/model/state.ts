@@ -3,6 +3,7 @@
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { AppView, JobView, UpdateView } from './api.ts';
+import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
 import { sandboxOf } from './names.ts';
 import type { Release, VolumeStorage } from './release.ts';
 
@@ -21,6 +22,8 @@ export interface AppsState {
   readonly side_door?: number;
   /** Absent: each host keeps all images. */
   readonly images?: ImagesState;
+  /** Absent unless a host is away, or has just joined or returned. */
+  readonly balance?: BalanceState;
 }
 
 /** What a host must know, besides the apps and the names of the hosts, to decide which images it needs. */
@@ -116,7 +119,17 @@ export interface AppState {
   readonly doors: Table<number>;
   /** The numbers for the `ports` of instances, by `PROCESS:PORT/PROTOCOL`. */
   readonly side_doors?: Table<number>;
-  readonly scaled: Table<{ readonly count: number; readonly by: string; readonly manifest?: number }>;
+  /** `manifest` and `range` are what the key `instances` said at that time. */
+  readonly scaled: Table<{
+    readonly count: number;
+    readonly by: string;
+    readonly manifest?: number;
+    readonly range?: string;
+  }>;
+  /** By the name of a process with a range. */
+  readonly sizes?: Table<SizeState>;
+  /** The last ones, newest first. */
+  readonly adjustments?: readonly Adjustment[];
   /** The host of each volume. */
   readonly volumes: Table<string>;
   /** By the name of the volume. Absent until a leader newer than version 0.2.0 has run a round. */

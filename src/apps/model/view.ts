@@ -2,6 +2,7 @@
 import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView } from './api.ts';
 import { jobTimesOf } from './job-times.ts';
 import { addressOf } from './moved.ts';
+import { scalingView } from './scaling-view.ts';
 import {
   type AppState,
   type AppsState,
@@ -123,6 +124,7 @@ function processViews(app: AppState, { volumeBytes }: AppDetails): readonly Proc
       ready: instances.filter(({ state }) => state === 'ready' || state === 'finished').length,
       ...(settings?.once && { once: settings.instances === 0 ? 'disabled' : oneOffState(app, name) }),
       scaled: scaled === undefined ? null : { by: scaled.by, manifest: scaled.manifest ?? null },
+      ...(settings?.autoscale && { scaling: scalingView(app, name, settings.autoscale) }),
       door: app.doors[name] ?? null,
       memory,
       ...(memoryLimit !== undefined && { memoryLimit }),

@@ -1,5 +1,6 @@
 --- Schedules the apps of `stellwerk deploy`. Each step in apps/ changes only the `round` that it gets.
 local actions = require 'stellwerk/apps/actions'
+local autoscale = require 'stellwerk/apps/autoscale'
 local copies = require 'stellwerk/apps/copies'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
@@ -7,6 +8,7 @@ local failover = require 'stellwerk/apps/failover'
 local images = require 'stellwerk/apps/images'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
+local rebalance = require 'stellwerk/apps/rebalance'
 local releases = require 'stellwerk/apps/releases'
 local replace = require 'stellwerk/apps/replace'
 local roles = require 'stellwerk/apps/roles'
@@ -26,7 +28,9 @@ function apps.schedule(input)
     instances.observe(round, app)
   end
   domains.settle(round)
+  rebalance.observe(round)
   local answers = actions.apply(round)
+  rebalance.step(round)
   for _, app in pairs(round.apps) do
     transfer.step(round, app)
     copies.step(round, app)
@@ -34,6 +38,7 @@ function apps.schedule(input)
     if not app.removed then
       instances.follow_volumes(round, app)
       jobs.step(round, app)
+      autoscale.step(round, app)
       repeat replace.step(round, app) until not update.step(round, app)
       releases.prune(round, app)
     end

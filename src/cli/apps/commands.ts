@@ -33,7 +33,7 @@ export function exitStatus(done: string, partly?: string): NonNullable<CommandNo
 
 export function scaleCommand(): Command {
   const command = withWaiting(forApp('scale', 'Change the number of instances, and wait until they are ready'))
-    .argument('[PROCESS=N...]', 'the new numbers')
+    .argument('[PROCESS=N...]', 'the new numbers; auto returns to stellwerk.yaml')
     .action((first: string | undefined, rest: readonly string[], options: WaitOptions) =>
       attempt('scale', async () => {
         const [named, words] = first?.includes('=') ? [undefined, [first, ...rest]] : [first, rest];
@@ -42,12 +42,15 @@ export function scaleCommand(): Command {
       }),
     );
   return withNotes(command, {
-    text: ['The number holds until a release changes "instances" in stellwerk.yaml.'],
+    text: ['The number also overrides a range. It holds until PROCESS=auto, or until a release changes "instances".'],
     exitStatus: exitStatus(
       'all instances are ready',
       'some have no place or are not ready; the scheduler keeps trying',
     ),
-    examples: [['stellwerk scale shop web=6 worker=0', 'Run six instances of web, and stop the workers.']],
+    examples: [
+      ['stellwerk scale shop web=6 worker=0', 'Run six instances of web, and stop the workers.'],
+      ['stellwerk scale shop web=auto', 'Let web follow its manifest again.'],
+    ],
   });
 }
 

@@ -8,7 +8,9 @@ import type {
   UsageView,
 } from '../../apps/model/api.ts';
 import { idleVolumeLabels } from '../../apps/model/api.ts';
+import { instancesText } from '../../apps/model/autoscale.ts';
 import { readyText, reservationText } from '../../apps/model/process-text.ts';
+import { scalingNotes } from '../../apps/model/scaling-view.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import { aligned } from '../../terminal/table.ts';
@@ -38,6 +40,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
       ...app.jobs.map((job) => [job.name, jobText(job, now)]),
     ]),
     ...[...notesOf(app, now), ...(app.hints ?? [])].map((note) => `  ${note}`),
+    ...processes.flatMap((each) => scalingNotes(name, each, (ms) => clockText(ms, now))).map((note) => `  ${note}`),
     ...processes.flatMap((each) => shortfallLines(name, each, usage)),
     ...changeLines(app),
   ];
@@ -91,9 +94,10 @@ export function table(rows: readonly (readonly string[])[]): readonly string[] {
 }
 
 function countText(process: ProcessView): string {
-  const { scaled } = process;
-  if (scaled === null) return readyText(process);
-  const manifest = scaled.manifest === null ? '' : `; stellwerk.yaml says ${scaled.manifest}`;
+  const { scaled, scaling } = process;
+  if (scaled === null) return readyText(process) + (scaling && scaling.max > 1 ? ` (${instancesText(scaling)})` : '');
+  const written = scaling ? instancesText(scaling) : scaled.manifest;
+  const manifest = written === null ? '' : `; stellwerk.yaml says ${written}`;
   return `${readyText(process)} (scale, by ${scaled.by}${manifest})`;
 }
 

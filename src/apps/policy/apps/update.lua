@@ -115,7 +115,7 @@ function phases.prepare(round, app, update)
     local holder = former_holder(app, update)
     if holder then return show(update, 'prepare', ('waits until %s has stopped, because its volume gets another owner'):format(holder.process)) end
     local started, reasons, lacks_image = jobs.start(round, app, 'prepare', 'prepare', update.release)
-    if lacks_image then return show(update, 'prepare', 'waits for the image') end
+    if lacks_image then return show(update, 'prepare', lacks_image == 'room' and 'waits for room' or 'waits for the image') end
     if not started then return fail(round, app, update, 'prepare', place.text(releases.spec(app, update.release).prepare, reasons)) end
     instance, update.job = started, instances.name(started)
   end

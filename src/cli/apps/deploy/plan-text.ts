@@ -43,7 +43,7 @@ export function decisionLines(app: string, plan: PlanAnswer): readonly string[] 
     const hosts = Object.entries(process.hosts).sort();
     const placed = hosts.reduce((sum, [, count]) => sum + count, 0);
     return [
-      `  ${process.name.padEnd(width)}   ${placed} of ${process.wanted}   ${hosts.map((each) => each.join(' ')).join(', ')}`,
+      `  ${process.name.padEnd(width)}   ${placed} of ${process.wanted}${process.most === undefined ? '' : `, up to ${process.most}`}   ${hosts.map((each) => each.join(' ')).join(', ')}`,
       ...unplacedLines(app, process, placed, null),
     ];
   });
