@@ -10,6 +10,8 @@ export const eventKinds = [
   'pause',
   'resume',
   'remove',
+  'sleep',
+  'wake',
   'secret',
   'out-of-memory',
   'crash',

@@ -12,6 +12,7 @@ import { openTimeline } from './files.ts';
 import { updateEventId } from './of-apps.ts';
 import { type Container, containerEvents } from './of-containers.ts';
 import { certificateEvents, datedEvents } from './of-records.ts';
+import { sleepEvents } from './of-sleep.ts';
 import { startReplica } from './replica.ts';
 import { eventsRoute } from './routes.ts';
 import { watchApps } from './watch-apps.ts';
@@ -87,6 +88,7 @@ export function startEvents(node: AgentNode, sources: EventSources, { stops, war
     records.onChange(recordWatch.wake),
     cluster.onChange(replica.meet),
     tree.onStatus(({ containers, kills }) => onContainers(node.hostname, containers, kills)),
+    tree.onStatus(({ containers }) => replica.publish(sleepEvents(node.hostname, containers, timeline.latest))),
   );
 
   function notes(): readonly string[] {

@@ -135,6 +135,7 @@ export class AppHost {
       ...this.#architectures,
       // A tree that does not answer starts again with the installed version.
       level: status === null || status.kills !== undefined ? 2 : undefined,
+      sleeps: status?.knowsSleep,
       strict: this.#isStrict || undefined,
       publishing: publishingFacts(status, settings.router),
       tunnel: settings.tunnel && tunnelFacts(hasDoors ? this.table : null, status?.tunnel),

@@ -24,6 +24,8 @@ export interface AppFacts {
   readonly router: number | undefined;
   /** 2: it runs releases with `stop-signal` and `ownAddresses`. Absent: its agent or tree has version 0.2.0. */
   readonly level?: 2 | undefined;
+  /** Its agent and its tree know `sleep-after`. Absent while the tree does not answer. */
+  readonly sleeps?: true | undefined;
   /** `amd64` or `arm64`. Version 0.2.0 omits it. */
   readonly architecture?: string | undefined;
   /** Another architecture whose programs it starts in an emulator. */
@@ -111,6 +113,12 @@ export interface InstanceFacts {
   readonly ready?: true | undefined;
   /** It has `restart: on-failure`, and has exited with 0. */
   readonly finished?: true;
+  /** Since when it sleeps. It counts as ready, and this lasts until it has woken or failed to. */
+  readonly asleep?: number;
+  /** It has been waking for more than a moment. */
+  readonly waking?: true;
+  /** Why its host cannot let it sleep. */
+  readonly sleep_obstacle?: string;
   readonly port?: number | undefined;
   /** The port in PORT, if the program listens on it and on others. The scheduler then fixes the door to it. */
   readonly target?: number;

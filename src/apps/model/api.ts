@@ -1,6 +1,8 @@
 // The HTTP API of apps. Times are milliseconds since the epoch.
 import type { ScalingView } from './autoscale.ts';
+
 import type { Release } from './release.ts';
+import type { SleepView } from './sleep-view.ts';
 
 /** `button` of an action, without `role`, which is the name of the app. */
 export type AppAction = { readonly by?: string } & (
@@ -234,6 +236,8 @@ export interface ProcessView {
   readonly instances: readonly InstanceView[];
   /** If an instance has no place: the reason of each host. */
   readonly unplaced: Readonly<Record<string, string>> | null;
+  /** Present if it has `min: 0`. */
+  readonly sleep?: SleepView;
   /** It waits for a lost volume. The warnings of the app say why. */
   readonly lacksVolume?: true;
   /** Set if its check passes with a status of 3xx or 4xx that `check` does not require. */
@@ -248,6 +252,8 @@ export interface InstanceView {
   readonly host: string;
   readonly release: number;
   readonly state: 'starting' | 'ready' | 'finished' | 'failing' | 'leaving' | 'draining' | 'lost';
+  /** Since when it sleeps. Its `state` stays `ready`. */
+  readonly asleep?: number;
   /** Why it is not ready. */
   readonly detail: string | null;
   /** Why it is on this host. */

@@ -1,10 +1,12 @@
 // The words for a process that the commands and the web UI share.
 import type { AppView, ProcessUsage, ProcessView, UsageView } from './api.ts';
 import type { Program } from './release.ts';
+import { isAppAsleep } from './sleep-view.ts';
 
-/** `2 of 3`, `finished`, or the state of a one-off. */
-export function readyText({ ready, wanted, once, instances }: ProcessView): string {
+/** `2 of 3`, `finished`, `asleep`, `waking`, or the state of a one-off. */
+export function readyText({ ready, wanted, once, instances, sleep }: ProcessView): string {
   if (once !== undefined) return `once, ${once}`;
+  if (sleep !== undefined && sleep.state !== 'awake') return sleep.state;
   const finished = instances.filter(({ state }) => state === 'finished').length;
   if (finished === 0) return `${ready} of ${wanted}`;
   return finished >= wanted ? 'finished' : `${ready} of ${wanted}, ${finished} finished`;
@@ -12,6 +14,7 @@ export function readyText({ ready, wanted, once, instances }: ProcessView): stri
 
 /** `4 of 4`, over all processes. Empty for an app without lasting processes. */
 export function totalReadyText({ processes }: AppView): string {
+  if (isAppAsleep({ processes })) return 'asleep';
   const lasting = processes.filter(({ once }) => once === undefined);
   const total = (field: 'ready' | 'wanted'): number => lasting.reduce((sum, each) => sum + each[field], 0);
   return lasting.length === 0 ? '' : `${total('ready')} of ${total('wanted')}`;

@@ -259,6 +259,14 @@ export interface InstanceState {
   readonly was_ready?: true;
   /** It has `restart: on-failure` and has exited with 0. It counts as ready, and has no container. */
   readonly finished?: true;
+  /** Its host may stop it after this time without use, and starts it for the next connection. */
+  readonly sleep_after?: number;
+  /** It may not sleep until this host is upgraded. */
+  readonly older_host?: string;
+  /** `InstanceFacts` describes these three. A sleeping instance is `ready` and has no load. */
+  readonly asleep?: number;
+  readonly waking?: true;
+  readonly sleep_obstacle?: string;
   readonly port?: number;
   /** The other ports that it had when it was last ready, as `53/udp`. */
   readonly ports?: readonly string[];

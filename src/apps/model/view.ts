@@ -3,6 +3,7 @@ import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView }
 import { jobTimesOf } from './job-times.ts';
 import { addressOf } from './moved.ts';
 import { scalingView } from './scaling-view.ts';
+import { sleepView } from './sleep-view.ts';
 import {
   type AppState,
   type AppsState,
@@ -103,6 +104,7 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
         host,
         release,
         state: stateOf(instance),
+        ...(instance.asleep !== undefined && { asleep: instance.asleep }),
         detail: instance.waits_for === undefined ? detail : `waits for ${instance.waits_for}`,
         reason,
         port,
@@ -135,6 +137,7 @@ function processViews(app: AppState, { volumeBytes }: AppDetails): readonly Proc
       }),
       instances,
       unplaced,
+      ...sleepView(app, name),
       ...(answer &&
         answer.status >= 300 &&
         release === app.release &&

@@ -13,6 +13,7 @@ local releases = require 'stellwerk/apps/releases'
 local replace = require 'stellwerk/apps/replace'
 local roles = require 'stellwerk/apps/roles'
 local rounds = require 'stellwerk/apps/round'
+local sleep = require 'stellwerk/apps/sleep'
 local transfer = require 'stellwerk/apps/transfer'
 local tunnels = require 'stellwerk/apps/tunnels'
 local update = require 'stellwerk/apps/update'
@@ -31,6 +32,7 @@ function apps.schedule(input)
   rebalance.observe(round)
   local answers = actions.apply(round)
   rebalance.step(round)
+  sleep.relieve(round)
   for _, app in pairs(round.apps) do
     transfer.step(round, app)
     copies.step(round, app)
@@ -41,6 +43,7 @@ function apps.schedule(input)
       autoscale.step(round, app)
       repeat replace.step(round, app) until not update.step(round, app)
       releases.prune(round, app)
+      sleep.allow(round, app)
     end
   end
   domains.settle(round)

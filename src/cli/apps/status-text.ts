@@ -11,6 +11,7 @@ import { idleVolumeLabels } from '../../apps/model/api.ts';
 import { instancesText } from '../../apps/model/autoscale.ts';
 import { readyText, reservationText } from '../../apps/model/process-text.ts';
 import { scalingNotes } from '../../apps/model/scaling-view.ts';
+import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
 import { aligned } from '../../terminal/table.ts';
@@ -41,6 +42,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
     ]),
     ...[...notesOf(app, now), ...(app.hints ?? [])].map((note) => `  ${note}`),
     ...processes.flatMap((each) => scalingNotes(name, each, (ms) => clockText(ms, now))).map((note) => `  ${note}`),
+    ...processes.flatMap((each) => sleepLines(each, (ms) => clockText(ms, now))).map((line) => `  ${line}`),
     ...processes.flatMap((each) => shortfallLines(name, each, usage)),
     ...changeLines(app),
   ];

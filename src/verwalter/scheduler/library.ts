@@ -31,6 +31,7 @@ import secrets from '../../apps/policy/apps/secrets.lua';
 import shape from '../../apps/policy/apps/shape.lua';
 import sharing from '../../apps/policy/apps/sharing.lua';
 import sizes from '../../apps/policy/apps/sizes.lua';
+import sleep from '../../apps/policy/apps/sleep.lua';
 import stored from '../../apps/policy/apps/stored.lua';
 import transfer from '../../apps/policy/apps/transfer.lua';
 import tunnels from '../../apps/policy/apps/tunnels.lua';
@@ -95,6 +96,7 @@ const appSteps = {
   shape,
   sharing,
   sizes,
+  sleep,
   stored,
   transfer,
   tunnels,

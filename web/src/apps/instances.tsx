@@ -33,10 +33,10 @@ export function Instances({ app, now }: { app: AppView; now: number }) {
         {
           title: 'State',
           kind: 'text',
-          cell: ({ state, detail }) => (
+          cell: ({ state, detail, asleep }) => (
             <>
               <Mark tone={tones[state]} />
-              {state}
+              {state === 'ready' && asleep !== undefined ? `asleep for ${formatAge(asleep, now)}` : state}
               {detail !== null && `: ${detail}`}
             </>
           ),

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { AppView, ProcessView, UsageView } from '../../../src/apps/model/api.ts';
 import { memoryLimitOf, readyText } from '../../../src/apps/model/process-text.ts';
+import { sleepRuleText } from '../../../src/apps/model/sleep-view.ts';
 import { formatBytes, formatCpu } from '../format.ts';
 import { AppButton } from './app-button.tsx';
 import { TableSection } from './table.tsx';
@@ -41,10 +42,11 @@ function limitText(process: ProcessView): string {
 }
 
 function Ready(process: ProcessView) {
-  const { ready, wanted, scaled } = process;
+  const { ready, wanted, scaled, sleep } = process;
   return (
     <>
       <span class={ready < wanted ? 'count missing' : undefined}>{readyText(process)}</span>{' '}
+      {sleep !== undefined && <small>{sleepRuleText(sleep)} </small>}
       {scaled !== null && (
         <small>
           scaled by {scaled.by}

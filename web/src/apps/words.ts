@@ -1,4 +1,5 @@
 import type { AppView, InstanceView, ProcessUsage, ReleaseView } from '../../../src/apps/model/api.ts';
+import { isAppAsleep } from '../../../src/apps/model/sleep-view.ts';
 import type { Problem } from '../api.ts';
 import { formatNumber, formatPercent } from '../cantal/units.ts';
 import { formatMs } from '../format.ts';
@@ -29,6 +30,7 @@ function scheduledState(app: AppView): State {
   if (down !== undefined) return { tone: 'bad', text: `${down.name} is down` };
   if (short.length > 0) return { tone: 'warn', text: 'instances are missing' };
   if (!app.settled) return { tone: 'warn', text: 'changing' };
+  if (isAppAsleep(app)) return { tone: 'good', text: 'asleep' };
   const lasting = app.processes.filter(({ once }) => once === undefined);
   const isStopped = lasting.length > 0 && lasting.every(({ wanted }) => wanted === 0);
   return isStopped ? { tone: 'idle', text: 'scaled to 0' } : { tone: 'good', text: 'running' };
