@@ -16,6 +16,7 @@ function members<Union extends string>(all: Readonly<Record<Union, 1>>): readonl
 
 const actions = members<AppAction['action']>({
   deploy: 1,
+  expire: 1,
   rollback: 1,
   scale: 1,
   restart: 1,

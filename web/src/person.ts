@@ -1,3 +1,5 @@
+import { covers } from '../../src/http/access/covered-roles.ts';
+
 export interface Person {
   readonly name: string;
   readonly role: 'view' | 'act' | 'admin';
@@ -40,7 +42,7 @@ export function forbidden(person: Person | null, need: Need): string | null {
   if (need === 'admin') return `${name} ${mayWords(person)}: this needs an administrator`;
   if (role === 'view') return `${name} ${mayWords(person)}`;
   if (schedulerRoles === null) return null;
-  const isAllowed = need.schedulerRole !== null && schedulerRoles.includes(need.schedulerRole);
+  const isAllowed = schedulerRoles.some((each) => covers(each, need.schedulerRole ?? ''));
   return isAllowed ? null : `${name} ${mayWords(person)}`;
 }
 

@@ -69,7 +69,10 @@ function outcomeEvents(app: AppState, update: UpdateState): readonly EventRecord
   return [recordOf(identity, { ...common, kind: 'deploy-failed', level: 'warning', text })];
 }
 
-function actionEvents(app: string, { at, action, by, process, instances }: KeptAction): readonly EventRecord[] {
+function actionEvents(
+  app: string,
+  { at, action, by, process, instances, expired }: KeptAction,
+): readonly EventRecord[] {
   if (action === 'deploy' || action === 'rollback') return [];
   const text = {
     scale:
@@ -79,10 +82,10 @@ function actionEvents(app: string, { at, action, by, process, instances }: KeptA
     restart: `Restart of ${process ?? 'all instances'}`,
     pause: 'The app is paused',
     resume: 'The app is resumed',
-    remove: 'The app is removed',
+    remove: expired ? 'The stage has expired, and is removed with its volumes' : 'The app is removed',
   }[action];
   if (text === undefined) return [];
-  const level = action === 'pause' || action === 'remove' ? 'warning' : 'info';
+  const level = action === 'pause' || (action === 'remove' && !expired) ? 'warning' : 'info';
   return [recordOf(['action', app, at, action, process], { at, kind: action, level, app, by: by ?? null, text })];
 }
 

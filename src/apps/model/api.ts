@@ -1,17 +1,20 @@
 // The HTTP API of apps. Times are milliseconds since the epoch.
-import type { ScalingView } from './autoscale.ts';
 
+import type { ScalingView } from './autoscale.ts';
 import type { Release } from './release.ts';
 import type { SleepView } from './sleep-view.ts';
+import type { StageWishes } from './stages.ts';
 
 /** `button` of an action, without `role`, which is the name of the app. */
 export type AppAction = { readonly by?: string } & (
-  | {
+  | (StageWishes & {
       readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
       readonly release: string | number;
       /** The apps whose addresses move to this one when the release serves. The sender must be able to act on them. */
       readonly takeFrom?: readonly string[];
-    }
+    })
+  /** Renews, changes or ends the expiry of a stage, as a deployment does. */
+  | ({ readonly action: 'expire' } & Pick<StageWishes, 'expiresAfterMs'>)
   /**
    * `careful`: refuse it if it leaves a volume unused. `withData`: the volumes return to the snapshots that were taken
    * when the release was replaced; refused if one is missing. After a failed deployment, `to` is then by default the
@@ -168,6 +171,8 @@ export interface AppView {
   /** Nothing is starting, moving or being replaced. Old instances may still drain, and some may have no place. */
   readonly settled: boolean;
   readonly removing: boolean;
+  /** When the scheduler removes this stage with its volumes. */
+  readonly expiresAt?: number;
   readonly paused: { readonly message: string; readonly since: number } | null;
   readonly urls: readonly string[];
   readonly certificates: readonly CertificateView[];

@@ -1,6 +1,8 @@
 // The stored format of a release: release.json in the image /releases/APP/ID. Lua reads it, so no field is null.
+
 import type { Autoscale } from './autoscale.ts';
 import type { RouterOptions } from './router-options.ts';
+import type { Promotion } from './stages.ts';
 
 export const releaseFile = 'release.json';
 /** Of one process. */
@@ -45,6 +47,8 @@ export interface Release {
   readonly router?: RouterOptions;
   /** By the name of a volume. It has only the values that differ from the defaults. */
   readonly storage?: Readonly<Record<string, VolumeStorage>>;
+  /** Only in the release of a stage. */
+  readonly promotion?: Promotion;
 }
 
 export interface VolumeStorage {

@@ -6,6 +6,7 @@ import type { AppView, JobView, UpdateView } from './api.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
 import { sandboxOf } from './names.ts';
 import type { Release, VolumeStorage } from './release.ts';
+import { type Expiry, labelOf } from './stages.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 
@@ -95,6 +96,8 @@ export interface AppState {
   readonly previous?: number;
   readonly since?: number;
   readonly paused?: NonNullable<AppView['paused']>;
+  /** Only a stage can have one. */
+  readonly expiry?: Expiry;
   readonly removing?: true;
   readonly wipe?: true;
   /** Volumes of the app have been deleted, so a new release does not adopt the copies that hosts still have. */
@@ -152,6 +155,8 @@ export interface KeptAction {
   readonly by?: string;
   readonly process?: string;
   readonly instances?: number;
+  /** The scheduler has removed a stage. */
+  readonly expired?: true;
 }
 
 /** If two apps have taken an address from each other, the later time wins. */
@@ -364,5 +369,5 @@ export function containerName(app: string, lithosProcess: string): string {
 
 /** Null: the route answers for all names. */
 export function domainOf(state: AppsState, app: string, route: Release['routes'][number]): string | null {
-  return route.domain ?? (state.domain === undefined ? null : `${app}.${state.domain}`);
+  return route.domain ?? (state.domain === undefined ? null : `${labelOf(app)}.${state.domain}`);
 }

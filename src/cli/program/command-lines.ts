@@ -34,6 +34,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../apps/init.ts')).initCommand();
     case 'deploy':
       return (await import('../apps/deploy/command.ts')).deployCommand();
+    case 'promote':
+      return (await import('../apps/deploy/command.ts')).promoteCommand();
     case 'secret':
       return (await import('../apps/deploy/command.ts')).secretCommand();
     case 'rollback':

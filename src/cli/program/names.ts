@@ -1,6 +1,7 @@
 const apps = {
   init: 'write a Dockerfile and stellwerk.yaml for the source code in this folder',
   deploy: 'build the project in this folder and run it on the cluster',
+  promote: 'deploy the images of a stage to another stage or to production',
   secret: 'set, list and remove the secrets of an app',
   rollback: 'return an app to an earlier release',
   scale: 'change the number of instances of an app',

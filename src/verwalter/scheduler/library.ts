@@ -32,6 +32,7 @@ import shape from '../../apps/policy/apps/shape.lua';
 import sharing from '../../apps/policy/apps/sharing.lua';
 import sizes from '../../apps/policy/apps/sizes.lua';
 import sleep from '../../apps/policy/apps/sleep.lua';
+import stages from '../../apps/policy/apps/stages.lua';
 import stored from '../../apps/policy/apps/stored.lua';
 import transfer from '../../apps/policy/apps/transfer.lua';
 import tunnels from '../../apps/policy/apps/tunnels.lua';
@@ -97,6 +98,7 @@ const appSteps = {
   sharing,
   sizes,
   sleep,
+  stages,
   stored,
   transfer,
   tunnels,

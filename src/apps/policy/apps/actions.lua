@@ -14,6 +14,7 @@ local releases = require 'stellwerk/apps/releases'
 local saving = require 'stellwerk/apps/saving'
 local shape = require 'stellwerk/apps/shape'
 local sizes = require 'stellwerk/apps/sizes'
+local stages = require 'stellwerk/apps/stages'
 local toolbox = require 'stellwerk/toolbox'
 local transfer = require 'stellwerk/apps/transfer'
 local updates = require 'stellwerk/apps/update'
@@ -178,6 +179,7 @@ function of_app.remove(round, app, button)
 end
 
 of_app.delegate = domains.delegate
+of_app.deploy, of_app.expire = stages.with_wishes(of_app.deploy), stages.expire
 of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
 of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
 
@@ -223,7 +225,7 @@ local function on_hosts(round, button)
 end
 
 local function name_problem(round, name)
-  if #name > 32 or not name:find '^[%l%d][%l%d-]*$' or name == 'router' then return name .. ' cannot be the name of an app.' end
+  if #name > 32 or not (name:find '^[%l%d][%l%d-]*$' or domains.production_of(name)) or name == 'router' then return name .. ' cannot be the name of an app.' end
   for _, host in ipairs(round.host_list) do
     if host.facts and host.facts.sandboxes[name] then return ('%s is a sandbox on %s. Set another name in stellwerk.yaml.'):format(name, host.name) end
   end
@@ -288,6 +290,7 @@ function actions.apply(round)
       if role == 'hosts' then answers[each.id] = on_hosts(round, each.button) else answers[each.id] = on_app(round, role, each.button, roles) end
     end
   end
+  stages.step(round, on_app)
   return answers
 end
 

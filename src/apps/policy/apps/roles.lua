@@ -12,7 +12,7 @@ local secrets = require 'stellwerk/apps/secrets'
 local volumes = require 'stellwerk/apps/volumes'
 local roles = {}
 
-local function reach(target) return target:find '^[%l%d][%l%d-]*/' and 'app@' .. target or target end
+local function reach(target) return target:find '^[%l%d][%l%d_-]*/' and 'app@' .. target or target end
 
 --- By process. An instance that an update has kept follows the serving release, and learns new names from the coming one.
 local function aliases_of(app, instance)

@@ -121,6 +121,7 @@ local release = record {
   limits = record { bodyBytes = number(0, 1 << 50), timeMs = duration },
   tls = name,
   router = optional(router),
+  promotion = optional(record { images = list(id), variants = wire }),
   storage = optional(map(id, record { copies = optional(whole(0, 100)), failover = optional(text '^auto$'), limitBytes = optional(number(1, 1 << 60)),
     plain = flag, backup = off })),
 }

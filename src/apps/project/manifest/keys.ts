@@ -18,6 +18,7 @@ import { publishKey } from './publish.ts';
 import { protocolKey, routerKeys } from './router-keys.ts';
 import { scalingKeys } from './scaling-keys.ts';
 import { secretKeys } from './secret-keys.ts';
+import { stagesKey } from './stages-key.ts';
 import { storageKey } from './storage-key.ts';
 import { prepareWithinKey, timezoneKey } from './time-keys.ts';
 import * as values from './values.ts';
@@ -405,7 +406,12 @@ export const appKeys = {
 
 const { name, cluster } = appKeys;
 /** Editors list the keys in this order. */
-export const topLevelKeys = { ...{ name, cluster }, ...processKeys, ...appKeys } as const;
+export const topLevelKeys = {
+  ...{ name, cluster },
+  ...processKeys,
+  ...appKeys,
+  stages: stagesKey({ ...processKeys, ...appKeys }, jobKeys),
+} as const;
 
 export const manifestSchema = schemaOf('stellwerk.yaml', topLevelKeys);
 
