@@ -1,6 +1,6 @@
 import type { AppView } from '../../../src/apps/model/api.ts';
 import type { Problem } from '../api.ts';
-import { formatAge } from '../format.ts';
+import { formatAge, formatDuration } from '../format.ts';
 import { Mark } from '../mark.tsx';
 import { stateOf } from './words.ts';
 
@@ -17,6 +17,9 @@ export function Headline({ app, problems, now }: { app: AppView; problems: reado
         <span>
           r{app.release} <span class="muted">for {formatAge(app.since, now)}</span>
         </span>
+      )}
+      {app.expiresAt !== undefined && (
+        <span class="muted">expires with its volumes in {formatDuration(Math.max(0, app.expiresAt - now))}</span>
       )}
       {app.urls.map((url) =>
         // A wildcard is not an address that a browser can open.
