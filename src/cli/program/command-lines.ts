@@ -137,7 +137,9 @@ async function definition(name: CommandName): Promise<Command> {
 async function verwalterDefinition(): Promise<Command> {
   const { verwalterCommand } = await import('../../verwalter/commands/commands.ts');
   const { addSchedulerCommands } = await import('../cluster/scheduler/commands.ts');
-  return addSchedulerCommands(verwalterCommand());
+  return addSchedulerCommands(
+    verwalterCommand(async () => (await import('../../apps/simulate/simulate-app.ts')).simulateApp),
+  );
 }
 
 async function cantalDefinition(): Promise<Command> {
