@@ -28,7 +28,7 @@ const postgres = postgresVersion();
 const obstacle =
   clusterObstacle() ??
   poolsObstacle() ??
-  missingPrograms('docker-registry', 'redis-cli', 'sshd', 'jq') ??
+  missingPrograms('docker-registry', 'redis-server', 'sshd', 'jq') ??
   (postgres === null ? 'PostgreSQL is missing (apt-get install postgresql)' : null);
 
 const compose = `services:

@@ -42,11 +42,12 @@ function limitText(process: ProcessView): string {
 }
 
 function Ready(process: ProcessView) {
-  const { ready, wanted, scaled, sleep } = process;
+  const { ready, wanted, scaled, scaling, sleep } = process;
   return (
     <>
       <span class={ready < wanted ? 'count missing' : undefined}>{readyText(process)}</span>{' '}
       {sleep !== undefined && <small>{sleepRuleText(sleep)} </small>}
+      {scaling !== undefined && scaled === null && <small>{scaling.held ?? scaling.last?.text} </small>}
       {scaled !== null && (
         <small>
           scaled by {scaled.by}
@@ -57,7 +58,8 @@ function Ready(process: ProcessView) {
   );
 }
 
-function Actions({ app, process: { name, wanted, volumes } }: { app: string; process: ProcessView }) {
+function Actions({ app, process }: { app: string; process: ProcessView }) {
+  const { name, wanted, volumes, scaled, scaling } = process;
   // Null until the user types, so that the field follows changes that others make.
   const [typed, setTyped] = useState<string | null>(null);
   const text = typed ?? String(wanted);
@@ -82,6 +84,15 @@ function Actions({ app, process: { name, wanted, volumes } }: { app: string; pro
         confirm={instances === 0 ? `Stop all instances of ${subject}?` : null}
         submits
       />
+      {scaled !== null && scaling !== undefined && (
+        <AppButton
+          app={app}
+          action={{ action: 'scale', process: name, instances: 'auto' }}
+          title="Follow the load"
+          subject={subject}
+          confirm={null}
+        />
+      )}
       <AppButton
         app={app}
         action={{ action: 'restart', process: name }}

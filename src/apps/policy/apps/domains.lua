@@ -405,7 +405,9 @@ end
 function domains.delegate(round, app, button)
   local address, to = button.address, button.to
   if type(address) ~= 'string' or #address > 500 or not address:find '^[%l%d*_][%g]*$' then return { error = 'The address must be DOMAIN or DOMAIN/PATH.' } end
-  if type(to) ~= 'string' or #to > 32 or not (to:find '^[%l%d][%l%d-]*$' or domains.production_of(to)) then return { error = tostring(to) .. ' cannot be the name of an app.' } end
+  if type(to) ~= 'string' or #to > 32 or not (to:find '^[%l%d][%l%d-]*$' or domains.production_of(to)) then
+    return { error = tostring(to) .. ' cannot be the name of an app.' }
+  end
   local delegated = func.copy(app.delegated or {})
   local apps = func.filter(delegated[address] or {}, function(each) return each ~= to end)
   if button.remove then
