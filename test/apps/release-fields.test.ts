@@ -57,7 +57,7 @@ const web: Complete<ReleaseProcess> = {
   aliases: ['Shop_Web'],
   once: true,
   restart: 'on-failure',
-  update: { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'stop-first' },
+  update: { watchMs: 10_000, readyWithinMs: 60_000, drainMs: 30_000, order: 'stop-first', rollback: 'auto' },
 };
 
 const { once: _, ...api } = { ...web, port: 3000 };

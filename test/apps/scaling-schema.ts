@@ -6,6 +6,7 @@ import type {
   Presence,
   SizeState,
 } from '../../src/apps/model/autoscale.ts';
+import type { FeedbackState, RegressionState } from '../../src/apps/model/feedback.ts';
 import { number, oneOf, optional, record, table, text } from './strict-schema.ts';
 
 export const autoscale = record<Autoscale>({
@@ -44,3 +45,11 @@ export const balance = record<BalanceState>({
   move: optional(record<NonNullable<BalanceState['move']>>({ app: text, old: text, new: text, host: text })),
   pause: optional(number),
 });
+
+export const feedback = record<FeedbackState>({
+  count: number,
+  at: number,
+  hosts: table(record<FeedbackState['hosts'][string]>({ count: number, at: number, avoided: optional(number) })),
+});
+
+export const regression = record<RegressionState>({ update: number, process: text, since: number, text: optional(text) });

@@ -19,7 +19,7 @@ import type {
   UpdateState,
   VolumeState,
 } from '../../src/apps/model/state.ts';
-import { adjustment, autoscale, balance, size } from './scaling-schema.ts';
+import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import {
   boolean,
   either,
@@ -98,7 +98,7 @@ const releaseProcess = record<ReleaseProcess>({
   update: record({
     watchMs: number,
     readyWithinMs: number,
-    drainMs: number,
+    drainMs: number, rollback: optional(oneOf('auto')),
     order: oneOf('start-first', 'stop-first'),
   }),
 });
@@ -342,6 +342,8 @@ const app = record<AppState>({
   ),
   sizes: optional(table(size)),
   adjustments: optional(list(adjustment)),
+  feedback: optional(table(feedback)),
+  regression: optional(regression),
   volumes: table(text),
   identities: optional(table(volume)),
   survey: optional(mark),

@@ -88,6 +88,8 @@ Answer answer(const string& head) {
   }
   if (access("/tmp/down", F_OK) == 0 || (!needs.empty() && tryConnection(needs) != "connected"))
     return {500, setting("VERSION")};
+  if (path != "/health" && access("/tmp/broken", F_OK) == 0) return {500, setting("VERSION")};
+  if (path != "/health" && access("/tmp/slow", F_OK) == 0) sleepMs(600);
   const int status = path == "/health" ? 200 : number(setting("STATUS", "200"));
   if (status >= 500) say("error: cannot answer " + path);
   return {status, setting("VERSION")};

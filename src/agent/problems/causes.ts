@@ -21,6 +21,7 @@ const failures = [
   'volume-lost',
   'image-missing',
   'app-degraded',
+  'app-regression',
   'app-errors',
   'app-slow',
 ];

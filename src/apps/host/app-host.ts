@@ -19,6 +19,8 @@ import { Checker } from './checker.ts';
 import { checkMetrics, containerFacts, type LocalInstance, localInstances, tendDoors } from './containers.ts';
 import { doorTable } from './door-table.ts';
 import type { AppFacts, InstanceFacts, RequestCounts } from './facts.ts';
+import { Rises } from './feedback/rises.ts';
+import { Sampler } from './feedback/sampler.ts';
 import type { HostImages } from './host-images.ts';
 import { imageFacts } from './images.ts';
 import type { KeepFileWriter } from './keep-files.ts';
@@ -39,7 +41,7 @@ export interface AppHostOptions {
   readonly tree: () => TreeClient;
   /** Whether a change of a container causes a pass. */
   readonly isTreeWatched: () => boolean;
-  readonly router: Pick<Router, 'requests' | 'isServing' | 'versions'>;
+  readonly router: Pick<Router, 'requests' | 'takeAnswers' | 'sample' | 'isServing' | 'versions'>;
   readonly sync: () => SyncView;
   readonly writeKeepLists: KeepFileWriter;
   readonly images: Pick<HostImages, 'lists'>;
@@ -70,6 +72,11 @@ export class AppHost {
   readonly #resources = new ResourceMetrics();
   readonly #scraper = new Scraper();
   readonly #load = new LoadMeter();
+  readonly #sampler = new Sampler();
+  readonly #rises = new Rises();
+  #feedback: Pick<AppFacts, 'comparisons' | 'rises'> = {};
+  #hasNewSamples = false;
+  #state: AppsState | null = null;
   readonly #routes = new RouteProgress();
   #dead: ReadonlyMap<string, number> = new Map();
   #reachedAt: ReadonlyMap<string, string> = new Map();
@@ -101,6 +108,7 @@ export class AppHost {
     const serial = state?.serial ?? 0;
     const hasDoors = status !== null && status.doors?.version === this.table?.version;
     this.status = status;
+    router.sample(hasDoors ? this.#sampler.files() : []);
     if (status !== null) this.#scraper.watch(scrapeTargets(this.#locals, status));
     if (status !== null) this.#isStrict = status.strictPatterns?.includes(sandboxOf('')) ?? true;
     const doors = hasDoors ? serial : this.#applied.doors;
@@ -145,6 +153,7 @@ export class AppHost {
       volumes: volumes?.copies,
       requests: this.#requests(state, nowMs),
       load: this.#load.facts(),
+      ...this.#feedback,
       ...imageFacts(this.#options.sync()),
       wiped: this.#wiped,
       sandboxes: Object.fromEntries(others.map(({ sandbox }) => [sandbox, true])),
@@ -158,7 +167,18 @@ export class AppHost {
     const resources = source === undefined ? [] : this.#resources.metrics(this.#locals, source);
     const scraped = this.#scraper.metrics();
     if (!this.#load.isIdle) this.#measureLoad(scraped);
+    this.#measureAnswers(Date.now());
     return [...checkMetrics(this.#locals, this.#checker), ...resources, ...scraped];
+  }
+
+  #measureAnswers(nowMs: number): void {
+    const { router, onChange } = this.#options;
+    if (this.#sampler.step(router.takeAnswers, nowMs)) {
+      this.#hasNewSamples = true;
+      onChange();
+    }
+    const rises = this.#rises.measure(this.#state, router.requests, nowMs);
+    this.#feedback = { comparisons: this.#sampler.facts(), rises };
   }
 
   #measureLoad(scraped: readonly OwnMetric[]): void {
@@ -187,7 +207,9 @@ export class AppHost {
       }),
     );
     const hasMoved = [...reachedAt].some(([name, ip]) => this.#reachedAt.get(name) !== ip);
-    if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0 && !hasMoved) return;
+    if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0 && !hasMoved && !this.#hasNewSamples) return;
+    this.#hasNewSamples = false;
+    this.#state = state;
     // The address of a host whose agent is down stays, because its tunnel still works.
     this.#reachedAt = new Map([...this.#reachedAt, ...reachedAt]);
     const alive = new Set(peers.members().flatMap(({ liveness, hostname }) => (liveness === 'dead' ? [] : [hostname])));
@@ -199,7 +221,8 @@ export class AppHost {
     const name = nameInSchedule(data, peers.self);
     this.#locals = state === null ? [] : localInstances(state, name, router);
     this.#load.follow(state);
-    this.table = state === null ? null : doorTable(state, name, this.#dead, nowMs, this.#reachedAt);
+    this.#sampler.follow(state, this.#dead);
+    this.table = state && doorTable(state, name, this.#dead, nowMs, this.#reachedAt, this.#sampler.doors());
   }
 
   async #askTree(): Promise<{ readonly status: TreeStatus | null; readonly problem: string | undefined }> {

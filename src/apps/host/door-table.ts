@@ -18,6 +18,7 @@ export function doorTable(
   dead: ReadonlyMap<string, number>,
   nowMs: number,
   reachedAt: ReadonlyMap<string, string> = new Map(),
+  compared: ReadonlyMap<number, readonly string[]> = new Map(),
 ): DoorTable {
   const otherNames = Object.keys(state.hosts).filter((name) => name !== hostname);
   const others = new Map(otherNames.map((name) => [name, wayTo(state, hostname, name)]));
@@ -43,6 +44,13 @@ export function doorTable(
     });
     return { members: all };
   }
+  function sampled(app: AppState, port: number): Pick<Door, 'sampled'> {
+    const all = compared.get(port)?.map((key) => {
+      const host = others.get(app.instances[key]?.host ?? '')?.address;
+      return { name: containerName(app.name, key), ...(host !== undefined && { host }) };
+    });
+    return all === undefined ? {} : { sampled: all };
+  }
   const apps = appsOf(state);
   const doors = apps.flatMap((app) =>
     Object.entries(app.doors).map(([name, port]): Door => {
@@ -53,6 +61,7 @@ export function doorTable(
         name,
         remote: remote(behind),
         ...members(app, name),
+        ...sampled(app, port),
         ...doorSleep(app, name, behind),
       };
     }),

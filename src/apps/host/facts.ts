@@ -2,6 +2,7 @@
 
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
+import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
 import type { ProcessLoad } from './load/meter.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
@@ -52,6 +53,10 @@ export interface AppFacts {
   readonly requests: Table<RequestCounts>;
   /** By `APP/PROCESS`, for the processes that follow a target. Absent if there is none. */
   readonly load?: Table<ProcessLoad> | undefined;
+  /** By `APP/PROCESS`, while the instances answer differently. */
+  readonly comparisons?: Table<ComparisonFacts> | undefined;
+  /** By `APP/PROCESS`, while it has more errors than before a recent update. */
+  readonly rises?: Table<RiseFacts> | undefined;
   /** Bytes that new images may use. */
   readonly disk: number | undefined;
   /** Why an image `APP/ID` does not arrive. */

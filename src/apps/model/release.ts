@@ -181,5 +181,7 @@ export interface ReleaseProcess extends Program {
     readonly readyWithinMs: number;
     readonly drainMs: number;
     readonly order: 'start-first' | 'stop-first';
+    /** Errors that rise after the update cause a rollback. */
+    readonly rollback?: 'auto';
   };
 }

@@ -4,6 +4,7 @@ import { isObject, type JsonObject } from '../../base/json.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { AppView, JobView, UpdateView } from './api.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
+import type { FeedbackState, RegressionState } from './feedback.ts';
 import { sandboxOf } from './names.ts';
 import type { Release, VolumeStorage } from './release.ts';
 import { type Expiry, labelOf } from './stages.ts';
@@ -133,6 +134,9 @@ export interface AppState {
   readonly sizes?: Table<SizeState>;
   /** The last ones, newest first. */
   readonly adjustments?: readonly Adjustment[];
+  /** By process: the instances that were replaced for their answers. */
+  readonly feedback?: Table<FeedbackState>;
+  readonly regression?: RegressionState;
   /** The host of each volume. */
   readonly volumes: Table<string>;
   /** By the name of the volume. Absent until a leader newer than version 0.2.0 has run a round. */

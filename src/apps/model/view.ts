@@ -177,7 +177,7 @@ function releaseState(
 }
 
 export interface AppWarning {
-  readonly kind: 'volume-lost' | 'job-failing';
+  readonly kind: 'volume-lost' | 'job-failing' | 'app-regression';
   /** `APP/PROCESS` or `APP/JOB` */
   readonly subject: string;
   readonly text: string;
@@ -202,7 +202,9 @@ export function appWarnings(app: AppState): readonly AppWarning[] {
       return [{ kind: 'job-failing', subject, text: `The job ${subject} ${what}.` }];
     },
   );
-  return [...lost, ...jobs];
+  const { process, text } = app.regression ?? {};
+  const risen: readonly AppWarning[] = text ? [{ kind: 'app-regression', subject: `${app.name}/${process}`, text }] : [];
+  return [...lost, ...jobs, ...risen];
 }
 
 export function reasonsText(byHost: Readonly<Record<string, string>>): string {

@@ -5,6 +5,7 @@ local copies = require 'stellwerk/apps/copies'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
 local failover = require 'stellwerk/apps/failover'
+local feedback = require 'stellwerk/apps/feedback'
 local images = require 'stellwerk/apps/images'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
@@ -41,6 +42,7 @@ function apps.schedule(input)
       instances.follow_volumes(round, app)
       jobs.step(round, app)
       autoscale.step(round, app)
+      feedback.step(round, app)
       repeat replace.step(round, app) until not update.step(round, app)
       releases.prune(round, app)
       sleep.allow(round, app)

@@ -14,6 +14,7 @@ import { removeOtherPasswords, writePasswords } from './passwords.ts';
 import { writePauses } from './pause.ts';
 import { type RequestLogs, requestLogs } from './request-logs.ts';
 import { locationsOf, type Routing } from './routing.ts';
+import { writeSampleFiles } from './samples.ts';
 import { linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
 
 export interface Wanted extends Pick<RouterRole, 'paused' | 'files'> {
@@ -21,7 +22,9 @@ export interface Wanted extends Pick<RouterRole, 'paused' | 'files'> {
   readonly isDrained: boolean;
 }
 
-export interface HostRouter extends Pick<RequestLogs, 'requests' | 'metrics'> {
+export interface HostRouter extends Pick<RequestLogs, 'requests' | 'takeAnswers' | 'metrics'> {
+  /** Sets the files that select samples. */
+  sample(files: readonly string[]): void;
   features(): NginxFeatures;
   want(wanted: Wanted): void;
   /** The configuration may have been rendered. */
@@ -54,6 +57,7 @@ export function hostRouter(
   let omitted: readonly string[] = [];
   let probedAtMs = 0;
   let changedAtMs = 0;
+  const samples = { wanted: [] as readonly string[], written: null as string | null };
 
   function writeFiles(): void {
     if (wanted === null || (wanted === written && !missingImages.some(({ folder }) => existsSync(folder)))) return;
@@ -91,6 +95,10 @@ export function hostRouter(
 
   async function step(): Promise<number | null> {
     writeFiles();
+    if (written !== null && samples.written !== samples.wanted.join()) {
+      writeSampleFiles(routerPath(settings, 'samples'), samples.wanted);
+      samples.written = samples.wanted.join();
+    }
     if (written !== null && hasSites() && cleaned !== written.routing.version) {
       unlinkOthers(settings, locationsOf(written.routing));
       removeOtherPasswords(routerPath(settings, 'passwords'), written.routing.passwords);
@@ -141,7 +149,11 @@ export function hostRouter(
       if (answered !== null) return `The router still uses an earlier configuration. ${see}`;
       return `The router does not answer. Does another program use port ${router.http} or ${router.https}? ${see}`;
     },
+    sample(files) {
+      samples.wanted = files;
+    },
     requests: logs.requests,
+    takeAnswers: logs.takeAnswers,
     metrics: logs.metrics,
     stop() {
       loop.stop();

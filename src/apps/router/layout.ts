@@ -5,7 +5,7 @@ import type { HostSettings } from '../model/host-settings.ts';
 /** Paths in the container of nginx. */
 export const inContainer = { router: '/router', images: '/apps', empty: '/empty' } as const;
 
-export const routerFolders = ['certificates', 'files', 'log', 'passwords', 'pause', 'run', 'tmp'] as const;
+export const routerFolders = ['certificates', 'files', 'log', 'passwords', 'pause', 'run', 'samples', 'tmp'] as const;
 
 /**
  * `loaded.conf` is a copy of the configuration that nginx has read last. `processes.json` and `closing` belong to the

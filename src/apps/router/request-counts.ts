@@ -1,4 +1,5 @@
 import { RequestDetails } from './request-details.ts';
+import { type Answers, type Sample, sampleOf, slowMs } from './samples.ts';
 
 export interface Requests {
   readonly requests: number;
@@ -16,6 +17,9 @@ type Counts = { -readonly [Name in keyof Requests]: number };
 
 const keptSeconds = 600;
 const mostKinds = 1_000;
+const mostSamples = 2_000;
+/** Longer than the mark of a sample. */
+const tailLength = 32;
 const mostKindLength = 200;
 /** Limits the work for a busy app. Its frequent kinds are among these anyway. */
 const samplesPerSecond = 50;
@@ -35,12 +39,15 @@ export class RequestCounts {
   readonly #seconds = new Map<number, Counts>();
   /** The kinds of requests that were accepted, the most recent last. */
   readonly #kinds = new Set<string>();
+  #answers = { requests: 0, troubles: 0, samples: [] as Sample[] };
 
   /** `kindOf` returns the same text for similar requests, or null if the request is unknown. */
   add(second: number, status: number, timeMs: number, kindOf: () => string | null): void {
     const bucket = this.#seconds.get(second) ?? this.#newBucket(second);
     this.requests += 1;
     bucket.requests += 1;
+    this.#answers.requests += 1;
+    if (status >= 500 || (timeMs >= slowMs && status !== 101)) this.#answers.troubles += 1;
     // The lifetime of a WebSocket is not a response time.
     if (status !== 101) this.timeMs += timeMs;
     if (status >= 500) {
@@ -51,6 +58,16 @@ export class RequestCounts {
       bucket.accepted += 1;
       if (bucket.accepted <= samplesPerSecond) this.#remember(kindOf());
     } else if (!clientStatuses.includes(status) && this.#kinds.has(kindOf() ?? '')) bucket.refused += 1;
+  }
+
+  addSample(sample: Sample | null): void {
+    if (sample !== null && this.#answers.samples.length < mostSamples) this.#answers.samples.push(sample);
+  }
+
+  takeAnswers(): Answers {
+    const taken = this.#answers;
+    this.#answers = { requests: 0, troubles: 0, samples: [] };
+    return taken;
   }
 
   /** A second belongs to the interval in which it begins, so adjacent intervals count nothing twice. */
@@ -102,13 +119,16 @@ export function countLines(text: string, byProcess: ReadonlyMap<string, RequestC
     fields.lastIndex = start;
     const found = fields.exec(text);
     const counts = byProcess.get(found?.[2] ?? '');
+    const end = text.indexOf('\n', start);
     if (found !== null && counts !== undefined) {
       const [second, status, timeMs] = [Number(found[1]), Number(found[3]), Math.round(Number(found[4]) * 1000)];
       request.lastIndex = fields.lastIndex;
       asked = request.exec(text);
       counts.add(second, status, timeMs, kindOf);
       counts.details.add(second, asked?.[2] ?? null, status, timeMs);
+      if (end > start && text[end - 1] !== '"')
+        counts.addSample(sampleOf(text.slice(Math.max(start, end - tailLength), end), second, status, timeMs));
     }
-    start = text.indexOf('\n', start) + 1;
+    start = end + 1;
   } while (start > 0);
 }

@@ -8,6 +8,7 @@ import { logChanges } from './log-changes.ts';
 import { LogTail } from './log-tail.ts';
 import { countLines, RequestCounts, type Requests } from './request-counts.ts';
 import type { Location } from './routing.ts';
+import type { Answers } from './samples.ts';
 
 export interface RequestLogs {
   /** Sets the apps and processes whose requests are counted. */
@@ -17,6 +18,8 @@ export interface RequestLogs {
   /** Deletes the logs of apps that are not followed. */
   removeOthers(): void;
   requests(app: string, process: string, fromMs: number, toMs: number): Requests | null;
+  /** Of the lines that have been read. Null: the process has no route. */
+  takeAnswers(app: string, process: string): Answers | null;
   metrics(): readonly OwnMetric[];
 }
 
@@ -80,6 +83,7 @@ export function requestLogs(settings: Pick<HostSettings, 'state'>): RequestLogs 
       if (log === undefined || !catchUp(log)) return null;
       return log.byProcess.get(process)?.between(fromMs, toMs) ?? null;
     },
+    takeAnswers: (app, process) => apps.get(app)?.byProcess.get(process)?.takeAnswers() ?? null,
     metrics() {
       const unreadable = apps.size === 0 ? [] : dueLogs().flatMap(([, log]) => (catchUp(log) ? [] : log));
       const all: OwnMetric[] = [];

@@ -12,6 +12,7 @@ import type { ControlOptions } from './control.ts';
 import { type HostRouter, hostRouter } from './host-router.ts';
 import type { Requests } from './request-counts.ts';
 import { type Routing, routingOf } from './routing.ts';
+import type { Answers } from './samples.ts';
 import { type RouterFacts, routerVariables } from './variables.ts';
 
 export interface RouterOptions extends ControlOptions, CertificateOptions {
@@ -28,6 +29,9 @@ export interface Router {
   certificates(domains?: readonly string[]): readonly CertificateView[];
   /** What this host's router has answered, within the last 10 minutes. Null if it has no route to the process. */
   requests(app: string, process: string, fromMs: number, toMs: number): Requests | null;
+  takeAnswers(app: string, process: string): Answers | null;
+  /** Sets the files that select samples. They take effect within a second. */
+  sample(files: readonly string[]): void;
   /** `machine.router` of the role `router`. */
   machine(): JsonObject;
   /** Whether nginx answers with the current sites and files. True if this host needs no nginx. */
@@ -79,6 +83,8 @@ export function startRouter(options: RouterOptions): Router {
     metrics: () => [...(host?.metrics() ?? []), ...certificates.metrics()],
     certificates: certificates.views,
     requests: (...question) => host?.requests(...question) ?? null,
+    takeAnswers: (app, process) => host?.takeAnswers(app, process) ?? null,
+    sample: (files) => host?.sample(files),
     machine() {
       refresh();
       // The strict template fails without these values, so nginx keeps the sites that it has.

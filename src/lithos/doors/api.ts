@@ -88,6 +88,8 @@ export interface Door {
   readonly remote: Readonly<Record<string, number>>;
   /** For sticky sessions: the containers of all instances, including those of this host. */
   readonly members?: readonly Member[];
+  /** All instances, while the router compares them. The addresses for sticky sessions lead to them in turn. */
+  readonly sampled?: readonly Member[];
   /**
    * Present if the router waits long enough at this door for a start. `allowed`: its instance may be asleep, so silence
    * is no fault. `suspended`: none may sleep now, so the tree aborts the attempts that get no answer.

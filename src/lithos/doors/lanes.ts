@@ -78,18 +78,30 @@ function detours({ local, remote }: Behind, lanes: readonly Lane[]): readonly Ru
   });
 }
 
+function wayTo(member: Member, members: readonly Member[], { leases, remote }: Behind): Omit<Lane, 'address'> {
+  if (member.host === undefined) return { targets: doorTargets(leases.find(({ name }) => name === member.name)) };
+  const siblings = byName(members.filter(({ host }) => host === member.host));
+  const targets = remote.filter(({ address }) => address === member.host);
+  return { targets, ...(siblings.length > 1 && { ports: portsOf(siblings.indexOf(member), siblings.length) }) };
+}
+
+/** The lane of an instance that has ended leads nowhere, and the router makes its second attempt. */
+function sampleLanes(behind: Behind): readonly Lane[] {
+  const { sampled = [] } = behind.door;
+  return stickyAddresses.flatMap((address, index) => {
+    const member = sampled[index % sampled.length];
+    return member === undefined ? [] : { address, ...wayTo(member, sampled, behind) };
+  });
+}
+
 /** Rendezvous hashing: all hosts choose alike, and the loss of an instance moves only its own addresses. */
-function stickyLanes({ door: { members }, leases, local, remote }: Behind): readonly Lane[] {
-  if (members === undefined) return [];
+function stickyLanes(behind: Behind): readonly Lane[] {
+  const { door, local, remote } = behind;
+  const { members } = door;
+  if (members === undefined) return sampleLanes(behind);
   const reachable = members.flatMap((member) => {
-    const siblings = byName(members.filter(({ host }) => host === member.host));
-    const isSelected = member.host !== undefined && siblings.length > 1;
-    const targets =
-      member.host === undefined
-        ? doorTargets(leases.find(({ name }) => name === member.name))
-        : remote.filter(({ address }) => address === member.host);
-    const way = { targets, ...(isSelected && { ports: portsOf(siblings.indexOf(member), siblings.length) }) };
-    return member.isDown || targets.length === 0 ? [] : [{ scores: scoresOf(member), way }];
+    const way = wayTo(member, members, behind);
+    return member.isDown || way.targets.length === 0 ? [] : [{ scores: scoresOf(member), way }];
   });
   return stickyAddresses.map((address, index) => {
     const [best] = reachable.toSorted((a, b) => b.scores.readUInt32BE(4 * index) - a.scores.readUInt32BE(4 * index));

@@ -104,7 +104,7 @@ function memberOf(value: unknown, key: string): Member {
 
 function doorOf(value: unknown, index: number): Door {
   const key = `doors[${index}]`;
-  const { port, sandbox, name, remote, members, sleep } = fieldsOf(value, key);
+  const { port, sandbox, name, remote, members, sampled, sleep } = fieldsOf(value, key);
   expect(typeof sandbox === 'string' && typeof name === 'string', key, 'a sandbox and a name');
   return {
     port: integerOf(port, `${key}.port`, doorPorts.first, doorPorts.last),
@@ -112,6 +112,7 @@ function doorOf(value: unknown, index: number): Door {
     name,
     remote: remoteOf(remote, `${key}.remote`),
     ...(members !== undefined && { members: listOf(members, `${key}.members`, memberOf) }),
+    ...(sampled !== undefined && { sampled: listOf(sampled, `${key}.sampled`, memberOf) }),
     ...((sleep === 'allowed' || sleep === 'suspended') && { sleep }),
   };
 }

@@ -1,10 +1,12 @@
 import actions from '../../apps/policy/apps/actions.lua';
 import after from '../../apps/policy/apps/after.lua';
 import autoscale from '../../apps/policy/apps/autoscale.lua';
+import avoid from '../../apps/policy/apps/avoid.lua';
 import copies from '../../apps/policy/apps/copies.lua';
 import domains from '../../apps/policy/apps/domains.lua';
 import doors from '../../apps/policy/apps/doors.lua';
 import failover from '../../apps/policy/apps/failover.lua';
+import feedback from '../../apps/policy/apps/feedback.lua';
 import handover from '../../apps/policy/apps/handover.lua';
 import images from '../../apps/policy/apps/images.lua';
 import instances from '../../apps/policy/apps/instances.lua';
@@ -20,6 +22,7 @@ import priority from '../../apps/policy/apps/priority.lua';
 import promote from '../../apps/policy/apps/promote.lua';
 import publish from '../../apps/policy/apps/publish.lua';
 import rebalance from '../../apps/policy/apps/rebalance.lua';
+import regression from '../../apps/policy/apps/regression.lua';
 import releases from '../../apps/policy/apps/releases.lua';
 import renames from '../../apps/policy/apps/renames.lua';
 import replace from '../../apps/policy/apps/replace.lua';
@@ -67,10 +70,12 @@ const appSteps = {
   actions,
   after,
   autoscale,
+  avoid,
   copies,
   domains,
   doors,
   failover,
+  feedback,
   handover,
   images,
   instances,
@@ -86,6 +91,7 @@ const appSteps = {
   promote,
   publish,
   rebalance,
+  regression,
   releases,
   renames,
   replace,

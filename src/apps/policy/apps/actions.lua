@@ -10,6 +10,7 @@ local naming = require 'stellwerk/apps/naming'
 local place = require 'stellwerk/apps/place'
 local plan = require 'stellwerk/apps/plan'
 local promote = require 'stellwerk/apps/promote'
+local regression = require 'stellwerk/apps/regression'
 local releases = require 'stellwerk/apps/releases'
 local saving = require 'stellwerk/apps/saving'
 local shape = require 'stellwerk/apps/shape'
@@ -291,6 +292,7 @@ function actions.apply(round)
     end
   end
   stages.step(round, on_app)
+  regression.step(round, on_app)
   return answers
 end
 

@@ -64,6 +64,7 @@ function place.obstacle(app, program, host)
   for label, value in pairs(program.labels) do
     if host.labels[label] ~= value then found[#found + 1] = ('label %s is %s, not %s'):format(label, host.labels[label] or 'unset', value) end
   end
+  if program.avoided and program.avoided[host.name] then found[#found + 1] = 'avoided for the answers of earlier instances' end
   if host.free_memory < program.memory then found[#found + 1] = place.size(host.free_memory) .. ' free of ' .. place.size(host.memory) end
   -- Sums of tenths are not exact.
   if program.cpu > 0 and host.free_cpu + 1e-6 < program.cpu then

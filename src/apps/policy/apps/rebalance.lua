@@ -1,4 +1,5 @@
 --- Moves instances to a host that has joined or returned: one at a time, and the new one before the old one.
+local avoid = require 'stellwerk/apps/avoid'
 local func = require 'stellwerk/func'
 local images = require 'stellwerk/apps/images'
 local instances = require 'stellwerk/apps/instances'
@@ -133,7 +134,7 @@ local function next_move(round, target)
     for name, list in pairs(spec and not is_updating and steady_processes(round, app) or {}) do
       local program = spec.processes[name]
       is_open = is_open or not list
-      if list and program and may_move(spec, name, #list) and not place.obstacle(app, program, target) then
+      if list and program and may_move(spec, name, #list) and not (place.obstacle(app, program, target) or avoid.has(round, app, name, target.name)) then
         local instance, gain = best_source(round, list, program, target)
         local has_image = instance and round:has_image(target, app, program.image)
         -- In a large cluster the host has only the images that it needs. It fetches one at a time.

@@ -1,6 +1,7 @@
 --- Starts and retires instances until each process matches its goal. Updates, scaling, restarts, drains and lost hosts
 -- follow one rule: an outdated instance leaves only when a ready one has taken its place.
 local after = require 'stellwerk/apps/after'
+local avoid = require 'stellwerk/apps/avoid'
 local func = require 'stellwerk/func'
 local handover = require 'stellwerk/apps/handover'
 local instances = require 'stellwerk/apps/instances'
@@ -75,7 +76,7 @@ local function fill(round, app, goal, list, count, report)
     local demand = sharing.demand(app, goal.spec, goal.program)
     local claim = priority.claim(app, goal.name, goal.program, demand, #list)
     if priority.defers(claim) then return false end
-    local host, reason, lacks_image, awaited = place.choose(round, app, demand, list)
+    local host, reason, lacks_image, awaited = avoid.choose(round, app, goal.name, demand, list)
     if not host then
       if not lacks_image and priority.make_room(round, claim, list, count) then return false end
       if awaited then place.await_more(round, app, demand, list, awaited, count) end
@@ -154,7 +155,7 @@ local function spread_out(round, app, goal, all)
     if instance.host ~= all[1].host or not instance.ready or instance.finished or instance.replace or instance.leaving then return end
   end
   local host = place.choose(round, app, goal.program, all)
-  if host and host.name ~= all[1].host then all[#all].replace = true end
+  if host and host.name ~= all[1].host and not avoid.has(round, app, goal.name, host.name) then all[#all].replace = true end
 end
 
 --- Whether the instance has a volume that its process gives up, and that another process waits for.

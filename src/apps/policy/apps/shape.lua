@@ -108,7 +108,7 @@ local release = record {
     aliases = optional(list(text('^[%w_][%w_.-]*$', 253))),
     once = flag,
     restart = optional(text '^on%-failure$'),
-    update = record { watchMs = duration, readyWithinMs = duration, drainMs = duration, order = name },
+    update = record { watchMs = duration, readyWithinMs = duration, drainMs = duration, order = name, rollback = optional(text '^auto$') },
   }),
   prepare = optional(program {}),
   prepareWithinMs = optional(duration),

@@ -283,6 +283,12 @@ export const processOnlyKeys = {
       description: 'Whether new instances start before the old ones stop. Volumes require `stop-first`.',
       example: 'stop-first',
     }),
+    rollback: key({
+      type: oneOf(['manual', 'auto']),
+      default: 'manual',
+      description: 'Whether [errors that rise after an update](deploy-scaling.md#errors-after-an-update) cause a rollback.',
+      example: 'auto',
+    }),
   }),
 } as const;
 

@@ -80,6 +80,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
     readyWithinMs: choose('update.ready-within', [check.readyWithin, [keys.once ? onceMs : null, 'default']]),
     drainMs: choose('update.drain'),
     order: volumes.length > 0 ? choose('update.order', [], 'stop-first') : choose('update.order'),
+    ...(keys.update?.rollback === 'auto' && choose('update.rollback') && { rollback: 'auto' as const }),
   };
   const after = keys.after?.length ? choose('after') : null;
   checkData(input);

@@ -1,0 +1,48 @@
+// Finds the processes whose errors have risen after an update.
+import type { RiseFacts } from '../../model/feedback.ts';
+import { type AppState, type AppsState, appsOf } from '../../model/state.ts';
+import type { Requests } from '../../router/request-counts.ts';
+
+type Count = (app: string, process: string, fromMs: number, toMs: number) => Requests | null;
+
+const watchedMs = 600_000;
+const beforeMs = 300_000;
+const recentMs = 60_000;
+
+export class Rises {
+  /** By `APP/PROCESS ID`. The router forgets these requests before the watch ends. */
+  #before = new Map<string, Requests | null>();
+  #facts: Readonly<Record<string, RiseFacts>> = {};
+
+  /** By `APP/PROCESS`. */
+  measure(state: AppsState | null, count: Count, nowMs: number): Readonly<Record<string, RiseFacts>> | undefined {
+    const [known, facts] = [this.#before, {} as Record<string, RiseFacts>];
+    this.#before = new Map();
+    for (const app of appsOf(state)) {
+      const [update] = app.updates;
+      if (!update?.careful || update.from === undefined || update.failure) continue;
+      const isReported = app.regression?.update === update.id;
+      if (!isReported && update.outcome !== 'running' && nowMs > update.entered + watchedMs) continue;
+      for (const process of Object.keys(app.processes)) {
+        const [key, id] = [`${app.name}/${process}`, `${app.name}/${process} ${update.id}`];
+        const before = known.get(id) ?? count(app.name, process, update.since - beforeMs, update.since);
+        this.#before.set(id, before);
+        const rise = update.outcome === 'done' && before && riseOf(app, process, before, count, nowMs);
+        // New figures would cause rounds, and the scheduler only needs to know that the errors continue.
+        if (rise) facts[key] = (isReported && app.regression?.text && this.#facts[key]) || rise;
+      }
+    }
+    this.#facts = facts;
+    return Object.keys(facts).length === 0 ? undefined : facts;
+  }
+}
+
+/** Less strict than the scheduler, which adds the counts of all routers. */
+function riseOf(app: AppState, process: string, before: Requests, count: Count, nowMs: number): RiseFacts | null {
+  const { id, entered } = app.updates[0]!;
+  // The errors of an instance that has been replaced say nothing about the release.
+  const since = Math.max(entered, app.feedback?.[process]?.at ?? 0);
+  const { requests = 0, errors = 0 } = count(app.name, process, Math.max(since, nowMs - recentMs), nowMs) ?? {};
+  if (errors < 2 || errors / requests < before.errors / Math.max(1, before.requests) + 0.02) return null;
+  return { update: id, since, requests, errors, requests_before: before.requests, errors_before: before.errors };
+}

@@ -1,0 +1,44 @@
+import { describe, expect, it } from 'vitest';
+import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
+import { succeed } from '../support/running.ts';
+import { skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
+import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
+
+const obstacle = clusterObstacle();
+const manifest = manifestOf('watch: 0s, rollback: auto').replace('instances: 3', 'instances: 4');
+
+describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedback', { timeout: 400_000 }, () => {
+  const shop = deployedShop();
+  const output = async (...words: readonly string[]) => (await succeed(shop.cluster.run(words))).output;
+  const events = () => output('events', 'shop');
+  const touch = (name: string, path: string) => output('exec', `shop/${name}`, 'sh', '-c', `: > ${path}`);
+
+  it('replaces the instance whose requests fail although its check passes', async () => {
+    await shop.deploy({ manifest });
+    const all = await shop.instances();
+    // The source port selects an instance that shares its host.
+    const { name, host } = all.findLast((one) => all.some((other) => other !== one && other.host === one.host))!;
+    await touch(name, '/tmp/broken');
+    const load = shop.cluster.load(url, 90);
+    await expect.poll(events, patiently).toContain(`${name} on ${host} is replaced: 100 % of its requests fail, and 0 %`);
+    await shop.drained();
+    await shop.ready(4);
+    const failed = load.report.failures.length;
+    const sent = load.report.sent;
+    await expect.poll(() => load.report.sent, patiently).toBeGreaterThan(sent + 200);
+    const { failures } = await load.stop();
+    expect([failures.length, new Set(failures.map(({ result }) => result))]).toEqual([failed, new Set([500])]);
+  });
+
+  it.runIf(isThorough)('goes back if all instances of a new release begin to fail', async () => {
+    await shop.deploy({ manifest, version: 'v2' });
+    await shop.drained();
+    const load = shop.cluster.load(url, 30);
+    for (const { name } of await shop.instances()) await touch(name, '/tmp/broken');
+    await expect.poll(events, patiently).toMatch(/Since r2 serves.*goes back to r1/);
+    await expect.poll(async () => (await shop.cluster.app('shop')).release, patiently).toBe(1);
+    await load.stop();
+    expect((await events()).match(/is replaced/g)).toHaveLength(1);
+  });
+});
