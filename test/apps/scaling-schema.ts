@@ -52,4 +52,9 @@ export const feedback = record<FeedbackState>({
   hosts: table(record<FeedbackState['hosts'][string]>({ count: number, at: number, avoided: optional(number) })),
 });
 
-export const regression = record<RegressionState>({ update: number, process: text, since: number, text: optional(text) });
+export const regression = record<RegressionState>({
+  update: number,
+  process: text,
+  since: number,
+  text: optional(text),
+});

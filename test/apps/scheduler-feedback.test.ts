@@ -63,7 +63,9 @@ describe('errors that rise after an update', () => {
 
   it('are reported with the release and the command to go back, until they end', async () => {
     const shop = await risen({});
-    expect(shop.view.warnings).toEqual([expect.stringMatching(/^Since r2 serves, 30.0 %.*stellwerk rollback shop r1$/)]);
+    expect(shop.view.warnings).toEqual([
+      expect.stringMatching(/^Since r2 serves, 30.0 %.*stellwerk rollback shop r1$/),
+    ]);
     router(shop).more = {};
     await shop.settle();
     expect(shop.view).toMatchObject({ release: 2, warnings: [] });

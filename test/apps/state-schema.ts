@@ -98,7 +98,8 @@ const releaseProcess = record<ReleaseProcess>({
   update: record({
     watchMs: number,
     readyWithinMs: number,
-    drainMs: number, rollback: optional(oneOf('auto')),
+    drainMs: number,
+    rollback: optional(oneOf('auto')),
     order: oneOf('start-first', 'stop-first'),
   }),
 });

@@ -24,6 +24,7 @@ const packages = {
   gpg: 'gnupg',
   gpgconf: 'gnupg',
   ip: 'iproute2',
+  jq: 'jq',
   knotd: 'knot',
   lego: 'lego',
   'lua5.3': 'lua5.3',

@@ -21,7 +21,9 @@ describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedbac
     const { name, host } = all.findLast((one) => all.some((other) => other !== one && other.host === one.host))!;
     await touch(name, '/tmp/broken');
     const load = shop.cluster.load(url, 90);
-    await expect.poll(events, patiently).toContain(`${name} on ${host} is replaced: 100 % of its requests fail, and 0 %`);
+    await expect
+      .poll(events, patiently)
+      .toContain(`${name} on ${host} is replaced: 100 % of its requests fail, and 0 %`);
     await shop.drained();
     await shop.ready(4);
     const failed = load.report.failures.length;
@@ -36,8 +38,8 @@ describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedbac
     await shop.drained();
     const load = shop.cluster.load(url, 30);
     for (const { name } of await shop.instances()) await touch(name, '/tmp/broken');
-    await expect.poll(events, patiently).toMatch(/Since r2 serves.*goes back to r1/);
-    await expect.poll(async () => (await shop.cluster.app('shop')).release, patiently).toBe(1);
+    await expect.poll(events, patiently).toMatch(/Since r3 serves.*goes back to r2/);
+    await expect.poll(async () => (await shop.cluster.app('shop')).release, patiently).toBe(2);
     await load.stop();
     expect((await events()).match(/is replaced/g)).toHaveLength(1);
   });

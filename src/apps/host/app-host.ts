@@ -207,7 +207,8 @@ export class AppHost {
       }),
     );
     const hasMoved = [...reachedAt].some(([name, ip]) => this.#reachedAt.get(name) !== ip);
-    if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0 && !hasMoved && !this.#hasNewSamples) return;
+    if (hash === this.#schedule.hash && dead.length + this.#dead.size === 0 && !hasMoved && !this.#hasNewSamples)
+      return;
     this.#hasNewSamples = false;
     this.#state = state;
     // The address of a host whose agent is down stays, because its tunnel still works.

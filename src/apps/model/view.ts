@@ -203,7 +203,9 @@ export function appWarnings(app: AppState): readonly AppWarning[] {
     },
   );
   const { process, text } = app.regression ?? {};
-  const risen: readonly AppWarning[] = text ? [{ kind: 'app-regression', subject: `${app.name}/${process}`, text }] : [];
+  const risen: readonly AppWarning[] = text
+    ? [{ kind: 'app-regression', subject: `${app.name}/${process}`, text }]
+    : [];
   return [...lost, ...jobs, ...risen];
 }
 

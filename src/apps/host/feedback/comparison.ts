@@ -42,7 +42,8 @@ export class Comparison {
     const leastShare = Math.min(...all.map(({ failed, requests }) => failed / requests));
     const leastMs = Math.min(...all.map(({ median_ms }) => median_ms));
     const differs = ({ requests, failed, median_ms }: InstanceAnswers): boolean =>
-      (failed >= 3 && failed / requests >= Math.max(0.15, 2 * leastShare)) || median_ms >= Math.max(slowMs, 3 * leastMs);
+      (failed >= 3 && failed / requests >= Math.max(0.15, 2 * leastShare)) ||
+      median_ms >= Math.max(slowMs, 3 * leastMs);
     return all.some(differs) ? { since: this.#sinceMs, instances: Object.fromEntries(entries) } : null;
   }
 }

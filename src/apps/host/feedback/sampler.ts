@@ -79,7 +79,9 @@ export class Sampler {
 
   /** The names of the compared instances, by door. */
   doors(): ReadonlyMap<number, readonly string[]> {
-    return new Map([...this.#watches.values()].flatMap(({ door, names, comparison }) => (comparison ? [[door, names]] : [])));
+    return new Map(
+      [...this.#watches.values()].flatMap(({ door, names, comparison }) => (comparison ? [[door, names]] : [])),
+    );
   }
 
   files(): readonly string[] {

@@ -286,7 +286,8 @@ export const processOnlyKeys = {
     rollback: key({
       type: oneOf(['manual', 'auto']),
       default: 'manual',
-      description: 'Whether [errors that rise after an update](deploy-scaling.md#errors-after-an-update) cause a rollback.',
+      description:
+        'Whether [errors that rise after an update](deploy-scaling.md#errors-after-an-update) cause a rollback.',
       example: 'auto',
     }),
   }),
