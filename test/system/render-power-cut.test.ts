@@ -60,6 +60,8 @@ describe.skipIf(noDisk)('a file that is rendered', () => {
     const results: { told: number; found: readonly string[] }[] = [];
     try {
       const told = numbers(writer);
+      // Nobody reads meanwhile, as during a slow mount. The quick writer fills its pipe.
+      run('sleep', '1');
       for (let cut = 0; cut < count; cut++) {
         // At a different moment each time.
         const before = told.last();

@@ -1,4 +1,4 @@
-import { renameSync, writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync, writeSync } from 'node:fs';
 import { startJournal } from '../../../src/verwalter/render/file-journal.ts';
 
 // Writes a file repeatedly with increasing numbers, and prints each number after it has been written.
@@ -13,5 +13,6 @@ for (let number = 1; ; number++) {
   } else {
     startJournal().write(dest, bytes, rights);
   }
-  process.stdout.write(`${number}\n`);
+  // process.stdout leaves the rest to the event loop once the pipe is full, and that loop never runs here.
+  writeSync(1, `${number}\n`);
 }
