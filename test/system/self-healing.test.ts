@@ -28,7 +28,9 @@ const figures = (instances: number) => ({ instances, afterSeconds, pauseSeconds 
 
 const reason = hostsObstacle('nft', '/usr/bin/python3');
 
-const placed = (schedule: Overview['schedule'] | Schedule, host: string): number => {
+type Decision = Pick<Schedule, 'timestamp' | 'data'>;
+
+const placed = (schedule: Overview['schedule'] | Decision, host: string): number => {
   const data = (schedule?.data ?? {}) as {
     nodes?: Record<string, { roles: { django?: { daemons: { django: { instances: number } } } } }>;
   };
@@ -96,7 +98,23 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
 
     const scheduleOf = async (number: number): Promise<Schedule> =>
       (await cluster.host(number).api.get('/v1/schedule')).value as Schedule;
-    const changesOf = ({ data }: Schedule): readonly string[] => data.changes as readonly string[];
+    /** The first decision after a time that passes the check. Polling the schedule could miss a round. */
+    async function firstDecision(afterMs: number, check: (schedule: Decision) => boolean): Promise<Decision> {
+      const found: Decision[] = [];
+      for (const host of cluster.hosts) {
+        const { rounds } = await host.get<{ rounds: { id: number }[] }>(`/v1/recordings?changed=1&from=${afterMs}`);
+        for (const { id } of rounds) {
+          const { timestamp, output } = await host.get<{ timestamp: number; output: JsonObject }>(
+            `/v1/recordings/${id}`,
+          );
+          found.push({ timestamp, data: output });
+        }
+      }
+      const [first] = found.filter(check).sort((a, b) => a.timestamp - b.timestamp);
+      if (first === undefined) throw new Error(`none of ${found.length} decisions is the awaited one`);
+      return first;
+    }
+    const changesOf = ({ data }: Decision): readonly string[] => data.changes as readonly string[];
     const breakNode = (number: number): void => writeFileSync(cluster.host(number).path('state/broken'), '');
     const repair = (number: number): void => rmSync(cluster.host(number).path('state/broken'), { force: true });
     const runtime = (...path: string[]): string => join(cluster.configDir, 'runtime', ...path);
@@ -188,14 +206,9 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       const host = cluster.host(sick).name;
       const brokenAtMs = Date.now();
       breakNode(sick);
-      const schedule = await until(`${host} is left out`, async () => {
-        const now = await scheduleOf(await leader());
-        if (placed(now, host) > 0) {
-          const { state } = now.data as unknown as { state: { django: { health: JsonObject } } };
-          throw new Error(`it has ${placed(now, host)}: ${JSON.stringify(state.django.health)}`);
-        }
-        return now;
-      });
+      const schedule = await until(`${host} is left out`, () =>
+        firstDecision(brokenAtMs, (each) => placed(each, host) === 0),
+      );
       const [sentence] = changesOf(schedule);
       say(`${host} broken → left out after ${seconds(schedule.timestamp - brokenAtMs)}: ${sentence}`);
       expect(schedule.timestamp - brokenAtMs).toBeGreaterThanOrEqual(afterSeconds * 1000);
@@ -218,11 +231,9 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       await until('all 50 run elsewhere', settled(wanted, [sick]));
       say(`all 50 run on the others ${seconds(Date.now() - schedule.timestamp)} after that round began`);
       repair(sick);
-      const tried = await until('one instance is tried', async () => {
-        const now = await scheduleOf(await leader());
-        if (placed(now, host) === 0) throw new Error('none yet');
-        return now;
-      });
+      const tried = await until('one instance is tried', () =>
+        firstDecision(schedule.timestamp, (each) => placed(each, host) > 0),
+      );
       expect(placed(tried, host)).toBe(1);
       expect(tried.timestamp - schedule.timestamp).toBeGreaterThanOrEqual(pauseSeconds * 1000);
       await until('ten run there again', async () => {
