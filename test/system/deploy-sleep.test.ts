@@ -90,7 +90,7 @@ describe.skipIf(skipped(obstacle === null, 'sleeping apps', obstacle ?? ''))(
         .poll(texts, patiently)
         .toEqual([
           expect.stringMatching(/^web falls asleep on web\d after 1 ?s without requests$/),
-          expect.stringMatching(/^web has woken on web\d in .*, for a request$/),
+          expect.stringMatching(/^web has woken on web\d in \d+\.\d\d s, for a request$/),
         ]);
     });
 

@@ -1,7 +1,7 @@
 // Instances that fall asleep and wake. Their own host records this, so it also works without a leader.
 import { appOfSandbox, parseInstance } from '../../apps/model/names.ts';
 import { formatDuration } from '../../base/quantities.ts';
-import type { WakeCause } from '../../lithos/sleep/api.ts';
+import { type WakeCause, wakingTimeText } from '../../lithos/sleep/api.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { dayOf, type EventRecord, type Latest, recordOf } from './record.ts';
 
@@ -39,7 +39,7 @@ export function sleepEvents(
     }
 
     const idle = sleep?.idleMs;
-    const took = formatDuration(woke?.tookMs ?? 0);
+    const took = woke && wakingTimeText(woke);
     return [
       ...(woke ? event('wake', woke.atMs, `${who} has woken on ${host} in ${took}, ${causes[woke.cause]}`) : []),
       ...(sleep && idle

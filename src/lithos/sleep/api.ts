@@ -18,6 +18,11 @@ export interface Waking {
   readonly cause: WakeCause;
 }
 
+/** Most instances wake within a second, so whole seconds would say nothing. */
+export function wakingTimeText({ tookMs }: Waking): string {
+  return `${(tookMs / 1000).toFixed(2)} s`;
+}
+
 /** Part of `network` of a container's status. */
 export interface SleepReport {
   /** Present from the decision to stop until the door opens again, or the start has failed. */

@@ -1,5 +1,4 @@
 import { errorText } from '../../base/error-text.ts';
-import { formatDuration } from '../../base/quantities.ts';
 import type { Lease } from '../doors/lease.ts';
 import type { LeaseTable } from '../doors/lease-table.ts';
 import type { PacketFilter } from '../doors/packet-filter.ts';
@@ -8,7 +7,7 @@ import type { TreeLog } from '../logs/tree-log.ts';
 import type { QueueWay } from '../netlink/nft-terms.ts';
 import { type PacketQueues, packetQueues } from '../netlink/packet-queue.ts';
 import type { Instance } from '../supervise/state.ts';
-import type { SleepReport } from './api.ts';
+import { type SleepReport, wakingTimeText } from './api.ts';
 import { closingMs, type Observation, type SleepStep, sleepStep } from './step.ts';
 
 /** What sleep needs from the supervisor. */
@@ -127,7 +126,7 @@ export function sleepers({ leases, filter, programs, control, log, nowMs }: Slee
     leases.update(name, { sleep: sleep ?? undefined, hold: (sleep && hold) ?? undefined, ...(woke && { woke }) });
     if (sleep === null) uses.delete(name);
     if (effect === 'stop') log.info(`${name}: falls asleep`);
-    if (woke) log.info(`${name}: has woken in ${formatDuration(woke.tookMs)}`);
+    if (woke) log.info(`${name}: has woken in ${wakingTimeText(woke)}`);
     else if (before?.phase === 'waking' && sleep === null) log.warn(`${name}: has not woken, connections are refused`);
     isDue = true;
     return effect;
