@@ -38,7 +38,13 @@ export const size = record<SizeState>({
   resumes: optional(number),
 });
 
-export const adjustment = record<Adjustment>({ number, at: number, process: text, text });
+export const adjustment = record<Adjustment>({
+  number,
+  at: number,
+  kind: oneOf('scale', 'move', 'replace', 'regression'),
+  process: text,
+  text,
+});
 
 export const balance = record<BalanceState>({
   hosts: table(record<Presence>({ away: optional(number), had: optional(number), back: optional(number) })),

@@ -11,7 +11,7 @@ const manifest = manifestOf('watch: 0s, rollback: auto').replace('instances: 3',
 describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedback', { timeout: 400_000 }, () => {
   const shop = deployedShop();
   const output = async (...words: readonly string[]) => (await succeed(shop.cluster.run(words))).output;
-  const events = () => output('events', 'shop');
+  const events = () => output('events', 'shop', '--kind', 'replace,regression');
   const touch = (name: string, path: string) => output('exec', `shop/${name}`, 'sh', '-c', `: > ${path}`);
 
   it('replaces the instance whose requests fail although its check passes', async () => {

@@ -84,7 +84,8 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
           await expect.poll(async () => (await hosts()).length, { timeout: 400_000, interval: 1_000 }).toBeLessThan(4);
           await shop.drained();
         });
-        expect(await output('events', 'shop', '--kind', 'scale')).toMatch(/moves from.*shrinks|shrinks.*moves from/s);
+        expect(await output('events', 'shop', '--kind', 'move')).toContain('moves from');
+        expect(await output('events', 'shop', '--kind', 'scale')).toContain('shrinks');
       });
     });
   },

@@ -1,5 +1,7 @@
 // The events that follow from the schedule. Each host derives the same ones, whichever version the leader has.
+
 import type { Comparison } from '../../apps/changes/compare.ts';
+import type { Adjustment } from '../../apps/model/autoscale.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { AppState, KeptAction, UpdateState } from '../../apps/model/state.ts';
 import { formatDuration } from '../../base/quantities.ts';
@@ -17,9 +19,7 @@ export function appEvents(app: AppState): readonly EventRecord[] {
   return [
     ...app.updates.flatMap((update) => [updateEvent(app, update), ...outcomeEvents(app, update)]),
     ...(app.actions ?? []).flatMap((action) => actionEvents(app.name, action)),
-    ...(app.adjustments ?? []).map(({ number, at, text }) =>
-      recordOf(['adjustment', app.name, at, number], { at, kind: 'scale', level: 'info', app: app.name, text }),
-    ),
+    ...(app.adjustments ?? []).map((adjustment) => adjustmentEvent(app.name, adjustment)),
   ];
 }
 
@@ -67,6 +67,11 @@ function outcomeEvents(app: AppState, update: UpdateState): readonly EventRecord
   }
   const text = `r${release} was not deployed: r${successor?.release} has replaced it`;
   return [recordOf(identity, { ...common, kind: 'deploy-failed', level: 'warning', text })];
+}
+
+function adjustmentEvent(app: string, { number, at, kind, text }: Adjustment): EventRecord {
+  const level = kind === 'replace' || kind === 'regression' ? 'warning' : 'info';
+  return recordOf(['adjustment', app, at, number], { at, kind, level, app, text });
 }
 
 function actionEvents(

@@ -52,6 +52,8 @@ export interface Adjustment {
   /** Counts the adjustments of the app. */
   readonly number: number;
   readonly at: number;
+  /** The kind of its event. */
+  readonly kind: 'scale' | 'move' | 'replace' | 'regression';
   readonly process: string;
   /** A sentence without its full stop. */
   readonly text: string;

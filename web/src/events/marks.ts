@@ -30,6 +30,7 @@ const marked: readonly EventKind[] = [
   'rollback',
   'deploy-failed',
   'scale',
+  'replace',
   'restart',
   'pause',
   'resume',

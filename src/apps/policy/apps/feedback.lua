@@ -93,7 +93,7 @@ local function judge(round, app, name)
       if record and not round:reached(record.at + math.min(longest_pause_ms, first_pause_ms << math.min(record.count - 1, 10))) then return end
       local ms = avoid.count(round, app, name, instance.host)
       local text = ('%s.%d on %s is replaced: %s'):format(name, instance.index, instance.host, cause)
-      sizes.record(round, app, name, ms and ('%s. %s avoids this host for %d min'):format(text, name, ms // 60000) or text)
+      sizes.record(round, app, 'replace', name, ms and ('%s. %s avoids this host for %d min'):format(text, name, ms // 60000) or text)
       instances.retire(round, app, instance)
       return
     end

@@ -158,7 +158,8 @@ local function begin_move(round, balance, app, old, target)
   local new = instances.start(round, app, target, { process = old.process, release = app.release, reason = reason })
   old.replace, balance.hosts[target.name].had = true, nil
   balance.move = { app = app.name, old = instances.name(old), new = instances.name(new), host = target.name }
-  sizes.record(round, app, old.process, ('An instance of %s moves from %s to %s, which has joined or returned'):format(old.process, old.host, target.name))
+  local text = 'An instance of %s moves from %s to %s, which has joined or returned'
+  sizes.record(round, app, 'move', old.process, text:format(old.process, old.host, target.name))
 end
 
 --- Ends the move when the old instance has left. If the new one does not get ready, the host gets no further ones.
@@ -175,7 +176,8 @@ local function follow_move(round, balance)
     instances.retire(round, app, new)
     if is_late then
       balance.hosts[move.host] = (balance.hosts[move.host] or {}).away and balance.hosts[move.host] or nil
-      sizes.record(round, app, old.process, ('The instance of %s stays on %s: the new one on %s did not get ready'):format(old.process, old.host, move.host))
+      local text = 'The instance of %s stays on %s: the new one on %s did not get ready'
+      sizes.record(round, app, 'move', old.process, text:format(old.process, old.host, move.host))
     end
   end
   balance.move, balance.pause = nil, round.now + pause_ms

@@ -44,7 +44,7 @@ local function report(round, app, found, press)
     local answer = press(round, app.name, { action = 'rollback', to = update.from, careful = true, by = 'update.rollback' })
     if not answer.error then
       app.regression = nil
-      sizes.record(round, app, name, ('%s The app goes back to r%d.'):format(text, update.from))
+      sizes.record(round, app, 'regression', name, ('%s The app goes back to r%d.'):format(text, update.from))
       return
     end
     text = ('%s The automatic rollback was refused: %s'):format(text, answer.error)

@@ -70,11 +70,12 @@ end
 --- Keeps a change for `status` and the timeline.
 ---@param round table
 ---@param app table
+---@param kind 'scale'|'move'|'replace'|'regression'
 ---@param name string
 ---@param text string
-function sizes.record(round, app, name, text)
+function sizes.record(round, app, kind, name, text)
   local kept = app.adjustments or json.array {}
-  table.insert(kept, 1, { number = (kept[1] and kept[1].number or 0) + 1, at = round.now, process = name, text = text })
+  table.insert(kept, 1, { number = (kept[1] and kept[1].number or 0) + 1, at = round.now, kind = kind, process = name, text = text })
   app.adjustments, kept[kept_adjustments + 1] = kept, nil
   round:note(app, text)
 end
@@ -90,7 +91,7 @@ function sizes.explain(round, app, name, from, to, cause)
   local size = assert(sizes.of(app, name))
   size.since = round.now
   size.reason = ('%s %s from %d to %d instance%s: %s'):format(name, to > from and 'grows' or 'shrinks', from, to, to == 1 and '' or 's', cause)
-  sizes.record(round, app, name, size.reason)
+  sizes.record(round, app, 'scale', name, size.reason)
 end
 
 return sizes

@@ -58,7 +58,7 @@ function sleep.relieve(round)
     if can_move and place.choose(round, app, instances.room(app, instance), {}) then
       instance.replace, is_relieved[instance.host] = true, true
       local text = 'An instance of %s has woken and leaves %s, where others have taken its room'
-      sizes.record(round, app, instance.process, text:format(instance.process, instance.host))
+      sizes.record(round, app, 'move', instance.process, text:format(instance.process, instance.host))
     end
   end
 end
