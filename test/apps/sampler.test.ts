@@ -1,0 +1,91 @@
+import { describe, expect, it } from 'vitest';
+import { Rises } from '../../src/apps/host/feedback/rises.ts';
+import { Sampler } from '../../src/apps/host/feedback/sampler.ts';
+import { countLines, RequestCounts } from '../../src/apps/router/request-counts.ts';
+import { stickyAddresses } from '../../src/lithos/doors/api.ts';
+import { shopWith, web } from './scheduled.ts';
+
+const startMs = 1_800_000_000_000;
+
+/** A sampler for three instances, and the request log that it reads. */
+async function watched() {
+  const shop = await shopWith(web('a', { instances: 3 }));
+  const [sampler, counts] = [new Sampler(), new RequestCounts()];
+  const names = Object.keys(shop.state.apps.shop!.instances).sort();
+  let nowMs = startMs;
+  sampler.follow(shop.state, new Map());
+  sampler.step(() => null, nowMs);
+
+  /** Lets two seconds pass with these lines. Returns whether a comparison has begun or ended. */
+  function scan(...lines: readonly (readonly [count: number, status: number, suffix?: string])[]): boolean {
+    nowMs += 2_000;
+    const text = lines.map(([count, status, suffix = '']) =>
+      `${nowMs / 1000}.100 web ${status} 0.004 10.0.0.9 shop.test "GET / HTTP/1.1" 2 id "curl"${suffix}\n`.repeat(
+        count,
+      ),
+    );
+    countLines(text.join(''), new Map([['web', counts]]));
+    return sampler.step(() => counts.takeAnswers(), nowMs);
+  }
+  return { shop, sampler, names, scan };
+}
+
+const via = (instance: number, attempt = 'first') => ` ${stickyAddresses[instance]}/${attempt}`;
+
+describe('the comparison of instances', () => {
+  it('begins with errors, samples each instance alike, and ends after two calm minutes', async () => {
+    const { sampler, scan } = await watched();
+    expect([scan([1000, 200], [4, 500]), sampler.files()]).toEqual([false, []]);
+    expect(scan([100, 200], [50, 500])).toBe(true);
+    expect(sampler.files()).toHaveLength(15);
+    expect(Array.from({ length: 60 }, () => scan([10, 200])).indexOf(true)).toBe(59);
+    expect([sampler.files(), sampler.doors().size]).toEqual([[], 0]);
+  });
+
+  it('reports the instances only if they differ, and counts a repeated request as a failure', async () => {
+    const { sampler, names, scan } = await watched();
+    scan([50, 500]);
+    scan();
+    scan([10, 500, via(0)], [10, 500, via(1)], [10, 500, via(2)]);
+    expect(sampler.facts()).toBeUndefined();
+    scan([40, 200, via(3)], [40, 200, via(4, 'repeat')], [40, 200, via(5)]);
+    const { instances } = sampler.facts()!['shop/web']!;
+    expect(names.map((name) => instances[name]?.failed)).toEqual([10, 50, 10]);
+  });
+
+  it('ignores the samples from before the doors have changed', async () => {
+    const { sampler, scan } = await watched();
+    scan([50, 500], [20, 500, via(0)], [20, 200, via(1)]);
+    expect(sampler.facts()).toBeUndefined();
+  });
+
+  it('ends while the host of an instance is lost, because the positions of the others are uncertain', async () => {
+    const { shop, sampler, scan } = await watched();
+    scan([50, 500]);
+    sampler.follow(shop.state, new Map([[shop.hostsOf('web')[0]!, 0]]));
+    scan([50, 500]);
+    expect(sampler.files()).toEqual([]);
+  });
+});
+
+describe('a rise of errors', () => {
+  it('is reported for ten minutes after an update, if the earlier release had fewer', async () => {
+    const shop = await shopWith(web('a', {}));
+    await shop.deploy(web('b', {}));
+    const { since, entered } = shop.state.apps.shop!.updates[0]!;
+    const measure = (before: number, after: number, minutes: number) =>
+      new Rises().measure(
+        shop.state,
+        (_app, _process, fromMs) => ({
+          requests: 100,
+          errors: fromMs < since ? before : after,
+          timeouts: 0,
+          accepted: 0,
+          refused: 0,
+        }),
+        entered + minutes * 60_000,
+      );
+    expect(measure(1, 30, 9)).toMatchObject({ 'shop/web': { errors: 30, errors_before: 1 } });
+    expect([measure(30, 30, 9), measure(1, 30, 11)]).toEqual([undefined, undefined]);
+  });
+});
