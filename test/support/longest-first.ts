@@ -13,6 +13,7 @@ const longest = [
   'datacenters/invariants',
   'datacenters/agents',
   'apps/data-model',
+  'apps/scaling-model',
   // system
   'system/deploy-examples.test',
   'system/mixed-versions.test',

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { AppView, ProcessView, UsageView } from '../../../src/apps/model/api.ts';
+import { instancesText } from '../../../src/apps/model/autoscale.ts';
 import { memoryLimitOf, readyText } from '../../../src/apps/model/process-text.ts';
 import { sleepRuleText } from '../../../src/apps/model/sleep-view.ts';
 import { formatBytes, formatCpu } from '../format.ts';
@@ -43,6 +44,7 @@ function limitText(process: ProcessView): string {
 
 function Ready(process: ProcessView) {
   const { ready, wanted, scaled, scaling, sleep } = process;
+  const written = scaling ? instancesText(scaling) : (scaled?.manifest ?? null);
   return (
     <>
       <span class={ready < wanted ? 'count missing' : undefined}>{readyText(process)}</span>{' '}
@@ -51,7 +53,7 @@ function Ready(process: ProcessView) {
       {scaled !== null && (
         <small>
           scaled by {scaled.by}
-          {scaled.manifest !== null && `; manifest: ${scaled.manifest}`}
+          {written !== null && `; manifest: ${written}`}
         </small>
       )}
     </>
