@@ -14,6 +14,7 @@ const hash = 'a'.repeat(64);
 
 /** Valid arguments of the remote commands that require some, for a project folder. */
 const sampleArguments: Readonly<Record<string, readonly string[]>> = {
+  promote: ['staging'],
   scale: ['web=1'],
   exec: ['shop', 'true'],
   run: ['shop', 'true'],
