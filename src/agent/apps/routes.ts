@@ -3,7 +3,7 @@ import type { AllUsageView, AppsView, AppView } from '../../apps/model/api.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
-import { stageHints } from '../../apps/model/stages.ts';
+import { stageHints } from '../../apps/model/stage-view.ts';
 import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
 import { storageHints, storageViews, storageWarnings, transferWarnings } from '../../apps/model/storage-view.ts';
 import { type AppDetails, appView } from '../../apps/model/view.ts';

@@ -3,7 +3,7 @@
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
-import type { ProcessLoad } from './load/meter.ts';
+import type { ProcessLoad } from './load/series.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 

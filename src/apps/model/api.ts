@@ -2,7 +2,6 @@
 
 import type { ScalingView } from './autoscale.ts';
 import type { Release } from './release.ts';
-import type { SleepView } from './sleep-view.ts';
 import type { StageWishes } from './stages.ts';
 
 /** `button` of an action, without `role`, which is the name of the app. */
@@ -247,6 +246,17 @@ export interface ProcessView {
   readonly lacksVolume?: true;
   /** Set if its check passes with a status of 3xx or 4xx that `check` does not require. */
   readonly checkAnswer?: { readonly path: string; readonly status: number; readonly location?: string };
+}
+
+/** Of a process with `min: 0`. */
+export interface SleepView {
+  readonly afterMs: number;
+  /** `asleep`: none of its instances runs. They count as ready. */
+  readonly state: 'awake' | 'asleep' | 'waking';
+  /** When its last instance fell asleep. Null while it is awake. */
+  readonly since: number | null;
+  /** Why it does not sleep, as the rest of a sentence that begins with "because". */
+  readonly obstacle: string | null;
 }
 
 export interface InstanceView {

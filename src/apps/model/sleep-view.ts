@@ -1,18 +1,7 @@
 // What people see of sleeping instances.
 import { formatDuration } from '../../base/quantities.ts';
-import type { AppView, ProcessView } from './api.ts';
+import type { AppView, ProcessView, SleepView } from './api.ts';
 import { type AppState, specOf } from './state.ts';
-
-/** Of a process with `min: 0`. */
-export interface SleepView {
-  readonly afterMs: number;
-  /** `asleep`: none of its instances runs. They count as ready. */
-  readonly state: 'awake' | 'asleep' | 'waking';
-  /** When its last instance fell asleep. Null while it is awake. */
-  readonly since: number | null;
-  /** Why it does not sleep, as the rest of a sentence that begins with "because". */
-  readonly obstacle: string | null;
-}
 
 export function sleepView(app: AppState, process: string): { readonly sleep?: SleepView } {
   const afterMs = specOf(app, app.release)?.processes[process]?.autoscale?.sleepAfterMs;

@@ -1,7 +1,5 @@
 // A stage runs a project beside production, as an app of its own. apps/stages.lua has the same rules for names.
-import { formatDuration } from '../../base/quantities.ts';
 import { stagePattern } from '../../http/access/covered-roles.ts';
-import type { AppState, AppsState } from './state.ts';
 
 /** Stands for the app itself wherever a stage is expected. */
 export const production = 'production';
@@ -43,22 +41,4 @@ export function stageApp(app: string, stage: string | undefined): string {
 /** The label of an app below the domain of the cluster. Authorities refuse `--` as its third and fourth character. */
 export function labelOf(app: string): string {
   return app.replace('_', app.indexOf('_') === 2 ? '-' : '--');
-}
-
-/** Complete sentences. */
-export function stageHints({ apps }: AppsState, { name, expiry }: AppState, nowMs: number): readonly string[] {
-  const own = stageOf(name);
-  if (own === null) {
-    const stages = Object.keys(apps).filter((each) => stageOf(each)?.app === name && !apps[each]?.removed);
-    return stages.length === 0 ? [] : [`Its stages are the apps ${stages.sort().join(', ')}.`];
-  }
-  const title = `It is the stage ${own.stage} of ${own.app}`;
-  if (expiry === undefined) return [`${title}.`];
-  if (expiry.at <= nowMs) return [`${title}, and has expired. It is removed when the hosts of its volumes answer.`];
-  return [`${title}. ${expiryText(expiry.at, nowMs)}`];
-}
-
-export function expiryText(atMs: number, nowMs: number): string {
-  const time = `${new Date(atMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
-  return `It expires in ${formatDuration(Math.max(0, atMs - nowMs))}, at ${time}, and is then removed with its volumes.`;
 }

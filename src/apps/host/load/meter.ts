@@ -4,17 +4,7 @@ import type { OwnMetric } from '../../../native/scanner.ts';
 import type { Autoscale, MetricTarget } from '../../model/autoscale.ts';
 import { type AppsState, appsOf, specOf } from '../../model/state.ts';
 import type { LocalInstance } from '../containers.ts';
-import { type Load, LoadSeries } from './series.ts';
-
-export interface ProcessLoad {
-  /** Per second, of this host's router. */
-  readonly requests?: Load;
-  /** In cores. */
-  readonly cpu?: Load;
-  readonly metric?: Load;
-  /** The values of the metric are added. Otherwise the highest one counts. */
-  readonly adds?: true;
-}
+import { LoadSeries, type ProcessLoad } from './series.ts';
 
 export interface LoadSources {
   readonly locals: readonly Pick<LocalInstance, 'app' | 'name' | 'instance'>[];

@@ -12,6 +12,16 @@ export interface Load {
   readonly partial?: true;
 }
 
+export interface ProcessLoad {
+  /** Per second, of this host's router. */
+  readonly requests?: Load;
+  /** In cores. */
+  readonly cpu?: Load;
+  readonly metric?: Load;
+  /** The values of the metric are added. Otherwise the highest one counts. */
+  readonly adds?: true;
+}
+
 /** apps/autoscale.lua has the same values. */
 export const loadRules = { nowMs: 4_000, calmMs: 240_000, surge: 1.2, deviations: 3, slack: 1.04 } as const;
 const meanMs = 30_000;

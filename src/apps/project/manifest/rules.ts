@@ -1,6 +1,6 @@
 // The rules that concern several keys.
 import { type Declared, has, type Manifest, routesOf } from './manifest.ts';
-import { mostOf, rangeMistakes } from './scaling-keys.ts';
+import { mostOf } from './scaling-keys.ts';
 import { routeText } from './values.ts';
 
 export type Mistake = readonly [path: string, message: string];
@@ -90,4 +90,42 @@ function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
       mistakes.push([`jobs.${name}`, 'a job needs run or command']);
   }
   return mistakes;
+}
+
+/** `processes` are all of the app. */
+export function rangeMistakes(
+  process: Declared,
+  hasRoutes: boolean,
+  processes: readonly Declared[],
+): readonly Mistake[] {
+  const { instances, once, cpuLimit, cpu: reserved } = process.keys;
+  if (typeof instances !== 'object' || instances === null) return [];
+  const { min, max, step, requests, cpu, metric, sleepAfter } = instances;
+  const [least, most] = [Math.max(min, 1), mostOf(instances)];
+  const target = requests ? 'requests' : cpu ? 'cpu' : metric && 'metric';
+  const source = metric?.process ? processes.find(({ name }) => name === metric.process) : process;
+  const names = processes.map(({ name }) => name).join(', ');
+  const rules = [
+    [once, '', 'a one-off has one instance'],
+    [min > most, '.min', `${min} is more than max, which is ${most}`],
+    [target && max === null, `.${target}`, 'a target needs max, the highest number of instances'],
+    [target && max === least, `.${target}`, `the number cannot follow a target, because max is ${max}; raise max`],
+    [step && !target, '.step', 'a step needs a target: requests, cpu or metric'],
+    [step && least < most && step > most - least, '.step', `more than the distance from ${least} to ${most}`],
+    [sleepAfter && min > 0, '.sleep-after', 'only a process with min: 0 sleeps; set min: 0, or remove this key'],
+    [min === 0 && !hasRoutes, '.min', 'only a request wakes a process, and this one has no http; set min: 1'],
+    [requests && !hasRoutes, '.requests', 'the process has no http, so it gets no requests; use cpu or metric'],
+    [
+      cpu && cpuLimit && (cpu / 100) * (reserved ?? cpuLimit) >= cpuLimit,
+      '.cpu',
+      'cpu-limit keeps an instance from exceeding this target; lower the target',
+    ],
+    [metric && !source, '.metric.process', `there is no process ${metric?.process}; the app has ${names}`],
+    [
+      metric && source && !source.keys.metrics,
+      '.metric',
+      `${source?.name} offers no metrics; give it a key such as metrics: /metrics`,
+    ],
+  ] as const;
+  return rules.filter(([applies]) => applies).map(([, key, message]) => [process.pathOf(`instances${key}`), message]);
 }

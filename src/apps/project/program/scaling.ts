@@ -1,7 +1,8 @@
 // Converts the keys `instances`, `priority` and `rebalance` to the fields of a release.
 import { type Autoscale, usualSleepAfterMs } from '../../model/autoscale.ts';
 import type { ReleaseProcess } from '../../model/release.ts';
-import { type InstanceRange, mostOf, rangeMistakes } from '../manifest/scaling-keys.ts';
+import { rangeMistakes } from '../manifest/rules.ts';
+import { type InstanceRange, mostOf } from '../manifest/scaling-keys.ts';
 import { withoutNulls } from '../manifest/values.ts';
 import { upgradeText } from '../upgrade-text.ts';
 import type { ProgramDraft } from './input.ts';

@@ -1,7 +1,8 @@
 // The part of `deploy` that is particular to stages.
 import { listText } from '../../../apps/changes/settings.ts';
 import type { AppView } from '../../../apps/model/api.ts';
-import { expiryText, production, stageOf } from '../../../apps/model/stages.ts';
+import { expiryText } from '../../../apps/model/stage-view.ts';
+import { production, stageOf } from '../../../apps/model/stages.ts';
 import { type Built, buildVariants } from '../../../apps/project/build.ts';
 import { ownKeys, type Project, projectFolder } from '../../../apps/project/locate.ts';
 import { Settings } from '../../../apps/project/settings.ts';
