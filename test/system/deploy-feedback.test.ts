@@ -36,8 +36,9 @@ describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedbac
   it.runIf(isThorough)('goes back if all instances of a new release begin to fail', async () => {
     await shop.deploy({ manifest, version: 'v2' });
     await shop.drained();
-    const load = shop.cluster.load(url, 30);
+    // Under load, the first broken instance would differ from its siblings until they are broken too.
     for (const { name } of await shop.instances()) await touch(name, '/tmp/broken');
+    const load = shop.cluster.load(url, 30);
     await expect.poll(events, patiently).toMatch(/Since r3 serves.*goes back to r2/);
     await expect.poll(async () => (await shop.cluster.app('shop')).release, patiently).toBe(2);
     await load.stop();
