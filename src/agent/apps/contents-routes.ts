@@ -1,4 +1,5 @@
 // What the images of a release contain. Variables often hold credentials, so their values need the right to deploy.
+
 import { containerOf, type ImageReader, imagesOf, programsOf } from '../../apps/changes/contents.ts';
 import type { ContentsView, VariablesView } from '../../apps/model/api.ts';
 import { imagePath } from '../../apps/model/missing-images.ts';
@@ -6,12 +7,12 @@ import type { Release } from '../../apps/model/release.ts';
 import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { isObject } from '../../base/json.ts';
-import { refusalFor } from '../../http/access/token.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { failable, type HttpRequest, json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import type { Summary } from '../../sync/protocols.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { RecordStore } from '../records/store.ts';
+import { forDeployers } from './for-deployers.ts';
 import type { Releases } from './releases.ts';
 import { storedSecrets } from './secrets.ts';
 
@@ -89,17 +90,6 @@ export function contentsRoutes({ state, releases, records, placed, peers, http }
       secrets: secretsOf(release, storedSecrets(records, app.name)),
     };
   }
-
-  const forDeployers = (handle: (request: HttpRequest) => Promise<unknown>) =>
-    ({
-      method: 'GET',
-      access: 'act',
-      byRole: true,
-      handle: failable(async (request) => {
-        const refusal = refusalFor(request.grant, request.params.app);
-        return refusal === null ? json(await handle(request)) : problem(403, refusal);
-      }),
-    }) as const;
 
   return [
     {

@@ -1,11 +1,11 @@
 // Lets `promote` upload an image that only the cluster has. Hosts that have it under its old name ask for no pieces.
 import { imagePath } from '../../apps/model/missing-images.ts';
 import { isObject } from '../../base/json.ts';
-import { refusalFor } from '../../http/access/token.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
-import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { forDeployers } from './for-deployers.ts';
 
 export interface ImageRoutesOptions {
   readonly sync: Pick<Sync, 'summary' | 'mover'>;
@@ -30,33 +30,28 @@ export function imageRoutes({ sync, peers, http }: ImageRoutesOptions): readonly
     return data === undefined ? null : Buffer.from(data).toString('base64');
   }
 
-  async function part(path: string, piece: number | null): Promise<HttpReply> {
+  async function part(path: string, piece: number | null): Promise<string> {
     const data = await ownPart(path, piece);
-    if (data !== null) return json({ data });
+    if (data !== null) return data;
     const holders = peers
       .members()
       .filter(({ hostname, liveness }) => liveness === 'alive' && sync.summary.ready[hostname]?.includes(path));
     for (const { addr } of holders.slice(0, 3)) {
       const answer = await http.postOnce(addr, peerPath, { path, piece }, timeoutMs, mostPeerBytes).catch(() => null);
-      if (isObject(answer) && typeof answer.data === 'string') return json({ data: answer.data });
+      if (isObject(answer) && typeof answer.data === 'string') return answer.data;
     }
-    return problem(404, `no host has ${piece === null ? '' : `the piece ${piece} of `}the image ${path}`);
+    throw new RequestFailure(404, `no host has ${piece === null ? '' : `the piece ${piece} of `}the image ${path}`);
   }
 
   return [
     {
-      method: 'GET',
       path: '/v1/apps/:app/images/:image',
-      access: 'act',
-      byRole: true,
       summary: '{data}: the deflated index of an image in Base64, or its content for ?piece=N',
-      handle({ params: { app = '', image = '' }, query, grant }) {
-        const refusal = refusalFor(grant, app);
-        if (refusal !== null) return problem(403, refusal);
+      ...forDeployers(async ({ params: { app = '', image = '' }, query }) => {
         const piece = query.get('piece');
-        if (piece !== null && !/^\d{1,9}$/.test(piece)) return problem(400, 'piece is a number from 0');
-        return part(imagePath(app, image), piece === null ? null : Number(piece));
-      },
+        if (piece !== null && !/^\d{1,9}$/.test(piece)) throw new RequestFailure(400, 'piece is a number from 0');
+        return { data: await part(imagePath(app, image), piece === null ? null : Number(piece)) };
+      }),
     },
     {
       method: 'POST',
