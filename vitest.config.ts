@@ -38,7 +38,7 @@ export default defineConfig({
         plugins: [luaText],
         test: {
           name: 'unit',
-          setupFiles: properties,
+          setupFiles: [properties, 'test/support/cpu-time.ts'],
           include: ['test/**/*.test.ts', 'bench/test/*.test.ts'],
           exclude: ['test/system/**', 'test/examples/**', 'test/packages/**'],
           maxWorkers,
@@ -51,7 +51,7 @@ export default defineConfig({
         plugins: [luaText],
         test: {
           name: 'vagga',
-          setupFiles: properties,
+          setupFiles: [properties, 'test/support/cpu-time.ts'],
           include: ['test/system/vagga-*.test.ts'],
           maxWorkers,
           testTimeout: 240_000,
@@ -62,6 +62,7 @@ export default defineConfig({
         plugins: [luaText],
         test: {
           name: 'system',
+          setupFiles: [properties, 'test/support/cpu-time.ts'],
           include: ['test/system/**/*.test.ts'],
           exclude: ['test/system/vagga-*.test.ts', ...timed],
           maxWorkers: systemWorkers,
@@ -74,6 +75,7 @@ export default defineConfig({
         plugins: [luaText],
         test: {
           name: 'system-timed',
+          setupFiles: [properties, 'test/support/cpu-time.ts'],
           include: timed,
           fileParallelism: false,
           sequence: { groupOrder: 2 },
@@ -84,6 +86,7 @@ export default defineConfig({
       {
         test: {
           name: 'packages',
+          setupFiles: [properties, 'test/support/cpu-time.ts'],
           include: ['test/packages/**/*.test.ts'],
           globalSetup: 'test/packages/build-packages.ts',
           // Not together with `system`: its tests cause OOM kills, which the agent of every booted host would report.
@@ -96,6 +99,7 @@ export default defineConfig({
       {
         test: {
           name: 'examples',
+          setupFiles: [properties, 'test/support/cpu-time.ts'],
           include: ['test/examples/**/*.test.ts'],
           fileParallelism: false,
           sequence: { groupOrder: 4 },

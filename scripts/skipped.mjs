@@ -7,3 +7,5 @@ export function skippedSummary(text) {
   const help = install === '' ? '' : `Packages that enable more tests: apt-get install ${install}\n`;
   return `\nSkipped:\n${lines.map((line) => `  ${line}\n`).join('')}${help}`;
 }
+
+export const longReason = 'only in npm run test:long';

@@ -25,6 +25,12 @@ export default class TestTimes {
       file: relative(root, module.moduleId),
       startMs: this.#starts.get(module.id) ?? endMs,
       endMs,
+      cpuMs: module.meta().cpuMs,
+      tests: [...module.children.allTests()].map((test) => ({
+        name: test.fullName,
+        state: test.result().state,
+        ms: Math.round(test.diagnostic()?.duration ?? 0),
+      })),
       failed: module.state() === 'failed',
       failure: firstFailure(module),
     };
@@ -57,7 +63,10 @@ export function timesSummary(text) {
   return [
     section(
       'Slowest files',
-      slowest.map((record) => `${seconds(durationMs(record))}  ${record.file}`),
+      slowest.map(
+        (record) =>
+          `${seconds(durationMs(record))}${record.cpuMs ? `${seconds(record.cpuMs)} CPU` : ''}  ${record.file}`,
+      ),
     ),
     section(
       'Projects, from the start of the first file to the end of the last',

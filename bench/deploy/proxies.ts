@@ -2,7 +2,8 @@
 import { existsSync, mkdtempSync } from 'node:fs';
 import { ensureText } from '../../src/apps/setup/files.ts';
 import type { Host } from '../../test/support/cluster/host.ts';
-import { childrenOf, endProgram } from '../../test/support/cluster/machine.ts';
+import { endProgram } from '../../test/support/cluster/machine.ts';
+import { childrenOf } from '../../test/support/proc.ts';
 import { succeed } from '../../test/support/running.ts';
 import { until } from '../../test/support/until.ts';
 import { need } from '../programs.ts';

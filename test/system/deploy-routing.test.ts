@@ -6,7 +6,7 @@ import { packageRoot } from '../../src/native/load.ts';
 import { selfSigned } from '../apps/self-signed.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import type { Host } from '../support/cluster/host.ts';
-import { childrenOf } from '../support/cluster/machine.ts';
+import { childrenOf } from '../support/proc.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { isThorough } from '../support/thorough.ts';
 import { type Pebble, startPebble } from './router/pebble.ts';

@@ -11,10 +11,11 @@ import { type AgentClient, agentClient, errorOf } from '../../../src/client/agen
 import { type TreeClient, treeClient } from '../../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import type { Network } from '../network.ts';
+import { childrenOf } from '../proc.ts';
 import { follow, type Running, succeed } from '../running.ts';
 import type { UntilOptions } from '../until.ts';
 import { prepareSysRoot } from './cgroups.ts';
-import { childrenOf, endProgram, isRunning, Machine } from './machine.ts';
+import { endProgram, isRunning, Machine } from './machine.ts';
 import { type Answer, type AskOptions, ask } from './request.ts';
 
 export const stellwerk: readonly string[] = [process.execPath, join(packageRoot(), 'bin', 'stellwerk.js')];

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { childrenOf, readProc } from '../proc.ts';
 
 /** Reaps orphans, and exits when its input ends. So no process outlives a test that was killed. */
 const init = "$SIG{CHLD} = 'IGNORE'; $| = 1; print qq(up\\n); 1 while <STDIN>";
@@ -93,11 +94,6 @@ export function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode === null && signalCode === null;
 }
 
-/** Of a process with one thread. */
-export function childrenOf(pid: number | undefined): readonly number[] {
-  return readProc(`${pid}/task/${pid}/children`).split(' ').filter(Boolean).map(Number);
-}
-
 /** The pid of a process in each of its namespaces, outermost first. */
 function pidsOf(pid: number): readonly number[] {
   return statusOf(pid, 'NSpid')?.split('\t').map(Number) ?? [];
@@ -105,13 +101,4 @@ function pidsOf(pid: number): readonly number[] {
 
 function statusOf(pid: number, field: string): string | undefined {
   return new RegExp(`^${field}:\t(.*)$`, 'm').exec(readProc(`${pid}/status`))?.[1];
-}
-
-/** Empty if the process has ended. */
-export function readProc(path: string): string {
-  try {
-    return readFileSync(`/proc/${path}`, 'utf8');
-  } catch {
-    return '';
-  }
 }

@@ -1,0 +1,29 @@
+// Setup of all tests: records the CPU time of a file and of the processes that it starts, for scripts/test-times.mjs.
+import { afterAll } from 'vitest';
+import { childrenOf, readProc } from './proc.ts';
+
+const tickMs = 10;
+let [totalMs, lastMs] = [0, 0];
+
+/** Of a process, its living descendants, and the ended ones that these have waited for. */
+function treeMs(pid: number): number {
+  const stat = readProc(`${pid}/stat`);
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const ownMs = fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks) * tickMs, 0);
+  return childrenOf(pid).reduce((sum, child) => sum + treeMs(child), ownMs);
+}
+
+/** The kernel discards the times of processes that end with their pid namespace, so one reading at the end is too low. */
+function sample(): void {
+  const nowMs = treeMs(process.pid);
+  totalMs += Math.max(0, nowMs - lastMs);
+  lastMs = nowMs;
+}
+
+setInterval(sample, 2_000).unref();
+
+// biome-ignore lint/correctness/noEmptyPattern: Vitest requires a pattern for the fixtures.
+afterAll(({}, file) => {
+  sample();
+  Object.assign(file.meta, { cpuMs: totalMs });
+});
