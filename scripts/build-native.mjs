@@ -1,8 +1,19 @@
 // Compiles the addons, knot and vagga with node-gyp into `prebuilds/linux-ARCH/`, for this or another architecture.
-import { copyFileSync, cpSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, relative } from 'node:path';
 import { lockCheckout } from './lock.mjs';
+import { olderGlibc } from './older-glibc.mjs';
 import { installPackages } from './packages.mjs';
 import { precompileHeaders } from './precompile.mjs';
 import { checkPrerequisites, nodeHeaders } from './prerequisites.mjs';
@@ -75,7 +86,12 @@ async function buildFfi(arch, lock) {
         rmSync(copy, { recursive: true, force: true });
         cpSync(join(root, 'node_modules', from.package), copy, { recursive: true });
         rmSync(join(copy, 'build'), { recursive: true, force: true });
-        place(join(await gyp(copy, arch, lock), from.file), folder, name);
+        const file = join(await gyp(copy, arch, lock), from.file);
+        const library = readFileSync(file);
+        // ref-napi calls strtoll, so a build on a newer system would not load on Debian 12.
+        olderGlibc(library);
+        writeFileSync(file, library);
+        place(file, folder, name);
       }
     },
   });

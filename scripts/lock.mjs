@@ -6,8 +6,8 @@ import { connect, createServer } from 'node:net';
 import { root } from './run.mjs';
 
 /** `fd` is passed to programs that must also hold the lock. */
-export async function lockCheckout() {
-  const name = nameOf('build', realpathSync(root));
+export async function lockCheckout(what = 'build') {
+  const name = nameOf(what, realpathSync(root));
   let told = false;
   for (;;) {
     const lock = await take(name);

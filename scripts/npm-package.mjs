@@ -1,32 +1,35 @@
-// Prepares the npm package: one for x64 and arm64, with everything compiled and bundled, so that installing it needs
-// neither a compiler nor other packages. `npm pack` runs this before it packs the files listed in package.json.
+// Prepares the npm package: one for all architectures that have a compiler here. Everything is compiled and bundled, so
+// installing it needs neither a compiler nor other packages. `npm pack` runs this before it packs the files of package.json.
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { buildAll } from './build.mjs';
 import { buildNative } from './build-native.mjs';
 import { lockCheckout } from './lock.mjs';
 import { publishedManifest } from './npm-manifest.mjs';
+import { architectures } from './package/architectures.mjs';
+import { planPackages, reportOmitted } from './package/plan.mjs';
 import { root, run } from './run.mjs';
 import { makeUws, uwsTargets } from './uws.mjs';
 
-const architectures = ['x64', 'arm64'];
-
-/** Creates all files of the package at their places in the checkout. */
-export async function preparePackage({ fetchesUws = true } = {}) {
+/** Creates all files of the package at their places in the checkout. `cpus`: as in `process.arch`. */
+async function preparePackage(cpus, { fetchesUws = true } = {}) {
   await buildAll();
   const lock = await lockCheckout();
-  for (const arch of architectures) await buildNative({ arch, lock });
-  if (fetchesUws) makeUws(uwsTargets.filter(({ arch }) => architectures.includes(arch)));
+  // An earlier build may have left programs that can no longer be updated.
+  for (const { node } of Object.values(architectures).filter((each) => !cpus.includes(each.node)))
+    rmSync(join(root, 'prebuilds', `linux-${node}`), { recursive: true, force: true });
+  for (const arch of cpus) await buildNative({ arch, lock });
+  if (fetchesUws) makeUws(uwsTargets.filter(({ arch }) => cpus.includes(arch)));
   lock.release();
-  for (const arch of architectures) {
+  for (const arch of cpus) {
     const folder = join(root, 'prebuilds', `linux-${arch}`);
     for (const name of readdirSync(folder)) chmodSync(join(folder, name), /\.(node|so)$/.test(name) ? 0o644 : 0o755);
   }
 }
 
 /** Creates stellwerk-VERSION.tgz in a folder and returns its path. `finish` may change the unpacked package. */
-export async function makeNpmPackage(folder, { fetchesUws = true, finish = () => {} } = {}) {
-  await preparePackage({ fetchesUws });
+export async function makeNpmPackage(folder, cpus, { fetchesUws = true, finish = () => {} } = {}) {
+  await preparePackage(cpus, { fetchesUws });
   const staged = join(root, 'build', 'npm-package');
   rmSync(staged, { recursive: true, force: true });
   mkdirSync(staged, { recursive: true });
@@ -53,5 +56,9 @@ function describe(folder) {
 if (process.argv[1] === import.meta.filename) {
   // `npm install git+…` builds the package on the machine that installs it.
   if (process.env.npm_lifecycle_event === 'prepare') await buildAll();
-  else await preparePackage();
+  else {
+    const plan = planPackages({ only: ['npm'] });
+    await preparePackage(plan.compilable.map((name) => architectures[name].node));
+    reportOmitted(plan);
+  }
 }

@@ -26,7 +26,7 @@ export function importedFiles(folder) {
   return [...found].flatMap((file) => (own.has(file) ? [] : [relative(root, file)])).sort();
 }
 
-function digest(inputs, version) {
+export function digest(inputs, version) {
   const hash = createHash('sha256');
   hash.update(`${process.arch} ${version}\n`);
   for (const input of inputs) {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { root, run } from '../run.mjs';
 import { neededVersion, newest } from './elf.mjs';
 import { checksums, evenOut } from './files.mjs';
-import { requiredElfFiles } from './portability.mjs';
+import { neededLibstdcxx, requiredElfFiles } from './portability.mjs';
 import { description, documents, home, summary, writeSystemFiles, zip } from './system-files.mjs';
 
 const maintainerScripts = ['preinst', 'postinst', 'prerm', 'postrm'];
@@ -68,7 +68,7 @@ function controlFile({ architecture, debianVersion, kibibytes, stage }) {
   const depends = [
     `libc6 (>= ${needed('GLIBC')})`,
     'libgcc-s1',
-    'libstdc++6 (>= 11)',
+    `libstdc++6 (>= ${neededLibstdcxx(needed)})`,
     // Needed by the maintainer scripts for users and units.
     'passwd',
     'init-system-helpers (>= 1.54~)',

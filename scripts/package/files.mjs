@@ -24,11 +24,11 @@ export function evenOut(folder, seconds) {
 export function checksums(folder, algorithm, only = () => true) {
   return entriesBelow(folder)
     .filter((path) => only(path) && lstatSync(join(folder, path)).isFile())
-    .map(
-      (path) =>
-        `${createHash(algorithm)
-          .update(readFileSync(join(folder, path)))
-          .digest('hex')}  ${path}\n`,
-    )
+    .map((path) => `${fileDigest(join(folder, path), algorithm)}  ${path}\n`)
     .join('');
+}
+
+/** @type {(file: string, algorithm: string) => string} */
+export function fileDigest(file, algorithm) {
+  return createHash(algorithm).update(readFileSync(file)).digest('hex');
 }

@@ -1,5 +1,6 @@
 // Creates the copyright file of the packages. It lists the included third-party packages with their licence texts, read
 // from the installed files.
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, root } from '../run.mjs';
@@ -42,9 +43,15 @@ function webPackages() {
   return names;
 }
 
-function npmPackage(name) {
+/** @type {(name: string) => { name: string, version: string, licence: string, title: string, text: string }} */
+export function npmPackage(name) {
   const folder = join(modules, name);
-  const { version, license, licenses } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  const {
+    name: published,
+    version,
+    license,
+    licenses,
+  } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   const texts = readdirSync(folder).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file));
   const kind =
     license ??
@@ -54,22 +61,31 @@ function npmPackage(name) {
       .join(', ');
   if (texts.length === 0) fail(`the npm package ${name} has no licence file: scripts/package/licences.mjs needs one`);
   return {
+    name: published,
+    version,
+    licence: kind,
     title: `${name.split('node_modules/').at(-1)} ${version} (${kind})`,
     text: texts.map((file) => readFileSync(join(folder, file), 'utf8').trim()).join('\n\n'),
   };
 }
 
-/** Debian's copyright files of the libraries in the static programs. */
-function staticLibraries() {
-  const documents = '/usr/share/doc';
-  const [compiler = 'libstdc++-12-dev'] = readdirSync(documents)
-    .filter((name) => /^libstdc\+\+-\d+-dev$/.test(name))
-    .sort((a, b) => b.localeCompare(a, 'en', { numeric: true }));
-  return ['libc6-dev', compiler].map((name) => {
-    const file = join(documents, name, 'copyright');
-    if (!existsSync(file)) fail(`${file} is missing: the copyright file of the packages quotes it`);
-    return { title: name, text: readFileSync(file, 'utf8').trim() };
-  });
+/**
+ * The libraries in the static programs, by the names of their Debian packages.
+ * @returns {{ name: string, licence: string }[]}
+ */
+export function staticLibraries() {
+  const [major] = execFileSync('g++', ['-dumpversion'], { encoding: 'utf8' }).trim().split('.');
+  return [
+    { name: 'libc6-dev', licence: 'LGPL-2.1-or-later' },
+    { name: `libstdc++-${major}-dev`, licence: 'GPL-3.0-or-later WITH GCC-exception-3.1' },
+  ];
+}
+
+/** Other distributions than Debian and Ubuntu lack these files. */
+function libraryChapter({ name, licence }) {
+  const file = join('/usr/share/doc', name, 'copyright');
+  const notice = `Copyright Free Software Foundation, Inc. and others. Licence: ${licence}`;
+  return chapter(name, existsSync(file) ? readFileSync(file, 'utf8').trim() : notice);
 }
 
 const rule = '='.repeat(100);
@@ -100,7 +116,7 @@ ${node === undefined ? '' : `- Node.js ${bundledNodeVersion()} in bin/node\n`}- 
       ? []
       : [chapter(`Node.js ${bundledNodeVersion()}`, readFileSync(join(node, 'LICENSE'), 'utf8').trim())]),
     ...npmChapters(packages),
-    ...staticLibraries().map(({ title, text }) => chapter(title, text)),
+    ...staticLibraries().map(libraryChapter),
   ];
   return parts.join('\n');
 }

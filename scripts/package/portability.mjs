@@ -35,11 +35,29 @@ export function portabilityProblems(folder) {
 /**
  * Throws if a file below `folder` is not portable.
  * @param {string} folder
+ * @param {{ onlyWarns?: boolean }} options
  */
-export function checkPortability(folder) {
+export function checkPortability(folder, { onlyWarns = false } = {}) {
   const problems = portabilityProblems(folder);
   if (problems.length === 0) return;
-  throw new Error(`the package would not run on all supported systems:
+  const text = `the package does not run on all supported systems:
   ${problems.join('\n  ')}
-Build on Debian 12, or avoid the symbols that "objdump -TC FILE" lists with these versions.`);
+Build on Debian 12, or avoid the symbols that "objdump -TC FILE" lists with these versions.`;
+  if (!onlyWarns) throw new Error(text);
+  process.stderr.write(`stellwerk: warning: ${text}\n`);
+}
+
+/** @returns {boolean} whether this system is newer than Debian 12, whose compilers meet the limits */
+export function hasNewerGlibc() {
+  return newest([process.report.getReport().header.glibcVersionRuntime, '2.36']) !== '2.36';
+}
+
+/**
+ * The major version of the oldest supported libstdc++ that has the symbol versions which `needed` returns.
+ * @type {(needed: (family: string) => string | undefined) => number}
+ */
+export function neededLibstdcxx(needed) {
+  const [library, abi] = ['GLIBCXX', 'CXXABI'].map((family) => Number(needed(family)?.split('.')[2] ?? 0));
+  // GCC 11 has GLIBCXX_3.4.29, GCC 13 has 3.4.31, 3.4.32 and CXXABI_1.3.14, and GCC 14 has 3.4.33 and 1.3.15.
+  return Math.max(11, library - (library <= 31 ? 18 : 19), abi >= 14 ? abi - 1 : 0);
 }

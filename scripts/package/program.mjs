@@ -6,8 +6,12 @@ import { basename, dirname, join } from 'node:path';
 import { fail, root, run } from '../run.mjs';
 import { architectures, binutil } from './architectures.mjs';
 import { compileProgram } from './compiled.mjs';
-import { checkPortability } from './portability.mjs';
 import { installUpstreamUws } from './upstream-uws.mjs';
+
+/** @type {(architecture: string) => string} */
+export function programFolder(architecture) {
+  return join(root, 'build', 'package', `program-${architecture}`);
+}
 
 /** Replaces `folder`. `node`: the result of bundledNode(). `uws`: that of readUpstreamUws(), if any. */
 export async function writeProgram(folder, architecture, { folder: node, abi }, uws) {
@@ -30,7 +34,6 @@ export async function writeProgram(folder, architecture, { folder: node, abi }, 
   copyFileSync(join(node, 'node'), join(folder, 'bin', 'node'));
   copyFileSync(join(root, 'packaging', 'apparmor', 'stellwerk-userns'), join(folder, 'bin', 'stellwerk-userns'));
   if (uws !== undefined) installUpstreamUws(uws, [{ arch: architectures[architecture].node, abi }], folder);
-  checkPortability(folder);
   await compileProgram(folder, architecture);
 }
 

@@ -1,4 +1,4 @@
-import { lstatSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 import { basename } from 'node:path';
 import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
@@ -40,16 +40,22 @@ if (isSymlinkName) {
   await run(first, rest);
 }
 
+async function refusalOf(name: string, args: readonly string[]): Promise<string | null> {
+  if (process.platform !== 'linux')
+    return (await import('./program/linux-only.ts')).linuxOnlyText(name, args, process.platform);
+  // The usual case loads no further module.
+  if (existsSync(new URL(`../prebuilds/linux-${process.arch}`, import.meta.url))) return null;
+  const mismatch = (await import('../native/load.ts')).wrongArchitectureText();
+  return mismatch && (await import('./program/linux-only.ts')).architectureRefusal(name, args, mismatch);
+}
+
 async function run(name: string, args: readonly string[]): Promise<void> {
   if (!isCommandName(name)) {
     process.stderr.write((await import('./program/typos.ts')).unknownCommandText(name));
     process.exitCode = 2;
     return;
   }
-  const refusal =
-    process.platform === 'linux'
-      ? null
-      : (await import('./program/linux-only.ts')).linuxOnlyText(name, args, process.platform);
+  const refusal = await refusalOf(name, args);
   if (refusal !== null) {
     process.stderr.write(refusal);
     process.exitCode = 1;

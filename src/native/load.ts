@@ -28,6 +28,14 @@ export function nativeFile(name: NativeFile): string {
   return join(packageRoot(), 'prebuilds', `linux-${process.arch}`, name);
 }
 
+/** Not null in an npm package that was built on the other architecture, without a cross compiler. */
+export function wrongArchitectureText(): string | null {
+  const other = process.arch === 'x64' ? 'arm64' : 'x64';
+  const has = (arch: string): boolean => existsSync(join(packageRoot(), 'prebuilds', `linux-${arch}`));
+  if (has(process.arch) || !has(other)) return null;
+  return `this package has native programs only for ${other}, but this machine is ${process.arch}. Install a package for ${process.arch}; "npm run package" in a checkout on this machine builds one`;
+}
+
 export type Addon = 'container' | 'hash' | 'scanner' | 'sync';
 
 /** In a worker thread: descriptors of the addons that the process has loaded (thread-program.ts). */
@@ -41,7 +49,10 @@ export function loadAddon(name: Addon): unknown {
   if (process.platform !== 'linux') throw new Error('this needs Linux');
   const kept = (globalThis as { readonly [keptAddons]?: Partial<Record<Addon, string>> })[keptAddons];
   const file = kept?.[name] ?? nativeFile(`${name}.node`);
-  if (!existsSync(file)) throw new Error(`stellwerk: ${file} is missing; in a checkout, build it with: npm run build`);
+  if (!existsSync(file))
+    throw new Error(
+      wrongArchitectureText() ?? `stellwerk: ${file} is missing; in a checkout, build it with: npm run build`,
+    );
   // Does what require does in the end, but does not search for package.json, which would delay short commands.
   const loaded = { exports: {} };
   process.dlopen(loaded, file);

@@ -8,14 +8,25 @@ const subcommands = [
   ...['cantal agent', 'cantal once', 'cantal values'],
 ];
 
-/** The refusal of a command that works on the machine itself and so needs Linux. Null: it can run. */
-export function linuxOnlyText(name: string, args: readonly string[], platform: NodeJS.Platform): string | null {
-  if (platform === 'linux' || exceptions.includes(name)) return null;
+/** The name of a command that works on the machine itself, and so needs the native programs. */
+function nativeCommand(name: string, args: readonly string[]): string | undefined {
+  if (exceptions.includes(name)) return undefined;
   // vagga needs its addon even for its help.
-  if (name !== 'vagga' && args.some((word) => word === '--help' || word === '-h')) return null;
+  if (name !== 'vagga' && args.some((word) => word === '--help' || word === '-h')) return undefined;
   const isWhole = Object.hasOwn(commandGroups['This host'], name) || ofParts.includes(name);
-  const command = isWhole ? name : subcommands.find((each) => each === `${name} ${args[0]}`);
-  if (command === undefined) return null;
+  return isWhole ? name : subcommands.find((each) => each === `${name} ${args[0]}`);
+}
+
+/** The refusal of such a command if the package lacks the programs for this machine. Null: it can run. */
+export function architectureRefusal(name: string, args: readonly string[], mismatch: string): string | null {
+  const command = nativeCommand(name, args);
+  return command === undefined ? null : `stellwerk ${command}: ${mismatch}.\n`;
+}
+
+/** The refusal of such a command on another system than Linux. Null: it can run. */
+export function linuxOnlyText(name: string, args: readonly string[], platform: NodeJS.Platform): string | null {
+  const command = nativeCommand(name, args);
+  if (platform === 'linux' || command === undefined) return null;
   const advice = name === 'vagga' ? 'Run it in a Linux virtual machine or in WSL' : 'Run it on a host of the cluster';
   return `stellwerk ${command}: this command needs Linux. ${advice}.\n`;
 }
