@@ -10,32 +10,33 @@ export interface Signed {
   readonly signature: string;
 }
 
-/** A signature for this namespace is useless for logins and for other programs. */
+/** A signature for this namespace is useless for logins and for other programs. It is the default of `purpose`. */
 export const namespace = 'stellwerk-sync';
 const hashName = 'sha512';
 const magic = 'SSHSIG';
 const start = `${magic}\0\0\0\x01`;
 
-function messageOf(text: string): Buffer {
-  return Buffer.concat([Buffer.from(magic), pack(namespace, '', hashName, createHash(hashName).update(text).digest())]);
+function messageOf(text: string, purpose: string): Buffer {
+  return Buffer.concat([Buffer.from(magic), pack(purpose, '', hashName, createHash(hashName).update(text).digest())]);
 }
 
-function armoured(blob: Uint8Array, algorithm: string, value: Uint8Array): string {
-  const fields = pack(blob, namespace, '', hashName, pack(algorithm, value));
+function armoured(blob: Uint8Array, algorithm: string, value: Uint8Array, purpose: string): string {
+  const fields = pack(blob, purpose, '', hashName, pack(algorithm, value));
   const lines = Buffer.concat([Buffer.from(start), fields])
     .toString('base64')
     .replace(/.{1,70}/g, '$&\n');
   return `-----BEGIN SSH SIGNATURE-----\n${lines}-----END SSH SIGNATURE-----\n`;
 }
 
-export function signText(text: string, { seed, publicKey }: PrivateKey): Signed {
+export function signText(text: string, { seed, publicKey }: PrivateKey, purpose = namespace): Signed {
   const key = { kty: 'OKP', crv: 'Ed25519', x: keyText(publicKey), d: keyText(seed) };
   return {
     text,
     signature: armoured(
       pack(keyType, publicKey),
       keyType,
-      sign(null, messageOf(text), createPrivateKey({ key, format: 'jwk' })),
+      sign(null, messageOf(text, purpose), createPrivateKey({ key, format: 'jwk' })),
+      purpose,
     ),
   };
 }
@@ -46,7 +47,7 @@ interface Unpacked {
   readonly value: Buffer;
 }
 
-function unpack(signature: string): Unpacked | null {
+function unpack(signature: string, purpose: string): Unpacked | null {
   const packed = new Packed(Buffer.from(signature.replace(/-----.*-----/g, ''), 'base64'));
   if (!packed.skip(start)) return null;
   const [blob, , , , inner] = Array.from({ length: 5 }, () => packed.string());
@@ -55,15 +56,15 @@ function unpack(signature: string): Unpacked | null {
   const [key, algorithm, value] = [signingKeyOf(blob), fields.string()?.toString('latin1'), fields.string()];
   if (key === null || algorithm === undefined || value === null) return null;
   // Only one encoding is valid. ECDSA still has two values for each signature, so tickets are compared by key and text.
-  return armoured(blob, algorithm, value) === signature ? { key, algorithm, value } : null;
+  return armoured(blob, algorithm, value, purpose) === signature ? { key, algorithm, value } : null;
 }
 
-export function isAuthentic({ text, signature }: Signed): boolean {
-  const found = unpack(signature);
-  return found?.key.verifies(messageOf(text), found.algorithm, found.value) ?? false;
+export function isAuthentic({ text, signature }: Signed, purpose = namespace): boolean {
+  const found = unpack(signature, purpose);
+  return found?.key.verifies(messageOf(text, purpose), found.algorithm, found.value) ?? false;
 }
 
 /** The key that a signature names, without verifying it. Undefined: the signature is malformed. */
-export function signingKey(signature: string): string | undefined {
-  return unpack(signature)?.key.text;
+export function signingKey(signature: string, purpose = namespace): string | undefined {
+  return unpack(signature, purpose)?.key.text;
 }

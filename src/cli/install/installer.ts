@@ -1,5 +1,4 @@
 // Installs packages on one host, with apt-get or dnf.
-import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Dependency } from './dependencies.ts';
@@ -7,6 +6,7 @@ import type { Host } from './login.ts';
 import type { PackageFile } from './packages.ts';
 import type { Say } from './report.ts';
 import { quoted, type Result } from './shell.ts';
+import type { Contents } from './sources/source.ts';
 
 /** The automatic upgrades after the first boot of a host can take this long. */
 const lockSeconds = 900;
@@ -24,8 +24,10 @@ export function exclusively(command: string): string {
 }
 
 /** Returns the path on the host. */
-export async function sendPackage({ shell }: Host, { path }: PackageFile): Promise<string> {
-  return shell.upload(basename(path), await readFile(path));
+export async function sendPackage({ shell }: Host, file: PackageFile, contents: Contents): Promise<string> {
+  const content = contents.get(file);
+  if (content === undefined) throw new Error(`${file.path} was not read`);
+  return shell.upload(basename(file.path), content);
 }
 
 /** Installs the file that `sendPackage` has sent, whichever version the host has. */

@@ -2,10 +2,10 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { UsageError } from '../../client/exits.ts';
-import { packageRoot } from '../../native/load.ts';
 import type { Facts, PackageFormat } from './facts.ts';
 
 export interface PackageFile {
+  /** On this computer, or a URL. */
   readonly path: string;
   readonly version: string;
   readonly format: PackageFormat;
@@ -33,10 +33,9 @@ export function packageAt(path: string): PackageFile | null {
   return { path, version, architecture, format: deb === null ? 'rpm' : 'deb' };
 }
 
-/** `named` are the files and folders of --package. */
-export function findPackages(named: readonly string[] = []): Packages {
-  const usual = ['.', 'dist-packages', join(packageRoot(), 'dist-packages')];
-  const places = [...new Set((named.length > 0 ? named : usual.filter(existsSync)).map((each) => resolve(each)))];
+/** `named` are files and folders. */
+export function findPackages(named: readonly string[]): Packages {
+  const places = [...new Set(named.map((each) => resolve(each)))];
   return { places, files: places.flatMap(packagesIn) };
 }
 
@@ -69,8 +68,20 @@ export function packageFor({ format, architecture }: System, version: string, al
   );
 }
 
-export function missingPackageText({ format, architecture }: System, version: string, { places }: Packages): string {
-  const name =
-    format === 'rpm' ? `stellwerk-${version}-1.${architecture}.rpm` : `stellwerk_${version}-1_${architecture}.deb`;
-  return `it needs ${name}, which is not in ${places.join(' or ')}. Name the file or its folder with --package; "npm run package" in a checkout builds it`;
+function packageName({ format, architecture }: System, version: string): string {
+  return format === 'rpm' ? `stellwerk-${version}-1.${architecture}.rpm` : `stellwerk_${version}-1_${architecture}.deb`;
+}
+
+/** The packages for all systems, whether they exist or not. */
+export function packagesOfVersion(version: string, pathOf: (name: string) => string): readonly PackageFile[] {
+  return Object.entries(rpmArchitectures)
+    .flatMap(([deb, rpm]) => [
+      { format: 'deb', architecture: deb } as const,
+      { format: 'rpm', architecture: rpm } as const,
+    ])
+    .map((system) => ({ ...system, version, path: pathOf(packageName(system, version)) }));
+}
+
+export function missingPackageText(system: System, version: string, { places }: Packages): string {
+  return `it needs ${packageName(system, version)}, which is not in ${places.join(' or ')}. Name the file or its folder with --package, or a release with --release-url; "npm run package" in a checkout builds it`;
 }

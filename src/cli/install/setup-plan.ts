@@ -25,15 +25,20 @@ export interface InstallationPlan<Host> {
   readonly notes: readonly string[];
 }
 
+/** Undefined: no host has Stellwerk. */
+export function presentVersion(hosts: readonly NamedHost[]): string | undefined {
+  const versionsOf = (some: readonly NamedHost[]) => some.flatMap(({ installed }) => installed?.version ?? []);
+  return newest(versionsOf(hosts.filter(isMember))) ?? newest(versionsOf(hosts));
+}
+
 /** Setup never changes the version of a host. New hosts get that of the cluster. Throws a Refusal. */
 export function planInstallations<Host extends NamedHost>(
   hosts: readonly Host[],
   packages: Packages,
   router: boolean | undefined,
 ): InstallationPlan<Host> {
-  const versionsOf = (some: readonly Host[]) => some.flatMap(({ installed }) => installed?.version ?? []);
   const offered = newest(packages.files.map(({ version }) => version));
-  const present = newest(versionsOf(hosts.filter(isMember))) ?? newest(versionsOf(hosts));
+  const present = presentVersion(hosts);
   const version = present ?? offered ?? 'VERSION';
   const problems: string[] = [];
   const installations = hosts.map((host): Installation<Host> => {

@@ -11,8 +11,7 @@ import { type Allowed, allowAdmin, loginKey, readAdminKey } from './admin.ts';
 import { type GivenOption, optionWords } from './given-options.ts';
 import { exclusively, installAll, sendPackage } from './installer.ts';
 import { type Host, statusOn, withHosts } from './login.ts';
-import type { PackageOption } from './package-option.ts';
-import { findPackages } from './packages.ts';
+import { type PackageOption, packageFlags } from './package-option.ts';
 import { noPaths, testPaths } from './paths.ts';
 import { hostProblems, isMember, refuseIfAny } from './refusals.ts';
 import { print, type Say, sayer } from './report.ts';
@@ -22,10 +21,13 @@ import {
   type Installation,
   planAddresses,
   planInstallations,
+  presentVersion,
   type Seen,
   takenNames,
 } from './setup-plan.ts';
 import { quoted } from './shell.ts';
+import { chooseSource } from './sources/choose.ts';
+import { type Contents, readPackages } from './sources/source.ts';
 import type { ClusterStatus } from './status.ts';
 
 export interface RemoteSetupOptions extends SetupOptions, PackageOption {
@@ -34,7 +36,7 @@ export interface RemoteSetupOptions extends SetupOptions, PackageOption {
 }
 
 /** The hosts get all other options as they were typed. */
-const notPassedOn = ['--package', '--admin', '--admin-key', '--address', '--domain', '--acme-roots'];
+const notPassedOn = [...packageFlags, '--admin', '--admin-key', '--address', '--domain', '--acme-roots'];
 
 export async function runRemoteSetup(
   targets: readonly string[],
@@ -43,11 +45,11 @@ export async function runRemoteSetup(
 ): Promise<number> {
   checkOptions(options);
   const listed = listedAddresses(targets, options.address);
-  const packages = findPackages(options.package);
+  const source = await chooseSource(options);
   const namedKey = options.adminKey === undefined ? null : readAdminKey(options.adminKey);
   return withHosts(targets, async (hosts) => {
     refuseIfAny(hostProblems(hosts));
-    const { installations, notes } = planInstallations(hosts, packages, options.router);
+    const { installations, notes } = planInstallations(hosts, source.list(presentVersion(hosts)), options.router);
     const first = chooseFirst(await Promise.all(hosts.map(look)));
     refuseIfAny(takenNames(hosts, first.status));
     const others = hosts.filter((host) => host !== first.host);
@@ -56,8 +58,9 @@ export async function runRemoteSetup(
     const key = namedKey ?? loginKey(first.host.target);
     for (const host of hosts) sayer(host, hosts)(introduction(host, first.host));
     print(...notes);
+    const contents = await readPackages(source, installations);
     try {
-      await installEverywhere(installations, hosts);
+      await installEverywhere(installations, hosts, contents);
       await formCluster(first.host, others, { options, words: optionWords(given, notPassedOn), addresses });
       await conclude(first.host, await allowAdmin(first.host, key, options.admin), options);
     } catch (error) {
@@ -108,7 +111,11 @@ function introduction(host: Host, first: Host): string {
 }
 
 /** Works on all hosts at once, and waits for all of them also after a failure. */
-async function installEverywhere(installations: readonly Installation<Host>[], hosts: readonly Host[]): Promise<void> {
+async function installEverywhere(
+  installations: readonly Installation<Host>[],
+  hosts: readonly Host[],
+  contents: Contents,
+): Promise<void> {
   const failures = await Promise.all(
     installations.map(async ({ host, file, dependencies }) => {
       const say = sayer(host, hosts);
@@ -116,7 +123,7 @@ async function installEverywhere(installations: readonly Installation<Host>[], h
       if (names.length === 0) return [];
       try {
         say(`installing ${names.join(', ')}`);
-        await installAll(host, file && (await sendPackage(host, file)), dependencies, say);
+        await installAll(host, file && (await sendPackage(host, file, contents)), dependencies, say);
         return [];
       } catch (error) {
         say(errorText(error));

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { withNotes } from '../../base/command-notes.ts';
 import { attempt } from '../../client/exits.ts';
 import { duration } from '../remote/duration-option.ts';
-import { withPackageOption } from './package-option.ts';
+import { packageNote, withPackageOption } from './package-option.ts';
 import type { UpgradeOptions } from './upgrade.ts';
 
 /** Longer than the 10 s after which agents report most problems. */
@@ -33,6 +33,7 @@ export function upgradeCommand(): Command {
   return withNotes(command, {
     text: [
       'Installs the newest of the packages that it finds. Containers keep running, and the leader comes last. Hosts that have the version are skipped, so the same command continues an upgrade that has stopped.',
+      packageNote,
     ],
     exitStatus: [
       ['0', 'all named hosts run the version'],
@@ -42,7 +43,11 @@ export function upgradeCommand(): Command {
       ['4', 'stopped at a problem; the message names the changed hosts, and how to go on or back'],
     ],
     examples: [
-      ['stellwerk upgrade root@web1 root@web2 root@web3', 'Install the package of this folder.'],
+      [
+        'stellwerk upgrade root@web1 root@web2 root@web3',
+        'Install the package of this folder, or the version of this command.',
+      ],
+      ['stellwerk upgrade --release-version 1.2.0 root@web1', 'Download that version, verify and install it.'],
       ['stellwerk upgrade --downgrade --package old/ root@web2', 'Take one host back to the package in old/.'],
     ],
   });

@@ -6,9 +6,10 @@ import { type Clock, type Fault, faultsOf, lastingFaults, newFaults } from './he
 import { installPackage, sendPackage } from './installer.ts';
 import { type Host, statusOn, withHosts } from './login.ts';
 import type { PackageOption } from './package-option.ts';
-import { findPackages } from './packages.ts';
 import { hostProblems, isMember, Refusal, refuseIfAny } from './refusals.ts';
 import { print, type Say, sayer } from './report.ts';
+import { chooseSource } from './sources/choose.ts';
+import { type Contents, readPackages } from './sources/source.ts';
 import { otherMembers } from './status.ts';
 import { nextStep, planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
 
@@ -25,7 +26,7 @@ const clock: Clock = { now: () => performance.now(), pause: () => sleep(1_000) }
 const settleMs = 20_000;
 
 export async function runUpgrade(targets: readonly string[], options: UpgradeOptions): Promise<number> {
-  const packages = findPackages(options.package);
+  const source = await chooseSource(options);
   return withHosts(targets, async (hosts) => {
     refuseIfAny(hostProblems(hosts));
     const members = hosts.filter(isMember);
@@ -34,11 +35,13 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
       const status = views[index];
       return { host, status: typeof status === 'object' ? status : null };
     });
-    const { version, steps } = planUpgrade(seen, packages, options.downgrade);
+    const { version, steps } = planUpgrade(seen, source.list(), options.downgrade);
     for (const host of hosts.filter((each) => !steps.some((step) => step.host === each)))
       sayer(host, hosts)(`has ${version} already`);
+    // A build or download can take minutes, so the check of the cluster follows it.
+    const contents = await readPackages(source, steps);
     const known = await acceptedFaults(members, steps, options);
-    await upgradeAll(steps, { hosts, version, known, options });
+    await upgradeAll(steps, { hosts, version, known, options, contents });
     const names = hosts.map(({ hostname }) => hostname);
     const cluster = seen.find(({ host, status }) => isMember(host) && status !== null)?.status;
     const others = cluster ? otherMembers(cluster, names) : [];
@@ -47,6 +50,8 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
       `${others.length === 0 ? 'All hosts' : 'The named hosts'} have version ${version}.`,
       ...(others.length === 0 ? [] : [`These members were not named: ${list}.`]),
     );
+    if (steps.length === 0 && (options.package ?? options.releaseUrl ?? options.releaseVersion) === undefined)
+      print('This command does not look for newer versions. Name one with --release-version or --package.');
     return exits.fine;
   });
 }
@@ -89,12 +94,13 @@ interface Upgrade {
   readonly version: string;
   readonly known: readonly Fault[];
   readonly options: UpgradeOptions;
+  readonly contents: Contents;
 }
 
 async function upgradeAll(steps: readonly Step<Host>[], upgrade: Upgrade): Promise<void> {
-  const { hosts, version } = upgrade;
+  const { hosts, version, contents } = upgrade;
   // All hosts get their file first, so that a full disk stops the command before the cluster has two versions.
-  const paths = new Map(await Promise.all(steps.map(async (step) => [step, await send(step)] as const)));
+  const paths = new Map(await Promise.all(steps.map(async (step) => [step, await send(step, contents)] as const)));
   const changed: Step<Host>[] = [];
   const left = (): readonly Step<Host>[] => steps.filter((step) => !changed.includes(step));
   try {
@@ -117,9 +123,9 @@ async function upgradeAll(steps: readonly Step<Host>[], upgrade: Upgrade): Promi
   }
 }
 
-async function send({ host, file }: Step<Host>): Promise<string | null> {
+async function send({ host, file }: Step<Host>, contents: Contents): Promise<string | null> {
   try {
-    return file && (await sendPackage(host, file));
+    return file && (await sendPackage(host, file, contents));
   } catch (error) {
     throw new Refusal([`${host.target}: the package cannot be sent: ${errorText(error)}`]);
   }

@@ -6,8 +6,8 @@ import { asStored, readingAhead, storedHeaders } from './read-ahead.ts';
 
 /** Downloads through the proxies of the environment, if any. The caller must close it. */
 export interface Fetcher {
-  /** Returns the whole response body, or null for status 404. Throws on other errors. */
-  bytes(url: string): Promise<Buffer | null>;
+  /** Returns the whole response body, or null for status 404. Throws on other errors, and for more than `mostBytes`. */
+  bytes(url: string, mostBytes?: number): Promise<Buffer | null>;
   toFile(url: string, file: string): Promise<void>;
   close(): Promise<void>;
 }
@@ -22,7 +22,7 @@ export function openFetcher(environment: ReadonlyMap<string, string>): Fetcher {
       try {
         return await work();
       } catch (error) {
-        if (left === 0 || error instanceof StatusError) {
+        if (left === 0 || error instanceof StatusError || error instanceof RangeError) {
           throw new Error(`Error downloading ${url}: ${reasonOf(error)}`);
         }
       }
@@ -38,10 +38,10 @@ export function openFetcher(environment: ReadonlyMap<string, string>): Fetcher {
     return answer;
   };
   return {
-    bytes: (url) =>
+    bytes: (url, mostBytes = Number.POSITIVE_INFINITY) =>
       again(url, async () => {
         try {
-          return Buffer.from(await (await ask(url)).arrayBuffer());
+          return await readAtMost((await ask(url)).body, mostBytes);
         } catch (error) {
           if (error instanceof StatusError && error.status === 404) return null;
           throw error;
@@ -55,6 +55,17 @@ export function openFetcher(environment: ReadonlyMap<string, string>): Fetcher {
       }),
     close: () => dispatcher.close(),
   };
+}
+
+async function readAtMost(body: AsyncIterable<Uint8Array> | null, mostBytes: number): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of body ?? []) {
+    size += chunk.length;
+    if (size > mostBytes) throw new RangeError(`it has more than ${mostBytes} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
 }
 
 class StatusError extends Error {

@@ -1,8 +1,9 @@
 import { Command } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { attempt, UsageError } from '../../../client/exits.ts';
+import { wrongArchitectureText } from '../../../native/load.ts';
 import { recordOptions } from '../../install/given-options.ts';
-import { withPackageOption } from '../../install/package-option.ts';
+import { packageFlags, packageNote, withPackageOption } from '../../install/package-option.ts';
 import type { RemoteSetupOptions } from '../../install/setup.ts';
 import { withAppOptions } from './app-options.ts';
 
@@ -25,16 +26,19 @@ export function setupCommand(): Command {
   command.action((hosts: readonly string[], options: RemoteSetupOptions) =>
     attempt('setup', async () => {
       if (hosts.length > 0) return (await import('../../install/setup.ts')).runRemoteSetup(hosts, options, given);
-      const misplaced = given.find(({ flag }) => ['--package', '--admin', '--admin-key'].includes(flag));
+      const misplaced = given.find(({ flag }) => [...packageFlags, '--admin', '--admin-key'].includes(flag));
       if (misplaced !== undefined) throw new UsageError(`${misplaced.flag} needs hosts, such as root@web1`);
       if (process.platform !== 'linux')
         throw new Error('a host needs Linux. Name the hosts to set up: stellwerk setup root@HOST');
+      const mismatch = wrongArchitectureText();
+      if (mismatch !== null) throw new Error(mismatch);
       return (await import('./run.ts')).runSetup(options);
     }),
   );
   return withNotes(command, {
     text: [
       'With hosts, the command checks all of them through ssh, installs the package and its dependencies, runs the setup on each, and allows your key. To add hosts, name them and at least one member. The hosts get the other options; --address takes one address for each host, with commas. It never changes an installed version.',
+      packageNote,
       'On a host, it writes the cluster key, the token of an administrator and the missing options, then starts the agent. Options that are set stay. After a failure, run the same command again: it completes what is missing, and changes nothing if all is done.',
       'Run it again to change an option, or to add apps to a host of an existing cluster. Joining hosts inherit the options for apps, except --no-router. A host without nginx, a free port or nf_tables still joins; the output says what is missing.',
       '"stellwerk invite" on a host of the cluster prints the invitation. If standard input is not a terminal, the invitation is read from there.',

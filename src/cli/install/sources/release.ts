@@ -1,0 +1,100 @@
+// Downloads packages from a release, and verifies them.
+import { createHash } from 'node:crypto';
+import { basename } from 'node:path';
+import { errorText } from '../../../base/error-text.ts';
+import { fingerprintOf } from '../../../ssh/public-key.ts';
+import { compareVersions, newest, type PackageFile, packageAt, packagesOfVersion } from '../packages.ts';
+import { Refusal } from '../refusals.ts';
+import type { Say } from '../report.ts';
+import { type Checksums, damageAdvice, verifiedChecksums } from './checksums.ts';
+import type { ReleaseSite } from './release-site.ts';
+import type { PackageSource } from './source.ts';
+
+/** Ten times the usual sizes or more. Without limits, a server could fill the memory before anything is verified. */
+const mostBytes = { text: 2 ** 20, package: 512 * 2 ** 20 };
+
+export interface Versions {
+  /** The default. */
+  readonly own: string;
+  /** That of --release-version. */
+  readonly named?: string | undefined;
+}
+
+export async function releaseSource(site: ReleaseSite, { own, named }: Versions, say: Say): Promise<PackageSource> {
+  const folderOf = (version: string): string => site.url.replaceAll('{version}', version);
+  // Without the placeholder, only the checksums tell the version.
+  const fixed = site.url.includes('{version}') ? null : await fixedRelease(site, { own, named }, say);
+  const chosen = named ?? fixed?.version;
+  return {
+    list(present) {
+      const versions = chosen === undefined ? [...new Set([own, present ?? own])] : [chosen];
+      const files = versions.flatMap((version) => packagesOfVersion(version, (name) => `${folderOf(version)}/${name}`));
+      return { files, places: versions.map(folderOf) };
+    },
+    async read(file) {
+      const checksums = fixed?.checksums ?? (await checksumsAt(folderOf(file.version), site.key));
+      const content = await downloadPackage(file, checksums, say);
+      say(`It is signed by the key ${fingerprintOf(site.key)}.`);
+      return content;
+    },
+  };
+}
+
+async function fixedRelease(
+  { url, key }: ReleaseSite,
+  { own, named }: Versions,
+  say: Say,
+): Promise<{ readonly version: string; readonly checksums: Checksums }> {
+  const checksums = await checksumsAt(url, key).catch((error) => Promise.reject(new Refusal([errorText(error)])));
+  const version = newest(packagesIn(checksums).map((file) => file.version));
+  if (version === undefined) throw new Refusal([`${url}/SHA256SUMS lists no Debian or RPM package. Check the URL`]);
+  // The signature of an old release stays valid, so a server could offer one with known faults.
+  if (named === undefined && compareVersions(version, own) < 0)
+    throw new Refusal([
+      `${url} has version ${version}, which is older than this command (${own}). To accept it, add --release-version ${version}`,
+    ]);
+  say(`${url} has version ${version}.`);
+  return { version, checksums };
+}
+
+function packagesIn(checksums: Checksums): readonly PackageFile[] {
+  return [...checksums.keys()].flatMap((name) => packageAt(name) ?? []);
+}
+
+async function checksumsAt(folder: string, key: string): Promise<Checksums> {
+  const text = `${await download(`${folder}/SHA256SUMS`, mostBytes.text)}`;
+  const signature = `${await download(`${folder}/SHA256SUMS.sig`, mostBytes.text)}`;
+  const checksums = verifiedChecksums({ text, signature }, key);
+  if ('problem' in checksums) throw new Error(`the release at ${folder} is refused: ${checksums.problem}`);
+  return checksums;
+}
+
+async function downloadPackage({ path: url }: PackageFile, checksums: Checksums, say: Say): Promise<Buffer> {
+  const expected = checksums.get(basename(url));
+  if (expected === undefined) {
+    const listed =
+      packagesIn(checksums)
+        .map(({ path }) => path)
+        .join(', ') || 'no package';
+    throw new Error(
+      `${url} is not in the signed checksums, which list ${listed}. Check URL and version, or use --package`,
+    );
+  }
+  say(`Downloading ${url}`);
+  const content = await download(url, mostBytes.package);
+  const found = createHash('sha256').update(content).digest('hex');
+  if (found === expected) return content;
+  throw new Error(
+    `${url} is incomplete or was changed: its ${content.length} bytes have the SHA-256 ${found}, but ${expected} is signed. ${damageAdvice}`,
+  );
+}
+
+async function download(url: string, limit: number): Promise<Buffer> {
+  const fetcher = (await import('../../../http/download/fetch.ts')).openFetcher(new Map());
+  const content = await fetcher
+    .bytes(url, limit)
+    .catch((error) => Promise.reject(new Error(`${errorText(error)}. Try again, or name a file with --package`)))
+    .finally(() => fetcher.close());
+  if (content === null) throw new Error(`${url} does not exist (status 404). Check URL and version, or use --package`);
+  return content;
+}
