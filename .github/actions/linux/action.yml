@@ -1,0 +1,19 @@
+name: Prepare Ubuntu
+description: Installs Node.js, and lets the tests create containers.
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      with:
+        # The oldest supported version. The package tests run the one in the packages.
+        node-version: 20
+        cache: npm
+    # Ubuntu allows them only to programs with an AppArmor profile, and a checkout has none.
+    - name: Allow user namespaces
+      run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
+      shell: bash
+    - name: Let root and the users of the tests work in the checkout
+      run: |
+        chmod o+x "$HOME"
+        sudo git config --system --add safe.directory '*'
+      shell: bash

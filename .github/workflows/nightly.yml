@@ -1,0 +1,22 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: '23 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        # The upgrade tests build earlier versions from the history.
+        with: { persist-credentials: false, fetch-depth: 0 }
+      - uses: ./.github/actions/linux
+      - run: npm run build
+      - run: sudo env "PATH=$PATH" npm run test:install
+      - run: sudo env "PATH=$PATH" STELLWERK_OFFICIAL_IMAGES=1 npm run test:long
