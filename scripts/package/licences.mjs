@@ -57,7 +57,7 @@ export function npmPackage(name) {
     license ??
     [licenses]
       .flat()
-      .map((each) => each?.type ?? 'see its text')
+      .map((each) => each?.type ?? each ?? 'see its text')
       .join(', ');
   if (texts.length === 0) fail(`the npm package ${name} has no licence file: scripts/package/licences.mjs needs one`);
   return {
