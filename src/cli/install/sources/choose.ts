@@ -52,7 +52,7 @@ function filesBefore(other: PackageSource, found: Packages, caveat: string, say:
     },
     read(file) {
       if (!found.files.includes(file)) return other.read(file);
-      say(`warning: using ${file.path}, ${caveat}. To avoid that, run the command in another folder.`);
+      say(`warning: using ${file.path}, ${caveat}. To avoid that, move the file away.`);
       return readFile(file.path);
     },
   };
