@@ -1,7 +1,7 @@
 // node scripts/build-released.mjs COMMIT FOLDER: builds the daemons and commands of an earlier commit with that commit's
 // own scripts, for the test of upgrades. Does nothing if the folder already has that build.
-import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { basename, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { fail, root, runQuietly } from './run.mjs';
 import { makeIfStale } from './stale.mjs';
@@ -22,6 +22,7 @@ await makeIfStale(`released-${commit}`, {
   async make() {
     await unpack();
     await providePackages();
+    offerNativeParts();
     const [{ buildClusterParts }, { bundleProgram }] = [await script('build-native.mjs'), await script('bundle.mjs')];
     await Promise.all([buildClusterParts(), bundleProgram('dist')]);
     copyHttpBackend();
@@ -49,6 +50,14 @@ async function providePackages() {
   if (Object.entries(theirs).every(isShared))
     symlinkSync(relative(folder, join(root, 'node_modules')), join(folder, 'node_modules'));
   else await (await script('packages.mjs')).installPackages();
+}
+
+/** The stamp has the digest of the sources, so the commit's own build keeps these files only if its sources are the same. */
+function offerNativeParts() {
+  const paths = [`prebuilds/linux-${process.arch}`, `build/stamps/cluster-${process.arch}`];
+  const filter = (/** @type {string} */ file) => !basename(file).startsWith('uws_');
+  for (const path of paths.filter((each) => existsSync(join(root, each))))
+    cpSync(join(root, path), join(folder, path), { recursive: true, filter });
 }
 
 /** Avoids a download of 90 MB. Without the binary, the agent uses node:http. */

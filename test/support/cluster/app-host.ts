@@ -63,6 +63,14 @@ export class AppHost extends Host {
     if (this.#keeper !== null) await endProgram(this.#keeper, 'SIGKILL');
   }
 
+  /** Like the package, it also restarts the keeper. */
+  override async installVersion(checkout: string): Promise<void> {
+    await super.installVersion(checkout);
+    if (!this.isOn || this.#keeper === null) return;
+    await endProgram(this.#keeper, 'SIGTERM');
+    await this.startKeeper();
+  }
+
   /** Call it when the host is switched off. */
   detachPool(): void {
     if (this.#pool !== null) detachPool(this.path('data/volumes'));

@@ -22,7 +22,7 @@ export const stellwerk: readonly string[] = [process.execPath, join(packageRoot(
 export const agentPort = 8379;
 
 /** These rules watch counters of the kernel, which all hosts share with other tests. */
-const kernelAlerts = ['oom-kills', 'memory-pressure', 'io-pressure', 'cpu-pressure', 'swapping'];
+export const kernelAlerts = ['oom-kills', 'memory-pressure', 'io-pressure', 'cpu-pressure', 'swapping'];
 
 /** What the hosts of a cluster have in common. */
 export interface Common {
