@@ -1,5 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ensureFile } from '../../../apps/setup/files.ts';
+import type { TreeClient } from '../../../lithos/tree/client.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { tunnelObstacle } from '../doctor/tunnel.ts';
 import { run } from './programs.ts';
@@ -26,4 +28,14 @@ export function setUpTunnel(lithosMaster: string, isWanted: boolean): TunnelSetu
   ensureFile(file, `${newTunnelKey()}\n`, 0o600);
   run('systemctl', 'start', unit);
   return { hasTunnel: true, isChanged: !hadKey };
+}
+
+/** The tree repeats a failed attempt after 3 s. */
+const repairMs = 10_000;
+
+/** A tree that has wanted its tunnel before setup, as after a restore, reports that failure until its next attempt. */
+export async function awaitTunnel(tree: TreeClient): Promise<void> {
+  const problem = async () => (await tree.status().catch(() => null))?.tunnel?.problem;
+  const deadlineMs = performance.now() + repairMs;
+  while (performance.now() < deadlineMs && (await problem())) await sleep(250);
 }
