@@ -41,7 +41,7 @@ export interface AppHostOptions {
   readonly tree: () => TreeClient;
   /** Whether a change of a container causes a pass. */
   readonly isTreeWatched: () => boolean;
-  readonly router: Pick<Router, 'requests' | 'takeAnswers' | 'sample' | 'isServing' | 'versions'>;
+  readonly router: Pick<Router, 'requests' | 'takeAnswers' | 'sample' | 'isServing' | 'appsWithoutFiles' | 'versions'>;
   readonly sync: () => SyncView;
   readonly writeKeepLists: KeepFileWriter;
   readonly images: Pick<HostImages, 'lists'>;
@@ -100,6 +100,7 @@ export class AppHost {
     const { renderedHash, roles, scheduleStatus } = verwalter.status();
     const isRendered = renderedHash === hash;
     const isServing = isRendered && (settings.router === undefined || router.isServing());
+    const withoutFiles = isRendered ? router.appsWithoutFiles() : [];
     const state = appsStateOf(data);
     const lagging = this.#routes.see(router.versions(), state?.serial ?? 0);
     this.#follow(state, data ?? {}, hash, nowMs, settings);
@@ -149,6 +150,10 @@ export class AppHost {
       tunnel: settings.tunnel && tunnelFacts(hasDoors ? this.table : null, status?.tunnel),
       problem,
       applied: this.#applied,
+      partlyRouted:
+        hasDoors && withoutFiles.length > 0
+          ? { serial, except: Object.fromEntries(withoutFiles.map((app) => [app, true])) }
+          : undefined,
       instances: instances === null || lacksVolumes ? undefined : instances,
       volumes: volumes?.copies,
       requests: this.#requests(state, nowMs),

@@ -41,6 +41,8 @@ export interface AppFacts {
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */
   readonly applied: { readonly doors: number; readonly roles: number; readonly routes: number };
+  /** Set while only the static files of some apps hold back `applied.routes`. The serial is in effect for all others. */
+  readonly partlyRouted?: { readonly serial: number; readonly except: Table<boolean> } | undefined;
   /** By `APP/LITHOS-PROCESS`. Absent while the tree does not answer. */
   readonly instances: Table<InstanceFacts> | undefined;
   /** By `APP/VOLUME`. Absent while the tree does not answer, or does not know the identities of volumes. */

@@ -31,6 +31,7 @@ export interface HostRouter extends Pick<RequestLogs, 'requests' | 'takeAnswers'
   wake(): void;
   isAnswering(): boolean;
   isServing(): boolean;
+  appsWithoutFiles(): readonly string[];
   versions(): SiteVersions;
   problem(): string | null;
   stop(): void;
@@ -138,6 +139,8 @@ export function hostRouter(
     wake: loop.wake,
     isAnswering: () => answered !== null,
     isServing,
+    appsWithoutFiles: () =>
+      wanted === written && hasSites() ? missingImages.flatMap(({ app, isCurrent }) => (isCurrent ? app : [])) : [],
     versions: () => ({ prepared: (hasFiles() && wanted?.routing.version) || null, answered }),
     problem() {
       if (loop.problem() !== null) return `The router cannot be updated: ${loop.problem()}.`;

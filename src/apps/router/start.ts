@@ -36,6 +36,8 @@ export interface Router {
   machine(): JsonObject;
   /** Whether nginx answers with the current sites and files. True if this host needs no nginx. */
   isServing(): boolean;
+  /** The apps whose static files have not arrived, if nginx lacks nothing else. */
+  appsWithoutFiles(): readonly string[];
   versions(): SiteVersions;
   /** Complete sentences. */
   problems(): readonly string[];
@@ -98,6 +100,10 @@ export function startRouter(options: RouterOptions): Router {
     isServing() {
       refresh();
       return host?.isServing() ?? true;
+    },
+    appsWithoutFiles() {
+      refresh();
+      return host?.appsWithoutFiles() ?? [];
     },
     versions() {
       refresh();

@@ -16,6 +16,7 @@ const imagePattern = /^\w[\w.-]*$/;
 const linkNumbers = [2, 1, 0];
 
 export interface MissingImage {
+  readonly app: string;
   readonly folder: string;
   /** It has the files of the release that serves. */
   readonly isCurrent: boolean;
@@ -39,7 +40,7 @@ export function linkStaticFiles(
     const targets = releases.flatMap((release: Files, index) => {
       const root = join(settings.images, app, release.image);
       if (existsSync(root)) return [targetOf(root, location, release)];
-      missing.push({ folder: root, isCurrent: index === 0 });
+      missing.push({ app, folder: root, isCurrent: index === 0 });
       return [];
     });
     if (targets.length === 0) continue;

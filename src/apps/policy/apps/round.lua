@@ -118,14 +118,20 @@ function round:mark()
   return { serial = self.state.serial, since = self.now }
 end
 
+local function applied_serial(facts, part, app)
+  local partly = app and part == 'routes' and facts.partlyRouted
+  return partly and not partly.except[app.name] and partly.serial or facts.applied[part]
+end
+
 --- Names of the living hosts that have not applied the mark to their `doors` or their `routes`, and the number of
--- those that have. A host whose tree reports that it has no doors does not count.
-function round:behind(mark, part)
+-- those that have. A host whose tree reports that it has no doors does not count. With `app`, missing static files of
+-- other apps do not matter.
+function round:behind(mark, part, app)
   local names, applied = {}, 0
   for _, host in ipairs(self.host_list) do
     local known, facts = self.state.hosts[host.name], host.facts
     if host.alive and known and (part == 'doors' or known.router) and not (facts and facts.problem and facts.instances) then
-      if facts and facts.applied[part] >= mark.serial then applied = applied + 1 else names[#names + 1] = host.name end
+      if facts and applied_serial(facts, part, app) >= mark.serial then applied = applied + 1 else names[#names + 1] = host.name end
     end
   end
   return names, applied

@@ -169,7 +169,7 @@ end
 
 function phases.serve(round, app, update)
   local urls = router.urls(round, app, releases.spec(app, update.release))
-  local behind, applied = round:behind(update.mark, #urls > 0 and 'routes' or 'doors')
+  local behind, applied = round:behind(update.mark, #urls > 0 and 'routes' or 'doors', app)
   for _, port in ipairs(publish.texts(app, releases.spec(app, update.release))) do urls[#urls + 1] = port end
   local text = #urls > 0 and table.concat(urls, ', ') or 'no public address'
   show(update, 'serve', text)
