@@ -20,6 +20,7 @@ export class MixedShop {
   readonly cluster = new DeployCluster(3);
   /** The lines that the volume must have. */
   written: string[] = [];
+  writtenAtMs = 0;
 
   async start(released: string, manifest: string, options: StartOptions = {}): Promise<void> {
     // The files of the hosts come from the released version too.
@@ -63,6 +64,7 @@ export class MixedShop {
     this.written.push(`line ${this.written.length}\n`);
     const append = ['exec', 'shop/db', 'sh', '-c', 'cat >> /data/log; cat /data/log'];
     expect(await this.run(checkout, host, append, this.written.at(-1))).toBe(this.written.join(''));
+    this.writtenAtMs = Date.now();
   }
 
   /** Expects that each instance of web on the host reaches db by its name. */

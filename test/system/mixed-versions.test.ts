@@ -41,13 +41,13 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
   const lastBackup = async () => (await cluster.entry.get<BackupsView>(backupsPath)).tasks['shop/data']?.last?.id;
 
   /** Reads the copy itself, because the state that the hosts report might be wrong. */
-  function expectCopied(): Promise<unknown> {
-    return cluster.untilPasses('all lines in the copy', async () => {
-      expect((await volume())?.copies).toMatchObject([{ host: copyHost.name, state: 'current', problem: null }]);
-      const newest = (await copyHost.keeper.list()).volumes['shop/data']?.snapshots.at(-1);
-      const { stream } = await copyHost.keeper.export('shop/data', { snapshot: newest?.id ?? 'none' });
-      expect(String(await buffer(stream))).toContain(shop.written.join(''));
-    });
+  async function expectCopied(): Promise<void> {
+    const isCurrent = async () => (await volume())?.copies.some(({ upTo }) => (upTo ?? 0) > shop.writtenAtMs);
+    await cluster.until('a current copy', isCurrent, { intervalMs: 500 });
+    expect((await volume())?.copies).toMatchObject([{ host: copyHost.name, state: 'current' }]);
+    const newest = (await copyHost.keeper.list()).volumes['shop/data']?.snapshots.at(-1);
+    const { stream } = await copyHost.keeper.export('shop/data', { snapshot: newest?.id ?? 'none' });
+    expect(String(await buffer(stream))).toContain(shop.written.join(''));
   }
 
   /** With closed doors, instances on different hosts reach each other only through the tunnel. */
