@@ -24,5 +24,6 @@ async function buildPackages() {
 async function createRoots() {
   if (process.getuid() !== 0) return;
   const script = join(root, 'test', 'packages', 'root.sh');
-  await Promise.all([runInBackground(script, ['bookworm', 'server']), runInBackground(script, ['trixie', 'minimal'])]);
+  // The minimal root and that of a server are steps on the way.
+  await runInBackground(script, ['bookworm', 'firewalls']);
 }

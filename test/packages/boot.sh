@@ -71,13 +71,16 @@ for device in null zero full random urandom tty; do
   touch "$top/dev/$device"
   mount --bind "/dev/$device" "$top/dev/$device"
 done
-# Overlayfs cannot hold the writable layer of a container.
-for folder in ${BOOT_DISK:+stellwerk docker containerd}; do
+# Overlayfs can hold neither the writable layer of a container nor the file of a pool.
+for folder in stellwerk docker containerd; do
   mkdir -p "$BOOT_DISK/$folder" "$top/var/lib/$folder"
   mount --bind "$BOOT_DISK/$folder" "$top/var/lib/$folder"
 done
 mkdir "$top/dev/pts" "$top/dev/shm" "$top/dev/net"
 mknod -m 666 "$top/dev/net/tun" c 10 200
+# Loop devices have no namespace, so the pool may get any number. A tmpfs does not show devices that are added later.
+mknod -m 600 "$top/dev/loop-control" c 10 237
+for number in $(seq 0 127); do mknod -m 600 "$top/dev/loop$number" b 7 "$number"; done
 mount -t devpts -o newinstance,ptmxmode=0666,mode=620,gid=5 devpts "$top/dev/pts"
 mount -t tmpfs -o mode=1777,nosuid,nodev tmpfs "$top/dev/shm"
 ln -s pts/ptmx "$top/dev/ptmx"
@@ -98,10 +101,12 @@ else
 fi
 ip link set lo up
 echo "${BOOT_HOSTNAME:-$name}" > "$top/etc/hostname"
-# debootstrap leaves that to the installer.
+# mmdebstrap leaves that to the installer.
 [ -e "$top/etc/hosts" ] || printf "127.0.0.1 localhost\n127.0.1.1 %s\n::1 localhost\n" "$name" > "$top/etc/hosts"
 mkdir -p "$top/old"
 cd "$top"
 pivot_root . old
 umount -l /old
+# systemd does this only outside containers. Without it, running services would not see a new pool.
+mount --make-rshared /
 exec env -i container=stellwerk-test PATH=/usr/sbin:/usr/bin:/sbin:/bin /sbin/init < /dev/null

@@ -1,17 +1,21 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { boot, cannotBoot } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { bootInstalled } from './installed.ts';
+import { debianPackage } from './place.ts';
 
 const reason = cannotBoot();
 
 test.skipIf(skipped(reason === null, 'booted machine', reason ?? ''))(
-  'a machine boots, runs commands and leaves nothing behind',
+  'a machine boots with all recommended packages, runs commands and leaves nothing behind',
   async () => {
     const machine = await boot();
     try {
       expect(await machine.must('cat /proc/1/comm')).toBe('systemd\n');
+      const recommended = execFileSync('dpkg-deb', ['--field', debianPackage(), 'Recommends'], { encoding: 'utf8' });
+      expect(await machine.must(`dpkg --status ${recommended.replaceAll(',', '')}`)).toContain('Package: btrfs-progs');
       expect(await machine.run('echo out; echo err >&2; exit 7')).toEqual({ code: 7, output: 'out\nerr\n' });
       expect(await machine.must('cat', { input: 'text' })).toBe('text');
       machine.copyIn(import.meta.filename, '/root/copy');
@@ -26,8 +30,7 @@ test.skipIf(skipped(reason === null, 'booted machine', reason ?? ''))(
 test.skipIf(reason !== null)(
   'a host whose /etc is made at boot gets users, folders and an empty configuration',
   async () => {
-    const installed = installedCheckout();
-    const machine = await boot({ layers: [installed.folder] });
+    const machine = await bootInstalled();
     try {
       expect(await machine.must('stat -c "%n %U:%G %a %s" /etc/lithos/master.yaml')).toBe(
         '/etc/lithos/master.yaml root:root 644 0\n',
@@ -42,7 +45,6 @@ test.skipIf(reason !== null)(
       );
     } finally {
       await machine.stop();
-      installed.remove();
     }
   },
 );

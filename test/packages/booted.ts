@@ -2,7 +2,11 @@ import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { ensureText } from '../../src/apps/setup/files.ts';
+import { poolFileOf } from '../../src/apps/volumes/keeper/pool.ts';
+import { kernelAlerts } from '../support/cluster/host.ts';
 import { missingPrograms } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
 
@@ -29,9 +33,9 @@ export interface Booted {
   until(script: string, timeoutMs?: number): Promise<string>;
   /** Copies a file or folder of this host into the machine. */
   copyIn(from: string, to: string): void;
-  /** Copies what it has written to a new folder. As one of `layers`, that is its disk after a power failure. */
+  /** Copies what it has written outside `disk` to a new folder. As one of `layers`, that is its state after a power failure. */
   saveDisk(folder: string): void;
-  /** Kills all its processes at once, like a power failure, and removes its files. */
+  /** Kills all its processes at once, like a power failure, and removes its files. Throws if a loop device stays. */
   stop(): Promise<void>;
 }
 
@@ -43,7 +47,8 @@ const bootScript = join(repository, 'test', 'packages', 'boot.sh');
 /** Why this host cannot boot a machine; null: it can. */
 export function cannotBoot(): string | null {
   if (process.getuid?.() !== 0) return 'needs root';
-  return missingPrograms('debootstrap', 'unshare', 'nsenter', 'setpriv', 'pivot_root');
+  if (!existsSync('/dev/loop-control')) return 'needs loop devices';
+  return missingPrograms('mmdebstrap', 'unshare', 'nsenter', 'setpriv', 'pivot_root');
 }
 
 /** A root with systemd. The first call creates it, which takes a minute. Tests must not change it. */
@@ -68,15 +73,24 @@ export interface BootOptions {
   readonly powered?: (machine: Pick<Booted, 'pid'>) => void;
 }
 
+/** The kernel frees the loop device when the last mount namespace of the machine has ended. */
+async function untilPoolIsDetached(disk: string): Promise<void> {
+  const file = poolFileOf(join(disk, 'stellwerk', 'volumes'));
+  const devices = (): string => execFileSync('losetup', ['--associated', file], { encoding: 'utf8' });
+  if (existsSync(file)) await until(() => devices() === '', { what: 'the release of the loop device', tell: devices });
+}
+
 /** Boots a machine and returns after systemd has started everything. */
 export async function boot(options: BootOptions = {}): Promise<Booted> {
   const { root = debianRoot('bookworm'), layers = [], cgroups = 'all' } = options;
   const work = mkdtempSync(join(tmpdir(), 'booted-'));
   const name = basename(work).toLowerCase();
+  const { disk = join(work, 'disk') } = options;
+  ensureText(join(work, 'upper/etc/cantal/kernel.alerts.yaml'), JSON.stringify({ disable: kernelAlerts }));
   let log = '';
   // If the test is killed, its machine ends too.
   const words = ['--pdeathsig', 'TERM', bootScript, [...layers, root].join(':'), work, name, cgroups];
-  const env = { PATH: process.env.PATH, BOOT_HOSTNAME: options.hostname, BOOT_DISK: options.disk };
+  const env = { PATH: process.env.PATH, BOOT_HOSTNAME: options.hostname, BOOT_DISK: disk };
   const power = spawn('setpriv', words, { stdio: ['ignore', 'pipe', 'pipe'], env });
   for (const stream of [power.stdout, power.stderr]) {
     stream.on('data', (chunk) => {
@@ -85,8 +99,10 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
   }
   const ended = new Promise<void>((resolve) => power.once('exit', () => resolve()));
   const stop = async (): Promise<void> => {
+    if (!existsSync(work)) return;
     power.kill('SIGTERM');
     await ended;
+    await untilPoolIsDetached(disk);
     rmSync(work, { recursive: true, force: true });
   };
 
@@ -131,7 +147,7 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
       child.stdin.end(input);
     });
   const booted = async (): Promise<boolean> =>
-    /^(running|degraded)/.test((await run('systemctl is-system-running 2>/dev/null')).output);
+    /^(running|degraded)/.test((await run('systemctl is-system-running --wait 2>/dev/null')).output);
   await reach('came up', booted);
 
   return {
@@ -147,12 +163,14 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
     async until(script, timeoutMs = 60_000) {
       let last: Said = { code: 0, output: '' };
       const succeeds = async (): Promise<boolean> => {
+        const startMs = performance.now();
         last = await run(script);
+        // Many scripts start Node.js. Without a pause, they would take the CPU time from what they wait for.
+        if (last.code !== 0) await sleep(Math.min(3 * (performance.now() - startMs), 2_000));
         return last.code === 0;
       };
       const tell = (): string => `it still ends with ${last.code}:\n${last.output}`;
-      // Many scripts start Node.js, so faster probes would take CPU time from what they wait for.
-      await until(succeeds, { what: script, limitMs: timeoutMs, intervalMs: 250, tell });
+      await until(succeeds, { what: script, limitMs: timeoutMs, tell });
       return last.output;
     },
     copyIn(from, to) {

@@ -1,17 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, readSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { unpackedPackage } from './installed.ts';
 import { debianPackage, repository } from './place.ts';
 
-let folder: string;
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'contents-'));
-  execFileSync('dpkg-deb', ['--extract', debianPackage(), folder]);
-});
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const folder = unpackedPackage();
 
 const files = (): readonly string[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })

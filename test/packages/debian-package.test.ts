@@ -2,12 +2,11 @@ import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
+import { longOnly } from '../support/thorough.ts';
 import { type Inside, inside, minimalRoot, type Suite } from './minimal-root.ts';
 import { debianPackage } from './place.ts';
 
-/** install-guide.test.ts and quickstart.test.ts always install the package on bookworm. */
-const suites: readonly Suite[] = isThorough ? ['bookworm', 'trixie'] : ['trixie'];
+const suites: readonly Suite[] = longOnly('the package on Debian trixie') ? ['bookworm'] : ['bookworm', 'trixie'];
 const roots = await Promise.all(suites.map(minimalRoot));
 
 /** Prints the body of a URL, because a minimal Debian has no curl. */

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { type Booted, boot, cannotBoot } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { type Booted, cannotBoot } from './booted.ts';
+import { bootInstalled, expectPoolAndTunnel } from './installed.ts';
 import { connectMachines } from './network.ts';
 
 const reason = cannotBoot() ?? missingPrograms('ip');
@@ -24,16 +24,15 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
     const keys = 'cd /etc/verwalter; stat -c "%U %a" secrets.key deploy.key; sha256sum secrets.key deploy.key';
 
     beforeAll(async () => {
-      const installed = installedCheckout();
-      undo.push(installed.remove);
-      writeSample(join(installed.folder, 'srv', 'shop'), { manifest: 'memory: 64Mi\nupdate: { watch: 1s }\n' });
       const start = async (name: string): Promise<Booted> => {
-        const host = await boot({ layers: [installed.folder] });
+        const host = await bootInstalled();
         undo.push(host.stop);
         await on(host, `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; hostname ${name}`);
         return host;
       };
       [web1, web2] = await Promise.all([start('web1'), start('web2')]);
+      for (const { root } of [web1, web2])
+        writeSample(join(root, 'srv', 'shop'), { manifest: 'memory: 64Mi\nupdate: { watch: 1s }\n' });
       undo.push(connectMachines(`apps-${process.pid}`, [web1, web2]).remove);
     }, timeoutMs);
     afterAll(async () => {
@@ -43,9 +42,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
     it('root deploys right after setup, and agent and nginx are unprivileged', async () => {
       const output = await on(web1, 'systemctl start ssh; umask 077; stellwerk setup --domain apps.test --acme off');
       expect(output).toContain('web1 runs apps, and answers on ports 80 and 443.\n  next host ');
-      expect(output.match(/^warning.*/gm)).toEqual([
-        'warning: volumes have no snapshots or copies: btrfs-progs is not installed',
-      ]);
+      expect(output.match(/^warning.*/gm)).toBeNull();
       await on(web1, 'cd /srv/shop; stellwerk secret shop WORD; stellwerk deploy', 'sesame');
       expect(await on(web2, curl('10.78.0.1'))).toBe('v1');
       const users = 'ps -o user:20= -C nginx -p "$(systemctl show -P MainPID stellwerk-agent)" | sort -u';
@@ -55,18 +52,26 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       );
     });
 
-    it('a host joins without nginx or port 80, and gets its router later', async () => {
+    it('a host joins without nginx, btrfs-progs or port 80, and gets its router and its pool later', async () => {
       const invitation = await on(web1, 'stellwerk invite 2> /dev/null');
-      const joined = await on(web2, 'mv /usr/sbin/nginx /root; stellwerk setup --join 10.78.0.1', invitation);
+      const joined = await on(
+        web2,
+        'mv /usr/sbin/nginx /usr/bin/btrfs /root; stellwerk setup --join 10.78.0.1',
+        invitation,
+      );
       expect(joined).toMatch(/web2 has joined: 2 hosts.\nweb2 runs apps, but has no router.*nginx is not installed/s);
+      expect(joined).toContain('warning: volumes have no snapshots or copies: btrfs-progs is not installed\n');
       expect(await on(web2, keys)).toBe(await on(web1, keys));
       expect(await on(web2, 'cat /etc/verwalter/machine/apps.yaml')).not.toContain('acme');
       expect(await on(web2, 'mv /root/nginx /usr/sbin; systemctl start nginx; stellwerk setup')).toContain(
         'another program uses port 80',
       );
       expect((await web2.run('stellwerk doctor')).output).toMatch(/^yes +doors.*\nno +router .*port 80/m);
-      expect(await on(web2, 'stellwerk setup --http 8080')).toContain('answers on ports 8080 and 443');
+      expect(await on(web2, 'mv /root/btrfs /usr/bin; stellwerk setup --http 8080')).toContain(
+        'answers on ports 8080 and 443',
+      );
       await web1.until(`[ "$(${curl('10.78.0.2:8080')})" = v1 ]`, 90_000);
+      for (const host of [web1, web2]) await expectPoolAndTunnel(host, 1);
     });
 
     it.skipIf(noNft)('doctor and status report a firewall that separates containers, until it is gone', async () => {

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
-import { type Booted, boot, cannotBoot, debianRoot } from './booted.ts';
+import { type Booted, type BootOptions, boot, cannotBoot, debianRoot } from './booted.ts';
+import { expectPoolAndTunnel, unpackedPackage } from './installed.ts';
 import { connectMachines } from './network.ts';
 import { debianPackage } from './place.ts';
 
@@ -42,7 +42,7 @@ const firewalls = [
   },
 ];
 
-describe.skipIf(!isThorough || skipped(reason === null, 'real firewalls', reason ?? ''))(
+describe.skipIf(skipped(reason === null, 'real firewalls', reason ?? ''))(
   'a firewall that appears on an installed host',
   { timeout: timeoutMs },
   () => {
@@ -57,25 +57,32 @@ describe.skipIf(!isThorough || skipped(reason === null, 'real firewalls', reason
     }, timeoutMs);
     afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-    async function start(layers: readonly string[] = []): Promise<Booted> {
-      const host = await boot({ root, layers });
+    async function start(options: BootOptions): Promise<Booted> {
+      const host = await boot({ root, ...options });
       onTestFinished(host.stop);
       return host;
     }
 
-    async function install(name: string): Promise<Booted> {
-      const host = await start();
-      host.copyIn(debianPackage(), '/root/stellwerk.deb');
-      host.copyIn(join(folder, 'shop'), '/root/shop');
-      await on(host, `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; hostname ${name}`);
-      await on(host, 'cp /root/shop/config/web.yaml /root/shop/config/db.yaml; dpkg -i /root/stellwerk.deb');
-      await on(host, `echo "hostname: ${name}" >> /etc/verwalter/verwalter.yaml; rm /root/stellwerk.deb`);
+    async function startNew(options: BootOptions): Promise<Booted> {
+      const host = await start(options);
+      await on(host, 'rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup');
       return host;
     }
 
+    async function install(host: Booted): Promise<void> {
+      host.copyIn(debianPackage(), '/tmp/stellwerk.deb');
+      host.copyIn(join(folder, 'shop'), '/root/shop');
+      await on(host, 'cp /root/shop/config/web.yaml /root/shop/config/db.yaml; dpkg -i /tmp/stellwerk.deb');
+    }
+
     it.each(firewalls)('$name is reported, and setup corrects it until a purge', async ({ name, ...firewall }) => {
-      let web1 = await install('web1');
-      const web2 = await install('web2');
+      const [disk, layer] = [join(folder, `${name}-disk`), join(folder, `${name}-layer`)];
+      onTestFinished(() => rmSync(disk, { recursive: true, force: true }));
+      let [web1, web2] = await Promise.all([
+        startNew({ hostname: 'web1', disk }),
+        startNew({ hostname: 'web2', layers: [unpackedPackage()] }),
+      ]);
+      await install(web1);
       const network = connectMachines(`firewalls-${process.pid}`, [web1, web2]);
       onTestFinished(network.remove);
       const works = async (): Promise<void> => {
@@ -84,9 +91,10 @@ describe.skipIf(!isThorough || skipped(reason === null, 'real firewalls', reason
             await web2.until(`curl -sSf -m 5 -H 'Host: shop.apps.test' http://${address}:${port}`, 120_000);
         await web2.until('! stellwerk status --json | grep -E \'"(firewall|path-.*|agent-silent|host-fault)"\'');
         expect((await web1.run('stellwerk doctor')).output).toMatch(/^yes +forwarding +no firewall blocks the test/m);
+        for (const host of [web1, web2]) await expectPoolAndTunnel(host, 1);
       };
 
-      await on(web1, 'stellwerk setup --domain apps.test --acme off --no-pool --no-firewall');
+      await on(web1, 'stellwerk setup --domain apps.test --acme off --no-firewall');
       await on(web1, 'cd /root/shop; stellwerk deploy');
       await on(web1, firewall.enable);
       const before = await on(web1, firewall.rules);
@@ -97,18 +105,20 @@ describe.skipIf(!isThorough || skipped(reason === null, 'real firewalls', reason
       expect(await on(web1, 'stellwerk setup --firewall')).toMatch(/^Firewall: ufw .*^Firewall: firewalld .*Docker/ms);
       expect(await on(web1, 'stellwerk setup')).toContain('Nothing had to be changed.');
       await on(web2, firewall.enable);
-      await on(web2, 'stellwerk setup --join 10.78.0.1 --no-pool', await on(web1, 'stellwerk invite 2> /dev/null'));
+      await on(web2, 'stellwerk setup --join 10.78.0.1', await on(web1, 'stellwerk invite 2> /dev/null'));
       await works();
       await on(web1, firewall.reload);
       await works();
 
-      const disk = join(folder, name);
       await on(web1, 'systemctl stop stellwerk-agent lithos-tree');
-      web1.saveDisk(disk);
+      web1.saveDisk(layer);
       await web1.stop();
-      web1 = await start([disk]);
-      network.connect(web1, 1);
-      await on(web1, 'systemctl restart stellwerk-agent');
+      web1 = await start({
+        hostname: 'web1',
+        disk,
+        layers: [layer],
+        powered: (machine) => network.connect(machine, 1),
+      });
       await works();
       expect(await on(web1, firewall.rules)).not.toBe(before);
 

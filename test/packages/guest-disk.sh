@@ -10,7 +10,6 @@ install_packages() {
   cp -a "$minimal" "$root"
   cp /etc/hosts /etc/resolv.conf "$root/etc/"
   mount -t proc proc "$root/proc"
-  echo force-unsafe-io > "$root/etc/dpkg/dpkg.cfg.d/guest"
   # Also in the guest, an installation starts no service. That saves a minute, because stellwerk setup restarts them.
   printf '#!/bin/sh\nexit 101\n' > "$root/usr/sbin/policy-rc.d"
   chmod +x "$root/usr/sbin/policy-rc.d"
@@ -26,7 +25,7 @@ install_packages() {
     btrfs-progs zstd uidmap wireguard-tools wireguard-go
   chroot "$root" apt-get clean
   umount "$root/proc"
-  rm -r "$root/etc/dpkg/dpkg.cfg.d/guest" "$root/var/lib/apt/lists/"* "$root/etc/apt/sources.list"
+  rm -r "$root/etc/dpkg/dpkg.cfg.d/99mmdebstrap" "$root/var/lib/apt/lists/"* "$root/etc/apt/sources.list"
 }
 
 # systemd takes the address and root's SSH key from credentials that QEMU passes.

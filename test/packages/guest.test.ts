@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DoorTable } from '../../src/lithos/doors/api.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
+import { longOnly } from '../support/thorough.ts';
 import { type Booted, boot } from './booted.ts';
 import { bootGuest, cannotBootGuest, type Guest, guestTimeoutMs } from './guest.ts';
 import { nameMachine } from './manual.ts';
@@ -43,7 +43,7 @@ function writeProject(folder: string, busybox: string): void {
   writeFileSync(join(folder, 'stellwerk.yaml'), manifest);
 }
 
-describe.skipIf(!isThorough || skipped(reason === null, title, reason ?? ''))(title, { timeout: timeoutMs }, () => {
+describe.skipIf(longOnly(title) || skipped(reason === null, title, reason ?? ''))(title, { timeout: timeoutMs }, () => {
   /** It shares the kernel of this host, and has wireguard-go if that lacks the module. */
   let web1: Booted;
   let guest: Guest;

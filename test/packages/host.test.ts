@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { type Booted, boot, cannotBoot } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { type Booted, cannotBoot } from './booted.ts';
+import { bootInstalled } from './installed.ts';
 
 const reason = cannotBoot();
 
@@ -17,30 +17,23 @@ require('node:https').createServer(options, (asked, reply) => {
 
 describe.skipIf(skipped(reason === null, 'an installed host', reason ?? ''))('an installed host', () => {
   let host: Booted;
-  const undo: (() => unknown)[] = [];
   const on = (script: string, input = ''): Promise<string> => host.must(`set -e\n${script}`, { input });
 
   beforeAll(async () => {
-    const installed = installedCheckout();
-    undo.push(installed.remove);
-    host = await boot({ layers: [installed.folder] });
-    undo.push(host.stop);
+    host = await bootInstalled();
     await on('systemctl start lithos-tree stellwerk-agent');
   }, 240_000);
-  afterAll(async () => {
-    for (const step of undo.reverse()) await step();
-  });
+  afterAll(() => host?.stop());
 
   describe('doctor', () => {
     const traces = 'find /etc/lithos /run/lithos /var/log/lithos -name "*doctor*" ! -name doctor.lock';
 
     it('runs a container through the tree, also twice at once, and leaves nothing behind', async () => {
-      const kills = await on('grep oom_kill /proc/vmstat');
       const output = await on('umask 077; stellwerk doctor > /tmp/other & stellwerk doctor; wait $!');
       expect(output).toMatch(/^yes +vagga .*\nyes +container .*\nyes +connection .*\nyes +memoryLimit .*64 MiB/m);
       expect(await on(traces)).toBe('');
-      // The alert oom-kills would follow.
-      expect(await on('grep oom_kill /proc/vmstat')).toBe(kills);
+      // The alert oom-kills would follow. Other tests raise the kernel's counter too, but its log names the cgroup.
+      expect((await host.run(`dmesg | grep 'oom-kill:.*task_memcg=.*stellwerk-doctor'`)).output).toBe('');
     });
 
     it('cleans up when it is interrupted, and after a run that was killed', async () => {

@@ -1,10 +1,10 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { type Booted, boot, cannotBoot, repository } from './booted.ts';
 import { connectMachines } from './network.ts';
+import { debianPackage } from './place.ts';
 
 /**
  * A block of docs/install.md that starts with ```sh run. With `until WORD` it is repeated until its output contains the
@@ -16,7 +16,6 @@ interface Block {
   readonly until: string | null;
 }
 
-/** The demonstration takes longest; it ends after three minutes. */
 const timeoutMs = 240_000;
 
 const page = join(repository, 'docs', 'install.md');
@@ -28,13 +27,7 @@ const blocks: readonly Block[] = [...readFileSync(page, 'utf8').matchAll(/^```sh
   }),
 );
 
-/** The output folder of `npm run package`. */
-const packages = process.env.STELLWERK_PACKAGES ?? join(repository, 'dist-packages');
-const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
-const deb = existsSync(packages)
-  ? readdirSync(packages).find((name) => name.startsWith('stellwerk_') && name.endsWith(`_${architecture}.deb`))
-  : undefined;
-const reason = cannotBoot() ?? (deb === undefined ? `no Debian package in ${packages} (npm run package)` : null);
+const reason = cannotBoot();
 
 describe.skipIf(skipped(reason === null, 'the commands of docs/install.md', reason ?? ''))(
   'the commands of docs/install.md, one after the other, on a fresh Debian',
@@ -44,9 +37,7 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/install.md', reas
     beforeAll(async () => {
       machine = await boot();
       network = connectMachines(`guide-${process.pid}`, [machine]);
-      machine.copyIn(join(packages, deb ?? ''), `/root/${deb}`);
-      // The machine cannot reach a mirror to install recommended packages.
-      await machine.must(`echo 'APT::Install-Recommends "false";' > /etc/apt/apt.conf.d/90test`);
+      machine.copyIn(debianPackage(), `/root/${basename(debianPackage())}`);
     }, 120_000);
     afterAll(async () => {
       await machine?.stop();
@@ -56,7 +47,7 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/install.md', reas
     it('are marked in the page', () => expect(blocks.length).toBeGreaterThan(5));
 
     // quickstart.test.ts runs the block of the demonstration with the same package, as an ordinary user.
-    const chosen = blocks.filter(({ script }) => isThorough || script !== 'stellwerk quickstart --check\n');
+    const chosen = blocks.filter(({ script }) => script !== 'stellwerk quickstart --check\n');
     for (const { line, script, until } of chosen) {
       it(
         `line ${line}: ${script.split('\n').find((each) => !each.startsWith('#'))}`,

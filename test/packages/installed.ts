@@ -1,98 +1,69 @@
 import { execFileSync } from 'node:child_process';
 import {
-  chmodSync,
-  copyFileSync,
-  cpSync,
+  appendFileSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
-  symlinkSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { repository } from './booted.ts';
+import { dirname, join } from 'node:path';
+import { expect } from 'vitest';
+import { type Booted, type BootOptions, boot } from './booted.ts';
+import { architecture, debianPackage, ownVersion, repository } from './place.ts';
 
-const names = ['stellwerk', 'lithos', 'cantal', 'cantal-agent', 'verwalter'];
-const systemFolders = { systemd: 'systemd/system', 'sysusers.d': 'sysusers.d', 'tmpfiles.d': 'tmpfiles.d' } as const;
-const maintainerScripts = ['postinst', 'prerm', 'postrm'];
-
-/** Installs the checkout like the package: the program with the running Node.js, links, units. */
-function layDown(folder: string): void {
-  const program = join(folder, 'usr', 'lib', 'stellwerk');
-  const bin = join(folder, 'usr', 'bin');
-  for (const each of [program, bin]) mkdirSync(each, { recursive: true });
-  for (const part of ['package.json', 'bin', 'dist', 'prebuilds', 'templates']) {
-    cpSync(join(repository, part), join(program, part), {
-      recursive: true,
-      verbatimSymlinks: true,
-      filter: (path) => !path.endsWith('.map'),
-    });
-  }
-  copyFileSync(process.execPath, join(program, 'bin', 'node'));
-  for (const name of names) symlinkSync('../lib/stellwerk/bin/stellwerk', join(bin, name));
-  cpSync(join(repository, 'packaging', 'apparmor', 'stellwerk-userns'), join(program, 'bin', 'stellwerk-userns'));
-  layPackaging(folder);
-}
-
-function layPackaging(folder: string): void {
-  for (const [from, to] of Object.entries(systemFolders)) {
-    cpSync(join(repository, 'packaging', from), join(folder, 'usr', 'lib', to), { recursive: true });
-  }
+/** The files of the Debian package. All tests share the folder, and must not change it. */
+export function unpackedPackage(): string {
+  const file = debianPackage();
+  const folder = join(repository, 'build', 'package', 'tested', `unpacked-${statSync(file).ctimeMs}`);
+  mkdirSync(dirname(folder), { recursive: true });
+  const unpack = '[ -d "$2" ] || { dpkg-deb --extract "$1" "$2.new" && mv "$2.new" "$2"; }';
+  execFileSync('flock', [`${folder}.lock`, 'sh', '-c', unpack, 'sh', file, folder]);
+  return folder;
 }
 
 /**
- * A folder that is mounted over the root of a machine before it boots (`layers` of `boot`). This is faster than a
- * package, but does not run its scripts. Users and folders are created at boot, and the units are not enabled.
+ * Boots a machine that has the files of the package. This is faster than an installation, but does not run its scripts.
+ * Users and folders are created at boot, and the units are not enabled.
  */
-export function installedCheckout(): { readonly folder: string; remove(): void } {
-  const folder = mkdtempSync(join(tmpdir(), 'installed-'));
-  // The mode of the upper folder applies to the merged root.
-  chmodSync(folder, 0o755);
-  layDown(folder);
-  return { folder, remove: () => rmSync(folder, { recursive: true, force: true }) };
+export function bootInstalled(options: Omit<BootOptions, 'layers'> = {}): Promise<Booted> {
+  return boot({ ...options, layers: [unpackedPackage()] });
 }
 
-export interface Debs {
-  /** Returns the path of a package of this checkout with that version number. */
-  of(version: string): string;
-  remove(): void;
+/** Expects what `stellwerk setup` creates by default, on a host of a cluster with this many other hosts. */
+export async function expectPoolAndTunnel(host: Booted, peers: number): Promise<void> {
+  expect(await host.must('findmnt --noheadings --output FSTYPE,SOURCE /var/lib/stellwerk/volumes')).toMatch(
+    /^btrfs +\/dev\/loop\d+\n$/,
+  );
+  await host.must('systemctl is-active stellwerk-keeper');
+  await host.until(`wg show stellwerk0 && [ $(wg show stellwerk0 peers | wc -l) = ${peers} ]`);
 }
 
 /**
- * Debian packages of this checkout without documentation and dependencies, which are fast to build. STELLWERK_DEB=FILE
- * uses the program and the Node.js of a package built by `npm run package`.
+ * Puts the package with another version number into a folder of the machine, and returns its path there. The script
+ * `postinst` ends its installation.
  */
-export function checkoutDebs(made = process.env.STELLWERK_DEB ?? ''): Debs {
-  const folder = mkdtempSync(join(tmpdir(), 'debs-'));
-  const stage = join(folder, 'stage');
-  const program = join(stage, 'usr', 'lib', 'stellwerk');
-  const control = join(stage, 'DEBIAN');
-  if (made === '') {
-    mkdirSync(control, { recursive: true });
-    layDown(stage);
-  } else {
-    execFileSync('dpkg-deb', ['--raw-extract', made, stage]);
-    layPackaging(stage);
+export function copyVersion(machine: Booted, folder: string, version: string, postinst = ''): string {
+  const stage = mkdtempSync(join(tmpdir(), 'version-'));
+  const path = join(folder, `stellwerk_${version}-1_${architecture}.deb`);
+  const replace = (file: string, from: string, to: string): void =>
+    writeFileSync(file, readFileSync(file, 'utf8').replaceAll(from, to));
+  try {
+    execFileSync('dpkg-deb', ['--raw-extract', debianPackage(), stage]);
+    const dist = join(stage, 'usr/lib/stellwerk/dist');
+    for (const file of readdirSync(dist).filter((each) => /\.c?js$/.test(each)))
+      replace(join(dist, file), `"${ownVersion}"`, `"${version}"`);
+    replace(join(stage, 'DEBIAN/control'), `Version: ${ownVersion}`, `Version: ${version}`);
+    appendFileSync(join(stage, 'DEBIAN/postinst'), `${postinst}\n`);
+    mkdirSync(join(machine.root, folder), { recursive: true });
+    execFileSync('dpkg-deb', ['--root-owner-group', '-Znone', '--build', stage, join(machine.root, path)]);
+    return path;
+  } finally {
+    rmSync(stage, { recursive: true });
   }
-  for (const name of maintainerScripts)
-    copyFileSync(join(repository, 'packaging', 'debian', name), join(control, name));
-  const manifest = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
-  const architecture = execFileSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).trim();
-  return {
-    of(version) {
-      const file = join(folder, `stellwerk_${version}.deb`);
-      writeFileSync(join(program, 'package.json'), JSON.stringify({ ...manifest, version }));
-      writeFileSync(
-        join(control, 'control'),
-        `Package: stellwerk\nVersion: ${version}\nArchitecture: ${architecture}\nMaintainer: nobody <nobody@localhost>\nDescription: of a test\n`,
-      );
-      execFileSync('dpkg-deb', ['--root-owner-group', '-Znone', '--build', stage, file], { stdio: 'ignore' });
-      return file;
-    },
-    remove: () => rmSync(folder, { recursive: true, force: true }),
-  };
 }
 
 /** A script that creates a busybox image and the sandbox `app`, with container configs by name. */

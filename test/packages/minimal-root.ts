@@ -25,7 +25,7 @@ export async function minimalRoot(suite: Suite): Promise<MinimalRoot> {
 
 function cannotEnter(): string | null {
   if (process.getuid?.() !== 0) return 'needs root';
-  return missingPrograms('debootstrap', 'unshare', 'pivot_root');
+  return missingPrograms('mmdebstrap', 'unshare', 'pivot_root');
 }
 
 /** The exit code and the output of a script, including standard error. */

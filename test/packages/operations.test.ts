@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { type Booted, boot, cannotBoot } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { type Booted, cannotBoot } from './booted.ts';
+import { bootInstalled } from './installed.ts';
 import { blocksOf, nameMachine, runBlock, blockTimeoutMs as timeoutMs } from './manual.ts';
 import { connectMachines } from './network.ts';
 
@@ -18,14 +18,9 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/operations.md', r
     let remove = (): void => {};
 
     beforeAll(async () => {
-      const installed = installedCheckout();
-      remove = installed.remove;
-      const all = await Promise.all(hosts.map(() => boot({ layers: [installed.folder] })));
+      const all = await Promise.all(hosts.map(() => bootInstalled()));
       const network = connectMachines(`operations-${process.pid}`, all);
-      remove = () => {
-        network.remove();
-        installed.remove();
-      };
+      remove = network.remove;
       for (const [index, machine] of all.entries()) {
         const name = hosts[index] ?? '';
         machines.set(name, machine);

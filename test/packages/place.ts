@@ -1,9 +1,10 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const repository = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
+export const ownVersion: string = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')).version;
 
 /** Debian's name of the architecture. */
 export const architecture = process.arch === 'x64' ? 'amd64' : process.arch;

@@ -1,10 +1,11 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { type Booted, boot, cannotBoot } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { type Booted, cannotBoot } from './booted.ts';
+import { bootInstalled, expectPoolAndTunnel } from './installed.ts';
 import { type Block, blocksOf, nameMachine, runBlock, blockTimeoutMs as timeoutMs } from './manual.ts';
 import { connectMachines, type MachineNetwork } from './network.ts';
 
@@ -15,8 +16,15 @@ const withVolume = 'config: /config/web.yaml, port: 8080, memory: 32Mi, volumes:
 const projects = {
   wiki: `update: { watch: 0s }\nprocesses:\n  web: { memory: 32Mi }\n  db: { ${withVolume} }\n`,
   // It has a volume on the host that takes over.
-  notes: `processes:\n  web: { ${withVolume} }\n`,
+  notes: `update: { watch: 0s }\nprocesses:\n  web: { ${withVolume} }\n`,
 };
+
+function writeProjects(folder: string): void {
+  for (const [app, manifest] of Object.entries(projects))
+    mkdirSync(join(writeSample(join(folder, app), { manifest }), 'data'));
+  mkdirSync(join(folder, 'blog'));
+  writeFileSync(join(folder, 'blog/index.html'), 'Hello');
+}
 
 describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', reason ?? ''))(
   'the procedure of docs/recovery.md',
@@ -25,7 +33,8 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
     const machines = new Map<string, Booted>();
     const backups = new Map<string, Buffer>();
     const kept = new Map<string, string>();
-    let installed: ReturnType<typeof installedCheckout>;
+    /** The times of the files are a part of an image, so each new web1 gets the same ones. */
+    let folder: string;
     let network: MachineNetwork;
 
     const machine = (name: string): Booted => machines.get(name) ?? expect.unreachable(`there is no host ${name}`);
@@ -40,7 +49,8 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
     async function replace(names: readonly string[]): Promise<void> {
       await Promise.all(names.map((name) => machines.get(name)?.stop()));
       const start = async (name: string): Promise<void> => {
-        machines.set(name, await boot({ layers: [installed.folder] }));
+        machines.set(name, await bootInstalled());
+        if (name === 'web1') machine(name).copyIn(folder, '/srv');
         network.connect(machine(name), hosts.indexOf(name) + 1);
         await nameMachine(machine(name), name, hosts);
       };
@@ -64,15 +74,13 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
       expect(await rowsOf('wiki/db')).toBe('saved\n');
       await addRow('wiki/db', 'later');
       for (const name of hosts) expect(await on(name, `${curl('wiki')}; ${curl('blog')}`)).toBe('v1Hello');
+      for (const name of hosts) await expectPoolAndTunnel(machine(name), 2);
     }
 
     beforeAll(async () => {
-      installed = installedCheckout();
+      folder = mkdtempSync(join(tmpdir(), 'projects-'));
+      writeProjects(folder);
       network = connectMachines(`recovery-${process.pid}`, []);
-      for (const [app, manifest] of Object.entries(projects))
-        mkdirSync(join(writeSample(join(installed.folder, 'srv', app), { manifest }), 'data'));
-      mkdirSync(join(installed.folder, 'srv/blog'));
-      writeFileSync(join(installed.folder, 'srv/blog/index.html'), 'Hello');
       await replace(hosts);
       await on('web1', 'stellwerk setup --domain apps.test --acme off');
       const invitation = await on('web1', 'stellwerk invite --hosts 2 2> /dev/null');
@@ -89,7 +97,7 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
     afterAll(async () => {
       await Promise.all([...machines.values()].map((each) => each.stop()));
       network?.remove();
-      installed?.remove();
+      rmSync(folder, { recursive: true });
     }, timeoutMs);
 
     it('saves the hosts, and names what each backup lacks', async () => {
@@ -123,9 +131,14 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
       await replace(hosts);
       const all = steps('all');
       const upload = all.findIndex(({ script }) => script.includes('stellwerk deploy'));
-      expect(await follow(all.slice(0, upload), ['web2', 'web3'])).toContain('The change is made, but wiki r1 needs');
+      const output = await follow(all.slice(0, upload), ['web2', 'web3']);
+      expect(output).not.toContain('apps cannot reach other hosts');
+      expect(output).toContain('The change is made, but wiki r1 needs');
       await machine('web1').until('stellwerk status blog | grep "blog r1 needs /apps/blog/"');
       expect(await on('web1', 'cd /srv/notes; stellwerk deploy')).toContain('notes r1 has its images again');
+      // The routers still lack the files of blog, which must not hold back another app.
+      await on('web1', 'cd /srv/notes; echo VERSION=v2 > settings; stellwerk deploy');
+      expect(await on('web2', curl('notes'))).toBe('v2');
       expect(await follow(all.slice(upload))).toMatch(/wiki r1 has its images again.*blog r1 has its images again/s);
       await expectRecovered();
       expect(await rowsOf('notes/web')).toBe('own\n');

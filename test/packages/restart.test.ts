@@ -1,10 +1,9 @@
-import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { boot, cannotBoot, repository } from './booted.ts';
-import { installedCheckout } from './installed.ts';
-import { architecture } from './place.ts';
+import { cannotBoot } from './booted.ts';
+import { bootInstalled } from './installed.ts';
 
 const reason = cannotBoot();
 
@@ -42,35 +41,38 @@ Promise.all([
 ]).then(() => { console.log(JSON.stringify({ ...count, problems })); process.exit(); });
 `;
 
-/** The Node.js of the packages uses the other HTTP backend. Their build leaves it in this folder. */
-const bundled = join(repository, 'build', 'package', `program-${architecture}`, 'bin', 'node');
-const noBundled = skipped(existsSync(bundled), 'restart with the Node.js of the packages', 'run npm run package first');
-const programs = noBundled ? [process.execPath] : [process.execPath, bundled];
-
 describe.skipIf(skipped(reason === null, 'restart of the agent', reason ?? ''))('a restart under systemd', () => {
-  test.each(programs)('refuses and cuts no request, run by %s', { timeout: 180_000 }, async (program) => {
-    const { folder, remove } = installedCheckout();
-    copyFileSync(program, join(folder, 'usr', 'lib', 'stellwerk', 'bin', 'node'));
-    writeFileSync(join(folder, 'clients.cjs'), clients);
-    const machine = await boot({ layers: [folder] });
-    try {
-      await machine.must('systemctl start cantal-agent');
-      const asked = machine.must('/usr/lib/stellwerk/bin/node /clients.cjs', { timeoutMs: 180_000 });
-      const isBusy = 'rm -f /tmp/busy; until [ -e /tmp/busy ]; do sleep 0.1; done';
-      for (let restarts = 0; restarts < 2; restarts++) await machine.must(`${isBusy}; systemctl restart cantal-agent`);
-      await machine.must(`${isBusy}; touch /tmp/enough`);
-      const { answers, closing, problems } = JSON.parse(await asked);
-      expect(problems).toEqual({});
-      expect(answers).toBeGreaterThan(100);
-      expect(closing).toBeGreaterThan(0);
-      // A crash closes existing connections, but new ones wait for the next process.
-      await machine.must('systemctl kill --signal=KILL cantal-agent');
-      expect(await machine.must('curl -sS http://127.0.0.1:22682/health')).toContain('"ok":true');
-      await machine.must('systemctl stop cantal-agent');
-      expect((await machine.run('curl -s http://127.0.0.1:22682/health')).code).toBe(7);
-    } finally {
-      await machine.stop();
-      remove();
-    }
-  });
+  test.each(['uWebSockets.js', 'node:http'])(
+    'refuses and cuts no request to %s',
+    { timeout: 180_000 },
+    async (backend) => {
+      const machine = await bootInstalled();
+      try {
+        writeFileSync(join(machine.root, 'clients.cjs'), clients);
+        if (backend === 'node:http') {
+          // As with the npm package, on a Node.js for which there is no binary of uWebSockets.js.
+          machine.copyIn(process.execPath, '/usr/lib/stellwerk/bin/node');
+          await machine.must('rm /usr/lib/stellwerk/prebuilds/*/uws_*');
+        }
+        await machine.must('systemctl start cantal-agent');
+        expect(await machine.must('curl -sS http://127.0.0.1:22682/status')).toContain(`"${backend}`);
+        const asked = machine.must('/usr/lib/stellwerk/bin/node /clients.cjs', { timeoutMs: 180_000 });
+        const isBusy = 'rm -f /tmp/busy; until [ -e /tmp/busy ]; do sleep 0.1; done';
+        for (let restarts = 0; restarts < 2; restarts++)
+          await machine.must(`${isBusy}; systemctl restart cantal-agent`);
+        await machine.must(`${isBusy}; touch /tmp/enough`);
+        const { answers, closing, problems } = JSON.parse(await asked);
+        expect(problems).toEqual({});
+        expect(answers).toBeGreaterThan(100);
+        expect(closing).toBeGreaterThan(0);
+        // A crash closes existing connections, but new ones wait for the next process.
+        await machine.must('systemctl kill --signal=KILL cantal-agent');
+        expect(await machine.must('curl -sS http://127.0.0.1:22682/health')).toContain('"ok":true');
+        await machine.must('systemctl stop cantal-agent');
+        expect((await machine.run('curl -s http://127.0.0.1:22682/health')).code).toBe(7);
+      } finally {
+        await machine.stop();
+      }
+    },
+  );
 });

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
+import { longOnly } from '../support/thorough.ts';
 import { boot, cannotBoot } from './booted.ts';
 import { rpmPackage } from './place.ts';
 
 const reason = cannotBoot();
 
 // The machine is a Debian with rpm, whose database has none of the required packages.
-test.skipIf(!isThorough || skipped(reason === null, 'the RPM package', reason ?? ''))(
+test.skipIf(longOnly('the RPM package') || skipped(reason === null, 'the RPM package', reason ?? ''))(
   'the RPM package starts the services, keeps containers at an upgrade, and stops them at its removal',
   { timeout: 240_000 },
   async () => {

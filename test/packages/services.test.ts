@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Booted, boot, cannotBoot, debianRoot, repository } from './booted.ts';
-import { checkoutDebs, type Debs, imageScript } from './installed.ts';
+import { copyVersion, imageScript } from './installed.ts';
+import { debianPackage } from './place.ts';
 
 const reason = cannotBoot();
 /** STELLWERK_SUITE=trixie runs the tests on another Debian. */
@@ -48,12 +49,7 @@ Promise.all(process.argv.slice(2).map(run)).then((all) => console.log(JSON.strin
 
 describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the installed package', () => {
   let machine: Booted;
-  let debs: Debs;
 
-  const install = async (version: string): Promise<void> => {
-    const file = debs.of(version);
-    machine.copyIn(file, `/root/${basename(file)}`);
-  };
   /** The host pids of all programs in containers, as one text. */
   const containers = async (): Promise<string> =>
     (await machine.run('pidof sleep busybox | tr " " "\\n" | sort -n | tr "\\n" " "')).output;
@@ -61,14 +57,12 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     machine.must(`printf '%s\\n' '${text}' > /etc/lithos/processes/app.yaml && systemctl reload lithos-tree`);
 
   beforeAll(async () => {
-    debs = checkoutDebs();
     machine = await boot({ root: debianRoot(suite) });
-    await install('1.0');
-    await machine.must('dpkg -i /root/stellwerk_1.0.deb', { timeoutMs: 120_000 });
+    machine.copyIn(debianPackage(), '/root/stellwerk.deb');
+    await machine.must('dpkg -i /root/stellwerk.deb', { timeoutMs: 120_000 });
   });
   afterAll(async () => {
     await machine?.stop();
-    debs?.remove();
   });
 
   it('is a working host without any configuration', async () => {
@@ -153,13 +147,13 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
   it('is upgraded under load without a lost request or a restarted container', async () => {
     await machine.until(`curl -sf ${service}`);
     const before = await containers();
-    await install('1.1');
+    const file = copyVersion(machine, '/root', '90.0.0');
     await machine.must('cat > /tmp/load.cjs', { input: load });
     const requests = machine.must(`/usr/lib/stellwerk/bin/node /tmp/load.cjs ${service} ${page}v1`, {
       timeoutMs: 200_000,
     });
     await sleep(500);
-    await machine.must('dpkg -i /root/stellwerk_1.1.deb', { timeoutMs: 120_000 });
+    await machine.must(`dpkg -i ${file}`, { timeoutMs: 120_000 });
     await machine.until(`lithos ps --no-color | grep -q 'stellwerk'`);
     await sleep(500);
     await machine.must('touch /tmp/enough');
@@ -174,21 +168,22 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
 
   it('survives an upgrade that is killed or finds the disk full, and completes it when it is repeated', async () => {
     const before = await containers();
-    await install('1.2');
-    await machine.run('dpkg -i /root/stellwerk_1.2.deb & sleep 0.4; kill -KILL $!; wait');
+    const file = copyVersion(machine, '/root', '91.0.0');
+    await machine.run(`dpkg -i ${file} &
+      until [ -e /usr/lib/stellwerk/bin/node.dpkg-new ] || ! kill -0 $!; do :; done; kill -KILL $!; wait`);
     expect(await containers()).toBe(before);
     // The program's folder is on a separate disk without space for a second copy.
     await machine.must(`cp -a /usr/lib/stellwerk /tmp/copy; find /tmp/copy -name '*.dpkg-*' -delete
       size=$(du -sk /tmp/copy | cut -f1); mount -t tmpfs -o size=$((size + 20000))k small /usr/lib/stellwerk
       cp -a /tmp/copy/. /usr/lib/stellwerk/`);
-    const full = await machine.run('dpkg -i /root/stellwerk_1.2.deb', { timeoutMs: 120_000 });
+    const full = await machine.run(`dpkg -i ${file}`, { timeoutMs: 120_000 });
     expect(full.output).toContain('No space left on device');
     expect(full.code).not.toBe(0);
     expect(await containers()).toBe(before);
     await machine.must('mount -o remount,size=2g /usr/lib/stellwerk');
-    await machine.must('dpkg -i /root/stellwerk_1.2.deb', { timeoutMs: 120_000 });
+    await machine.must(`dpkg -i ${file}`, { timeoutMs: 120_000 });
     expect(await machine.must('dpkg -s stellwerk')).toMatch(/^Status: install ok installed$/m);
-    expect(await machine.must('dpkg -s stellwerk')).toMatch(/^Version: 1\.2$/m);
+    expect(await machine.must('dpkg -s stellwerk')).toMatch(/^Version: 91\.0\.0-1$/m);
     await machine.until(`curl -sf ${page}v1`);
     expect(await containers()).toBe(before);
   });

@@ -1,9 +1,9 @@
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { type Booted, boot, cannotBoot, repository } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { type Booted, boot, cannotBoot } from './booted.ts';
+import { bootInstalled, expectPoolAndTunnel } from './installed.ts';
 import { connectMachines } from './network.ts';
+import { archive } from './place.ts';
 
 const reason = cannotBoot() ?? missingPrograms('ip');
 const timeoutMs = 240_000;
@@ -20,17 +20,10 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
   let joinCommand = '';
 
   beforeAll(async () => {
-    const installed = installedCheckout();
-    remove = installed.remove;
-    const layers = [installed.folder];
-    machines = await Promise.all([boot({ layers }), boot({ layers }), boot({ layers }), boot()]);
-    four().copyIn(join(installed.folder, 'usr', 'lib', 'stellwerk'), '/opt/stellwerk');
-    four().copyIn(join(repository, 'packaging'), '/opt/stellwerk/packaging');
-    const network = connectMachines(`setup-${process.pid}`, machines);
-    remove = () => {
-      network.remove();
-      installed.remove();
-    };
+    machines = await Promise.all([bootInstalled(), bootInstalled(), bootInstalled(), boot()]);
+    remove = connectMachines(`setup-${process.pid}`, machines).remove;
+    four().copyIn(archive(), '/root/archive.tar.gz');
+    await four().must('mkdir /opt/stellwerk; tar -xf /root/archive.tar.gz -C /opt/stellwerk --strip-components=1');
     // The root of the tests has a machine id, as a copied disk has. Only the third machine keeps it.
     const id = 'rm -f /etc/machine-id /var/lib/dbus/machine-id && systemd-machine-id-setup';
     await Promise.all([one().must(id), two().must(id)]);
@@ -59,6 +52,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
         expect(await machine.must(`cd /etc/verwalter; stat -c "%U:%G %a" ${written}`)).toBe(
           'root:stellwerk 640\nroot:stellwerk 640\nroot:root 644\n',
         );
+        await expectPoolAndTunnel(machine, 2);
       }
     },
     timeoutMs,

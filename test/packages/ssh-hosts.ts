@@ -1,10 +1,9 @@
-import { execFileSync } from 'node:child_process';
-import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { type Booted, boot, type Said } from './booted.ts';
+import { copyVersion } from './installed.ts';
 import { connectMachines } from './network.ts';
-import { architecture, debianPackage, repository } from './place.ts';
+import { debianPackage } from './place.ts';
 
 /** Hosts with sshd but without Stellwerk, and a laptop whose user `anna` logs in to them as root or as `ops`. */
 export interface SshHosts {
@@ -19,10 +18,6 @@ export interface SshHosts {
 
 export const sudoPassword = `it's a $ecret`;
 export const commandTimeoutMs = 400_000;
-export const ownVersion: string = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')).version;
-
-/** These rules watch the kernel, which the machines share with other tests. */
-const sharedRules = 'disable: [oom-kills, cpu-pressure, memory-pressure, io-pressure, swapping]';
 
 const windows = `Object.defineProperty(process, 'platform', { value: 'win32' });
 for (const name of ['getuid', 'geteuid', 'getgid', 'getegid']) process[name] = undefined;`;
@@ -51,7 +46,13 @@ export async function sshHosts(count: number): Promise<SshHosts> {
     await stop();
     throw error;
   }
-  return { hosts, laptop, run, stop, addVersion: (version, postinst = '') => addVersion(laptop, version, postinst) };
+  return {
+    hosts,
+    laptop,
+    run,
+    stop,
+    addVersion: (version, postinst) => copyVersion(laptop, `/home/anna/${version}`, version, postinst),
+  };
 }
 
 function nameIt(machine: Booted, name: string, names: readonly string[]): Promise<string> {
@@ -77,31 +78,11 @@ async function prepareHost(host: Booted, key: string): Promise<void> {
   await host.must('useradd --create-home --groups sudo ops && chpasswd', { input: `ops:${sudoPassword}\n` });
   await host.must(
     `set -e
-     mkdir -p /root/.ssh /etc/cantal; cat > /root/.ssh/authorized_keys; cp -r /root/.ssh /home/ops; chown -R ops /home/ops
-     echo '${sharedRules}' > /etc/cantal/test.alerts.yaml
-     rm -f /etc/apt/sources.list; echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/test
+     mkdir -p /root/.ssh; cat > /root/.ssh/authorized_keys; cp -r /root/.ssh /home/ops; chown -R ops /home/ops
+     rm -f /etc/apt/sources.list
      systemctl start ssh`,
     { input: key },
   );
-}
-
-function addVersion(laptop: Booted, version: string, postinst: string): void {
-  const folder = mkdtempSync(join(tmpdir(), 'version-'));
-  const [stage, name] = [join(folder, 'stage'), `stellwerk_${version}-1_${architecture}.deb`];
-  const replace = (file: string, from: string, to: string): void =>
-    writeFileSync(file, readFileSync(file, 'utf8').replaceAll(from, to));
-  try {
-    execFileSync('dpkg-deb', ['--raw-extract', debianPackage(), stage]);
-    const dist = join(stage, 'usr/lib/stellwerk/dist');
-    for (const file of readdirSync(dist).filter((each) => /\.c?js$/.test(each)))
-      replace(join(dist, file), `"${ownVersion}"`, `"${version}"`);
-    replace(join(stage, 'DEBIAN/control'), `Version: ${ownVersion}`, `Version: ${version}`);
-    appendFileSync(join(stage, 'DEBIAN/postinst'), `${postinst}\n`);
-    execFileSync('dpkg-deb', ['--root-owner-group', '-Znone', '--build', stage, join(folder, name)]);
-    laptop.copyIn(join(folder, name), `/home/anna/${version}/${name}`);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
 }
 
 /** Removes nginx from a host, and offers its packages in a local repository, with their own installation scripts. */

@@ -1,16 +1,10 @@
 // The tutorial's test covers one host with a login as root. This file has the rest of `setup HOST…`, and `upgrade`.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { type Booted, cannotBoot } from './booted.ts';
-import {
-  commandTimeoutMs,
-  moveNginxToRepository,
-  ownVersion,
-  type SshHosts,
-  sshHosts,
-  sudoPassword,
-} from './ssh-hosts.ts';
+import { expectPoolAndTunnel } from './installed.ts';
+import { ownVersion } from './place.ts';
+import { commandTimeoutMs, moveNginxToRepository, type SshHosts, sshHosts, sudoPassword } from './ssh-hosts.ts';
 
 const reason = cannotBoot() ?? missingPrograms('ip');
 
@@ -20,7 +14,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
   () => {
     let lab: SshHosts;
     const web = (number: number): Booted => lab.hosts[number - 1]!;
-    const setup = 'stellwerk setup --domain apps.test --acme off --no-pool --https 8443 root@web1 ops@web2';
+    const setup = 'stellwerk setup --domain apps.test --acme off --https 8443 root@web1 ops@web2';
     const agentPids = (...numbers: readonly number[]): Promise<readonly string[]> =>
       Promise.all(numbers.map((number) => web(number).must('systemctl show --property MainPID stellwerk-agent')));
 
@@ -31,8 +25,10 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
     }
 
     beforeAll(async () => {
-      lab = await sshHosts(isThorough ? 3 : 2);
+      lab = await sshHosts(3);
       await web(2).must(moveNginxToRepository, { timeoutMs: commandTimeoutMs });
+      // Setup then looks for it in the lists of apt.
+      for (const number of [2, 3]) await web(number).must('dpkg --purge restic');
     }, commandTimeoutMs);
     afterAll(() => lab?.stop(), commandTimeoutMs);
 
@@ -56,7 +52,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       expect(states.map(({ output }) => output.trim())).toEqual(['disabled', 'masked']);
     });
 
-    describe.runIf(isThorough)('then', () => {
+    describe('then', () => {
       const all = 'root@web1 root@web2 root@web3';
       const upgrade = 'stellwerk upgrade --watch 3s';
       const versions = async (): Promise<readonly string[]> =>
@@ -90,10 +86,11 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       it('adds a host without restarting the members', async () => {
         await web(3).must('systemctl stop stellwerk-agent; rm -r /etc/verwalter/* /var/lib/verwalter/*');
         const before = await agentPids(1, 2);
-        const output = await ends(0, 'stellwerk setup --no-pool root@web3 root@web2');
+        const output = await ends(0, 'stellwerk setup root@web3 root@web2');
         expect(output).toContain('web3: web3 runs apps, and answers on ports 80 and 8443.');
         expect(output).toContain('The cluster has 3 hosts');
         expect(await agentPids(1, 2)).toEqual(before);
+        for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
 
       it('upgrades the leader last, while an app answers every request', async () => {
@@ -114,6 +111,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         expect(leader === 'web3' || order[2] === leader, output).toBe(true);
         expect(await ends(0, 'sort --unique codes')).toBe('200\n');
         expect(await versions()).toEqual(['90.0.0', '90.0.0', '90.0.0']);
+        for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
 
       it('stops at a version that breaks a host, also when repeated, and goes back only if asked', async () => {
@@ -127,6 +125,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         expect(await ends(1, `${upgrade} --package 90.0.0 ${all}`)).toContain('add --downgrade');
         await ends(0, `${upgrade} --downgrade --package 90.0.0 ${all}`);
         expect(await versions()).toEqual(['90.0.0', '90.0.0', '90.0.0']);
+        for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
     });
   },

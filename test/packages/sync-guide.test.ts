@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { boot, cannotBoot } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { cannotBoot } from './booted.ts';
+import { bootInstalled } from './installed.ts';
 import { blocksOf, blockTimeoutMs, nameMachine, runBlock } from './manual.ts';
 
 const reason = cannotBoot();
@@ -9,9 +9,7 @@ const reason = cannotBoot();
 it.skipIf(skipped(reason === null, 'the commands of docs/sync.md', reason ?? ''))(
   'the first upload of docs/sync.md works on a new host',
   async () => {
-    const installed = installedCheckout();
-    onTestFinished(installed.remove);
-    const machine = await boot({ layers: [installed.folder] });
+    const machine = await bootInstalled();
     onTestFinished(machine.stop);
     await nameMachine(machine, 'web1', ['web1']);
     await machine.must('systemctl start stellwerk-agent');

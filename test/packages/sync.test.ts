@@ -1,17 +1,17 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { cannotSync, Nodes } from '../sync/nodes.ts';
-import { boot, cannotBoot } from './booted.ts';
-import { installedCheckout } from './installed.ts';
+import { cannotBoot } from './booted.ts';
+import { bootInstalled } from './installed.ts';
 
 const [what, reason] = ['the service of the placer', cannotBoot()];
 
 it.skipIf(skipped(reason === null, what, reason ?? '') || cannotSync(what))(
   'systemd starts the placer on demand, which writes images that the agent cannot change',
   async () => {
-    const [installed, keys] = [installedCheckout(), await Nodes.create(0)];
-    onTestFinished(() => keys.end().finally(installed.remove));
-    const machine = await boot({ layers: [installed.folder] });
+    const keys = await Nodes.create(0);
+    onTestFinished(() => keys.end());
+    const machine = await bootInstalled();
     onTestFinished(() => machine.stop());
     machine.copyIn(keys.dir, '/root/keys');
     await machine.must(`set -e

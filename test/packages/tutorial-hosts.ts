@@ -61,7 +61,6 @@ async function prepare(machine: Booted, name: string, hubCertificate: string): P
      rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup
      hostname ${name}; cat > /etc/hosts
      rm -f /etc/apt/sources.list
-     echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/test
      echo 'cd /root; export NODE_EXTRA_CA_CERTS=/etc/hub.crt' > ${shellState}`,
     { input: names },
   );
