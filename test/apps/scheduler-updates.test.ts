@@ -204,6 +204,16 @@ describe('an update', { timeout: 60_000 }, () => {
     expect(shop.view.processes).toMatchObject([{ ready: 2, scaled: null }]);
   });
 
+  it.each([
+    ['done', 'blog'],
+    ['failed', 'shop'],
+  ])('ends as %s if the router lacks only the static files of %s', async (outcome, app) => {
+    const shop = new Shop(1);
+    const partlyRouted = { serial: 99, except: { [app]: true } };
+    shop.host('h1').more = { applied: { doors: 99, roles: 99, routes: 0 }, partlyRouted };
+    expect(await shop.deploy(releaseOf('a'))).toMatchObject({ outcome });
+  });
+
   it('fails if no router serves the first release', async () => {
     const shop = new Shop(1);
     shop.host('h1').more = { applied: { doors: 99, roles: 99, routes: 0 } };
