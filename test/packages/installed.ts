@@ -59,7 +59,7 @@ export function copyVersion(machine: Booted, folder: string, version: string, po
     replace(join(stage, 'DEBIAN/control'), `Version: ${ownVersion}`, `Version: ${version}`);
     appendFileSync(join(stage, 'DEBIAN/postinst'), `${postinst}\n`);
     mkdirSync(join(machine.root, folder), { recursive: true });
-    execFileSync('dpkg-deb', ['--root-owner-group', '-Znone', '--build', stage, join(machine.root, path)]);
+    execFileSync('dpkg-deb', ['--root-owner-group', '-Zzstd', '-z1', '--build', stage, join(machine.root, path)]);
     return path;
   } finally {
     rmSync(stage, { recursive: true });

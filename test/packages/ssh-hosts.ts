@@ -61,7 +61,7 @@ function nameIt(machine: Booted, name: string, names: readonly string[]): Promis
   return machine.must(`${script}; cat > /etc/hosts`, { input });
 }
 
-/** Returns anna's public key. */
+/** Returns anna's public key. With AES, the upload of a package costs less CPU time than with the default cipher. */
 function prepareLaptop(laptop: Booted): Promise<string> {
   writeFileSync(join(laptop.root, 'opt/windows.cjs'), windows);
   laptop.copyIn(debianPackage(), `/home/anna/${basename(debianPackage())}`);
@@ -70,7 +70,7 @@ function prepareLaptop(laptop: Booted): Promise<string> {
     dpkg-deb --extract stellwerk_*.deb /opt/client; rm -r /opt/client/usr/lib/stellwerk/prebuilds
     ln -s /opt/client/usr/bin/stellwerk /usr/local/bin/
     ssh-keygen -q -t ecdsa -N '' -f .ssh/work; ssh-keygen -q -t ed25519 -N '' -f .ssh/unused
-    printf 'StrictHostKeyChecking accept-new\\nLogLevel ERROR\\nIdentityFile ~/.ssh/unused\\nIdentityFile ~/.ssh/work\\n' > .ssh/config
+    printf 'StrictHostKeyChecking accept-new\\nLogLevel ERROR\\nCiphers aes128-gcm@openssh.com\\nIdentityFile ~/.ssh/unused\\nIdentityFile ~/.ssh/work\\n' > .ssh/config
     chown -R anna .; cat .ssh/work.pub`);
 }
 
