@@ -1,7 +1,7 @@
 // Bundles the program into `dist/`, so that nothing is loaded from node_modules at run time.
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { httpOnDemand, onDemand } from './on-demand.mjs';
+import { onDemand } from './on-demand.mjs';
 import { root } from './run.mjs';
 import { vaggaProgram } from './vagga-program.mjs';
 
@@ -94,7 +94,8 @@ function onlyCommand(file) {
 /** Creates the files in the folder `outdir`. */
 export async function bundleProgram(outdir) {
   const { build } = await import('esbuild');
-  const plugins = [await onDemand(build, { ...options(outdir), ...resident }), withoutSourceMaps];
+  const lazy = await onDemand(build, { ...options(outdir), ...resident });
+  const plugins = [lazy.all, withoutSourceMaps];
   // The maps of the shared chunks have the same sources.
   const single = { ...modules(outdir), ...resident, splitting: false, sourcemap: false };
   await Promise.all([
@@ -109,7 +110,7 @@ export async function bundleProgram(outdir) {
         'vagga-store-worker': 'src/vagga/store/worker.ts',
         'replay-process': 'src/verwalter/replay/replay-process.ts',
       },
-      plugins: [daemonsApart, httpOnDemand],
+      plugins: [daemonsApart, lazy.http],
     }),
     ...Object.entries(bundledCommands).map(([name, file]) =>
       build({

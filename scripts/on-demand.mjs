@@ -15,13 +15,14 @@ const optional = [
   'nodemailer',
   'protobufjs/minimal.js',
   'snappyjs',
+  'undici',
   'ws',
   'yaml',
 ];
 
 /**
  * Writes the optional libraries into one file of `options.outdir`, so that a daemon needs one descriptor to keep them.
- * Returns the esbuild plugin that replaces the imports.
+ * Returns two esbuild plugins that replace imports: `all`, and `http` for the modules of HTTP only.
  */
 export async function onDemand(build, options) {
   const built = await Promise.all(
@@ -50,11 +51,10 @@ export async function onDemand(build, options) {
       return [name, { name, start: end - texts[at].length, end }];
     }),
   );
-  return plugin(places, /^[^./]/);
+  // An import of node:http reads all its exports, and one of them loads the implementation of `fetch`. That takes 60 ms.
+  // undici takes twice as long, and most builds download nothing.
+  return { all: plugin(places, /^[^./]/), http: plugin(places, /^(node:http|undici)$/) };
 }
-
-/** An import of node:http reads all its exports, and one of them loads the implementation of `fetch`. That takes 60 ms. */
-export const httpOnDemand = plugin(new Map(), /^node:http$/);
 
 function plugin(places, filter) {
   const namespace = 'on-demand';

@@ -27,7 +27,7 @@ beforeAll(async () => {
     stdin: { contents: program, resolveDir: packageRoot() },
     format: 'esm',
     banner: { js: `const require = (await import('node:module')).createRequire(import.meta.url);` },
-    plugins: [await onDemand(build, options)],
+    plugins: [(await onDemand(build, options)).all],
   });
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -115,7 +115,7 @@ async function runBuilder(request: BuildRequest, unfinished: string): Promise<nu
   const stdin = asStdin(rootsFolder(request.store), serialize(job));
   try {
     const spec = plainSpec({
-      argv: [process.execPath, '--enable-source-maps', join(packageRoot(), 'dist', 'vagga-builder.js')],
+      argv: [process.execPath, join(packageRoot(), 'dist', 'vagga-builder.js')],
       env: Object.fromEntries(
         Object.entries({ ...ofBundle(request.caCertificates), ...env }).filter(
           (entry): entry is [string, string] => entry[1] !== undefined,

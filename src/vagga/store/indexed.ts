@@ -102,7 +102,7 @@ async function runWorker(maps: IdMaps, job: WorkerJob): Promise<WorkerResult> {
   try {
     const end = await runQuietly(
       plainSpec({
-        argv: [process.execPath, '--enable-source-maps', join(packageRoot(), 'dist', 'vagga-store-worker.js')],
+        argv: [process.execPath, join(packageRoot(), 'dist', 'vagga-store-worker.js')],
         env: { PATH: process.env.PATH ?? '', LC_ALL: 'C.UTF-8' },
         cwd: '/',
         namespaces: { user: true, mount: true, pid: true, ipc: false, uts: false, cgroup: false, net: false },

@@ -180,7 +180,7 @@ async function startKeeper(
   const jobFile = unnamedFile(folder, serialize(job));
   const started = addon.start(
     plainSpec({
-      argv: [process.execPath, '--enable-source-maps', join(packageRoot(), 'dist', 'vagga-network-keeper.js')],
+      argv: [process.execPath, join(packageRoot(), 'dist', 'vagga-network-keeper.js')],
       env: { PATH: process.env.PATH ?? '/usr/bin:/bin' },
       cwd: '/',
       namespaces: none,

@@ -21,10 +21,7 @@ export async function runImageWorker(
   const env = Object.entries(process.env).filter((entry): entry is [string, string] => entry[1] !== undefined);
   const end = await runQuietly(
     plainSpec({
-      argv: [
-        ...[process.execPath, '--enable-source-maps', join(packageRoot(), 'dist', 'vagga-image.js')],
-        JSON.stringify(job),
-      ],
+      argv: [...[process.execPath, join(packageRoot(), 'dist', 'vagga-image.js')], JSON.stringify(job)],
       env: Object.fromEntries(env),
       cwd: '/',
       namespaces: { user: true, mount: true, pid: true, ipc: true, uts: false, cgroup: false, net: false },
