@@ -26,13 +26,12 @@ import { stellwerk } from '../support/cluster/host.ts';
 import { poolsObstacle } from '../support/cluster/pool.ts';
 import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { patiently } from './deployed-shop.ts';
 
 const obstacle =
   clusterObstacle() ?? poolsObstacle() ?? (findProgram('restic') ? null : 'it is missing (apt-get install restic)');
-const weed = isThorough ? findProgram('weed') : null;
-skipped(!isThorough || weed !== null, 'backups to S3', 'the program weed of SeaweedFS is missing');
+const weed = findProgram('weed');
+skipped(weed !== null, 'backups to S3', 'the program weed of SeaweedFS is missing');
 const manifest = `config: /config/web.yaml\nmemory: 32Mi\nupdate: {watch: 0s, drain: 0s}
 volumes: {/data: data, /cache: cache}\nstorage: {data: {copies: 0}, cache: {backup: false, copies: 0}}`;
 const keys = { user: 'made-up-user', secret: 'made-up-secret' };
@@ -138,13 +137,14 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(['a 
       expect(String(await buffer(stream))).toContain('second');
     }, 120_000);
 
-    it.runIf(kind === 'a folder')('are a problem while the repository is away', async () => {
-      renameSync(access.repository, `${access.repository}.away`);
-      const { code, output } = await backups('run');
-      renameSync(`${access.repository}.away`, access.repository);
-      expect([code, output]).toEqual([1, expect.stringMatching(/notes\/data.*failed on web1: restic: /)]);
-      await expect.poll(problems, patiently).toHaveLength(2);
-    });
+    if (kind === 'a folder')
+      it('are a problem while the repository is away', async () => {
+        renameSync(access.repository, `${access.repository}.away`);
+        const { code, output } = await backups('run');
+        renameSync(`${access.repository}.away`, access.repository);
+        expect([code, output]).toEqual([1, expect.stringMatching(/notes\/data.*failed on web1: restic: /)]);
+        await expect.poll(problems, patiently).toHaveLength(2);
+      });
 
     it('save images only once', async () => {
       await succeed(backups('run'));

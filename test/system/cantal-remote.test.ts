@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePorts } from '../support/free-port.ts';
-import { isThorough } from '../support/thorough.ts';
+import { shortWaits, timeScale } from '../support/short-waits.ts';
 import { until } from '../support/until.ts';
 
 const ports = await freePorts(3);
@@ -41,7 +41,10 @@ function start(number: number): void {
       'error',
     ],
   ];
-  agents.set(number, spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'inherit'] }));
+  agents.set(
+    number,
+    spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'inherit'], env: { ...process.env, ...shortWaits } }),
+  );
 }
 
 async function end(number: number, signal: NodeJS.Signals): Promise<void> {
@@ -198,7 +201,7 @@ describe('three agents', () => {
     await untilFrom(third, 'stream');
   });
 
-  it.runIf(isThorough)('reconnect to one that is silent for 15 s, and show nulls for that time', async () => {
+  it('reconnect to one that is silent for 15 s, and show nulls for that time', async () => {
     await untilFrom(other, 'stream');
     agents.get(2)?.kill('SIGSTOP');
     const silent = await untilFrom(other, 'mirror');
@@ -220,24 +223,19 @@ describe('three agents', () => {
     expect(values).toContain(null);
   });
 
-  it.runIf(isThorough)(
-    'close all connections 3 min after the last query, and say so',
-    { timeout: 400_000 },
-    async () => {
-      await ask();
-      const asked = Date.now();
-      await until(
-        async () => {
-          await sleep(2_000);
-          const { peers } = await get(2, '/peers_with_remote');
-          return peers.length === 0 ? true : null;
-        },
-        { what: 'nobody holds connections', retryErrors: true, limitMs: 300_000 },
-      );
-      process.stdout.write(`has_remote was false ${Math.round((Date.now() - asked) / 1000)} s after the last query\n`);
-      expect(Date.now() - asked).toBeGreaterThan(179_000);
-      expect(await get(1, '/remote/mem_info')).toBe(null);
-      for (const number of [2, 3]) expect((await get(number, '/remote_stats')).clients).toBe(0);
-    },
-  );
+  it('close all connections 3 min after the last query, and say so', { timeout: 400_000 }, async () => {
+    const asked = Date.now();
+    await ask();
+    await until(
+      async () => {
+        await sleep(2_000);
+        const { peers } = await get(2, '/peers_with_remote');
+        return peers.length === 0 ? true : null;
+      },
+      { what: 'nobody holds connections', retryErrors: true, limitMs: 300_000 },
+    );
+    expect(Date.now() - asked).toBeGreaterThan(180_000 * timeScale - 1_000);
+    expect(await get(1, '/remote/mem_info')).toBe(null);
+    for (const number of [2, 3]) expect((await get(number, '/remote_stats')).clients).toBe(0);
+  });
 });

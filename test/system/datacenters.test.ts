@@ -9,7 +9,6 @@ import { quickAgent } from '../support/cluster/sandboxes.ts';
 import { linkSites, Site, settle, timeUntil } from '../support/cluster/sites/site.ts';
 import { filter, sitesObstacle, Wire } from '../support/cluster/sites/wide-network.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 
 const run = promisify(execFile);
 const obstacle = sitesObstacle();
@@ -207,8 +206,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       expect((await replay('--scheduler', patient, '--diff')).stdout).toMatch(/web.* 4 → [23]/);
     });
 
-    // The simulator always checks the next two: test/datacenters/invariants.test.ts and links.test.ts.
-    test.runIf(isThorough || isTrue)('10: the work goes back step by step, and never fewer than 12 run', async () => {
+    test('10: the work goes back step by step, and never fewer than 12 run', async () => {
       await ams.switchOn();
       const counts: number[] = [];
       let firstStopMs = 0;
@@ -225,20 +223,17 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       expect(firstStopMs).toBeGreaterThan(isTrue ? 300_000 : quick.back_after_ms);
     });
 
-    test.runIf(isThorough || isTrue)(
-      '13: a site without a majority of agents is leaderless, and nothing is taken over',
-      async () => {
-        const before = await fra.running();
-        for (const host of ams.hosts) await host.kill('agent');
-        await ams.host(2).start('agent');
-        await until(() => calls(fra, ams, 'leaderless'));
-        if (isTrue) await sleep(90_000);
-        expect(await fra.running()).toEqual(before);
-        expect(await runs(ams, 6)).toBe(true);
-        await Promise.all([1, 3].map((number) => ams.host(number).start('agent')));
-        await until(areLinked);
-      },
-    );
+    test('13: a site without a majority of agents is leaderless, and nothing is taken over', async () => {
+      const before = await fra.running();
+      for (const host of ams.hosts) await host.kill('agent');
+      await ams.host(2).start('agent');
+      await until(() => calls(fra, ams, 'leaderless'));
+      if (isTrue) await sleep(90_000);
+      expect(await fra.running()).toEqual(before);
+      expect(await runs(ams, 6)).toBe(true);
+      await Promise.all([1, 3].map((number) => ams.host(number).start('agent')));
+      await until(areLinked);
+    });
 
     test.runIf(isTrue)('16: 5 % loss for ten minutes causes no silence, and requests are answered', async () => {
       const silences = async () => [(await fra.sees(ams))?.link?.silences, (await ams.sees(fra))?.link?.silences];

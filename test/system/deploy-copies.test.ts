@@ -8,17 +8,16 @@ import { ensureText } from '../../src/apps/setup/files.ts';
 import { bootClockMs } from '../../src/lithos/tree/leases.ts';
 import { postgresVersion, writeImage } from '../soak/apps/project.ts';
 import type { AppHost } from '../support/cluster/app-host.ts';
-import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
+import { DeployCluster, tunnelObstacle } from '../support/cluster/deploy-cluster.ts';
 import { poolsObstacle } from '../support/cluster/pool.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { patiently } from './deployed-shop.ts';
 
 const version = postgresVersion();
-const reason = clusterObstacle() ?? poolsObstacle() ?? (version === null ? 'needs the package postgresql' : null);
+const reason = tunnelObstacle() ?? poolsObstacle() ?? (version === null ? 'needs the package postgresql' : null);
 
 describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
-  'PostgreSQL on hosts with pools',
+  'PostgreSQL on hosts with pools and a tunnel',
   { timeout: 300_000 },
   () => {
     let cluster: DeployCluster;
@@ -100,7 +99,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
 
     beforeAll(async () => {
       cluster = new DeployCluster(3);
-      await cluster.start({ pool: ({ name }) => (name === 'web3' ? 'none' : { bytes: 2 ** 30 }) });
+      await cluster.start({ tunnel: true, pool: ({ name }) => (name === 'web3' ? 'none' : { bytes: 2 ** 30 }) });
       writeImage(join(cluster.home, 'ledger'), version ?? '');
       ensureText(join(cluster.home, 'ledger/stellwerk.yaml'), '');
       await cluster.entry.api.post('/v1/drain', { node: 'web3' });
@@ -184,7 +183,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it.runIf(isThorough)('leaves a host without a pool and returns to it by tar', async () => {
+    it('leaves a host without a pool and returns to it by tar', async () => {
       await underWrites(() => run('move db web3'));
       expect((await volume()).hint).toContain('no snapshots and no copy on web3');
       expect(await underWrites(() => run('drain web3'))).toContain('web3 is empty');
@@ -192,7 +191,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it.runIf(isThorough)('stays on its host if the target of a move is lost', async () => {
+    it('stays on its host if the target of a move is lost', async () => {
       const [from, to] = [await home(), otherPool(await home())];
       await copied();
       ensureText(from.path('config/machine/copies.yaml'), 'mib-per-second: 0.001\n');
@@ -206,7 +205,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it.runIf(isThorough)('continues a limited transfer after the end of an agent', async () => {
+    it('continues a limited transfer after the end of an agent', async () => {
       const [from, size] = [await home(), 32 * 2 ** 20];
       ensureText(from.path('config/machine/copies.yaml'), 'mib-per-second: 2\n');
       await copied();
@@ -222,7 +221,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       ensureText(from.path('config/machine/copies.yaml'), '{}\n');
     });
 
-    it.runIf(isThorough)('fails over after the old host has stopped it without its agent and tree', async () => {
+    it('fails over after the old host has stopped it without its agent and tree', async () => {
       await deploy({ storage: { data: { failover: 'auto' } } });
       await copied();
       const lost = await home();

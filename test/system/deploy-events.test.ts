@@ -8,7 +8,6 @@ import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
 import type { Host } from '../support/cluster/host.ts';
 import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { checkLayout, launch, noBrowser, openPage, photograph } from '../web/browser.ts';
 import { deployedShop, patiently, url } from './deployed-shop.ts';
 
@@ -85,7 +84,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     for (const path of ['variables/values', 'releases/2/contents']) expect((await read(path)).status).toBe(403);
   });
 
-  it.runIf(isThorough)('records a failed release, a rollback and a kill for lack of memory', async () => {
+  it('records a failed release, a rollback and a kill for lack of memory', async () => {
     await shop.deploy({ version: 'v3', exit: 7, manifest }, 1);
     expect((await run('rollback', 'shop', 'r1')).stdout).toContain('memory: 48 MiB → 32 MiB');
     await shop.drained();
@@ -100,7 +99,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await shop.deploy({ version: 'v2', manifest });
   });
 
-  it.runIf(isThorough)('records a certificate for the app of its domain', async () => {
+  it('records a certificate for the app of its domain', async () => {
     const domain = 'shop.apps.test';
     await shop.cluster.entry.api.post('/v1/certificates', { domain, ...selfSigned(`DNS:${domain}`) });
     await expect
@@ -108,7 +107,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
       .toMatchObject([{ app: 'shop', text: expect.stringContaining(`${domain} is added`) }]);
   });
 
-  it.runIf(isThorough)('counts a crash loop, and records its problem once although the agents restart', async () => {
+  it('counts a crash loop, and records its problem once although the agents restart', async () => {
     const loop =
       'http: none\ninstances: 1\nmemory: 32Mi\nrun: while test ! -e /data/bad; do sleep 1; done; exit 3\nvolumes: { /data: data }\nupdate: { watch: 0s }\n';
     await shop.deploy({ manifest: loop }, 0, 'loop');
@@ -163,7 +162,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     );
   });
 
-  it.runIf(isThorough)('keeps the events of a lost host, and gives them back after its reinstallation', async () => {
+  it('keeps the events of a lost host, and gives them back after its reinstallation', async () => {
     // The host with the lowest id also records the events of the cluster.
     const [host] = shop.cluster.hosts.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     if (host === undefined) throw new Error('there is no host');

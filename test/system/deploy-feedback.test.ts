@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
+import { tunnelObstacle } from '../support/cluster/deploy-cluster.ts';
+import { poolsObstacle } from '../support/cluster/pool.ts';
 import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
-const obstacle = clusterObstacle();
+const obstacle = tunnelObstacle() ?? poolsObstacle();
 const manifest = manifestOf('watch: 0s, rollback: auto').replace('instances: 3', 'instances: 4');
 
 describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedback', { timeout: 400_000 }, () => {
-  const shop = deployedShop();
+  const shop = deployedShop({ pool: {}, tunnel: true });
   const output = async (...words: readonly string[]) => (await succeed(shop.cluster.run(words))).output;
   const events = () => output('events', 'shop', '--kind', 'replace,regression');
   const touch = (name: string, path: string) => output('exec', `shop/${name}`, 'sh', '-c', `: > ${path}`);
@@ -33,7 +33,7 @@ describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedbac
     expect([failures.length, new Set(failures.map(({ result }) => result))]).toEqual([failed, new Set([500])]);
   });
 
-  it.runIf(isThorough)('goes back if all instances of a new release begin to fail', async () => {
+  it('goes back if all instances of a new release begin to fail', async () => {
     await shop.deploy({ manifest, version: 'v2' });
     await shop.drained();
     // Under load, the first broken instance would differ from its siblings until they are broken too.

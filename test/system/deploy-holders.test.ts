@@ -11,19 +11,19 @@ import type { AppHost } from '../support/cluster/app-host.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';
 import { succeed } from '../support/running.ts';
+import { shortWaits } from '../support/short-waits.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 
 const obstacle = clusterObstacle() ?? (findProgram('restic') ? null : 'restic is missing');
 const slowly = { timeout: 240_000, interval: 500 };
 const manifest = 'instances: 1\nmemory: 32Mi\ncheck: /health\ntls: off\nupdate: {watch: 0s, drain: 0s}';
 
-it.runIf(isThorough && !skipped(obstacle === null, 'images on five hosts', obstacle ?? ''))(
+it.skipIf(skipped(obstacle === null, 'images on five hosts', obstacle ?? ''))(
   'five hosts keep an image where it is needed, through scaling, a backup, the loss of a host and a rollback',
   async () => {
     const cluster = new DeployCluster(5);
     onTestFinished(() => cluster.stop(), 60_000);
-    await cluster.start();
+    await cluster.start({ env: shortWaits });
     const entry = await cluster.leader();
     const living = () => cluster.hosts.filter(({ isOn }) => isOn);
     const holdersFor = (name: string) => holdersOf(name, living()).able.toSorted();

@@ -8,13 +8,11 @@ import { writeArchive } from '../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { patiently } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
 const hasMusl = findProgram('musl-gcc') !== null;
-const hasGo =
-  isThorough && !skipped(findProgram('go') !== null, 'names with Go', 'it is missing (apt-get install golang-go)');
+const hasGo = !skipped(findProgram('go') !== null, 'names with Go', 'it is missing (apt-get install golang-go)');
 
 /** `web` has a volume, so that later deployments leave it running. */
 const manifest = `processes:

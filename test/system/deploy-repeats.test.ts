@@ -3,7 +3,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import type { Host } from '../support/cluster/host.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 
 const obstacle = clusterObstacle();
 const common = 'tls: off\nmemory: 32Mi\nupdate: {watch: 0s}\n';
@@ -72,7 +71,7 @@ describe.skipIf(skipped(obstacle === null, 'repeated requests', obstacle ?? ''))
     await expectOneToSurvive(cluster.host(1));
   });
 
-  it.runIf(isThorough)('loses no GET on a kept connection when the other host is switched off', async () => {
+  it('loses no GET on a kept connection when the other host is switched off', async () => {
     const [host, lost] = [cluster.host(1), cluster.host(2)];
     const load = cluster.load('http://shop.test/', 200, [host]);
     await cluster.until('load', async () => load.report.sent > 100);

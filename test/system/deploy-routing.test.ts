@@ -8,7 +8,6 @@ import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluste
 import type { Host } from '../support/cluster/host.ts';
 import { childrenOf } from '../support/proc.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { type Pebble, startPebble } from './router/pebble.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('openssl', 'pebble');
@@ -42,7 +41,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     const { dir, network } = cluster;
     const ip = network.ipOf(0);
     const target = { ip: cluster.host(3).ip, port: 80 };
-    pebble = await startPebble({ dir, ip, within: network.within(0), target, lifeSeconds: isThorough ? 120 : 86_400 });
+    pebble = await startPebble({ dir, ip, within: network.within(0), target, lifeSeconds: 120 });
     void cluster.exec(['busybox', 'httpd', '-f', '-p', `${ip}:80`, '-h', mkdtempSync(join(dir, 'empty-'))], {
       cwd: dir,
     });
@@ -107,7 +106,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     expect(readFileSync(cluster.host(2).path('storage/records.json'), 'utf8')).not.toContain(own.key.split('\n')[1]);
   });
 
-  it.runIf(isThorough)('renews a certificate of two minutes while the app is paused', async () => {
+  it('renews a certificate of two minutes while the app is paused', async () => {
     await succeed('pause', 'shop');
     const end = (await certificateOf(cluster.entry, 'shop.test'))?.notAfter ?? Number.NaN;
     await cluster.until('the end of the certificate', async () => Date.now() > end + 1_000);

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { hostsObstacle } from '../support/cluster/cluster.ts';
 import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
 import { succeed } from '../support/running.ts';
+import { shortWaits } from '../support/short-waits.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle() ?? hostsObstacle('wrk');
@@ -16,7 +16,7 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
   'a range of instances',
   { timeout: 600_000 },
   () => {
-    const shop = deployedShop();
+    const shop = deployedShop({ env: shortWaits });
     const output = async (...words: readonly string[]) => (await succeed(shop.cluster.run(words))).output;
     const hosts = async () => (await shop.instances()).map(({ host }) => host).sort();
 
@@ -39,16 +39,13 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
       for (const { stdout } of await Promise.all(runs)) {
         expect(stdout).toMatch(/[1-9]\d* requests in/);
         expect(stdout).not.toMatch(/Non-2xx|Socket errors/);
-        if (isThorough) process.stderr.write(`${/\d+ requests in \S+/.exec(stdout)}\n`);
       }
     }
 
     it('grows with the requests, says why, and obeys scale until it is released', async () => {
       await shop.deploy({ manifest: ranged('{ min: 2, max: 6, requests: 10/s }') });
       await underWrk(2, async () => {
-        const startMs = performance.now();
         await shop.ready(6);
-        if (isThorough) process.stderr.write(`six instances after ${Math.round(performance.now() - startMs)} ms\n`);
         const reason = /web grows from \d to 6 instances: [\d.]+ requests\/s, with a target of 10 for each/;
         expect(await output('status', 'shop')).toMatch(reason);
         await expect.poll(() => output('events', 'shop', '--kind', 'scale'), patiently).toMatch(reason);
@@ -59,7 +56,7 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
       });
     });
 
-    describe.runIf(isThorough)('at length', () => {
+    describe('then', () => {
       it('follows the CPU and a metric of the app', async () => {
         const manifest = `processes:
   queue: { run: [/bin/server], memory: 32Mi, metrics: /metrics, instances: { max: 5, metric: { name: orders_open, target: 7 } } }
@@ -74,13 +71,14 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
 
       it('gives a host that returns its share, and then shrinks with the requests', async () => {
         const [, , { name }] = shop.cluster.hosts as [unknown, unknown, { name: string }];
-        await shop.deploy({ manifest: ranged('{ min: 2, max: 6, requests: 60/s }') });
         await underWrk(1, async () => {
+          await shop.ready(6);
           await output('drain', name);
           await expect.poll(hosts, patiently).not.toContain(name);
           await output('undrain', name);
           const share = async () => (await hosts()).filter((host) => host === name).length;
           await expect.poll(share, { ...patiently, timeout: 150_000 }).toBe(2);
+          await shop.deploy({ manifest: ranged('{ min: 2, max: 6, requests: 60/s }') });
           await expect.poll(async () => (await hosts()).length, { timeout: 400_000, interval: 1_000 }).toBeLessThan(4);
           await shop.drained();
         });

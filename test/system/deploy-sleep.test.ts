@@ -103,7 +103,7 @@ describe.skipIf(skipped(obstacle === null, 'sleeping apps', obstacle ?? ''))(
       await asleep();
     });
 
-    describe.runIf(isThorough)('at length', () => {
+    describe('then', () => {
       beforeAll(async () => {
         await Promise.all(away().map((host) => host.start('agent')));
         await cluster.leader();
@@ -121,7 +121,7 @@ wrk.method = os.getenv 'METHOD'
 function delay()
   ffi.C.gettimeofday(time, nil)
   local now = tonumber(time[0]) * 1000 + tonumber(time[1]) / 1000
-  while now >= from + 300 do from, round = from + 2300 + round * 70 % 2000, round + 1 end
+  while now >= from + 300 do from, round = from + 2300 + round * ${isThorough ? 70 : 370} % 2000, round + 1 end
   return math.max(0, from - now)
 end`,
         );
@@ -131,7 +131,7 @@ end`,
             const options = [
               '-t1',
               '-c8',
-              '-d90s',
+              isThorough ? '-d90s' : '-d20s',
               '--timeout',
               '60s',
               '-s',
@@ -149,7 +149,6 @@ end`,
           expect(stdout).not.toMatch(/Non-2xx|Socket errors/);
         }
         expect(wakings() - before).toBeGreaterThan(0);
-        process.stderr.write(`${reports.map(({ stdout }) => stdout).join('')}${wakings() - before} wakings\n`);
       });
 
       it('wakes for exec and stays awake for it, but not for logs or run', async () => {

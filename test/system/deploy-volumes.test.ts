@@ -6,7 +6,6 @@ import { writeArchive } from '../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { type Host, stellwerk } from '../support/cluster/host.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { patiently } from './deployed-shop.ts';
 
 const reason = clusterObstacle();
@@ -246,30 +245,24 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
       expect((await notes()).slice(8)).toEqual(['worker as 1000', 'web as 1000', 'worker as 1000']);
     });
 
-    it.runIf(isThorough)(
-      'completes a copy after a power cut, and gives the volume to a job',
-      async () => {
-        await wiki('remove wiki --volumes');
-        const job = 'jobs: { dump: { run: [/data/note, job], at: "* * * * *", volumes: { /data: files } } }';
-        await writeProject(1000, 5_000, job);
-        await wiki('deploy');
-        const from = await wikiHome();
-        const to = cluster.hosts.find((each) => each !== from)!;
-        const moving = cluster.run(['move', 'wiki/web', to.name, '--empty', '--force']);
-        const isCopying = () => existsSync(files(to, 'files/.lithos-copying/pages/1'));
-        await expect.poll(isCopying, { ...patiently, interval: 5 }).toBe(true);
-        await to.tree.status();
-        await to.switchOff();
-        expect(isCopying()).toBe(true);
-        await to.switchOn();
-        await moving;
-        await expect
-          .poll(notes, { timeout: 150_000 })
-          .toEqual(expect.arrayContaining(['worker as 1000', 'job as 1000']));
-        expect(readdirSync(files(to, 'files'))).toEqual(['index.html', 'log', 'note', 'pages']);
-        expect(readdirSync(files(to, 'files/pages'))).toHaveLength(5_000);
-      },
-      400_000,
-    );
+    it('completes a copy after a power cut, and gives the volume to a job', async () => {
+      await wiki('remove wiki --volumes');
+      const job = 'jobs: { dump: { run: [/data/note, job], at: "* * * * *", volumes: { /data: files } } }';
+      await writeProject(1000, 5_000, job);
+      await wiki('deploy');
+      const from = await wikiHome();
+      const to = cluster.hosts.find((each) => each !== from)!;
+      const moving = cluster.run(['move', 'wiki/web', to.name, '--empty', '--force']);
+      const isCopying = () => existsSync(files(to, 'files/.lithos-copying/pages/1'));
+      await expect.poll(isCopying, { ...patiently, interval: 5 }).toBe(true);
+      await to.tree.status();
+      await to.switchOff();
+      expect(isCopying()).toBe(true);
+      await to.switchOn();
+      await moving;
+      await expect.poll(notes, { timeout: 150_000 }).toEqual(expect.arrayContaining(['worker as 1000', 'job as 1000']));
+      expect(readdirSync(files(to, 'files'))).toEqual(['index.html', 'log', 'note', 'pages']);
+      expect(readdirSync(files(to, 'files/pages'))).toHaveLength(5_000);
+    }, 400_000);
   });
 });

@@ -5,7 +5,6 @@ import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluste
 import type { Host } from '../support/cluster/host.ts';
 import { succeed } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('nft');
 
@@ -60,12 +59,12 @@ describe.skipIf(skipped(obstacle === null, 'the path tests', obstacle ?? ''))('h
     );
   });
 
-  it.runIf(isThorough)('report that processes of one host are separated', async () => {
+  it('report that processes of one host are separated', async () => {
     await firewall(cluster.host(2), { forward: 'policy drop' });
     await shows(/^firewall web2: .*even on the same host/);
   });
 
-  it.runIf(isThorough)('name a network that loses large packets', async () => {
+  it('name a network that loses large packets', async () => {
     // Only the switch has the smaller MTU.
     cluster.network.setMtu(2, 1_400);
     cluster.network.ip(2, 'link set eth0 mtu 1500');
@@ -75,12 +74,12 @@ describe.skipIf(skipped(obstacle === null, 'the path tests', obstacle ?? ''))('h
     cluster.network.setMtu(2, 1_500);
   });
 
-  it.runIf(isThorough)('name blocked gossip', async () => {
+  it('name blocked gossip', async () => {
     await firewall(cluster.host(1), { input: 'udp dport 8379 drop', output: 'udp dport 8379 drop' });
     await shows(/^path-blocked web1: web1 gets no gossip directly from web2.*UDP 8379/);
   });
 
-  it.runIf(isThorough)('do not blame a firewall for a stopped tree or a dead host', async () => {
+  it('do not blame a firewall for a stopped tree or a dead host', async () => {
     const staysSilent = async (): Promise<void> => {
       // Long enough for four rounds of tests.
       for (const end = performance.now() + 21_000; performance.now() < end; await sleep(500))

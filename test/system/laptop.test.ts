@@ -9,7 +9,6 @@ import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluste
 import { stellwerk } from '../support/cluster/host.ts';
 import { type Running, succeed } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { until } from '../support/until.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen', 'curl');
@@ -119,7 +118,7 @@ Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
     expect(await signer('ordinary')).toBe('bert');
   });
 
-  it.runIf(isThorough)('signs with the usual key if that of an ordinary login may not upload', async () => {
+  it('signs with the usual key if that of an ordinary login may not upload', async () => {
     expect(await signer('unknown')).toBe('stellwerk-hosts');
   });
 

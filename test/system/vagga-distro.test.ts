@@ -12,7 +12,7 @@ import {
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
+import { isThorough, longOnly } from '../support/thorough.ts';
 import { type Ended, missingForRootless, mode, type Project, vaggaHost } from './vagga/host.ts';
 import { type Repositories, repositoryTools, serveRepositories } from './vagga/repositories.ts';
 
@@ -42,8 +42,9 @@ const missing =
     : `${missingTool} is missing (apt-get install apt-utils gpg gpgv openssl xz-utils)`) ??
   (await unreachable(mirrors.debian));
 const noDebian = skipped(missing === null, 'roots of Debian', missing ?? '');
-const noUbuntuReason = missing ?? (await unreachable(mirrors.ubuntu));
-const noUbuntu = skipped(noUbuntuReason === null, 'roots of Ubuntu', noUbuntuReason ?? '');
+const noUbuntuReason = isThorough ? (missing ?? (await unreachable(mirrors.ubuntu))) : null;
+const noUbuntu =
+  longOnly('roots of Ubuntu') || skipped(noUbuntuReason === null, 'roots of Ubuntu', noUbuntuReason ?? '');
 
 const longMs = 600_000; // a busy machine, a slow mirror
 
@@ -187,7 +188,7 @@ containers:
     longMs,
   );
 
-  it.runIf(isThorough)(
+  it(
     'downloads no package again when root rebuilds it',
     async () => {
       const again = host.project('root', 'containers:\n  base:\n    setup: [ !Debian bookworm, !Install [hello] ]\n');
@@ -212,7 +213,7 @@ containers:
     longMs,
   );
 
-  it.runIf(isThorough)(
+  it(
     'labelled as an Ubuntu image gets a locale, a disabled chfn, and packages from a signed PPA',
     async () => {
       const release = 'ID=ubuntu\nNAME="Test"\nVERSION_CODENAME=bookworm\n';
@@ -272,7 +273,7 @@ containers:
   );
 });
 
-describe.skipIf(noUbuntu || !isThorough)('an Ubuntu root', () => {
+describe.skipIf(noUbuntu)('an Ubuntu root', () => {
   it(
     'is made from the archive, with universe where it is asked for',
     async () => {

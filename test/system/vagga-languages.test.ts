@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
 import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 import { missingForLanguages, packLanguageBase } from './vagga/language-base.ts';
 import { type Repositories, serveRepositories } from './vagga/language-repositories.ts';
@@ -261,7 +260,7 @@ describe.skipIf(noLanguages || noPip)('pip', () => {
   });
 });
 
-describe.skipIf(noLanguages || noPip || noDebian || !isThorough)('pip on a distribution', () => {
+describe.skipIf(noLanguages || noPip || noDebian)('pip on a distribution', () => {
   it('keeps Python and removes build dependencies', async () => {
     expect(await says('debian-six')).toBe('1.16.0');
     expect(buildOf('debian')).toMatch(/python3-pip-whl/);

@@ -1,3 +1,4 @@
+import { scaled } from '../../base/time-scale.ts';
 import type { Selection } from '../../sync/holders.ts';
 import { namesOf } from '../../sync/image/path.ts';
 import type { PlacedImages } from '../model/missing-images.ts';
@@ -16,7 +17,7 @@ export interface HostImagesOptions {
 type Lists = Readonly<Record<string, string>>;
 
 /** Hosts learn of a new schedule at different times. Until all have it, two of them may rely on each other's copy. */
-export const surplusMs = 60_000;
+export const surplusMs = scaled(60_000);
 
 /** Turns the schedule and the images that the hosts have into the keep lists of this host. */
 export class HostImages {

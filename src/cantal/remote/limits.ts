@@ -1,3 +1,5 @@
+import { scaled } from '../../base/time-scale.ts';
+
 /** Limits and timing of the connections between agents. */
 export const limits = {
   /** The most agents to which one agent connects. */
@@ -10,8 +12,8 @@ export const limits = {
   /** Delay before the next attempt, depending on how the last one ended. */
   retryMs: { timeout: [750, 2_250], refused: [1_000, 2_000], reset: [5, 150] },
   /** How long a subscription is kept after the last query that needed it. */
-  keepSubscriptionMs: 180_000,
-  cleanMs: 60_000,
+  keepSubscriptionMs: scaled(180_000),
+  cleanMs: scaled(60_000),
   /** For each series of a mirror: 5 minutes at the default interval. */
   mostSamples: 150,
   mostMessageBytes: 1024 * 1024,

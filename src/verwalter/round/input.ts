@@ -1,5 +1,6 @@
 import { hashText } from '../../base/canonical-json.ts';
 import { emptyRecord, type Json, type JsonObject } from '../../base/json.ts';
+import { timeScale } from '../../base/time-scale.ts';
 import type { ParentMeta, QueuedAction, RoundReason } from '../decide/state.ts';
 import type { Member, Peers } from '../ports.ts';
 import type { Schedule } from '../schedule/schedule.ts';
@@ -60,6 +61,7 @@ export function schedulerInput(parts: InputParts): JsonObject {
   if (Object.keys(images).length > 0) input.images = images;
   if (parts.hosts !== undefined) input.hosts = parts.hosts;
   if (parts.datacenters !== undefined) input.datacenters = parts.datacenters;
+  if (timeScale !== 1) input.time_scale = timeScale;
   const timezones = timezonesFor(
     parts.parents.map(({ data }) => data),
     parts.nowMs,

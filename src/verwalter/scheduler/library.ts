@@ -37,6 +37,7 @@ import sizes from '../../apps/policy/apps/sizes.lua';
 import sleep from '../../apps/policy/apps/sleep.lua';
 import stages from '../../apps/policy/apps/stages.lua';
 import stored from '../../apps/policy/apps/stored.lua';
+import time from '../../apps/policy/apps/time.lua';
 import transfer from '../../apps/policy/apps/transfer.lua';
 import tunnels from '../../apps/policy/apps/tunnels.lua';
 import update from '../../apps/policy/apps/update.lua';
@@ -106,6 +107,7 @@ const appSteps = {
   sleep,
   stages,
   stored,
+  time,
   transfer,
   tunnels,
   update,

@@ -24,6 +24,8 @@ export interface StartOptions {
   readonly acme?: { readonly url: string; readonly roots?: string };
   /** The hosts have a tunnel from the start. Check `tunnelObstacle` first. */
   readonly tunnel?: boolean;
+  /** More variables for the daemons, such as `shortWaits`. */
+  readonly env?: NodeJS.ProcessEnv;
   /** More keys for verwalter.yaml. */
   readonly agent?: Readonly<Record<string, unknown>>;
   /**
@@ -80,6 +82,7 @@ export class DeployCluster extends Cluster<AppHost> {
       ...(router && { router: { ...usual, ...router } }),
     };
     for (const host of this.hosts) {
+      Object.assign(host.env, options.env);
       host.install(installation);
       const pool = typeof options.pool === 'function' ? options.pool(host) : (options.pool ?? null);
       if (pool !== null) await host.addKeeper(pool);

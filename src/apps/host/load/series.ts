@@ -1,4 +1,5 @@
 // Condenses the recent samples of one kind of load into the figures that the scheduler needs.
+import { scaled } from '../../../base/time-scale.ts';
 
 /** A host's share of the load of a process. The hosts keep the past, so that a new leader knows it at once. */
 export interface Load {
@@ -23,7 +24,7 @@ export interface ProcessLoad {
 }
 
 /** apps/autoscale.lua has the same values. */
-export const loadRules = { nowMs: 4_000, calmMs: 240_000, surge: 1.2, deviations: 3, slack: 1.04 } as const;
+export const loadRules = { nowMs: 4_000, calmMs: scaled(240_000), surge: 1.2, deviations: 3, slack: 1.04 } as const;
 const meanMs = 30_000;
 /** A single failed scrape does not delay shrinking. */
 const longestGapMs = 15_000;

@@ -3,6 +3,7 @@
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local sizes = require 'stellwerk/apps/sizes'
+local time = require 'stellwerk/apps/time'
 local autoscale = {}
 
 --- The mean may exceed the target by this factor. The load of the last seconds must exceed it by `surge`, and a rate
@@ -117,7 +118,7 @@ end
 ---@return boolean
 local function has_lost_host(round)
   for name, presence in pairs((round.state.balance or {}).hosts or {}) do
-    if presence.away and not round:host(name).alive and not round:reached(presence.away + calm_ms) then return true end
+    if presence.away and not round:host(name).alive and not round:reached(presence.away + time.scaled(round, calm_ms)) then return true end
   end
   return false
 end
@@ -151,7 +152,7 @@ local function shrunk(round, range, size, demands)
     if needed > count then count, cause = needed, load_text(range, demand, demand.peak) end
   end
   if count >= size.count or has_lost_host(round) then return nil end
-  if not round:reached(math.max(size.grown + calm_ms, size.since + shrink_ms)) then return nil end
+  if not round:reached(math.max(size.grown + time.scaled(round, calm_ms), size.since + time.scaled(round, shrink_ms))) then return nil end
   local half = enough(range, size.count / 2)
   return half < size.count and math.max(count, half) or count, ('for %d min at most %s'):format(calm_ms // 60000, cause)
 end

@@ -7,6 +7,7 @@ local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local rounds = require 'stellwerk/apps/round'
 local sizes = require 'stellwerk/apps/sizes'
+local time = require 'stellwerk/apps/time'
 local wanted = require 'stellwerk/apps/wanted'
 local rebalance = {}
 
@@ -180,7 +181,7 @@ local function follow_move(round, balance)
       sizes.record(round, app, 'move', old.process, text:format(old.process, old.host, move.host))
     end
   end
-  balance.move, balance.pause = nil, round.now + pause_ms
+  balance.move, balance.pause = nil, round.now + time.scaled(round, pause_ms)
 end
 
 --- Begins or follows a move. It must run before instances are replaced.
@@ -193,7 +194,7 @@ function rebalance.step(round)
   balance.pause = nil
   for _, name in ipairs(func.keys(balance.hosts)) do
     local presence, host = balance.hosts[name], round.hosts[name]
-    if presence.back and round:reached(presence.back + proof_ms) and host.facts then
+    if presence.back and round:reached(presence.back + time.scaled(round, proof_ms)) and host.facts then
       local has_restarted = presence.had and count_on(round, name) >= presence.had
       local move, is_open = nil, false
       if not has_restarted and not round:reached(presence.back + longest_ms) then move, is_open = next_move(round, host) end
