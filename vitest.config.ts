@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { integrationFiles } from './scripts/test-suites.mjs';
 import { LongestFirst } from './test/support/longest-first.ts';
 
 // As esbuild's text loader: a Lua file is its text.
@@ -15,97 +16,54 @@ const properties = process.env.STELLWERK_FUZZ_MS
 
 // More files than cores, because about half of a file's time is spent waiting. Many more would delay the heartbeats of
 // the daemons that the tests start.
-const maxWorkers = Math.max(4, availableParallelism() + 2);
+const maxWorkers = Math.min(12, Math.max(4, availableParallelism() + 2));
 
 // The same limit as that of `until`. The default of one second would make each poll an assertion about speed.
 const expect = { poll: { timeout: 60_000, interval: 20 } };
 
-// These files keep the processors busy. With more workers they only take longer, while their idle daemons use CPU too.
-const systemWorkers = Math.min(12, Math.max(2, availableParallelism()) + 1);
-
 /** The programs that these files run judge a cluster by time limits, or the files themselves saturate the machine. */
-const timed = ['quickstart', 'soak', 'readers', 'sync-gossip'].map((name) => `test/system/${name}.test.ts`);
+const timed = ['soak', 'readers', 'sync-gossip'].map((name) => `test/system/${name}.test.ts`);
+const demo = 'test/system/quickstart.test.ts';
+const vagga = 'test/system/vagga-*.test.ts';
+const integration = integrationFiles();
+
+type Project = TestProjectInlineConfiguration;
+
+function project(name: string, groupOrder: number, options: Project['test']): Project {
+  const setupFiles = [properties, 'test/support/cpu-time.ts', 'test/support/current-file.ts'];
+  const limits = { maxWorkers, expect, testTimeout: 240_000, hookTimeout: 120_000 };
+  return { plugins: [luaText], test: { name, setupFiles, sequence: { groupOrder }, ...limits, ...options } };
+}
 
 /**
- * The projects run in the order of `groupOrder`. Files have their own folders, users, ports, networks and cgroups, so they
- * run in parallel. Only those of `system-timed` and `examples` run one at a time.
+ * The projects run in the order of their numbers. Files have their own folders, users, ports, networks and cgroups, so they
+ * run in parallel. scripts/test-suites.mjs assigns the projects to commands.
  */
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
-      {
-        plugins: [luaText],
-        test: {
-          name: 'unit',
-          setupFiles: [properties, 'test/support/cpu-time.ts'],
-          include: ['test/**/*.test.ts', 'bench/test/*.test.ts'],
-          exclude: ['test/system/**', 'test/examples/**', 'test/packages/**'],
-          maxWorkers,
-          expect,
-          testTimeout: 90_000,
-          hookTimeout: 120_000,
-        },
-      },
-      {
-        plugins: [luaText],
-        test: {
-          name: 'vagga',
-          setupFiles: [properties, 'test/support/cpu-time.ts'],
-          include: ['test/system/vagga-*.test.ts'],
-          maxWorkers,
-          testTimeout: 240_000,
-          hookTimeout: 120_000,
-        },
-      },
-      {
-        plugins: [luaText],
-        test: {
-          name: 'system',
-          setupFiles: [properties, 'test/support/cpu-time.ts'],
-          include: ['test/system/**/*.test.ts'],
-          exclude: ['test/system/vagga-*.test.ts', ...timed],
-          maxWorkers: systemWorkers,
-          sequence: { groupOrder: 1 },
-          testTimeout: 240_000,
-          hookTimeout: 240_000,
-        },
-      },
-      {
-        plugins: [luaText],
-        test: {
-          name: 'system-timed',
-          setupFiles: [properties, 'test/support/cpu-time.ts'],
-          include: timed,
-          fileParallelism: false,
-          sequence: { groupOrder: 2 },
-          testTimeout: 240_000,
-          hookTimeout: 120_000,
-        },
-      },
-      {
-        test: {
-          name: 'packages',
-          setupFiles: [properties, 'test/support/cpu-time.ts'],
-          include: ['test/packages/**/*.test.ts'],
-          globalSetup: 'test/packages/build-packages.ts',
-          // Not together with `system`: its tests cause OOM kills, which the agent of every booted host would report.
-          maxWorkers,
-          sequence: { groupOrder: 3 },
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-        },
-      },
-      {
-        test: {
-          name: 'examples',
-          setupFiles: [properties, 'test/support/cpu-time.ts'],
-          include: ['test/examples/**/*.test.ts'],
-          fileParallelism: false,
-          sequence: { groupOrder: 4 },
-          hookTimeout: 120_000,
-        },
-      },
+      project('unit', 1, {
+        include: ['test/**/*.test.ts', 'bench/test/*.test.ts'],
+        exclude: ['test/system/**', 'test/examples/**', 'test/packages/**', ...integration],
+        testTimeout: 90_000,
+      }),
+      project('demo', 2, { include: [demo] }),
+      project('system', 3, {
+        include: ['test/system/**/*.test.ts'],
+        exclude: [vagga, demo, ...timed],
+        hookTimeout: 240_000,
+      }),
+      // Not together with `system`: these agents would scan all processes of its clusters, and report its OOM kills.
+      project('integration', 4, { include: integration, testTimeout: 90_000 }),
+      project('vagga', 4, { include: [vagga] }),
+      project('system-timed', 5, { include: timed, maxWorkers: 1 }),
+      project('packages', 6, {
+        include: ['test/packages/**/*.test.ts'],
+        globalSetup: 'test/packages/build-packages.ts',
+        testTimeout: 120_000,
+      }),
+      project('examples', 7, { include: ['test/examples/**/*.test.ts'], maxWorkers: 1 }),
     ],
   },
 });

@@ -3,6 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, root, run, succeeds } from './run.mjs';
+import { useTestTools } from './test-tools.mjs';
+
+useTestTools();
 
 const unchecked = new Set(readFileSync(join(root, 'scripts', 'lua-unchecked.txt'), 'utf8').split('\n'));
 const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.lua'], { cwd: root })
@@ -13,8 +16,7 @@ const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclud
 if (!succeeds('luacheck', ['--version'])) fail('luacheck is missing: apt-get install lua-check');
 run('luacheck', ['--std', 'lua54', '--max-line-length', '160', '--quiet', '--no-color', ...files]);
 
-if (!succeeds('lua-language-server', ['--version']))
-  fail('lua-language-server is missing: see https://luals.github.io, or install it from conda-forge');
+if (!succeeds('lua-language-server', ['--version'])) fail('lua-language-server is missing: npm run test:install');
 // The server checks a whole folder, so it gets one with only these files.
 const folder = join(root, 'build', 'lua-check');
 rmSync(folder, { recursive: true, force: true });

@@ -40,7 +40,7 @@ if (files.length > 0) {
   process.env.STELLWERK_FUZZ_MS = String(Math.ceil(share * Math.min(files.length, availableParallelism())));
   process.env.STELLWERK_FUZZ_SEED = String(seed);
   const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
-  const args = ['run', '--project', 'unit', '--testTimeout', '0', ...files.map(({ path }) => path)];
+  const args = ['run', '--testTimeout', '0', ...files.map(({ path }) => path)];
   passed = succeeds(process.execPath, [vitest, ...args], 'inherit');
 }
 if (fuzzers.length > 0) passed = fuzzNative(fuzzers, { seconds: Math.ceil(share / 1000), seed }) && passed;

@@ -1,11 +1,77 @@
-// What the tests skipped, for the end of `npm test`. `text`: one line for each, "WHAT: REASON (apt-get install PACKAGE …)".
-export function skippedSummary(text) {
-  const lines = [...new Set(text.split('\n').filter(Boolean))].sort();
-  if (lines.length === 0) return '';
-  const packages = lines.flatMap((line) => /\(apt-get install ([^)]+)\)/.exec(line)?.[1].split(' ') ?? []);
-  const install = [...new Set(packages)].sort().join(' ');
-  const help = install === '' ? '' : `Packages that enable more tests: apt-get install ${install}\n`;
-  return `\nSkipped:\n${lines.map((line) => `  ${line}\n`).join('')}${help}`;
-}
+// What the tests have skipped, and what CI may skip.
+import { existsSync } from 'node:fs';
+
+/** @typedef {{ file: string, what: string, reason: string }} Skip */
 
 export const longReason = 'only in npm run test:long';
+
+/** CI fails for any other skip, except for those of `longOnly`. */
+const allowed = [
+  // These need files or servers that `npm run test:install` cannot provide.
+  'examples on the official images',
+  'test files of Prometheus',
+  'the OpenTelemetry collector',
+  'schedules on another architecture',
+  // These wait for a quarter of an hour. The simulator tests the same rules.
+  'data centres with the true times',
+  // These depend on the kernel. With cgroup v2, the usual tests of limits already cover it.
+  'a higher limit of inotify',
+  ...(existsSync('/sys/fs/cgroup/cgroup.controllers') ? ['cgroup v2', 'cgroup v1'] : []),
+];
+
+/**
+ * @param {string} text Lines of FILE, WHAT and REASON, separated by tabs.
+ * @param {readonly import('./test-times.mjs').FileRecord[]} records
+ * @returns {Skip[]} Also the skipped tests of files that have given no reason.
+ */
+export function readSkips(text, records) {
+  const explained = [...new Set(text.split('\n').filter(Boolean))].map((line) => {
+    const [file, what, reason] = line.split('\t');
+    return { file, what, reason };
+  });
+  // Vitest also skips the tests after a failed hook.
+  const silent = records.filter(({ file, failed }) => !failed && !explained.some((skip) => skip.file === file));
+  const unexplained = silent.flatMap(({ file, tests }) => {
+    const names = tests.filter(({ state }) => state === 'skipped').map(({ name }) => name);
+    const more = names.length > 1 ? ` and ${names.length - 1} more` : '';
+    return names.length === 0 ? [] : [{ file, what: `${names[0]}${more}`, reason: `${file} gives no reason` }];
+  });
+  return [...explained, ...unexplained];
+}
+
+/**
+ * @param {readonly Skip[]} skips
+ * @returns {Skip[]}
+ */
+export function unexpectedSkips(skips) {
+  return skips.filter(({ what, reason }) => reason !== longReason && !allowed.includes(what));
+}
+
+/**
+ * @param {readonly Skip[]} skips
+ * @returns {string}
+ */
+export function skippedSummary(skips) {
+  if (skips.length === 0) return '';
+  const packages = skips.flatMap(({ reason }) => /\(apt-get install ([^)]+)\)/.exec(reason)?.[1].split(' ') ?? []);
+  const install = [...new Set(packages)].sort().join(' ');
+  const help = install === '' ? '' : `Packages that enable more tests: apt-get install ${install}\n`;
+  return `\nSkipped:\n${linesOf(skips)}${help}`;
+}
+
+/**
+ * @param {readonly Skip[]} skips
+ * @returns {string}
+ */
+export function unexpectedSummary(skips) {
+  if (skips.length === 0) return '';
+  return `\nCI must not skip:\n${linesOf(skips)}Run npm run test:install as root, or allow the skip in scripts/skipped.mjs.\n`;
+}
+
+/**
+ * @param {readonly Skip[]} skips
+ * @returns {string}
+ */
+function linesOf(skips) {
+  return [...new Set(skips.map(({ what, reason }) => `  ${what}: ${reason}\n`))].sort().join('');
+}

@@ -28,9 +28,9 @@ export async function buildNativeTests() {
 /** `built`: the result of buildNativeTests(). Returns false if the build or a test failed. */
 export function runNativeTests(built) {
   if (built === null) {
-    const line = 'native unit tests: GoogleTest is missing (apt-get install libgtest-dev)\n';
-    process.stdout.write(`SKIPPED ${line}`);
-    if (process.env.STELLWERK_SKIPPED) appendFileSync(process.env.STELLWERK_SKIPPED, line);
+    const [what, reason] = ['native unit tests', 'GoogleTest is missing (apt-get install libgtest-dev)'];
+    process.stdout.write(`SKIPPED ${what}: ${reason}\n`);
+    if (process.env.STELLWERK_SKIPPED) appendFileSync(process.env.STELLWERK_SKIPPED, `native\t${what}\t${reason}\n`);
     return true;
   }
   if (!built.passed) {

@@ -52,21 +52,31 @@ function firstFailure(module) {
   ];
 }
 
-/** @param {string} text The lines that the reporter wrote. */
-export function timesSummary(text) {
-  const records = text
+/**
+ * @typedef {{ name: string, state: string, ms: number }} TestRecord
+ * @typedef {{ file: string, failed: boolean, tests: TestRecord[] }} FileRecord
+ */
+
+/**
+ * @param {string} text The lines that the reporter wrote.
+ * @returns {FileRecord[]}
+ */
+export function readRecords(text) {
+  return text
     .split('\n')
     .filter(Boolean)
     .map((line) => JSON.parse(line));
+}
+
+/** @param {string} text The lines that the reporter wrote. */
+export function timesSummary(text) {
+  const records = readRecords(text);
   const slowest = records.toSorted((a, b) => durationMs(b) - durationMs(a)).slice(0, slowestCount);
   const projects = [...new Set(records.map(({ project }) => project))];
   return [
     section(
       'Slowest files',
-      slowest.map(
-        (record) =>
-          `${seconds(durationMs(record))}${record.cpuMs ? `${seconds(record.cpuMs)} CPU` : ''}  ${record.file}`,
-      ),
+      slowest.map((record) => `${seconds(durationMs(record))}${cpuOf([record])}  ${record.file}`),
     ),
     section(
       'Projects, from the start of the first file to the end of the last',
@@ -86,7 +96,15 @@ function projectLine(name, records) {
   const elapsedMs = Math.max(...own.map(({ endMs }) => endMs)) - Math.min(...own.map(({ startMs }) => startMs));
   const sumMs = own.reduce((sum, record) => sum + durationMs(record), 0);
   const files = own.length === 1 ? '1 file' : `${own.length} files, ${seconds(sumMs).trim()} in sum`;
-  return `${seconds(elapsedMs)}  ${name} (${files})`;
+  return `${seconds(elapsedMs)}${cpuOf(own)}  ${name} (${files})`;
+}
+
+/**
+ * @param {readonly { cpuMs?: number }[]} records A file whose tests are all skipped has no CPU time.
+ * @returns {string}
+ */
+function cpuOf(records) {
+  return `${seconds(records.reduce((sum, { cpuMs = 0 }) => sum + cpuMs, 0))} CPU`;
 }
 
 function durationMs({ startMs, endMs }) {

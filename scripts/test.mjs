@@ -1,49 +1,63 @@
-// npm test: builds what is missing, then runs the unit, system, package and native tests. It ends with the slowest files,
-// the time of each project and a list of what was skipped. Arguments are passed to vitest. The examples have their own
-// command, `npm run test:examples`, because they install distributions.
+// node scripts/test.mjs SUITE[,SUITE] [ARGUMENT]...: builds what is missing, runs the suites of test-suites.mjs, and prints a
+// summary. The arguments go to Vitest. If they select tests, they select among those of all suites.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildAll, buildTools } from './build.mjs';
 import { fail, root } from './run.mjs';
-import { skippedSummary } from './skipped.mjs';
+import { readSkips, skippedSummary, unexpectedSkips, unexpectedSummary } from './skipped.mjs';
 import { buildNativeTests, runNativeTests } from './test-native.mjs';
 import { preparePackageTests } from './test-packages.mjs';
-import { timesSummary } from './test-times.mjs';
+import { notRunSummary, suites } from './test-suites.mjs';
+import { readRecords, timesSummary } from './test-times.mjs';
+import { useTestTools } from './test-tools.mjs';
 
-const withoutPackages = ['unit', 'vagga', 'system*'];
-
+const [list = '', ...args] = process.argv.slice(2);
+const names = list.split(',');
+if (!names.every((name) => name in suites)) fail(`the first argument names suites: ${Object.keys(suites).join(', ')}`);
 await buildAll();
 await buildTools();
-const folder = mkdtempSync(join(tmpdir(), 'stellwerk-tests-'));
+useTestTools();
+// The build installs Vitest.
+const { filter, options } = (await import('vitest/node')).parseCLI(['vitest', 'run', ...args]);
+const isWhole = filter.length === 0 && options.project === undefined && options.testNamePattern === undefined;
+
 // test/support/skipped.ts and test-times.mjs add their lines to these files.
-const skipped = listFile('STELLWERK_SKIPPED');
-const times = listFile('STELLWERK_TIMES');
-const args = process.argv.slice(2);
-const results = args.length > 0 ? await runChosen() : await runAll();
-process.stdout.write(timesSummary(readFileSync(times, 'utf8')) + skippedSummary(readFileSync(skipped, 'utf8')));
-rmSync(folder, { recursive: true });
+const endSkips = startList('STELLWERK_SKIPPED', 'skipped.tsv');
+const endTimes = startList('STELLWERK_TIMES', 'times.jsonl');
+const results = isWhole && names.includes('system') ? await runWithSystem() : { tests: await vitest(projects()) };
+const times = endTimes();
+const skips = readSkips(endSkips(), readRecords(times));
+const unexpected = isWhole && process.env.CI ? unexpectedSkips(skips) : [];
+process.stdout.write(timesSummary(times) + skippedSummary(skips) + unexpectedSummary(unexpected));
+if (isWhole) process.stdout.write(notRunSummary(names));
 const failed = Object.keys(results).filter((part) => !results[part]);
+if (unexpected.length > 0) failed.push('the check of skipped tests');
 if (failed.length > 0) fail(`${failed.join(' and ')} failed; see above`);
 
-async function runChosen() {
-  const projects = args.some((arg) => arg.startsWith('--project')) ? [] : [...withoutPackages, 'packages'];
-  return { tests: await vitest(projects, args) };
+/** @returns {string[]} */
+function projects() {
+  if (options.project !== undefined) return [];
+  // The examples install distributions, so a word such as `vagga` must not select them.
+  const examples = filter.some((word) => word.includes('test/examples')) ? ['examples'] : [];
+  const chosen = isWhole || names.includes('examples') ? names : ['quick', 'system', ...examples];
+  return chosen.flatMap((name) => suites[name].projects);
 }
 
 /**
  * The builds that later parts need run in the background, where they use the CPU time that waiting tests leave. Each
  * part runs even if an earlier one has failed.
+ * @returns {Promise<Record<string, boolean>>}
  */
-async function runAll() {
+async function runWithSystem() {
   const packages = preparePackageTests();
-  const native = buildNativeTests();
+  const hasNative = (options.shard ?? '1/1').startsWith('1/');
+  const native = hasNative && buildNativeTests();
   return {
-    tests: await vitest(withoutPackages),
+    tests: await vitest(projects().filter((name) => name !== 'packages')),
     'package tests': shown(await packages) && (await vitest(['packages'])),
-    'native unit tests': runNativeTests(await native),
+    'native unit tests': !hasNative || runNativeTests(await native),
   };
 }
 
@@ -52,22 +66,39 @@ function shown({ passed, output }) {
   return passed;
 }
 
-/** Does not block, so that the jobs in the background can start their next steps. */
-async function vitest(projects, words = []) {
+/**
+ * Does not block, so that the jobs in the background can start their next steps.
+ * @param {readonly string[]} chosen Projects.
+ * @returns {Promise<boolean>}
+ */
+async function vitest(chosen) {
   const reporters = [
-    ...(words.some((word) => word.startsWith('--reporter')) ? [] : ['default']),
+    ...(args.some((word) => word.startsWith('--reporter')) ? [] : ['default']),
     join(root, 'scripts', 'test-times.mjs'),
   ];
-  const options = [...projects.map((name) => `--project=${name}`), ...reporters.map((name) => `--reporter=${name}`)];
+  const words = [...chosen.map((name) => `--project=${name}`), ...reporters.map((name) => `--reporter=${name}`)];
   const program = join(root, 'node_modules', 'vitest', 'vitest.mjs');
-  const child = spawn(process.execPath, [program, 'run', ...options, ...words], { cwd: root, stdio: 'inherit' });
+  const child = spawn(process.execPath, [program, 'run', ...words, ...args], { cwd: root, stdio: 'inherit' });
   const [code] = await once(child, 'exit');
   return code === 0;
 }
 
-function listFile(variable) {
-  const file = join(folder, variable);
+/**
+ * Names an empty file in a variable. Each run has its own file until it ends, because runs may overlap.
+ * @param {string} variable
+ * @param {string} ending
+ * @returns {() => string} Keeps the file in test-results, and returns its text.
+ */
+function startList(variable, ending) {
+  const folder = join(root, 'test-results');
+  const kept = join(folder, `${isWhole ? names.at(-1) : 'selected'}-${ending}`);
+  const file = `${kept}.${process.pid}`;
+  mkdirSync(folder, { recursive: true });
   writeFileSync(file, '');
   process.env[variable] = file;
-  return file;
+  return () => {
+    const text = readFileSync(file, 'utf8');
+    renameSync(file, kept);
+    return text;
+  };
 }

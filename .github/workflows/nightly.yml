@@ -18,5 +18,5 @@ jobs:
         with: { persist-credentials: false, fetch-depth: 0 }
       - uses: ./.github/actions/linux
       - run: npm run build
-      - run: sudo env "PATH=$PATH" npm run test:install
+      - run: sudo env "PATH=$PATH" npm run test:install -- --long
       - run: sudo env "PATH=$PATH" STELLWERK_OFFICIAL_IMAGES=1 npm run test:long

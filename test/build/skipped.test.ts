@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { skippedSummary } from '../../scripts/skipped.mjs';
+import { longReason, readSkips, skippedSummary, unexpectedSkips } from '../../scripts/skipped.mjs';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 
 describe('the end of npm test', () => {
@@ -21,16 +21,38 @@ describe('the end of npm test', () => {
     expect(skipped(false, 'keys', 'needs root')).toBe(true);
     expect(skipped(false, 'keys', 'needs root')).toBe(true);
     expect(skipped(true, 'all else', '')).toBe(false);
-    expect(skippedSummary(readFileSync(list, 'utf8'))).toBe(`
+    expect(skippedSummary(readSkips(readFileSync(list, 'utf8'), []))).toBe(`
 Skipped:
   clones: git, ps, pgrep are missing (apt-get install git procps)
   keys: needs root
 Packages that enable more tests: apt-get install git procps
 `);
+    expect(readSkips(readFileSync(list, 'utf8'), [])[0]?.file).toBe('test/build/skipped.test.ts');
     rmSync(folder, { recursive: true });
   });
 
   it('says nothing where nothing was skipped', () => {
-    expect(skippedSummary('')).toBe('');
+    expect(skippedSummary([])).toBe('');
+  });
+});
+
+describe('CI', () => {
+  const record = (file: string, failed = false) => ({
+    file,
+    failed,
+    tests: [{ name: 'one', state: 'skipped', ms: 0 }],
+  });
+
+  it('accepts listed skips and long tests, but not a missing program', () => {
+    const text = `a\tthe OpenTelemetry collector\tnone\nb\tRPM\t${longReason}\nc\trouting\tnginx is missing\n`;
+    const skips = readSkips(text, [record('a'), record('b'), record('c')]);
+    expect(unexpectedSkips(skips)).toEqual([{ file: 'c', what: 'routing', reason: 'nginx is missing' }]);
+    expect(skippedSummary(skips)).toContain('RPM: only in npm run test:long');
+  });
+
+  it('refuses a skip without a reason, unless a failure has caused it', () => {
+    expect(unexpectedSkips(readSkips('', [record('a'), record('b', true)]))).toEqual([
+      { file: 'a', what: 'one', reason: 'a gives no reason' },
+    ]);
   });
 });

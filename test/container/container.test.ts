@@ -329,7 +329,7 @@ describe.skipIf(noOther)('as an ordinary user', () => {
         vitest,
         'run',
         '--project',
-        'unit',
+        'integration',
         '--configLoader',
         'runner',
         '--pool',

@@ -39,7 +39,7 @@ describe.skipIf(skipped(possible, 'HTTP on other versions of Node.js', 'npm cann
         Object.entries(process.env).filter(([name]) => !/VITEST|^TEST$|^NODE_/.test(name)),
       );
       const files = filesFor(version);
-      const words = ['node_modules/vitest/vitest.mjs', 'run', '--project', 'unit', '--maxWorkers', '1', ...files];
+      const words = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers', '1', ...files];
       const child = spawn(nodeOf(version), words, { env: { ...env, NO_COLOR: '1' } });
       let output = '';
       for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => (output += bytes));

@@ -2,7 +2,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** The slowest files, by the start of their paths in test/. `npm test` prints the times at its end. */
 const longest = [
-  // unit and vagga, which run together
+  // unit, integration and vagga
   'system/vagga-distro',
   'system/vagga-languages',
   'http/node-versions',
@@ -15,11 +15,19 @@ const longest = [
   'apps/data-model',
   'apps/scaling-model',
   // system
+  'system/deploy-copies.test',
+  'system/deploy-sleep.test',
+  'system/deploy-stages.test',
+  'system/deploy-scaling.test',
+  'system/deploy-holders.test',
+  'system/deploy-events.test',
+  'system/deploy-feedback.test',
+  'system/firewalls.test',
+  'system/deploy-routing.test',
   'system/deploy-examples.test',
   'system/mixed-versions.test',
   'system/datacenters.test',
   'system/deploy-compose.test',
-  'system/deploy-copies.test',
   'system/backups.test',
   'system/deploy-faults.test',
   'system/deploy-updates.test',
@@ -36,10 +44,11 @@ const longest = [
   'system/peers-netns.test',
   'system/alerts.test',
   // packages
+  'packages/firewalls',
+  'packages/ssh-setup',
   'packages/recovery',
   'packages/services',
   'packages/setup',
-  'packages/ssh-setup',
   'packages/tutorial',
   'packages/deploy',
   'packages/quickstart',

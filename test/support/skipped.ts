@@ -9,7 +9,8 @@ export function skipped(possible: boolean, what: string, reason: string): boolea
   if (possible) return false;
   process.stdout.write(`SKIPPED ${what}: ${reason}\n`);
   const list = process.env.STELLWERK_SKIPPED;
-  if (list !== undefined) appendFileSync(list, `${what}: ${reason}\n`);
+  const fields = [process.env.STELLWERK_TEST_FILE, what, reason.replace(/\s+/g, ' ')];
+  if (list !== undefined) appendFileSync(list, `${fields.join('\t')}\n`);
   return true;
 }
 

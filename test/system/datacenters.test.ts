@@ -14,6 +14,7 @@ const run = promisify(execFile);
 const obstacle = sitesObstacle();
 /** STELLWERK_TRUE_TIMES=1 keeps the times of the policy, and adds the slow cases. */
 const isTrue = process.env.STELLWERK_TRUE_TIMES === '1';
+const isShort = skipped(isTrue, 'data centres with the true times', 'STELLWERK_TRUE_TIMES=1 is not set');
 const quick = {
   ask_after_ms: 2_000,
   notice_ms: 8_000,
@@ -235,7 +236,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await until(areLinked);
     });
 
-    test.runIf(isTrue)('16: 5 % loss for ten minutes causes no silence, and requests are answered', async () => {
+    test.skipIf(isShort)('16: 5 % loss for ten minutes causes no silence, and requests are answered', async () => {
       const silences = async () => [(await fra.sees(ams))?.link?.silences, (await ams.sees(fra))?.link?.silences];
       const before = await silences();
       firewalls('oifname wan numgen random mod 100 < 5 drop\niifname wan numgen random mod 100 < 5 drop');
@@ -247,7 +248,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       firewalls();
     });
 
-    test.runIf(isTrue)('14: with a third site as witness, a cut link causes no takeover', async () => {
+    test.skipIf(isShort)('14: with a third site as witness, a cut link causes no takeover', async () => {
       const third = new Site('nyc', { ...options, nodes: 1 });
       nyc = third;
       wires.push(new Wire('fra-nyc', 2, [fra, third], 300), new Wire('ams-nyc', 3, [ams, third], 300));

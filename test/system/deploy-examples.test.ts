@@ -18,7 +18,7 @@ import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluste
 import { stellwerk } from '../support/cluster/host.ts';
 import { follow, type Running, succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
+import { longOnly } from '../support/thorough.ts';
 import { accountsLock, missingForRootless } from './vagga/host.ts';
 
 const obstacle = clusterObstacle();
@@ -258,9 +258,10 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
     await expectPage('rootless', 'v1');
   });
 
+  const isShort = longOnly('examples that install a distribution');
   describe.concurrent('an example is deployed, changed, broken and rolled back:', () => {
     // It installs two large images. deploy-images and deploy-updates always test a database and `prepare`.
-    it.skipIf(noDebian || !isThorough)('Python with a database', slow, async () => {
+    it.skipIf(noDebian || isShort)('Python with a database', slow, async () => {
       const app = 'python';
       await copy(app, 'app');
       await copy(app, 'postgresql');
@@ -281,7 +282,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
     });
 
     // vagga-distro always tests a Debian root, and deploy-faults jobs.
-    it.skipIf(noDebian || !isThorough)('a worker with a job', slow, async () => {
+    it.skipIf(noDebian || isShort)('a worker with a job', slow, async () => {
       const [app, file] = ['worker', 'work.sh'];
       await copy(app, 'app');
       expect(await output(app, 'deploy')).toContain('no public address');
@@ -295,7 +296,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
     });
 
     // The static site always tests the files that the router serves.
-    it.skipIf(noDebian || !isThorough)('Node.js', slow, async () => {
+    it.skipIf(noDebian || isShort)('Node.js', slow, async () => {
       const [app, file] = ['node', 'server.mjs'];
       await copy(app, 'app');
       expect(await output(app, 'deploy')).toMatch(

@@ -61,17 +61,20 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
   'limits',
   () => {
     // In v2 a container ends as a whole (memory.oom.group).
-    it.skipIf(isUnified)('report a killed child while the program keeps running', async () => {
-      const child = 'python3 -c "b = bytearray(200 << 20)"';
-      const program = `executable: /usr/bin/sh\narguments: [-c, '${child}; sleep 100000']\nmemory-limit: 50Mi\n`;
-      const pid = await runs(program);
-      const after = await host.until(
-        'told',
-        ({ containers: [each] }) => each !== undefined && each.oomKills > 0 && each,
-      );
-      expect(after).toMatchObject({ phase: 'running', pid, restarts: 0 });
-      expect(host.log()).toContain('box/app.0: out of memory: the kernel has killed 1 of its processes');
-    });
+    it.skipIf(skipped(!isUnified, 'cgroup v1', 'this host has cgroup v2'))(
+      'report a killed child while the program keeps running',
+      async () => {
+        const child = 'python3 -c "b = bytearray(200 << 20)"';
+        const program = `executable: /usr/bin/sh\narguments: [-c, '${child}; sleep 100000']\nmemory-limit: 50Mi\n`;
+        const pid = await runs(program);
+        const after = await host.until(
+          'told',
+          ({ containers: [each] }) => each !== undefined && each.oomKills > 0 && each,
+        );
+        expect(after).toMatchObject({ phase: 'running', pid, restarts: 0 });
+        expect(host.log()).toContain('box/app.0: out of memory: the kernel has killed 1 of its processes');
+      },
+    );
 
     it('apply to the cgroup of the instance, which contains the program from its start', async () => {
       await runs(

@@ -8,7 +8,7 @@ import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 const missing = missingForRootless();
 const noFastPath = skipped(missing === null, 'the fast path under random changes', missing ?? '');
 /**
- * More changes: VAGGA_FAST_PATH_CHANGES=100 npx vitest run --project vagga test/system/vagga-fast-path-changes.test.ts
+ * More changes: VAGGA_FAST_PATH_CHANGES=100 npm test -- test/system/vagga-fast-path-changes.test.ts
  */
 const changes = Number(process.env.VAGGA_FAST_PATH_CHANGES ?? 5);
 /** Plans are written only if the files are older than this. */

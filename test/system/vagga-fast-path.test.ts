@@ -125,7 +125,7 @@ function expectSame(project: Project, args: readonly string[], expected: string 
 describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %s', (who) => {
   let project: Project;
   /** The result does not depend on the user. */
-  const onlyOnce = it.skipIf(who === 'root');
+  const onlyOnce = who === 'root' ? () => {} : it;
   beforeAll(async () => {
     project = host.project(who, yaml, { file: 'one\n', 'folder/a': 'a', 'requirements.txt': 'x==1\n' });
     for (const name of ['plain', 'depends', 'copy', 'other', 'kept']) {

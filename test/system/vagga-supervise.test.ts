@@ -286,16 +286,19 @@ commands:
     for (const name of ['watch', 'both']) expect(project.vagga([name])).toMatchObject({ status: 0, stderr: warning });
   });
 
-  it.skipIf(limit + 1 > 524_288)('has the limit raised by sudo where settings allow it', () => {
-    const project = host.project('user', expected(limit + 1), { 'bin/sudo': '#!/bin/sh\necho "sudo: $*"\nexit 1\n' });
-    chmodSync(project.file('bin/sudo'), 0o755);
-    expect(project.vagga(['_build', 'c']).status).toBe(0);
-    const env = { PATH: `${project.file('bin')}:${process.env.PATH}`, VAGGA_SETTINGS: 'auto-apply-sysctl: true' };
-    const sysctl = `-k sysctl fs.inotify.max_user_watches=${limit + 1}\n`;
-    expect(project.vagga(['watch'], { env }).stderr).toBe(
-      `sudo ${sysctl}sudo: ${sysctl}WARNING: fs.inotify.max_user_watches stays ${limit}, the command expects ${limit + 1}\n`,
-    );
-  });
+  it.skipIf(skipped(limit < 524_288, 'a higher limit of inotify', 'it is at the maximum of vagga already'))(
+    'has the limit raised by sudo where settings allow it',
+    () => {
+      const project = host.project('user', expected(limit + 1), { 'bin/sudo': '#!/bin/sh\necho "sudo: $*"\nexit 1\n' });
+      chmodSync(project.file('bin/sudo'), 0o755);
+      expect(project.vagga(['_build', 'c']).status).toBe(0);
+      const env = { PATH: `${project.file('bin')}:${process.env.PATH}`, VAGGA_SETTINGS: 'auto-apply-sysctl: true' };
+      const sysctl = `-k sysctl fs.inotify.max_user_watches=${limit + 1}\n`;
+      expect(project.vagga(['watch'], { env }).stderr).toBe(
+        `sudo ${sysctl}sudo: ${sysctl}WARNING: fs.inotify.max_user_watches stays ${limit}, the command expects ${limit + 1}\n`,
+      );
+    },
+  );
 });
 
 describe.skipIf(noRootless)('at a terminal', () => {

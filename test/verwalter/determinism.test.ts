@@ -11,7 +11,7 @@ import { skipped } from '../support/skipped.ts';
 import { bundleEntry } from './worker-bundle.ts';
 
 // The golden file contains the expected result for all machines and Node.js versions. To update it after an intended
-// change: UPDATE_GOLDEN=1 npx vitest run --project unit test/verwalter/determinism.test.ts
+// change: UPDATE_GOLDEN=1 npm test -- test/verwalter/determinism.test.ts
 
 const golden = join(import.meta.dirname, 'golden');
 const request: SchedulerRequest = {

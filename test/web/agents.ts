@@ -151,8 +151,9 @@ function startAgent(folder: string, number: number, hostname: string, port: numb
   mkdirSync(join(own, 'carbon'), { recursive: true });
   const origin = `http://127.0.0.${number}:${port}`;
   const child = spawn(
-    process.execPath,
+    'setpriv',
     [
+      ...['--pdeathsig', 'KILL', process.execPath],
       ...[join(root, 'bin', 'stellwerk.js'), 'agent', '--interval', '500', '--log-level', 'error'],
       ...['--host', `127.0.0.${number}`, '--port', String(port), '--hostname', hostname],
       ...['--machine-id', String(number).padStart(32, '0'), '--cluster-name', 'pages'],
@@ -162,7 +163,8 @@ function startAgent(folder: string, number: number, hostname: string, port: numb
       ...['--storage-dir', join(own, 'storage'), '--log-dir', join(own, 'log')],
       ...['--lithos-master', join(own, 'master.yaml'), ...more],
     ],
-    { stdio: ['ignore', 'ignore', 'pipe'] },
+    // In a session of its own, it gets its share of the CPU beside browsers and builds, and its heartbeats are on time.
+    { stdio: ['ignore', 'ignore', 'pipe'], detached: true },
   );
   return { child, agent: agentOf(child, origin, hostname, join(folder, `${number}.log`)) };
 }

@@ -253,22 +253,27 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       // A host may have cgroups without processes, and processes in cgroups without a controller.
       const inhabited = all.find(({ cgroup }) => cgroup !== null)?.cgroup ?? null;
       const name = inhabited ?? metrics[0]?.labels.cgroup ?? null;
+      let askedForList = watched.asked;
       if (name === null) {
         await page.getByText('No process of this host is in a control group with a name.').waitFor();
       } else {
         await page.getByRole('searchbox').fill(name);
+        askedForList = [...watched.asked];
         await page.getByRole('link', { name, exact: true }).press('Enter');
         await page.getByRole('heading', { name, exact: true }).waitFor();
         if (inhabited === null) await page.getByText('No process is in it now.').waitFor();
         else await page.getByRole('region', { name: 'Processes' }).getByRole('rowheader').first().waitFor();
         await page.locator('.u-wrap').nth(1).waitFor();
         await walkByKeyboard(watched, 6).then((names) => expect(names).toContain('all cgroups'));
-        await photograph(watched, 'cgroup');
+        // The limit is for one page, and this tab has loaded two.
+        const alone = await openPage(browser, page.url());
+        await alone.page.locator('.u-wrap').nth(1).waitFor();
+        await finish(alone, 'cgroup');
         await page.getByRole('link', { name: 'all cgroups' }).click();
         await page.locator('.grouped button').first().press('Enter');
         await page.waitForURL(/open=/);
       }
-      await finish(watched, 'cgroups');
+      await finish({ ...watched, asked: askedForList }, 'cgroups');
     });
 
     it('pressure: stall times, or why they are unavailable', async () => {

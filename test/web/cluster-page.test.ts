@@ -56,11 +56,12 @@ describe.skipIf(noBrowser('the page Cluster in a browser'))(
         mkdirSync(dirname(join(config, path)), { recursive: true });
         writeFileSync(join(config, path), text);
       }
-      agents = await startAgents(hostnames, config);
+      // Otherwise the first agent leads alone, and steps down when the second one joins.
+      agents = await startAgents(hostnames, config, ['--expected-peers', String(hostnames.length)]);
       try {
         const { all } = agents;
         const [agent] = all;
-        // The first agent may have a schedule from before the second one joined, and an election refuses actions.
+        // An election refuses actions.
         await until(
           async () => {
             const answers = await Promise.all(all.map((each) => each.get('/v1/ready') as Promise<{ ready: boolean }>));

@@ -33,7 +33,10 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
     let follower: TestAgent;
 
     beforeAll(async () => {
-      [browser, agents] = await Promise.all([launch(), startAgents(['east', 'west'], config)]);
+      [browser, agents] = await Promise.all([
+        launch(),
+        startAgents(['east', 'west'], config, ['--expected-peers', '2']),
+      ]);
       const statuses = () => Promise.all(agents.all.map((agent) => agent.get('/v1/status') as Promise<Status>));
       await until(async () => (await statuses()).every(({ schedule_status: status }) => status === 'ok'), {
         what: 'both hold a schedule',

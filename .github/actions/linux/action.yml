@@ -8,6 +8,10 @@ runs:
         # The oldest supported version. The package tests run the one in the packages.
         node-version: 20
         cache: npm
+    # For the programs that `npm run test:install` takes from conda-forge.
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
     # Ubuntu allows them only to programs with an AppArmor profile, and a checkout has none.
     - name: Allow user namespaces
       run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0

@@ -1,0 +1,96 @@
+// npm run test:install [-- --long]: installs what `npm run test:system` and `npm run check` need, on Debian or Ubuntu.
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fail, root, run, succeeds } from './run.mjs';
+import { condaFolder, useTestTools } from './test-tools.mjs';
+
+const usage = 'usage: npm run test:install [-- --long]\n--long also installs QEMU, for npm run test:long.';
+
+const common = `apt-utils binutils btrfs-progs bubblewrap bundler busybox-static bzip2 cmake composer crun curl
+  debian-archive-keyring debootstrap docker-registry e2fsprogs fish g++ git gnupg gpgv graphite-carbon
+  iproute2 jq knot lego libgtest-dev lua-check lua5.3 make man-db mmdebstrap musl-tools nftables
+  nginx-light openssh-client openssh-server openssl pebble php-cli postgresql procps prometheus
+  prometheus-alertmanager prometheus-node-exporter python3 python3-aiosmtpd python3-venv redis-server
+  restic rpm ruby skopeo slirp4netns systemd tcpdump uidmap umoci unzip vde-wirefilter vdeplug
+  wireguard-go wireguard-tools wrk xfsprogs xz-utils zip zsh zstd`.split(/\s+/);
+
+/** By program. */
+const condaPackages = {
+  actionlint: 'actionlint=1.7.12',
+  'lua-language-server': 'lua-language-server=3.17.1',
+  weed: 'seaweedfs=4.18',
+  // That of Debian 12 is too old for pebble.
+  go: 'go-nocgo',
+};
+
+const args = process.argv.slice(2);
+if (args.includes('--help')) {
+  process.stdout.write(`${usage}\n`);
+  process.exit();
+}
+if (args.some((word) => word !== '--long')) fail(usage);
+useTestTools();
+installWithApt(debianPackages(args.includes('--long')));
+installFromConda();
+installPebble();
+process.stdout.write('stellwerk: the programs for the tests are installed\n');
+
+/**
+ * @param {string} program
+ * @returns {boolean}
+ */
+function has(program) {
+  return succeeds('sh', ['-c', `command -v ${program}`]);
+}
+
+/**
+ * @param {boolean} isLong
+ * @returns {string[]}
+ */
+function debianPackages(isLong) {
+  const isUbuntu = /^ID=ubuntu$/m.test(readFileSync('/etc/os-release', 'utf8'));
+  const browserOfUbuntu = has('google-chrome') ? [] : ['chromium-browser'];
+  return [
+    ...common,
+    ...(isUbuntu ? browserOfUbuntu : ['chromium', 'chromium-headless-shell']),
+    ...(process.arch === 'x64' && !isUbuntu ? ['user-mode-linux'] : []),
+    ...(isLong ? ['qemu-system-x86'] : []),
+  ];
+}
+
+/** @param {readonly string[]} packages */
+function installWithApt(packages) {
+  if (!has('apt-get')) fail(`this system has no apt-get; install the equivalents of: ${packages.join(' ')}`);
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: the syntax of dpkg-query
+  const format = '--showformat=${Package} ${db:Status-Status}\\n';
+  const states = spawnSync('dpkg-query', ['--show', format, ...packages], { encoding: 'utf8' }).stdout.split('\n');
+  const missing = packages.filter((name) => !states.includes(`${name} installed`));
+  if (missing.length === 0) return;
+  if (process.getuid() !== 0) fail(`run this command as root, or: sudo apt-get install ${missing.join(' ')}`);
+  process.stdout.write(`stellwerk: installing ${missing.join(' ')}\n`);
+  const options = { quiet: true, env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' } };
+  run('apt-get', ['update', '-qq'], options);
+  run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...missing], options);
+}
+
+function installFromConda() {
+  const missing = Object.keys(condaPackages).filter((program) => !has(program));
+  if (missing.length === 0) return;
+  const installer = ['micromamba', 'mamba', 'conda'].find(has);
+  if (installer === undefined)
+    fail(`missing: ${missing.join(', ')}. Put them in PATH, or install micromamba and run this command again`);
+  process.stdout.write(`stellwerk: installing ${missing.join(' ')} into build/conda\n`);
+  const verb = existsSync(join(condaFolder, 'conda-meta')) ? 'install' : 'create';
+  const options = ['-q', '-y', '-p', condaFolder, '--override-channels', '-c', 'conda-forge'];
+  run(installer, [verb, ...options, ...missing.map((program) => condaPackages[program])], { quiet: true });
+}
+
+/** The pebble of Debian 12 has no renewal information (RFC 9773). */
+function installPebble() {
+  const folder = join(root, 'build', 'pebble');
+  if (existsSync(join(folder, 'pebble'))) return;
+  process.stdout.write('stellwerk: building pebble into build/pebble\n');
+  const env = { ...process.env, GOBIN: folder };
+  run('go', ['install', 'github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3'], { quiet: true, env });
+}
