@@ -35,7 +35,7 @@ const clusterModules =
 /** The same for the pages with charts, and with processes. A group takes the imports that no earlier group has. */
 const chartModules =
   /web\/src\/(plot|chart-marks|cantal\/(chart|zoom|lines|tip-table|label-words|long-list|cgroup-name))\.tsx?$/;
-const processModules = /web\/src\/cantal\/(cgroup-words|process-list|process-tree)\.tsx?$/;
+const processModules = /web\/src\/cantal\/(cgroup-processes|cgroup-words|process-list|process-tree)\.tsx?$/;
 
 export default defineConfig({
   root: import.meta.dirname,

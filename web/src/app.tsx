@@ -11,6 +11,10 @@ import { SelectedTime } from './selected-time.tsx';
 import { ServedContext, useInCluster, useScheduler, useServedPoll } from './served.ts';
 import { useSession } from './session.ts';
 
+// One cgroup needs the library for plots, which leaves no room for the code of the list.
+const CgroupPage = lazyPage(async () => (await import('./cantal/cgroup-page.tsx')).CgroupPage);
+const CgroupsPage = lazyPage(async () => (await import('./cantal/cgroups-page.tsx')).CgroupsPage);
+
 const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/': lazyPage(async () => (await import('./home-page.tsx')).HomePage),
   '/cluster': lazyPage(async () => (await import('./cluster-page.tsx')).ClusterPage),
@@ -39,7 +43,8 @@ const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
   '/local/status': lazyPage(async () => (await import('./cantal/host-page.tsx')).HostPage),
   '/local/processes': lazyPage(async () => (await import('./cantal/processes-page.tsx')).ProcessesPage),
   '/local/process_metrics': lazyPage(async () => (await import('./cantal/process-page.tsx')).ProcessPage),
-  '/local/cgroups': lazyPage(async () => (await import('./cantal/cgroups-page.tsx')).CgroupsPage),
+  '/local/cgroups': (props) =>
+    props.place.params.has('name') ? <CgroupPage {...props} /> : <CgroupsPage {...props} />,
   '/local/states': lazyPage(async () => (await import('./cantal/states-page.tsx')).StatesPage),
   '/local/pressure': lazyPage(async () => (await import('./cantal/pressure-page.tsx')).PressurePage),
   '/local/network': lazyPage(async () => (await import('./cantal/network-page.tsx')).NetworkPage),

@@ -3,18 +3,16 @@ import type { PageProps } from '../lazy-page.tsx';
 import { Link } from '../link.tsx';
 import { setParams } from '../place.ts';
 import { type Answers, tipsIn } from './answer.ts';
-import { CgroupDetail } from './cgroup-detail.tsx';
 import { shownName } from './cgroup-name.ts';
-import { CgroupName, ContainerWords, type Containment, containmentOf, noContainment } from './cgroup-words.tsx';
+import { useCgroupProcesses } from './cgroup-processes.ts';
+import { CgroupName, ContainerWords, type Containment, containmentOf } from './cgroup-words.tsx';
 import { Frame } from './frame.tsx';
 import { openOf } from './open-groups.ts';
-import { usePoll } from './poll.ts';
-import type { Process, ProcessTable } from './process-tree.ts';
-import { all, any, equal, has, hourOf, like, perSecondFold, rateOf, sumBy, tipOf } from './rules.ts';
+import type { Process } from './process-tree.ts';
+import { equal, like, rateOf, sumBy, tipOf } from './rules.ts';
 import { useStream } from './stream.ts';
 import { percent } from './units.ts';
 
-const everyMs = 5_000;
 /** Half a minute. */
 const rateSamples = 16;
 
@@ -28,50 +26,18 @@ const overview = {
   kills: tipOf(equal('metric', 'cgroup.memory.events.oom_kill')),
 };
 
-function detail(name: string) {
-  const of = (regex: string) => all(like('metric', regex), equal('cgroup', name));
-  const exported = all(equal('cgroup', name), any(has('group'), has('state')));
-  return {
-    cpu: hourOf(of('^cgroup\\.cpu\\.(usage|user|system|throttled_time)$'), perSecondFold),
-    used: hourOf(of('^cgroup\\.memory\\.(current|working_set)$')),
-    io: hourOf(of('^cgroup\\.io\\.[rw]bytes$'), perSecondFold, sumBy('metric')),
-    pids: hourOf(of('^cgroup\\.pids\\.current$')),
-    pressure: hourOf(of('^psi\\..*\\.total$'), perSecondFold),
-    processCpu: hourOf(of('^processes\\.(user|system)_time$'), perSecondFold, sumBy('metric')),
-    processMemory: hourOf(of('^processes\\.(rss|swap)$'), sumBy('metric')),
-    own: tipOf(exported),
-    states: { series: { source: 'Tip', condition: exported }, extract: ['Tip'], functions: [] },
-  };
-}
-
 export function CgroupsPage({ place }: PageProps) {
-  const name = place.params.get('name');
-  const { answers, connection, timestamp, error } = useStream(name === null ? overview : detail(name));
-  const { value: table, problem } = usePoll<ProcessTable>('/all_processes', everyMs);
-  const byCgroup = Map.groupBy(
-    (table?.all ?? []).filter(({ cgroup }) => cgroup !== null),
-    ({ cgroup }) => cgroup ?? '',
-  );
+  const { answers, connection, timestamp, error } = useStream(overview);
+  const { byCgroup, isKnown, problem } = useCgroupProcesses();
   return (
     <Frame title="Cgroups" connection={connection} problem={error ?? problem}>
-      {name === null ? (
-        <Groups
-          answers={answers}
-          byCgroup={byCgroup}
-          filter={place.params.get('q') ?? ''}
-          opened={place.params.get('open')}
-          known={timestamp > 0 && table !== null}
-        />
-      ) : (
-        <CgroupDetail
-          name={name}
-          place={place}
-          answers={answers}
-          timestamp={timestamp}
-          processes={byCgroup.get(name) ?? []}
-          containment={byCgroup.get(name)?.[0] ?? noContainment}
-        />
-      )}
+      <Groups
+        answers={answers}
+        byCgroup={byCgroup}
+        filter={place.params.get('q') ?? ''}
+        opened={place.params.get('open')}
+        known={timestamp > 0 && isKnown}
+      />
     </Frame>
   );
 }
