@@ -79,6 +79,11 @@ export function nodeImage(version: string): Promise<OneLayerImage> {
   return image('node:22-alpine', { Cmd: ['node'] }, programs);
 }
 
+/** `version`: that of the installed PostgreSQL. */
+export function psqlImage(version: string): Promise<OneLayerImage> {
+  return image('psql:17', { Cmd: ['psql'] }, [`/usr/lib/postgresql/${version}/bin/psql`]);
+}
+
 export function redisImage(): Promise<OneLayerImage> {
   const config = {
     ...{ Entrypoint: ['/entrypoint.sh'], Cmd: ['redis-server'], WorkingDir: '/data' },

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { parse } from 'yaml';
@@ -20,14 +21,14 @@ import { poolsObstacle } from '../support/cluster/pool.ts';
 import { serveImages } from '../support/cluster/registry.ts';
 import { succeed } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
-import { nodeImage, postgresImage } from '../support/stack-images.ts';
+import { postgresImage, psqlImage } from '../support/stack-images.ts';
 import { until } from '../support/until.ts';
 
 const postgres = postgresVersion();
 const obstacle =
   clusterObstacle() ??
   poolsObstacle() ??
-  missingPrograms('docker-registry', 'redis-server', 'sshd', 'jq') ??
+  missingPrograms('docker-registry', 'sshd', 'jq') ??
   (postgres === null ? 'PostgreSQL is missing (apt-get install postgresql)' : null);
 
 const compose = `services:
@@ -131,7 +132,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
 
   beforeAll(async () => {
     cluster = new DeployCluster(2);
-    const images = [postgresImage(postgres ?? ''), nodeImage(postgres ?? '')];
+    const images = [postgresImage(postgres ?? ''), psqlImage(postgres ?? '')];
     [env] = await Promise.all([
       serveImages(cluster, await Promise.all(images)),
       cluster.start({ pool: { bytes: 2 ** 31 } }),
@@ -139,7 +140,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     ensureText(at('shop/compose.yaml'), compose);
     ensureText(at('shop/stellwerk.yaml'), `cluster: ssh://root@${cluster.host(2).ip}\n${manifest}`);
     ensureText(at('shop/.env'), 'PASSWORD=correct-horse\n');
-    ensureText(at('shop/Dockerfile'), 'FROM node:22-alpine\nCOPY page /www/cgi-bin/page\n');
+    ensureText(at('shop/Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
     writeVersion('v1');
     await succeed(cluster.run(['secret', 'shop', 'TOKEN'], { input: 'of-production' }));
     await output('deploy');
@@ -169,7 +170,8 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     const before = await containersOf('app@shop/');
     let [acknowledged, isDone] = [100_000, false];
     const writer = (async () => {
-      while (!isDone) expect(await ask(null, `INSERT INTO orders VALUES (${++acknowledged}) RETURNING 1`)).toBe('1');
+      for (; !isDone; await sleep(100))
+        expect(await ask(null, `INSERT INTO orders VALUES (${++acknowledged}) RETURNING 1`)).toBe('1');
     })();
     const text = await output('deploy', '--stage', 'staging', '--data-from', 'shop').finally(() => {
       isDone = true;

@@ -3,10 +3,11 @@ import { accessSync, chownSync, constants, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { containerAddon } from '../../src/native/container.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { alone } from '../support/alone.ts';
 import { skipped } from '../support/skipped.ts';
-import { isThorough } from '../support/thorough.ts';
+import { longOnly } from '../support/thorough.ts';
 
 const program = join(packageRoot(), 'dist', 'quickstart.js');
 const steps = [
@@ -62,13 +63,18 @@ function reachableByOthers(): boolean {
   }
 }
 
-describe('the quickstart cluster runs the whole demonstration', () => {
+const refusal = containerAddon()
+  .probe()
+  .find(({ feature, available }) => feature === 'userNamespaces' && !available);
+const isSkipped = skipped(refusal === undefined, 'the demonstration', `no user namespaces: ${refusal?.detail}`);
+
+describe.skipIf(isSkipped)('the quickstart cluster runs the whole demonstration', () => {
   it('as the user who runs the tests', () => {
     expectWholeStory(play());
   });
 
   // test/packages/quickstart.test.ts always runs it as an ordinary user.
-  it.runIf(isThorough)('as an ordinary user', (context) => {
+  it.skipIf(longOnly('the quickstart as a second user'))('as an ordinary user', (context) => {
     const isRoot = process.getuid?.() === 0;
     if (skipped(isRoot, 'the quickstart as another user', 'the tests run as an ordinary user already')) context.skip();
     const reason = `an ordinary user cannot enter ${packageRoot()}`;
