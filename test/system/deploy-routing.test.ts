@@ -42,6 +42,8 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     const ip = network.ipOf(0);
     const target = { ip: cluster.host(3).ip, port: 80 };
     pebble = await startPebble({ dir, ip, within: network.within(0), target, lifeSeconds: 120 });
+    // The leader does not trust a private address, and orders after a while. That validation must fail.
+    await pebble.resolve('elsewhere.test', ip);
     void cluster.exec(['busybox', 'httpd', '-f', '-p', `${ip}:80`, '-h', mkdtempSync(join(dir, 'empty-'))], {
       cwd: dir,
     });

@@ -24,7 +24,7 @@ export interface PebbleOptions {
 }
 
 const built = join(packageRoot(), 'build/pebble/pebble');
-/** Has renewal information. .ci/run builds it. */
+/** Has renewal information. `npm run test:install` builds it. */
 export const newPebble = existsSync(built) ? built : null;
 
 export interface Pebble {
@@ -32,6 +32,8 @@ export interface Pebble {
   /** Of the certificates that it issues. */
   readonly root: string;
   counts(): { readonly accounts: number; readonly orders: number; readonly certificates: number };
+  /** Lets its DNS server give another address than that of `target` for a name. */
+  resolve(name: string, ip: string): Promise<unknown>;
   log(): string;
   stop(): void;
 }
@@ -99,6 +101,10 @@ export async function startPebble(options: PebbleOptions): Promise<Pebble> {
       orders: count('Added order'),
       certificates: count('Issued certificate'),
     }),
+    resolve(host, address) {
+      const request = { method: 'POST', body: JSON.stringify({ host, addresses: [address] }) };
+      return until(async () => (await fetch(`http://${dnsManagement}/add-a`, request)).ok, { retryErrors: true });
+    },
     log: () => log,
     stop,
   };
