@@ -19,4 +19,4 @@ jobs:
       - uses: ./.github/actions/linux
       - run: npm run build
       - run: sudo env "PATH=$PATH" npm run test:install -- --long
-      - run: sudo env "PATH=$PATH" STELLWERK_OFFICIAL_IMAGES=1 npm run test:long
+      - run: sudo env "PATH=$PATH" CI=true STELLWERK_OFFICIAL_IMAGES=1 npm run test:long

@@ -71,7 +71,7 @@ jobs:
       - uses: ./.github/actions/linux
       - run: npm run build
       - run: sudo env "PATH=$PATH" npm run test:install
-      - run: sudo env "PATH=$PATH" npm run test:system -- --shard=${{ matrix.shard }}/4
+      - run: sudo env "PATH=$PATH" CI=true npm run test:system -- --shard=${{ matrix.shard }}/4
 
   client:
     needs: packages

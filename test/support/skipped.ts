@@ -67,3 +67,9 @@ export function missingPrograms(...programs: readonly Program[]): string | null 
   const wanted = new Set(missing.map((program) => packages[program]));
   return `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} missing (apt-get install ${[...wanted].join(' ')})`;
 }
+
+/** For skipIf(): whether one of the programs is missing. */
+export function skippedWithout(what: string, ...programs: readonly Program[]): boolean {
+  const reason = missingPrograms(...programs);
+  return skipped(reason === null, what, reason ?? '');
+}

@@ -13,12 +13,13 @@ import { stellwerk } from '../support/cluster/host.ts';
 import { succeed } from '../support/running.ts';
 import { shortWaits } from '../support/short-waits.ts';
 import { skipped } from '../support/skipped.ts';
+import { longOnly } from '../support/thorough.ts';
 
 const obstacle = clusterObstacle() ?? (findProgram('restic') ? null : 'restic is missing');
 const slowly = { timeout: 240_000, interval: 500 };
 const manifest = 'instances: 1\nmemory: 32Mi\ncheck: /health\ntls: off\nupdate: {watch: 0s, drain: 0s}';
 
-it.skipIf(skipped(obstacle === null, 'images on five hosts', obstacle ?? ''))(
+it.skipIf(longOnly('images on five hosts') || skipped(obstacle === null, 'images on five hosts', obstacle ?? ''))(
   'five hosts keep an image where it is needed, through scaling, a backup, the loss of a host and a rollback',
   async () => {
     const cluster = new DeployCluster(5);

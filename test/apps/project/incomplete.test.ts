@@ -4,7 +4,10 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { warnOfIncompleteFiles } from '../../../src/apps/project/image/incomplete.ts';
 import { toBytes } from '../../../src/base/byte-text.ts';
+import { skippedWithout } from '../../support/skipped.ts';
 import { build, folder, top, useProjectFolder, write } from './project-folder.ts';
+
+const noGit = skippedWithout('projects in git', 'git');
 
 useProjectFolder();
 
@@ -22,18 +25,23 @@ function warningsOf(...paths: readonly string[]): readonly string[] {
 }
 
 describe('an incomplete checkout', () => {
-  it('gets a warning for a submodule until it has content, also below the top of the repository', async () => {
-    write({ '../lib/lib.txt': 'lib', 'index.html': '' });
-    for (const words of [['init'], ['add', '.'], ['commit', '-m', 'lib']]) git(join(top, 'lib'), ...words);
-    git(top, 'init');
-    git(folder, 'submodule', 'add', join(top, 'lib'), 'vendor');
-    git(folder, 'add', '.');
-    git(folder, 'submodule', 'deinit', '-f', 'vendor');
-    expect((await build()).warnings).toEqual([expect.stringMatching(/^Submodules without content: vendor\. .*--init/)]);
-    expect((await build('files: ["!vendor"]')).warnings).toEqual([]);
-    git(folder, 'submodule', 'update', '--init');
-    expect(await build()).toMatchObject({ warnings: [], work: ['index.html', 'vendor/lib.txt'] });
-  });
+  it.skipIf(noGit)(
+    'gets a warning for a submodule until it has content, also below the top of the repository',
+    async () => {
+      write({ '../lib/lib.txt': 'lib', 'index.html': '' });
+      for (const words of [['init'], ['add', '.'], ['commit', '-m', 'lib']]) git(join(top, 'lib'), ...words);
+      git(top, 'init');
+      git(folder, 'submodule', 'add', join(top, 'lib'), 'vendor');
+      git(folder, 'add', '.');
+      git(folder, 'submodule', 'deinit', '-f', 'vendor');
+      expect((await build()).warnings).toEqual([
+        expect.stringMatching(/^Submodules without content: vendor\. .*--init/),
+      ]);
+      expect((await build('files: ["!vendor"]')).warnings).toEqual([]);
+      git(folder, 'submodule', 'update', '--init');
+      expect(await build()).toMatchObject({ warnings: [], work: ['index.html', 'vendor/lib.txt'] });
+    },
+  );
 
   it('gets a warning for pointers of Git LFS, but not for a text that quotes one', async () => {
     write({ 'index.html': `Example:\n${pointer}`, 'bilder/grün.png': pointer });

@@ -18,8 +18,11 @@ import { parseReference } from '../../../src/oci/reference.ts';
 import { sha256 } from '../../../src/oci/source.ts';
 import { listFolder, modeOf } from '../../../src/sync/push/portable-files.ts';
 import type { OpenImage } from '../../../src/vagga/build/oci/open-image.ts';
+import { skippedWithout } from '../../support/skipped.ts';
 import { type TarEntry, tarOf } from './oci-archive.ts';
 import { build, folder, top, useProjectFolder, write } from './project-folder.ts';
+
+const noGit = skippedWithout('projects in git', 'git');
 
 useProjectFolder();
 
@@ -41,7 +44,7 @@ describe('the paths of Windows', () => {
   });
 });
 
-describe('a checkout as on Windows', () => {
+describe.skipIf(noGit)('a checkout as on Windows', () => {
   const git = (...words: readonly string[]) => execFileSync('git', words, { cwd: folder, stdio: 'ignore' });
 
   it('gives the same image, because git knows the executable bits and the links', async () => {

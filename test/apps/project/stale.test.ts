@@ -3,7 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { scriptReads } from '../../../src/apps/project/sources/script-reads.ts';
 import { projectView, staleSteps } from '../../../src/apps/project/sources/vagga-stale.ts';
 import { loadProject } from '../../../src/vagga/config/project.ts';
+import { skippedWithout } from '../../support/skipped.ts';
 import { build, folder, useProjectFolder, write } from './project-folder.ts';
+
+const noGit = skippedWithout('projects in git', 'git');
 
 useProjectFolder();
 
@@ -67,7 +70,7 @@ describe('a step that uses files of the project', () => {
   });
 });
 
-it('warns of build output that git ignores, until files decides about it', async () => {
+it.skipIf(noGit)('warns of build output that git ignores, until files decides about it', async () => {
   write({ 'index.html': '', '.gitignore': 'dist\n*.log', 'dist/a.js': '', 'a.log': '' });
   write({ 'admin/package.json': '{}', 'admin/dist/b.js': '' });
   execFileSync('sh', ['-c', 'git init -q && git add .'], { cwd: folder });

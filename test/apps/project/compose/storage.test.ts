@@ -1,8 +1,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { skippedWithout } from '../../../support/skipped.ts';
 import { folder, useProjectFolder, write } from '../project-folder.ts';
 import { convert, services, useGit } from './converted.ts';
+
+const noGit = skippedWithout('projects in git', 'git');
 
 useProjectFolder();
 
@@ -61,7 +64,7 @@ describe('a bound path', () => {
     expect([volumes, mounts]).toEqual([{ '/pg': name }, {}]);
   });
 
-  it('becomes a volume if git ignores its content, and says that it starts empty', async () => {
+  it.skipIf(noGit)('becomes a volume if git ignores its content, and says that it starts empty', async () => {
     write({ 'x/a': '', 'dist/a': '' });
     useGit('x/\ndist\n');
     const { volumes, mounts, notes } = await storage('"./x:/x", "./dist:/site"');
@@ -69,7 +72,7 @@ describe('a bound path', () => {
     expect(notes).toContain('./x becomes the volume x, which starts empty');
   });
 
-  it('gives a data folder its files as the first content, except those that git ignores', async () => {
+  it.skipIf(noGit)('gives a data folder its files as the first content, except those that git ignores', async () => {
     write({ 'uploads/logo.png': '', 'uploads/mine.jpg': '' });
     useGit('*.jpg\n');
     const { keys, project } = await convert(services({ a: 'volumes: ["./uploads:/u"]' }));
