@@ -40,9 +40,11 @@ describe.skipIf(skipped(missing === null, 'the tools of a release', missing ?? '
     signRelease(at('release'), at('key'));
     const page = readFileSync(join(packageRoot(), 'docs/releases.md'), 'utf8');
     const [, commands = ''] = /## Verify by hand.*?```sh\n(.*?)```/s.exec(page) ?? [];
-    expect(shell(commands)).toMatch(/Good "stellwerk-release" signature.*a\.deb: OK/s);
+    expect(shell(`file=a.deb\n${commands}`)).toMatch(/Good "stellwerk-release" signature.*a\.deb: OK/s);
     writeFileSync(at('release/a.deb'), 'Content\n');
-    expect(() => shell(commands)).toThrow('did NOT match');
+    expect(() => shell(`file=a.deb\n${commands}`)).toThrow('Command failed');
+    writeFileSync(at('release/unlisted.deb'), '');
+    expect(() => shell(`file=unlisted.deb\n${commands}`)).toThrow('Command failed');
   });
 
   it('is not signed with another key than its packages accept, or after a change', () => {
