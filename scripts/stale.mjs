@@ -11,7 +11,8 @@ function* filesBelow(path) {
     yield path;
     return;
   }
-  for (const name of readdirSync(path).sort()) yield* filesBelow(join(path, name));
+  // vagga leaves whole systems in the examples, with links that lead out of them.
+  for (const name of readdirSync(path).sort()) if (name !== '.vagga') yield* filesBelow(join(path, name));
 }
 
 /** The files outside a folder that its sources import at run time, directly or not. All paths are relative to the root. */

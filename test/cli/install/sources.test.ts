@@ -107,7 +107,11 @@ describe('a released Stellwerk', () => {
 
   it('prefers a file in the current folder with a warning, unless an option asks for a download', async () => {
     write(`home/${deb('1.1.0')}`, 'local');
-    expect([await sent(), requests, said]).toEqual([['local'], [], [expect.stringContaining('without a check')]]);
+    expect([await sent(), requests, said]).toEqual([
+      ['local'],
+      [],
+      [expect.stringContaining('selects version 1.1.0. To use 1.2.0'), expect.stringContaining('without a check')],
+    ]);
     expect(await sent({ releaseVersion: '1.2.0' })).toEqual(['deb 1.2.0']);
   });
 

@@ -36,6 +36,9 @@ export async function chooseSource(
   const found = findPackages(folders);
   if (site === null) return fileSource(found);
   const own = newest(found.files.map((file) => file.version)) ?? version;
+  // Hosts that have that version get no package, so `read` would not warn.
+  const other = own === version ? undefined : found.files.find((file) => file.version === own);
+  if (other) say(`warning: ${other.path} selects version ${own}. To use ${version}, move the file away.`);
   return filesBefore(await releaseSource(site, { own }, say), found, 'without a check of its signature', say);
 }
 
