@@ -76,6 +76,7 @@ describe('the relay to other hosts', () => {
     expect(live.messages[0]).toMatchObject({ self: '2'.padStart(32, '0') });
     await agents.all[1]!.kill();
     await until(async () => seen.closed !== null, { what: 'the stream ends' });
-    expect((await ask('second/status')).status).toBe(502);
+    // A URL that no test has asked for, because equal requests share one answer until the next scan.
+    expect((await ask('second/all_peers')).status).toBe(502);
   });
 });

@@ -37,7 +37,7 @@ describe('a range of instances under random loads, elections and faults', { time
       0,
       edited(
         'autoscale',
-        'size.grown + calm_ms',
+        'size.grown + time.scaled(round, calm_ms)',
         '0',
         edited('autoscale', 'demand.peak / demand.target', 'demand.now / demand.target'),
       ),
