@@ -9,7 +9,11 @@ permissions:
   contents: read
 
 jobs:
+  packages:
+    uses: ./.github/workflows/packages.yml
+
   long:
+    needs: packages
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
@@ -19,4 +23,9 @@ jobs:
       - uses: ./.github/actions/linux
       - run: npm run build
       - run: sudo env "PATH=$PATH" npm run test:install -- --long
-      - run: sudo env "PATH=$PATH" CI=true STELLWERK_OFFICIAL_IMAGES=1 npm run test:long
+      # The tests install them on Debian 12, which lacks the libraries that Ubuntu's compiler would need.
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with: { name: packages, path: dist-packages }
+      - run: >-
+          sudo env "PATH=$PATH" CI=true "STELLWERK_PACKAGES=$PWD/dist-packages" STELLWERK_OFFICIAL_IMAGES=1
+          npm run test:long

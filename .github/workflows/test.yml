@@ -38,25 +38,11 @@ jobs:
       - uses: ./.github/actions/linux
       - run: npm test
 
-  # Only the compilers of Debian 12 give packages for all supported systems.
   packages:
-    runs-on: ubuntu-24.04
-    container: node:20-bookworm
-    timeout-minutes: 40
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with: { persist-credentials: false }
-      - run: scripts/release/install-tools.sh
-      - run: npm run package -- --fast --arch amd64 --arch arm64
-      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
-        with:
-          name: packages
-          path: dist-packages
-          if-no-files-found: error
-          compression-level: 0
-          retention-days: 3
+    uses: ./.github/workflows/packages.yml
 
   system:
+    needs: packages
     strategy:
       fail-fast: false
       matrix:
@@ -71,7 +57,12 @@ jobs:
       - uses: ./.github/actions/linux
       - run: npm run build
       - run: sudo env "PATH=$PATH" npm run test:install
-      - run: sudo env "PATH=$PATH" CI=true npm run test:system -- --shard=${{ matrix.shard }}/4
+      # The tests install them on Debian 12, which lacks the libraries that Ubuntu's compiler would need.
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with: { name: packages, path: dist-packages }
+      - run: >-
+          sudo env "PATH=$PATH" CI=true "STELLWERK_PACKAGES=$PWD/dist-packages"
+          npm run test:system -- --shard=${{ matrix.shard }}/4
 
   client:
     needs: packages

@@ -1,0 +1,26 @@
+name: Packages
+
+on:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  # Only the compilers of Debian 12 give packages for all supported systems.
+  packages:
+    runs-on: ubuntu-24.04
+    container: node:20-bookworm
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - run: scripts/release/install-tools.sh
+      - run: npm run package -- --fast --arch amd64 --arch arm64
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: packages
+          path: dist-packages
+          if-no-files-found: error
+          compression-level: 0
+          retention-days: 3
