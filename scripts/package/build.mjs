@@ -17,7 +17,7 @@ import { checkPortability, hasNewerGlibc } from './portability.mjs';
 import { programFolder, writeProgram } from './program.mjs';
 import { makeRpm } from './rpm.mjs';
 import { sourceDate } from './source-date.mjs';
-import { sourcesDigest, writeStamp } from './stamp.mjs';
+import { makeStamped, sourcesDigest } from './stamp.mjs';
 import { readUpstreamUws } from './upstream-uws.mjs';
 
 /**
@@ -54,9 +54,11 @@ export async function buildPackages(plan, { out, fast, release, uws: uwsPath }) 
   await step('Building for this machine', buildAll);
   const withNode = plan.formats.filter((format) => format !== 'npm');
   for (const architecture of withNode.length > 0 ? plan.architectures : []) {
-    const how = { ...(await buildProgram(architecture, uws, finish)), architecture, out, seconds, fast };
-    for (const format of withNode)
-      writeStamp(await step(`The ${formats[format].title} for ${architecture}`, () => makers[format](how)), stamp);
+    const how = { ...(await buildProgram(architecture, uws, finish)), architecture, seconds, fast };
+    for (const format of withNode) {
+      const make = (/** @type {string} */ folder) => makers[format]({ ...how, out: folder });
+      await step(`The ${formats[format].title} for ${architecture}`, () => makeStamped(out, make, stamp));
+    }
   }
   if (plan.formats.includes('npm'))
     await step(`The npm package for ${plan.compilable.join(' and ')}`, () => makeNpm(out, cpusOf(plan), uws, finish));

@@ -1,5 +1,5 @@
 // Records from which sources a package was built. Its name tells only the version, which many commits share.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { root } from '../run.mjs';
 import { digest } from '../stale.mjs';
@@ -31,6 +31,22 @@ function stampFile(file, folder) {
 export function writeStamp(file, stamp, folder = stamps) {
   mkdirSync(folder, { recursive: true });
   writeFileSync(stampFile(file, folder), JSON.stringify(stamp));
+}
+
+/**
+ * Lets `make` write a package into a folder, and moves it to `out` when it is complete and has its stamp. The rest of an
+ * interrupted build would otherwise look like a package from elsewhere, which no build replaces.
+ * @type {(out: string, make: (folder: string) => string, stamp: Stamp, folder?: string) => string}
+ */
+export function makeStamped(out, make, stamp, folder = stamps) {
+  const incomplete = join(out, '.incomplete');
+  mkdirSync(incomplete, { recursive: true });
+  const made = make(incomplete);
+  const file = join(out, basename(made));
+  writeStamp(made, stamp, folder);
+  renameSync(made, file);
+  rmSync(incomplete, { recursive: true });
+  return file;
 }
 
 /**

@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { planPackages } from '../../scripts/package/plan.mjs';
 import { neededLibstdcxx } from '../../scripts/package/portability.mjs';
-import { readStamp, writeStamp } from '../../scripts/package/stamp.mjs';
+import { makeStamped, readStamp, writeStamp } from '../../scripts/package/stamp.mjs';
 import { packageRoot } from '../../src/native/load.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'package-plan-'));
@@ -64,6 +64,20 @@ it('a stamp holds only for the content that was built', () => {
   expect(readStamp(file, folder)).toEqual(stamp);
   writeFileSync(file, 'bui');
   expect(readStamp(file, folder)).toBeNull();
+});
+
+it('an interrupted build leaves the earlier package in place', () => {
+  const [out, stamp] = [join(folder, 'out'), { sources: 'digest', hasOwnUws: false }];
+  const write = (text: string) => (into: string) => {
+    writeFileSync(join(into, 'a.deb'), text);
+    if (text === 'half') throw new Error('the disk is full');
+    return join(into, 'a.deb');
+  };
+  const file = makeStamped(out, write('first'), stamp, folder);
+  expect(() => makeStamped(out, write('half'), stamp, folder)).toThrow('the disk is full');
+  expect([readFileSync(file, 'utf8'), readStamp(file, folder)]).toEqual(['first', stamp]);
+  makeStamped(out, write('second'), stamp, folder);
+  expect([readFileSync(file, 'utf8'), readdirSync(out)]).toEqual(['second', ['a.deb']]);
 });
 
 it('an npm package for the other architecture refuses the commands of a host, and runs the others', () => {
