@@ -20,7 +20,6 @@ const condaPackages = {
   actionlint: 'actionlint=1.7.12',
   'lua-language-server': 'lua-language-server=3.17.1',
   weed: 'seaweedfs=4.18',
-  // That of Debian 12 is too old for pebble.
   go: 'go-nocgo',
 };
 
@@ -74,8 +73,19 @@ function installWithApt(packages) {
   run('apt-get', ['install', '-y', '-qq', '--no-install-recommends', ...missing], options);
 }
 
+/**
+ * Go 1.21 and later download the version that pebble needs. Debian 12 has 1.19.
+ * @returns {string | undefined}
+ */
+function findGo() {
+  return ['go', join(condaFolder, 'bin', 'go')].find((program) => {
+    const { stdout } = spawnSync(program, ['version'], { encoding: 'utf8' });
+    return Number(/ go1\.(\d+)/.exec(stdout ?? '')?.[1]) >= 21;
+  });
+}
+
 function installFromConda() {
-  const missing = Object.keys(condaPackages).filter((program) => !has(program));
+  const missing = Object.keys(condaPackages).filter((program) => (program === 'go' ? !findGo() : !has(program)));
   if (missing.length === 0) return;
   const installer = ['micromamba', 'mamba', 'conda'].find(has);
   if (installer === undefined)
@@ -92,5 +102,5 @@ function installPebble() {
   if (existsSync(join(folder, 'pebble'))) return;
   process.stdout.write('stellwerk: building pebble into build/pebble\n');
   const env = { ...process.env, GOBIN: folder };
-  run('go', ['install', 'github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3'], { quiet: true, env });
+  run(findGo(), ['install', 'github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3'], { quiet: true, env });
 }

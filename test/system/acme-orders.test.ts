@@ -24,7 +24,11 @@ import { startKnot } from './router/knot.ts';
 import { newPebble, type Pebble, startPebble } from './router/pebble.ts';
 
 const obstacle = missingPrograms('openssl', 'pebble', 'lego', 'knotd');
-const isOld = skipped(newPebble !== null, 'renewal information', 'build/pebble/pebble is missing (.ci/run builds it)');
+const isOld = skipped(
+  newPebble !== null,
+  'renewal information',
+  'build/pebble/pebble is missing (npm run test:install builds it)',
+);
 const [first = 0, second = 0, frontPort = 0, routerPort = 0, closedPort = 0] = await freePorts(5);
 const dir = mkdtempSync(join(tmpdir(), 'acme-'));
 const macKey = randomBytes(32).toString('base64url');
