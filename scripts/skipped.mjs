@@ -12,11 +12,11 @@ const allowed = [
   'test files of Prometheus',
   'the OpenTelemetry collector',
   'schedules on another architecture',
-  // These wait for a quarter of an hour. The simulator tests the same rules.
-  'data centres with the true times',
   // These depend on the kernel. With cgroup v2, the usual tests of limits already cover it.
   'a higher limit of inotify',
   ...(existsSync('/sys/fs/cgroup/cgroup.controllers') ? ['cgroup v2', 'cgroup v1'] : []),
+  // The test listens there itself.
+  ...(existsSync('/dev/log') ? ['syslog'] : []),
 ];
 
 /**

@@ -217,23 +217,27 @@ describe.skipIf(noBusybox)('a container', () => {
     expect(output).toContain('CapEff:\t0000000000000000');
   });
 
-  const pidsCgroup = '/sys/fs/cgroup/pids';
-  const noCgroup = skipped(
-    isRoot && existsSync(pidsCgroup),
-    'a container in its cgroup',
-    'needs root and /sys/fs/cgroup/pids',
-  );
+  const hierarchies = [
+    { controller: 'pids', top: '/sys/fs/cgroup/pids' },
+    { controller: '', top: '/sys/fs/cgroup/unified' },
+    { controller: '', top: '/sys/fs/cgroup' },
+  ].filter(({ top }) => existsSync(join(top, 'cgroup.procs')));
+  const noCgroup = skipped(isRoot && hierarchies.length > 0, 'a container in its cgroup', 'needs root and cgroups');
   it.skipIf(noCgroup)('is in its cgroup, which its cgroup namespace shows as /', async () => {
-    const folder = join(pidsCgroup, `stellwerk-test-${process.pid}`);
-    mkdirSync(folder);
+    const name = `stellwerk-test-${process.pid}`;
+    const cgroups = hierarchies.map(({ top }) => join(top, name));
+    for (const folder of cgroups) mkdirSync(folder);
     try {
       const script = 'cat /proc/self/cgroup';
-      expect((await shell(script, { cgroups: [folder] })).output).toMatch(/:pids:\/\n/);
       const { namespaces } = fullSpec(root.path, []);
-      const seen = await shell(script, { cgroups: [folder], namespaces: { ...namespaces, cgroup: false } });
-      expect(seen.output).toContain(`:pids:/stellwerk-test-${process.pid}\n`);
+      const inside = await shell(script, { cgroups });
+      const outside = await shell(script, { cgroups, namespaces: { ...namespaces, cgroup: false } });
+      for (const { controller } of hierarchies) {
+        expect(inside.output).toContain(`:${controller}:/\n`);
+        expect(outside.output).toContain(`:${controller}:/${name}\n`);
+      }
     } finally {
-      rmdirSync(folder);
+      for (const folder of cgroups) rmdirSync(folder);
     }
   });
 

@@ -29,11 +29,14 @@ describe.skipIf(skipped(reason === null, 'an installed host', reason ?? ''))('an
     const traces = 'find /etc/lithos /run/lithos /var/log/lithos -name "*doctor*" ! -name doctor.lock';
 
     it('runs a container through the tree, also twice at once, and leaves nothing behind', async () => {
+      // Other tests raise the kernel's counter of kills too, but its log names the cgroup.
+      const kills = async () => (await host.run(`dmesg | grep 'oom-kill:.*task_memcg=.*stellwerk-doctor'`)).output;
+      const earlier = await kills();
       const output = await on('umask 077; stellwerk doctor > /tmp/other & stellwerk doctor; wait $!');
       expect(output).toMatch(/^yes +vagga .*\nyes +container .*\nyes +connection .*\nyes +memoryLimit .*64 MiB/m);
       expect(await on(traces)).toBe('');
-      // The alert oom-kills would follow. Other tests raise the kernel's counter too, but its log names the cgroup.
-      expect((await host.run(`dmesg | grep 'oom-kill:.*task_memcg=.*stellwerk-doctor'`)).output).toBe('');
+      // The alert oom-kills would follow.
+      expect(earlier).toContain(await kills());
     });
 
     it('cleans up when it is interrupted, and after a run that was killed', async () => {
