@@ -12,9 +12,8 @@ import { skipped } from '../support/skipped.ts';
 
 const run = promisify(execFile);
 const obstacle = sitesObstacle();
-/** STELLWERK_TRUE_TIMES=1 keeps the times of the policy, and adds the slow cases. */
+/** STELLWERK_TRUE_TIMES=1 keeps the times of the policy, and observes for longer. */
 const isTrue = process.env.STELLWERK_TRUE_TIMES === '1';
-const isShort = skipped(isTrue, 'data centres with the true times', 'STELLWERK_TRUE_TIMES=1 is not set');
 const quick = {
   ask_after_ms: 2_000,
   notice_ms: 8_000,
@@ -236,19 +235,20 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await until(areLinked);
     });
 
-    test.skipIf(isShort)('16: 5 % loss for ten minutes causes no silence, and requests are answered', async () => {
+    test('16: 5 % loss causes no silence, and requests are answered', async () => {
       const silences = async () => [(await fra.sees(ams))?.link?.silences, (await ams.sees(fra))?.link?.silences];
       const before = await silences();
       firewalls('oifname wan numgen random mod 100 < 5 drop\niifname wan numgen random mod 100 < 5 drop');
       fra.want(20);
       await until(async () => (await granted(fra)) === 2);
       fra.want(6);
-      await sleep(540_000);
+      await sleep(isTrue ? 540_000 : 0);
+      await until(async () => (await fra.view()).deals.length === 0);
       expect(await silences()).toEqual(before);
       firewalls();
     });
 
-    test.skipIf(isShort)('14: with a third site as witness, a cut link causes no takeover', async () => {
+    test('14: with a third site as witness, a cut link causes no takeover', async () => {
       const third = new Site('nyc', { ...options, nodes: 1 });
       nyc = third;
       wires.push(new Wire('fra-nyc', 2, [fra, third], 300), new Wire('ams-nyc', 3, [ams, third], 300));
@@ -259,7 +259,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await third.host(1).run(['link', 'nyc', '--join', fra.host(1).ip, ams.host(1).ip], key);
       await until(async () => (await calls(third, fra, 'reachable')) && calls(third, ams, 'reachable'));
       firewalls('oifname wan drop');
-      await sleep(150_000);
+      await sleep(isTrue ? 150_000 : quick.lost_after_ms + 5_000);
       for (const [site, other] of [
         [fra, ams],
         [ams, fra],

@@ -13,16 +13,16 @@ import { stellwerk } from '../support/cluster/host.ts';
 import { succeed } from '../support/running.ts';
 import { shortWaits } from '../support/short-waits.ts';
 import { skipped } from '../support/skipped.ts';
-import { longOnly } from '../support/thorough.ts';
+import { isThorough } from '../support/thorough.ts';
 
 const obstacle = clusterObstacle() ?? (findProgram('restic') ? null : 'restic is missing');
 const slowly = { timeout: 240_000, interval: 500 };
 const manifest = 'instances: 1\nmemory: 32Mi\ncheck: /health\ntls: off\nupdate: {watch: 0s, drain: 0s}';
 
-it.skipIf(longOnly('images on five hosts') || skipped(obstacle === null, 'images on five hosts', obstacle ?? ''))(
-  'five hosts keep an image where it is needed, through scaling, a backup, the loss of a host and a rollback',
+it.skipIf(skipped(obstacle === null, 'holders of images', obstacle ?? ''))(
+  'more than three hosts keep an image where it is needed, through scaling, a backup, the loss of a host and a rollback',
   async () => {
-    const cluster = new DeployCluster(5);
+    const cluster = new DeployCluster(isThorough ? 5 : 4);
     onTestFinished(() => cluster.stop(), 60_000);
     await cluster.start({ env: shortWaits });
     const entry = await cluster.leader();
@@ -76,7 +76,7 @@ it.skipIf(longOnly('images on five hosts') || skipped(obstacle === null, 'images
       await succeed(cluster.exec([...stellwerk, 'backups', ...words, '--to', entry.addr]));
     expect(await copies(2)).toContain(entry.name);
 
-    await cluster.act(app, { action: 'scale', process: 'web', instances: 5 });
+    await cluster.act(app, { action: 'scale', process: 'web', instances: cluster.hosts.length });
     const everywhere = cluster.hosts.map(({ name }) => `${name} ready`);
     await expect.poll(async () => (await runners()).sort(), slowly).toEqual(everywhere);
     await cluster.act(app, { action: 'scale', process: 'web', instances: 0 });

@@ -188,7 +188,7 @@ containers:
     longMs,
   );
 
-  it.skipIf(longOnly('further installations of Debian'))(
+  it(
     'downloads no package again when root rebuilds it',
     async () => {
       const again = host.project('root', 'containers:\n  base:\n    setup: [ !Debian bookworm, !Install [hello] ]\n');
@@ -213,7 +213,7 @@ containers:
     longMs,
   );
 
-  it.skipIf(longOnly('further installations of Debian'))(
+  it(
     'labelled as an Ubuntu image gets a locale, a disabled chfn, and packages from a signed PPA',
     async () => {
       const release = 'ID=ubuntu\nNAME="Test"\nVERSION_CODENAME=bookworm\n';

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { skipped } from '../support/skipped.ts';
-import { longOnly } from '../support/thorough.ts';
 import { missingForRootless, type Project, vaggaHost } from './vagga/host.ts';
 import { missingForLanguages, packLanguageBase } from './vagga/language-base.ts';
 import { type Repositories, serveRepositories } from './vagga/language-repositories.ts';
@@ -261,26 +260,23 @@ describe.skipIf(noLanguages || noPip)('pip', () => {
   });
 });
 
-describe.skipIf(noLanguages || noPip || noDebian || longOnly('further installations of Debian'))(
-  'pip on a distribution',
-  () => {
-    it('keeps Python and removes build dependencies', async () => {
-      expect(await says('debian-six')).toBe('1.16.0');
-      expect(buildOf('debian')).toMatch(/python3-pip-whl/);
-      // All packages were installed as wheels.
-      expect(buildOf('debian')).not.toMatch(/build-essential/);
-      const packages = list('debian', 'debian-packages.txt');
-      expect(packages).toMatch(/^python3 /m);
-      expect(packages).not.toMatch(/^python3-pip-whl /m);
-      expect(list('debian', 'pip3-freeze.txt')).toBe('six==1.16.0\n');
-      expect(readdirSync(project.file('.vagga/.cache'))).toContain('pip-cache-wheels-debian-bookworm');
-    });
+describe.skipIf(noLanguages || noPip || noDebian)('pip on a distribution', () => {
+  it('keeps Python and removes build dependencies', async () => {
+    expect(await says('debian-six')).toBe('1.16.0');
+    expect(buildOf('debian')).toMatch(/python3-pip-whl/);
+    // All packages were installed as wheels.
+    expect(buildOf('debian')).not.toMatch(/build-essential/);
+    const packages = list('debian', 'debian-packages.txt');
+    expect(packages).toMatch(/^python3 /m);
+    expect(packages).not.toMatch(/^python3-pip-whl /m);
+    expect(list('debian', 'pip3-freeze.txt')).toBe('six==1.16.0\n');
+    expect(readdirSync(project.file('.vagga/.cache'))).toContain('pip-cache-wheels-debian-bookworm');
+  });
 
-    it('keeps the CA certificates', async () => {
-      expect(Number(await says('trusted'))).toBeGreaterThan(100);
-    });
-  },
-);
+  it('keeps the CA certificates', async () => {
+    expect(Number(await says('trusted'))).toBeGreaterThan(100);
+  });
+});
 
 describe.skipIf(noLanguages || noNpm)('npm', () => {
   it('installs packages, and those of the sections of package.json that are asked for', async () => {
