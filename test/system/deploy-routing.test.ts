@@ -14,6 +14,7 @@ const obstacle = clusterObstacle() ?? missingPrograms('openssl', 'pebble');
 const nginx = 'stellwerk-router/nginx.0';
 /** It never gets a certificate, because DNS points to another server. */
 const plain = 'http://elsewhere.test/';
+const manifestOf = (domains: string) => `http: [${domains}, "*.own.test"]\nmemory: 32Mi\nupdate: { watch: 0s }\n`;
 
 let cluster: DeployCluster;
 let pebble: Pebble;
@@ -49,7 +50,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     });
     const names = `${cluster.host(2).ip} shop.test\n${ip} elsewhere.test\n`;
     await cluster.start({ acme: pebble.acme, prepare: (host) => writeFileSync(host.path('hosts'), names) });
-    cluster.sample('shop', { manifest: 'http: [shop.test, elsewhere.test, "*.own.test"]\nmemory: 32Mi\n' });
+    cluster.sample('shop', { manifest: manifestOf('shop.test') });
     await succeed('deploy');
   }, 300_000);
   afterAll(async () => {
@@ -70,13 +71,16 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   });
 
   it('orders nothing for a name that leads elsewhere, and names both addresses', async () => {
-    const text = await cluster.until(
-      'the reason',
-      async () => (await certificateOf(cluster.entry, 'elsewhere.test'))?.problem,
-    );
+    cluster.sample('shop', { manifest: manifestOf('shop.test, elsewhere.test') });
+    const reason = async () => {
+      const { problem } = (await certificateOf(cluster.entry, 'elsewhere.test')) ?? {};
+      return problem && { text: problem, orders: pebble.counts().orders };
+    };
+    // The count is taken as soon as there is a reason, because the deployment may outlast the wait for the order.
+    const [{ text, orders }] = await Promise.all([cluster.until('the reason', reason), succeed('deploy')]);
     expect(text).toContain(`leads to ${cluster.network.ipOf(0)}, where another server answers`);
     expect(text).toContain(cluster.host(1).ip);
-    expect(pebble.counts().orders).toBe(1);
+    expect(orders).toBe(1);
   });
 
   it('pauses and resumes under load without a reload, and counts no errors', async () => {
