@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { readPublicKey, signRelease, writeChecksums } from '../../scripts/release/sign.mjs';
 import { type Booted, boot, type Said } from './booted.ts';
 import { copyVersion } from './installed.ts';
 import { connectMachines } from './network.ts';
@@ -13,6 +14,8 @@ export interface SshHosts {
   run(script: string, input?: string): Promise<Said>;
   /** Puts the package with another version into anna's folder of that name. `postinst` ends its installation. */
   addVersion(version: string, postinst?: string): void;
+  /** Signs that folder with a new key, and serves it on the laptop. Returns the options that select this release. */
+  publish(version: string): Promise<string>;
   stop(): Promise<void>;
 }
 
@@ -52,6 +55,15 @@ export async function sshHosts(count: number): Promise<SshHosts> {
     run,
     stop,
     addVersion: (version, postinst) => copyVersion(laptop, `/home/anna/${version}`, version, postinst),
+    async publish(version) {
+      const [key, folder] = [join(laptop.root, 'root/release-key'), join(laptop.root, 'home/anna', version)];
+      await laptop.must(`ssh-keygen -q -t ed25519 -N '' -f /root/release-key`);
+      writeChecksums(folder, readPublicKey(`${key}.pub`));
+      signRelease(folder, key);
+      await laptop.must('busybox httpd -p 127.0.0.1:8000 -h /home/anna');
+      const url = `'http://127.0.0.1:8000/{version}'`;
+      return `--release-url ${url} --release-version ${version} --release-key ${version}/release-key.pub`;
+    },
   };
 }
 

@@ -55,6 +55,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
     describe('then', () => {
       const all = 'root@web1 root@web2 root@web3';
       const upgrade = 'stellwerk upgrade --watch 3s';
+      let release = '';
       const versions = async (): Promise<readonly string[]> =>
         Promise.all(lab.hosts.map(async (host) => (await host.must('stellwerk --version')).slice(10).trim()));
 
@@ -93,17 +94,29 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
 
-      it('upgrades the leader last, while an app answers every request', async () => {
+      it('refuses a release in which a byte has changed', async () => {
         lab.addVersion('90.0.0');
+        release = await lab.publish('90.0.0');
+        const change = (byte: string) =>
+          lab.laptop.must(`printf '${byte}' | dd of="$(ls /home/anna/90.0.0/*.deb)" conv=notrunc`);
+        await change('?');
+        expect(await ends(1, `${upgrade} ${release} ${all}`)).toContain('is incomplete or was changed');
+        expect(await versions()).toEqual([ownVersion, ownVersion, ownVersion]);
+        // Each Debian package begins with it.
+        await change('!');
+      });
+
+      it('upgrades from a release and a file, the leader last, while an app answers every request', async () => {
         await ends(0, 'mkdir site; cd site; echo hello > index.html; stellwerk deploy --to ssh://deploy@web1');
         const request = 'curl --silent --output /dev/null --write-out "%{http_code}\\n" -H "Host: site.apps.test"';
         await lab.laptop.until(`for host in web1 web2 web3; do ${request} --fail $host || exit; done`);
         const output = await ends(
           0,
           `while [ ! -e upgraded ]; do for host in web1 web2 web3; do ${request} $host; done; sleep 0.2; done > codes &
-           ${upgrade} --package 90.0.0 root@web3 && stellwerk status --json --to ssh://deploy@web1 | grep -o '"leader":"web.'
+           ${upgrade} ${release} root@web3 && stellwerk status --json --to ssh://deploy@web1 | grep -o '"leader":"web.'
            ${upgrade} --package 90.0.0 ${all}; code=$?; touch upgraded; wait; exit $code`,
         );
+        expect(output).toContain('It is signed by the key SHA256:');
         expect(output).toContain(`These members were not named: web1 (${ownVersion}), web2 (${ownVersion}).`);
         const order = [...output.matchAll(/^(web\d): \S+ to 90\.0\.0$/gm)].map(([, host]) => host);
         expect(order).toHaveLength(3);
