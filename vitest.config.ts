@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { integrationFiles } from './scripts/test-suites.mjs';
+import { integrationFiles, isolatedFiles } from './scripts/test-suites.mjs';
 import { LongestFirst } from './test/support/longest-first.ts';
 
 // As esbuild's text loader: a Lua file is its text.
@@ -26,6 +26,9 @@ const timed = ['soak', 'readers', 'sync-gossip'].map((name) => `test/system/${na
 const demo = 'test/system/quickstart.test.ts';
 const vagga = 'test/system/vagga-*.test.ts';
 const integration = integrationFiles();
+const isolated = isolatedFiles();
+// Node.js 20 needs 90 ms at each start to read further authorities, and no unit test downloads anything.
+const unit = { testTimeout: 90_000, env: { NODE_EXTRA_CA_CERTS: '' } };
 
 type Project = TestProjectInlineConfiguration;
 
@@ -43,11 +46,14 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
+      // Loading the modules again for each file would take a third of the time.
       project('unit', 1, {
+        ...unit,
+        isolate: false,
         include: ['test/**/*.test.ts', 'bench/test/*.test.ts'],
-        exclude: ['test/system/**', 'test/examples/**', 'test/packages/**', ...integration],
-        testTimeout: 90_000,
+        exclude: ['test/system/**', 'test/examples/**', 'test/packages/**', ...integration, ...isolated],
       }),
+      project('unit-isolated', 1, { ...unit, include: isolated, exclude: integration }),
       project('demo', 2, { include: [demo] }),
       project('system', 3, {
         include: ['test/system/**/*.test.ts'],

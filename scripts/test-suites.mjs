@@ -5,7 +5,11 @@ import { root } from './run.mjs';
 
 /** `projects` are those of vitest.config.ts. */
 export const suites = {
-  quick: { command: 'npm test', about: 'unit tests and the demonstration cluster', projects: ['unit', 'demo'] },
+  quick: {
+    command: 'npm test',
+    about: 'unit tests and the demonstration cluster',
+    projects: ['unit', 'unit-isolated', 'demo'],
+  },
   system: {
     command: 'npm run test:system',
     about: 'what needs root, other programs, a browser or packages, and the C++ tests',
@@ -23,10 +27,28 @@ const slow = ['datacenters/agents', 'datacenters/invariants', 'sim/hundred'].map
  * @returns {string[]}
  */
 export function integrationFiles() {
+  return [...new Set([...slow, ...filesWith(/\.skipIf\(|context\.skip\(/)])];
+}
+
+/**
+ * The files that replace modules or change their process, which other files must therefore not share.
+ * @returns {string[]}
+ */
+export function isolatedFiles() {
+  const ofVitest = /\bvi\.(mock|doMock|resetModules|spyOn|stubEnv|stubGlobal|useFakeTimers)\(/;
+  const ofProcess = /\bprocess\.(chdir\(|umask\(|on\(|env\.\w+ =|exitCode =)/;
+  return filesWith(new RegExp(`${ofVitest.source}|${ofProcess.source}`));
+}
+
+/**
+ * @param {RegExp} pattern
+ * @returns {string[]} Test files outside the folders that have their own projects.
+ */
+function filesWith(pattern) {
   return readdirSync(join(root, 'test'), { recursive: true })
     .filter((file) => file.endsWith('.test.ts') && !/^(system|packages|examples)\//.test(file))
     .map((file) => `test/${file}`)
-    .filter((file) => slow.includes(file) || /\.skipIf\(|context\.skip\(/.test(readFileSync(join(root, file), 'utf8')));
+    .filter((file) => pattern.test(readFileSync(join(root, file), 'utf8')));
 }
 
 /**

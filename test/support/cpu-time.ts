@@ -3,7 +3,9 @@ import { afterAll } from 'vitest';
 import { childrenOf, readProc } from './proc.ts';
 
 const tickMs = 10;
-let [totalMs, lastMs] = [0, 0];
+/** Vitest runs this module again for each file of a process. */
+const earlier = globalThis as { recordedCpuMs?: number };
+let [totalMs, lastMs] = [0, earlier.recordedCpuMs ?? 0];
 
 /** Of a process, its living descendants, and the ended ones that these have waited for. */
 function treeMs(pid: number): number {
@@ -20,10 +22,12 @@ function sample(): void {
   lastMs = nowMs;
 }
 
-setInterval(sample, 2_000).unref();
+const timer = setInterval(sample, 2_000).unref();
 
 // biome-ignore lint/correctness/noEmptyPattern: Vitest requires a pattern for the fixtures.
 afterAll(({}, file) => {
+  clearInterval(timer);
   sample();
+  earlier.recordedCpuMs = lastMs;
   Object.assign(file.meta, { cpuMs: totalMs });
 });
