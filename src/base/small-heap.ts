@@ -9,6 +9,8 @@ export function keepHeapSmall(): void {
   const major = Number.parseInt(process.versions.node, 10);
   // Newer versions have not been tried.
   if (major > 24) return;
+  // The command line of Node.js has priority.
+  if (process.execArgv.includes('--no-optimize-for-size')) return;
   // Collects the old generation before it has doubled, and shrinks the young one.
   setFlagsFromString('--optimize-for-size');
   // Alone, that flag causes a full collection after every few MiB, however large the heap and thus the cost is.

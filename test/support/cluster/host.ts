@@ -18,7 +18,13 @@ import { prepareSysRoot } from './cgroups.ts';
 import { endProgram, isRunning, Machine } from './machine.ts';
 import { type Answer, type AskOptions, ask } from './request.ts';
 
-export const stellwerk: readonly string[] = [process.execPath, join(packageRoot(), 'bin', 'stellwerk.js')];
+/**
+ * The daemons of a test end before saved memory or optimized code pays off, so these flags save a seventh of their CPU
+ * time. Benchmarks, the demonstration and the installed packages run without them.
+ */
+const node = [process.execPath, ...(process.env.VITEST ? ['--no-optimize-for-size', '--no-opt'] : [])];
+
+export const stellwerk: readonly string[] = [...node, join(packageRoot(), 'bin', 'stellwerk.js')];
 export const agentPort = 8379;
 
 /** These rules watch counters of the kernel, which all hosts share with other tests. */
@@ -128,7 +134,7 @@ export class Host {
 
   /** The words that run the installed `stellwerk` on the host. */
   protected get program(): readonly string[] {
-    return this.#checkout === null ? stellwerk : [process.execPath, this.path('installed/bin/stellwerk.js')];
+    return this.#checkout === null ? stellwerk : [...node, this.path('installed/bin/stellwerk.js')];
   }
 
   /**
