@@ -11,4 +11,8 @@ if (calledAs !== undefined) {
   delete process.env.STELLWERK_CALLED_AS;
   process.argv[1] = calledAs;
 }
-await import('../dist/main.js');
+await import('../dist/main.js').catch((error) => {
+  if (error?.code !== 'ERR_MODULE_NOT_FOUND' || !error.url?.endsWith('/dist/main.js')) throw error;
+  process.stderr.write('stellwerk: dist/main.js is missing. In a checkout, run "npm run build" first\n');
+  process.exit(1);
+});

@@ -16,7 +16,11 @@ function read(file, encoding) {
 }
 
 // esbuild writes ASCII.
-const source = readFileSync(filename, 'latin1');
+const source = read(filename, 'latin1');
+if (source === undefined) {
+  process.stderr.write(`vagga: cannot read ${filename}. In a checkout, run "npm run build" first\n`);
+  process.exit(121);
+}
 const compiling = process.env.STELLWERK_COMPILE_VAGGA !== undefined;
 const script = new Script(source, { filename, cachedData: compiling ? undefined : read(compiled) });
 const program = script.runInThisContext();
