@@ -106,6 +106,14 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         await change('!');
       });
 
+      it('does not count a host as changed if it has refused the package', async () => {
+        const cut = 'mkdir cut; for file in 90.0.0/*.deb; do head -c 30000 $file > cut/$(basename $file); done';
+        const output = await ends(4, `${cut}; ${upgrade} --package cut ${all}`);
+        expect(output).toMatch(/The package is \S+cut\/stellwerk_.*\nChanged to 90\.0\.0: no host\./);
+        expect(output).not.toContain('To go back');
+        expect(await versions()).toEqual([ownVersion, ownVersion, ownVersion]);
+      });
+
       it('upgrades from a release and a file, the leader last, while an app answers every request', async () => {
         await ends(0, 'mkdir site; cd site; echo hello > index.html; stellwerk deploy --to ssh://deploy@web1');
         const request = 'curl --silent --output /dev/null --write-out "%{http_code}\\n" -H "Host: site.apps.test"';

@@ -11,7 +11,7 @@ import { askLine } from '../../terminal/ask.ts';
 import { askSecret } from '../host/setup/ask.ts';
 import { withoutSharedIps } from './addresses.ts';
 import { dependencyPrograms } from './dependencies.ts';
-import { factsScript, readFacts } from './facts.ts';
+import { factsScript, type Installation, readFacts } from './facts.ts';
 import { type NamedHost, Refusal } from './refusals.ts';
 import { openShell, type Shell } from './shell.ts';
 import { type ClusterStatus, readStatus } from './status.ts';
@@ -33,7 +33,9 @@ export async function withHosts<T>(
   const passwords = sudoPasswords();
   const script = factsScript(dependencyPrograms, randomBytes(16).toString('hex'));
   const interrupted = (): never => {
-    process.stderr.write('\nInterrupted. The hosts complete their present step. Run the same command to continue.\n');
+    process.stderr.write(
+      '\nInterrupted. A host completes a step that it has begun. Run the same command to continue.\n',
+    );
     process.exit(130);
   };
   process.once('SIGINT', interrupted);
@@ -106,6 +108,11 @@ async function sshIpsOf(target: string): Promise<readonly string[]> {
   if (name === undefined || (isIP(name) === 0 && /^proxy(jump|command) /m.test(settings))) return [];
   const found = await lookup(name, { all: true }).catch(() => []);
   return found.map(({ address }) => address).filter((ip) => !isLoopback(ip));
+}
+
+/** What the host has now. `installed` tells what it had at the login. */
+export async function installationOn({ shell }: Host): Promise<Installation | null> {
+  return readFacts(await shell.must(factsScript([], ''))).installed;
 }
 
 /** The cluster as this host sees it, or why its agent does not tell. */

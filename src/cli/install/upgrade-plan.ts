@@ -69,7 +69,7 @@ export function nextStep<S extends Step<NamedHost>>(left: readonly S[], leader: 
 
 export interface Stop {
   readonly version: string;
-  /** Includes the host at which the command has stopped, if its installation has begun. */
+  /** Includes the host at which the command has stopped, unless it still has its earlier package. */
   readonly changed: readonly Step<NamedHost>[];
   readonly left: readonly Step<NamedHost>[];
 }
@@ -79,10 +79,11 @@ export function stopLines({ version, changed, left }: Stop): readonly string[] {
   const names = (steps: Stop['left']): string => steps.map(({ host, from }) => `${host.hostname} (${from})`).join(', ');
   const back = changed.filter(({ from }) => from !== version);
   const targets = back.map(({ host }) => host.target).join(' ');
+  const details = changed.length > 0 ? ' "stellwerk status" on a host has details.' : '';
   return [
     `Changed to ${version}: ${changed.map(({ host }) => host.hostname).join(', ') || 'no host'}.`,
     ...(left.length > 0 ? [`Not changed: ${names(left)}.`] : []),
-    'To go on, correct the problem and run the same command again. "stellwerk status" on a host has details.',
+    `To go on, correct the problem and run the same command again.${details}`,
     ...(back[0] === undefined
       ? []
       : [`To go back: stellwerk upgrade --downgrade --package PACKAGE_OF_${back[0].from} ${targets}`]),

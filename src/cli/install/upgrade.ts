@@ -4,7 +4,7 @@ import { errorText } from '../../base/error-text.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { type Clock, type Fault, faultsOf, lastingFaults, newFaults } from './health.ts';
 import { installPackage, sendPackage } from './installer.ts';
-import { type Host, statusOn, withHosts } from './login.ts';
+import { type Host, installationOn, statusOn, withHosts } from './login.ts';
 import type { PackageOption } from './package-option.ts';
 import { hostProblems, isMember, Refusal, refuseIfAny } from './refusals.ts';
 import { print, type Say, sayer } from './report.ts';
@@ -103,6 +103,11 @@ async function upgradeAll(steps: readonly Step<Host>[], upgrade: Upgrade): Promi
   const paths = new Map(await Promise.all(steps.map(async (step) => [step, await send(step, contents)] as const)));
   const changed: Step<Host>[] = [];
   const left = (): readonly Step<Host>[] => steps.filter((step) => !changed.includes(step));
+  const install = (step: Step<Host>, path: string, say: Say): Promise<void> =>
+    installPackage(step.host, path, say).catch(async (error) => {
+      if (await isUntouched(step)) changed.pop();
+      throw new Error(`${errorText(error)}\nThe package is ${step.file?.path}.`);
+    });
   try {
     for (;;) {
       const step = left().length === 0 ? undefined : nextStep(left(), await leaderOf(hosts));
@@ -112,7 +117,7 @@ async function upgradeAll(steps: readonly Step<Host>[], upgrade: Upgrade): Promi
       changed.push(step);
       try {
         say(path === null ? `restarting the services, which still run ${step.from}` : `${step.from} to ${version}`);
-        await (path === null ? restartServices(step.host) : installPackage(step.host, path, say));
+        await (path === null ? restartServices(step.host) : install(step, path, say));
         await check(step.host, upgrade, say);
       } catch (error) {
         throw new Error(`stopped at ${step.host.hostname}: ${errorText(error)}`);
@@ -121,6 +126,12 @@ async function upgradeAll(steps: readonly Step<Host>[], upgrade: Upgrade): Promi
   } catch (error) {
     throw new PartlyDone([errorText(error), ...stopLines({ version, changed, left: left() })].join('\n'));
   }
+}
+
+/** A package manager that refuses a package, or undoes its unpacking, leaves the earlier version complete. */
+async function isUntouched({ host, from }: Step<Host>): Promise<boolean> {
+  const installed = await installationOn(host).catch(() => null);
+  return installed?.kind === 'package' && installed.version === from;
 }
 
 async function send({ host, file }: Step<Host>, contents: Contents): Promise<string | null> {
