@@ -18,7 +18,13 @@ export const uwsPin = JSON.parse(readFileSync(join(root, 'tools', 'uws', 'upstre
  */
 export function fetchUws({ repository, tag, commit }, folder) {
   rmSync(folder, { recursive: true, force: true });
-  outputOf('git', ['clone', '--quiet', '--depth=1', '--no-checkout', `--branch=${tag}`, repository, folder]);
+  try {
+    outputOf('git', ['clone', '--quiet', '--depth=1', '--no-checkout', `--branch=${tag}`, repository, folder]);
+  } catch (error) {
+    throw new Error(
+      `${error.message}\nA release takes uWebSockets.js from its authors. Build it where git reaches them`,
+    );
+  }
   const found = outputOf('git', ['-C', folder, 'rev-parse', 'HEAD']);
   if (found !== commit)
     throw new Error(

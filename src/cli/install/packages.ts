@@ -83,5 +83,5 @@ export function packagesOfVersion(version: string, pathOf: (name: string) => str
 }
 
 export function missingPackageText(system: System, version: string, { places }: Packages): string {
-  return `it needs ${packageName(system, version)}, which is not in ${places.join(' or ')}. Name the file or its folder with --package, or a release with --release-url; "npm run package" in a checkout builds it`;
+  return `it needs ${packageName(system, version)}, which is not in ${places.join(' or ')}. Name the file or its folder with --package, or a release with --release-url and --release-key; "npm run package" in a checkout builds it`;
 }

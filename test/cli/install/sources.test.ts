@@ -182,7 +182,7 @@ describe('a released Stellwerk', () => {
       if (breaks-- > 0) response.write('deb', () => response.destroy());
       else response.end('deb 1.2.0');
     };
-    await expect(sent()).rejects.toThrow(/Error downloading .*amd64\.deb: .*Try again/);
+    await expect(sent()).rejects.toThrow(/Error downloading .*amd64\.deb: .*try again/);
     expect(await sent()).toEqual(['deb 1.2.0']);
   });
 

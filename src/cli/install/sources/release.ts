@@ -93,7 +93,11 @@ async function download(url: string, limit: number): Promise<Buffer> {
   const fetcher = (await import('../../../http/download/fetch.ts')).openFetcher(new Map());
   const content = await fetcher
     .bytes(url, limit)
-    .catch((error) => Promise.reject(new Error(`${errorText(error)}. Try again, or name a file with --package`)))
+    .catch((error) =>
+      Promise.reject(
+        new Error(`${errorText(error).trim()}. Check the URL and try again, or name a file with --package`),
+      ),
+    )
     .finally(() => fetcher.close());
   if (content === null) throw new Error(`${url} does not exist (status 404). Check URL and version, or use --package`);
   return content;
