@@ -159,7 +159,18 @@ describe('a new leader', () => {
     expect(test.state().errors.fetch).toContain('refused');
     expect(test.ofType('start-round', test.wait(5000))).toEqual([]);
     test.cluster(leader(1), [member(0, { lastReportDirect: wallStart + 1 }), member(1, { liveness: 'dead', ...held })]);
-    expect(test.state().phase.kind).toBe('leading');
+    expect(test.state()).toMatchObject({ phase: { kind: 'leading' }, errors: { fetch: null } });
+  });
+
+  it('reports no missing schedule that it has failed to fetch as a follower', () => {
+    const b = scheduleOf({ b: 1 }, 20, ids[0]);
+    const test = node();
+    const [fetch] = test.ofType('fetch', test.cluster(follower(0, 1), [member(0, { schedule: stampOf(b) })]));
+    test.send({ kind: 'fetch-failed', request: fetch?.request ?? 0, error: 'refused' });
+    expect(test.state().errors.fetch).toContain('refused');
+    test.cluster(leader(2), [member(0, { liveness: 'dead', lastReportDirect: null })]);
+    startOf(test, test.wait(2000));
+    expect(test.state().errors.fetch).toBeNull();
   });
 
   it('gives up on a body after 75 s', () => {

@@ -20,7 +20,7 @@ export function apartStep(before: State, phase: Leading, env: Env): Step {
     holders.set(schedule.hash, [...(holders.get(schedule.hash) ?? []), addr]);
   }
   if (holders.size === 0 && phase.fetches.length === 0 && phase.found.length === 0)
-    return { state: before, effects: [] };
+    return { state: withoutFetchError(before), effects: [] };
   const { state, effects, fetches } = askHolders(before, phase, [...holders], known, env);
   // A schedule in the store is not fetched again, even after it has been merged.
   const store = phase.found.reduce(
@@ -29,4 +29,9 @@ export function apartStep(before: State, phase: Leading, env: Env): Step {
   );
   const next: State = { ...state, store, phase: { ...phase, fetches } };
   return { state: phase.found.length > 0 ? hurry(next, 'peers', env) : next, effects };
+}
+
+/** A leader that lacks no schedule fetches none, so no later success would end the error. */
+function withoutFetchError(state: State): State {
+  return state.errors.fetch === null ? state : { ...state, errors: { ...state.errors, fetch: null } };
 }
