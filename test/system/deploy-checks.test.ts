@@ -20,7 +20,7 @@ describe.skipIf(skipped(obstacle === null, 'checks and hints', obstacle ?? ''))(
     cluster = new DeployCluster(1);
     await cluster.start({ router: null });
   }, 240_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  afterAll(() => cluster?.stop());
 
   /** Writes a project whose image runs the script, and returns a function that runs commands in it. */
   async function project(name: string, script: string, keys: string, config: ImageConfig = {}) {

@@ -85,7 +85,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       anna = await admitAnna();
       await Promise.all([deployShop('v1', 4), deployWiki()]);
     }, 400_000);
-    afterAll(() => cluster.stop(), 120_000);
+    afterAll(() => cluster.stop());
 
     it('a drain under load moves all but the process with a volume, which runs again after undrain', async () => {
       const host = (await webOf('wiki')).volumes[0]?.host ?? '';

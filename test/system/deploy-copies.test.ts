@@ -107,7 +107,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       await cluster.entry.api.post('/v1/drain', { node: 'web3', undo: true });
       await cluster.until('the table', () => sql('create'));
     }, 300_000);
-    afterAll(() => cluster?.stop(), 60_000);
+    afterAll(() => cluster?.stop());
 
     it('moves with its data, and loses no write', async () => {
       const [from, to] = [await home(), otherPool(await home())];

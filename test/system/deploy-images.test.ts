@@ -48,7 +48,7 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
     ]);
     await deploy();
   }, 240_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  afterAll(() => cluster?.stop());
 
   it('has its home, its stop signal and the addresses of the user', async () => {
     expect(await output('restart')).not.toContain('killed');

@@ -93,7 +93,7 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     ]);
     await succeed(deploy('shop', manifest));
   }, 240_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  afterAll(() => cluster?.stop());
 
   it('reaches each port by name, from both hosts and from prepare', async () => {
     const targets = [

@@ -20,7 +20,7 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
     await output('deploy');
     await output('exec', '--', 'sh', '-c', 'echo kept > /tmp/file');
   }, 240_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  afterAll(() => cluster?.stop());
 
   it('gets a subvolume, which the keeper does not replace under its container', async () => {
     const host = cluster.host(1);

@@ -56,7 +56,7 @@ describe.skipIf(skipped(obstacle === null, 'sleeping apps', obstacle ?? ''))(
       await cluster.start();
       await deploy({ manifest: manifestOf('metrics: /metrics') });
     }, 240_000);
-    afterAll(() => cluster?.stop(), 60_000);
+    afterAll(() => cluster?.stop());
 
     it('falls asleep despite checks and scrapes, has no process, and is no problem', async () => {
       await asleep();

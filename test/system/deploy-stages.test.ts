@@ -150,7 +150,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     );
     expect(await rows(null)).toBe(100_000);
   }, 400_000);
-  afterAll(() => cluster?.stop(), 120_000);
+  afterAll(() => cluster?.stop());
 
   it('leaves no stage behind if the copy is interrupted', async () => {
     const deploying = run('deploy', '--stage', 'staging', '--data-from', 'shop');

@@ -44,7 +44,7 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     await cluster.start();
     await run(0, 'deploy', project(processText('db', 'data')));
   }, 240_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  afterAll(() => cluster?.stop());
 
   it('stops the former holder first after a rename, a change of process and a rollback', async () => {
     await run(0, 'deploy', project(processText('pg', 'data')));
@@ -193,7 +193,8 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
         { name: 'data', type: 'directory', mode: 0o750, ...own },
         { name: 'data/note', mode: 0o700, content: note, ...own },
         { name: 'data/index.html', mode: 0o600, content: `from the image of ${uid}`, ...own },
-        ...Array.from({ length: pages }, (_, index) => ({ name: `data/pages/${index}`, content: `${index}` })),
+        // Empty, because deleting thousands of blocks is slow on a disk that discards each one.
+        ...Array.from({ length: pages }, (_, index) => ({ name: `data/pages/${index}`, content: '' })),
       ]);
     }
 

@@ -56,6 +56,6 @@ export function deployedShop(options: StartOptions = {}) {
     await cluster.start(options);
     await shop.deploy({});
   }, 240_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  afterAll(() => cluster?.stop());
   return shop;
 }

@@ -99,7 +99,7 @@ Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
     // ~/.ssh/id_ed25519 is another key, which this login refuses.
     await succeed(run('anna', ['deploy']));
   }, 240_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  afterAll(() => cluster?.stop());
 
   it('signs a release with the RSA key of IdentityFile', async () => {
     expect(JSON.stringify(await cluster.entry.get('/v1/sync'))).toMatch(/\/releases\/shop\/.*"signer":"anna"/);

@@ -80,7 +80,7 @@ describe.skipIf(skipped(obstacle === null, 'the package without addons', obstacl
         { name: 'sbin', type: 'symlink', linkname: 'bin' },
       ]);
     }, 240_000);
-    afterAll(() => cluster?.stop(), 60_000);
+    afterAll(() => cluster?.stop());
 
     it('is not limited to Linux, and needs no shell or build step', () => {
       const installed = at('prefix/lib/node_modules/stellwerk');

@@ -88,7 +88,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     [home, other] = host === 'web1' ? [cluster.host(1), cluster.host(2)] : [cluster.host(2), cluster.host(1)];
     await startSshd();
   }, 240_000);
-  afterAll(() => cluster?.stop(), 60_000);
+  afterAll(() => cluster?.stop());
 
   let first: { readonly snapshot: string; readonly atMs: number };
 
