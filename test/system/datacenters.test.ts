@@ -242,7 +242,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       fra.want(20);
       await until(async () => (await granted(fra)) === 2);
       fra.want(6);
-      await sleep(isTrue ? 540_000 : 0);
+      await sleep(isTrue ? 540_000 : 20_000);
       await until(async () => (await fra.view()).deals.length === 0);
       expect(await silences()).toEqual(before);
       firewalls();
@@ -259,7 +259,8 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await third.host(1).run(['link', 'nyc', '--join', fra.host(1).ip, ams.host(1).ip], key);
       await until(async () => (await calls(third, fra, 'reachable')) && calls(third, ams, 'reachable'));
       firewalls('oifname wan drop');
-      await sleep(isTrue ? 150_000 : quick.lost_after_ms + 5_000);
+      // The earlier takeover has doubled the patience of fra.
+      await sleep(isTrue ? 150_000 : 2 * quick.lost_after_ms + 8_000);
       for (const [site, other] of [
         [fra, ams],
         [ams, fra],
