@@ -39,14 +39,17 @@ export function writeStamp(file, stamp, folder = stamps) {
  * @type {(out: string, make: (folder: string) => string, stamp: Stamp, folder?: string) => string}
  */
 export function makeStamped(out, make, stamp, folder = stamps) {
-  const incomplete = join(out, '.incomplete');
+  const incomplete = join(out, 'incomplete');
   mkdirSync(incomplete, { recursive: true });
-  const made = make(incomplete);
-  const file = join(out, basename(made));
-  writeStamp(made, stamp, folder);
-  renameSync(made, file);
-  rmSync(incomplete, { recursive: true });
-  return file;
+  try {
+    const made = make(incomplete);
+    const file = join(out, basename(made));
+    writeStamp(made, stamp, folder);
+    renameSync(made, file);
+    return file;
+  } finally {
+    rmSync(incomplete, { recursive: true });
+  }
 }
 
 /**
