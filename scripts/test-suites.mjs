@@ -35,8 +35,8 @@ export function integrationFiles() {
  * @returns {string[]}
  */
 export function isolatedFiles() {
-  const ofVitest = /\bvi\.(mock|doMock|resetModules|spyOn|stubEnv|stubGlobal|useFakeTimers)\(/;
-  const ofProcess = /\bprocess\.(chdir\(|umask\(|on\(|env\.\w+ =|exitCode =)/;
+  const ofVitest = /\bvi\.(mock|doMock|resetModules|setSystemTime|spyOn|stubEnv|stubGlobal|useFakeTimers)\(/;
+  const ofProcess = /\bprocess\.(chdir\(|umask\(|on\(|once\(|(env\S+|exitCode) = )|delete process\.|setFlagsFromString/;
   return filesWith(new RegExp(`${ofVitest.source}|${ofProcess.source}`));
 }
 

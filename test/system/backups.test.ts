@@ -224,7 +224,7 @@ it.skipIf(obstacle !== null)(
   'a backup without snapshots stops the program, and has what it wrote at its end',
   async () => {
     const cluster = new DeployCluster(1);
-    onTestFinished(() => cluster.stop(), 60_000);
+    onTestFinished(() => cluster.stop());
     await cluster.start({ pool: 'none' });
     const script = 'trap "echo ended >> /data/log; exit" TERM; echo started >> /data/log; while :; do sleep 0.1; done';
     const cwd = cluster.sample('diary', {

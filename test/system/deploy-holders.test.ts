@@ -23,7 +23,7 @@ it.skipIf(skipped(obstacle === null, 'holders of images', obstacle ?? ''))(
   'more than three hosts keep an image where it is needed, through scaling, a backup, the loss of a host and a rollback',
   async () => {
     const cluster = new DeployCluster(isThorough ? 5 : 4);
-    onTestFinished(() => cluster.stop(), 60_000);
+    onTestFinished(() => cluster.stop());
     await cluster.start({ env: shortWaits });
     const entry = await cluster.leader();
     const living = () => cluster.hosts.filter(({ isOn }) => isOn);

@@ -26,7 +26,10 @@ export function useProjectFolder(): void {
     mkdirSync(folder);
     vi.stubEnv('XDG_CACHE_HOME', top);
   });
-  afterEach(() => rmSync(top, { recursive: true }));
+  afterEach(() => {
+    vi.unstubAllEnvs();
+    rmSync(top, { recursive: true });
+  });
 }
 
 export function write(files: Readonly<Record<string, string>>): void {

@@ -20,9 +20,10 @@ import { type Answer, type AskOptions, ask } from './request.ts';
 
 /**
  * The daemons of a test end before saved memory or optimized code pays off, so these flags save a seventh of their CPU
- * time. Benchmarks, the demonstration and the installed packages run without them.
+ * time. Benchmarks, long tests, the demonstration and the installed packages run without them.
  */
-const node = [process.execPath, ...(process.env.VITEST ? ['--no-optimize-for-size', '--no-opt'] : [])];
+const isThrifty = process.env.VITEST && !process.env.STELLWERK_THOROUGH;
+const node = [process.execPath, ...(isThrifty ? ['--no-optimize-for-size', '--no-opt'] : [])];
 
 export const stellwerk: readonly string[] = [...node, join(packageRoot(), 'bin', 'stellwerk.js')];
 export const agentPort = 8379;
