@@ -1,6 +1,16 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,11 +31,14 @@ afterEach(() => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-/** A program that exports metrics. It has started when this returns, because spawn waits for its exec. */
+/** A program that exports metrics. It has started when this returns. */
 function startProgram(env: Readonly<Record<string, string>> = {}): number {
   const child = spawn('/bin/sleep', ['1000'], { env, stdio: 'ignore' });
   children.push(child);
   if (child.pid === undefined) throw new Error('sleep cannot be started');
+  // spawn returns in the middle of exec, before the kernel has set the arguments and the environment.
+  const isEmpty = (name: string): boolean => readFileSync(`/proc/${child.pid}/${name}`).length === 0;
+  while (isEmpty(Object.keys(env).length > 0 ? 'environ' : 'cmdline'));
   return child.pid;
 }
 
