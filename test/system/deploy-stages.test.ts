@@ -1,4 +1,4 @@
-// The Compose example with PostgreSQL as production, staging and previews. volume-commands.test.ts has the short variant.
+// A Compose project with PostgreSQL as production, staging and previews.
 
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -40,7 +40,7 @@ const compose = `services:
     depends_on: {db: {condition: service_healthy}}
   db:
     image: postgres:17
-    command: postgres -c shared_buffers=8MB
+    command: postgres -c shared_buffers=8MB -c wal_recycle=off
     environment: {POSTGRES_PASSWORD: "\${PASSWORD}"}
     volumes: ["db:/var/lib/postgresql/data"]
     healthcheck: {test: pg_isready --host 127.0.0.1 --username postgres, interval: 1s, retries: 60}
@@ -182,6 +182,8 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     expect(copied).toBeGreaterThan(100_000);
     expect(Number(await ask('staging', 'SELECT max(id) FROM orders'))).toBe(copied);
     await ask('staging', 'DELETE FROM orders WHERE id > 10');
+    // Later tests copy this database, so it gives back the space of its rows and of its WAL.
+    for (const sql of ['VACUUM FULL orders', 'CHECKPOINT']) expect(await ask('staging', sql)).toBe('');
     expect([await rows('staging'), await rows(null)]).toEqual([10, acknowledged]);
     expect([await ask('staging'), await ask(null)]).toEqual(['v1 test', 'v1 live of-production']);
     expect(await containersOf('app@shop/')).toEqual(before);
