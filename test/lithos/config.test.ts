@@ -1,10 +1,10 @@
-import { chmodSync, mkdirSync, symlinkSync } from 'node:fs';
+import { chmodSync, mkdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { formatProblem } from '../../src/config/problem.ts';
 import { checkAll, checkContainer } from '../../src/lithos/config/check.ts';
 import { containerSchema } from '../../src/lithos/config/container.ts';
-import { loadDesired } from '../../src/lithos/config/load-desired.ts';
+import { loadDesired, ownStarter, treeStarter } from '../../src/lithos/config/load-desired.ts';
 import { loadMaster, masterSchema } from '../../src/lithos/config/master.ts';
 import { instanceJson, processSchema } from '../../src/lithos/config/process.ts';
 import { sandboxFields } from '../../src/lithos/config/sandbox.ts';
@@ -184,6 +184,14 @@ tcp-ports: {"70000": {fd: 3}}
     for (const key of ['runtime-dir', 'executable', 'uid-map', 'volumes./data', 'tcp-ports.70000']) {
       expect(keys, key).toContain(key);
     }
+  });
+
+  it('is checked for the owner of the master config if a user cannot look into the runtime folder', () => {
+    const file = join(host.dir, 'master.yaml');
+    host.write('master.yaml', `runtime-dir: ${file}/run\n`);
+    const loaded = loadMaster(file);
+    const user = { ...ownStarter(), uid: 4711 };
+    expect(loaded.kind !== 'refused' && treeStarter(loaded.master, user).uid).toBe(statSync(file).uid);
   });
 
   it('without its process config is broken for the tree, and only a warning for a check', () => {

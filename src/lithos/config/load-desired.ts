@@ -80,12 +80,15 @@ export function ownStarter(): Starter {
  * Returns the starter to assume when checking configs. This is the tree's user, which differs from that of the agent
  * that delivers process configs. If no tree runs, the owner of the master config is assumed.
  */
-export function treeStarter(master: MasterConfig): Starter {
-  const own = ownStarter();
+export function treeStarter(master: MasterConfig, own: Starter = ownStarter()): Starter {
   if (own.uid === 0) return own;
   for (const path of [join(master.runtimeDir, 'tree.sock'), master.path]) {
-    const stats = statSync(path, { throwIfNoEntry: false });
-    if (stats !== undefined) return { ...own, uid: stats.uid, gid: stats.gid };
+    try {
+      const { uid, gid } = statSync(path);
+      return { ...own, uid, gid };
+    } catch {
+      // The runtime folder may be missing, wrong, or closed to this user. The check itself reports a wrong one.
+    }
   }
   return own;
 }
