@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { integrationFiles, isolatedFiles } from './scripts/test-suites.mjs';
 import { LongestFirst } from './test/support/longest-first.ts';
@@ -27,8 +28,15 @@ const demo = 'test/system/quickstart.test.ts';
 const vagga = 'test/system/vagga-*.test.ts';
 const integration = integrationFiles();
 const isolated = isolatedFiles();
-// Node.js 20 needs 90 ms at each start to read further authorities, and no unit test downloads anything.
-const unit = { testTimeout: 90_000, env: { NODE_EXTRA_CA_CERTS: '' } };
+const unit = {
+  testTimeout: 90_000,
+  env: {
+    // Node.js 20 needs 90 ms at each start to read further authorities, and no unit test downloads anything.
+    NODE_EXTRA_CA_CERTS: '',
+    // npm would write its cache and logs into the home folder.
+    npm_config_cache: join(import.meta.dirname, 'build', 'test-npm-cache'),
+  },
+};
 
 type Project = TestProjectInlineConfiguration;
 

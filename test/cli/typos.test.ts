@@ -13,7 +13,8 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 function run(line: string) {
   const [program = '', ...words] = line.split(' ');
-  return spawnSync(process.execPath, [join(folder, program), ...words], { cwd: folder, encoding: 'utf8' });
+  const env = { ...process.env, XDG_CACHE_HOME: folder };
+  return spawnSync(process.execPath, [join(folder, program), ...words], { cwd: folder, env, encoding: 'utf8' });
 }
 
 describe('a mistyped command', () => {
