@@ -13,6 +13,7 @@ import { packageRoot } from '../../../src/native/load.ts';
 import type { Network } from '../network.ts';
 import { childrenOf } from '../proc.ts';
 import { follow, type Running, succeed } from '../running.ts';
+import { isThorough } from '../thorough.ts';
 import type { UntilOptions } from '../until.ts';
 import { prepareSysRoot } from './cgroups.ts';
 import { endProgram, isRunning, Machine } from './machine.ts';
@@ -22,7 +23,7 @@ import { type Answer, type AskOptions, ask } from './request.ts';
  * The daemons of a test end before saved memory or optimized code pays off, so these flags save a seventh of their CPU
  * time. Benchmarks, long tests, the demonstration and the installed packages run without them.
  */
-const isThrifty = process.env.VITEST && !process.env.STELLWERK_THOROUGH;
+const isThrifty = process.env.VITEST && !isThorough;
 const node = [process.execPath, ...(isThrifty ? ['--no-optimize-for-size', '--no-opt'] : [])];
 
 export const stellwerk: readonly string[] = [...node, join(packageRoot(), 'bin', 'stellwerk.js')];
