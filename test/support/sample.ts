@@ -1,18 +1,8 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname, join } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { findProgram } from '../../src/apps/setup/find-program.ts';
-import { packageRoot } from '../../src/native/load.ts';
+import { compiled } from './compiled.ts';
 
 /**
  * The behaviour of /bin/server. A variable with the name in capitals overrides a setting.
@@ -46,17 +36,9 @@ export interface SampleOptions extends SampleSettings {
 
 const applets = 'sh cat date echo env false id ls mkdir nc rm sleep stty test touch true wget'.split(' ');
 
-/** Returns the path of the static program. It is compiled once for each version of its source. */
+/** Returns the path of the static program. */
 export function sampleServer(): string {
-  const source = join(packageRoot(), 'test', 'support', 'sample-server.cc');
-  const digest = createHash('sha256').update(readFileSync(source)).digest('hex').slice(0, 12);
-  const program = join(packageRoot(), 'build', 'tools', `sample-server-${digest}`);
-  if (existsSync(program)) return program;
-  mkdirSync(dirname(program), { recursive: true });
-  const temporary = `${program}.${process.pid}`;
-  execFileSync('g++', ['-std=c++20', '-O1', '-static', '-s', '-pthread', '-o', temporary, source]);
-  renameSync(temporary, program);
-  return program;
+  return compiled('test/support/sample-server.cc', '-static', '-s', '-pthread');
 }
 
 /** Writes a project that is a lithos image with the process `web`, or replaces its settings. Returns `folder`. */

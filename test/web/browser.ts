@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { expect } from 'vitest';
+import { compiled } from '../support/compiled.ts';
 import { skipped } from '../support/skipped.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -11,7 +12,7 @@ export const results = join(root, 'test-results');
 export const builtUi = join(root, 'dist', 'web');
 
 // The headless shell is the same engine without windows and their UI, which cost more CPU than most pages.
-const program = [
+export const program = [
   '/usr/bin/chromium-headless-shell',
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
@@ -22,10 +23,11 @@ export function noBrowser(what: string): boolean {
   return skipped(program !== undefined, what, 'Chromium is missing (apt-get install chromium)');
 }
 
-export function launch(): Promise<Browser> {
+export function launch(executablePath = program): Promise<Browser> {
   mkdirSync(results, { recursive: true });
   return chromium.launch({
-    ...(program ? { executablePath: program } : {}),
+    ...(executablePath ? { executablePath } : {}),
+    env: { ...process.env, LD_PRELOAD: compiled('test/web/no-netlink.cc', '-shared', '-fPIC') },
     args: [
       '--no-sandbox',
       '--disable-gpu',
