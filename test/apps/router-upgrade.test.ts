@@ -23,7 +23,7 @@ it('counts the workers of one earlier configuration as few, and those of two as 
   const withOld = async (count: number): Promise<boolean> => {
     const titles = ['nginx: worker process', ...Array(count).fill('nginx: worker process is shutting down')];
     const script = `${titles.map((title) => `(exec -a '${title}' cat) <&0 &`).join(' ')} wait`;
-    const master = spawn('bash', ['-c', script]);
+    const master = spawn('bash', ['--norc', '-c', script]);
     onTestFinished(() => void master.stdin.end());
     const pid = master.pid ?? 0;
     const named = () =>

@@ -111,7 +111,7 @@ describe('cantal --watch', () => {
   it('ends without a message when the reader has gone', () => {
     const words = ['--watch', '--interval', '0.1', base].map((word) => `'${word}'`).join(' ');
     const script = `'${process.execPath}' '${program}' cantal ${words} | head -n 1`;
-    const { status, stdout, stderr } = spawnSync('bash', ['-o', 'pipefail', '-c', script], {
+    const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-o', 'pipefail', '-c', script], {
       encoding: 'utf8',
       timeout: 30_000,
     });

@@ -10,6 +10,7 @@ import { clusterObstacle, DeployCluster, type RunOptions } from '../support/clus
 import { stellwerk } from '../support/cluster/host.ts';
 import type { Running } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { sshdSettings } from '../support/sshd.ts';
 import { until } from '../support/until.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen', 'openssl');
@@ -64,7 +65,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       writeFileSync(host.path('authorized'), `restrict,command="${forced}" ${readFileSync(`${key}.pub`)}`);
       writeFileSync(
         host.path('sshd_config'),
-        `HostKey ${hostKey}\nAuthorizedKeysFile ${host.path('authorized')}\nStrictModes no\nPidFile none\nPasswordAuthentication no\n`,
+        `HostKey ${hostKey}\nAuthorizedKeysFile ${host.path('authorized')}\n${sshdSettings}`,
       );
       writeFileSync(join(home, 'known'), `* ${readFileSync(`${hostKey}.pub`)}`);
       // ssh ignores HOME.

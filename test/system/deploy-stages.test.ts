@@ -21,6 +21,7 @@ import { poolsObstacle } from '../support/cluster/pool.ts';
 import { serveImages } from '../support/cluster/registry.ts';
 import { succeed } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { sshdSettings } from '../support/sshd.ts';
 import { postgresImage, psqlImage } from '../support/stack-images.ts';
 import { until } from '../support/until.ts';
 
@@ -90,7 +91,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
   /** Runs shell commands as the CI job of the guide, which logs in with its own key. */
   function inJob(script: string, more: NodeJS.ProcessEnv = {}) {
     const own = { ...env, ...more, HOME: at('runner'), PATH: `${at('bin')}:${process.env.PATH}`, STAGE: 'pr-7' };
-    return cluster.exec(['bash', '-e', '-c', script], { cwd: at('shop'), env: own });
+    return cluster.exec(['bash', '--norc', '-e', '-c', script], { cwd: at('shop'), env: own });
   }
 
   async function step(name: string, more: NodeJS.ProcessEnv = {}): Promise<void> {
@@ -115,10 +116,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
       host.path('config/receive.key'),
     ];
     ensureText(at('authorized'), `restrict,command="${receive.join(' ')}" ${readFileSync(at('previews.pub'))}`);
-    ensureText(
-      at('sshd'),
-      `HostKey ${at('host')}\nAuthorizedKeysFile ${at('authorized')}\nStrictModes no\nPidFile none\n`,
-    );
+    ensureText(at('sshd'), `HostKey ${at('host')}\nAuthorizedKeysFile ${at('authorized')}\n${sshdSettings}`);
     for (const folder of [at('runner'), '/run/sshd']) mkdirSync(folder, { recursive: true });
     // ssh ignores HOME.
     const ssh =

@@ -9,6 +9,7 @@ import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluste
 import { stellwerk } from '../support/cluster/host.ts';
 import { type Running, succeed } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { sshdSettings } from '../support/sshd.ts';
 import { until } from '../support/until.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen', 'curl');
@@ -74,7 +75,7 @@ describe.skipIf(skipped(obstacle === null, 'a laptop with OpenSSH', obstacle ?? 
     writeFileSync(at('known'), line('*', 'host'));
     writeFileSync(
       at('sshd_config'),
-      `Port 22\nPort 23\nHostKey ${at('host')}\nStrictModes no\nPidFile none\nPasswordAuthentication no
+      `Port 22\nPort 23\nHostKey ${at('host')}\n${sshdSettings}
 ${[22, 23].map((port) => `Match LocalPort ${port}\nAuthorizedKeysFile ${at(`authorized-${port}`)}\n`).join('')}`,
     );
     const keys = (...names: readonly string[]) => names.map((name) => `IdentityFile ${at(name)}\n`).join('');

@@ -7,6 +7,7 @@ import { remoteCommands } from '../cli/remote-samples.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { sshdSettings } from '../support/sshd.ts';
 import { until } from '../support/until.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
@@ -42,10 +43,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     const receive = [...stellwerk, 'receive', 'anna', '--to', host.addr, '--key-file', host.path('config/receive.key')];
     writeFileSync(at('authorized'), `restrict,command="${receive.join(' ')}" ${readFileSync(at('anna.pub'))}`);
     writeFileSync(at('known'), `* ${readFileSync(at('host.pub'))}`);
-    writeFileSync(
-      at('sshd_config'),
-      `HostKey ${at('host')}\nAuthorizedKeysFile ${at('authorized')}\nStrictModes no\nPidFile none\nPasswordAuthentication no\n`,
-    );
+    writeFileSync(at('sshd_config'), `HostKey ${at('host')}\nAuthorizedKeysFile ${at('authorized')}\n${sshdSettings}`);
     // ssh ignores HOME, so a wrapper gives it the files of this test.
     mkdirSync(at('bin'));
     writeFileSync(

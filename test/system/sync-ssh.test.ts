@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { it, onTestFinished } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { freePort } from '../support/free-port.ts';
+import { sshdSettings } from '../support/sshd.ts';
 import { cannotSync, ends, Nodes } from '../sync/nodes.ts';
 
 it.skipIf(cannotSync('uploads through ssh', true, 'sshd'))(
@@ -21,7 +22,7 @@ it.skipIf(cannotSync('uploads through ssh', true, 'sshd'))(
     const hostKey = nodes.newKey('host');
     writeFileSync(
       at('sshd_config'),
-      `ListenAddress 127.0.0.1:${port}\nHostKey ${hostKey}\nAuthorizedKeysFile ${at('authorized')}\nStrictModes no\nPidFile none\nPasswordAuthentication no\n`,
+      `ListenAddress 127.0.0.1:${port}\nHostKey ${hostKey}\nAuthorizedKeysFile ${at('authorized')}\n${sshdSettings}`,
     );
     writeFileSync(at('known'), `* ${readFileSync(`${hostKey}.pub`)}`);
     // ssh ignores HOME, so a wrapper gives it the files of this test.

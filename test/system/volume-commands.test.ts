@@ -10,6 +10,7 @@ import { stellwerk } from '../support/cluster/host.ts';
 import { poolsObstacle } from '../support/cluster/pool.ts';
 import { succeed } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { sshdSettings } from '../support/sshd.ts';
 import { until } from '../support/until.ts';
 import { checkLayout, launch, noBrowser, openPage, results } from '../web/browser.ts';
 
@@ -67,10 +68,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     ];
     writeFileSync(at('authorized'), `restrict,command="${receive.join(' ')}" ${readFileSync(at('anna.pub'))}`);
     writeFileSync(at('known'), `* ${readFileSync(at('host.pub'))}`);
-    writeFileSync(
-      at('sshd'),
-      `HostKey ${at('host')}\nAuthorizedKeysFile ${at('authorized')}\nStrictModes no\nPidFile none\n`,
-    );
+    writeFileSync(at('sshd'), `HostKey ${at('host')}\nAuthorizedKeysFile ${at('authorized')}\n${sshdSettings}`);
     for (const folder of [at('bin'), '/run/sshd']) mkdirSync(folder, { recursive: true });
     const ssh = `/usr/bin/ssh -F none -o BatchMode=yes -i ${at('anna')} -o UserKnownHostsFile=${at('known')}`;
     writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec ${ssh} "$@"\n`, { mode: 0o755 });
