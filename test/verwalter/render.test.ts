@@ -271,6 +271,28 @@ describe('rendering a role', () => {
     await afterRestart(2);
   });
 
+  it('switches the only sandbox with its own file in the agent, and leaves several to the command', async () => {
+    put(
+      'master.yaml',
+      ['runtime-dir', 'sandboxes-dir', 'processes-dir'].map((key) => `${key}: ${root}/${key}\n`).join(''),
+    );
+    const sandbox = `image-dir: ${root}/images\nallow-users: [1]\nallow-groups: [1]\n`;
+    put('sandboxes-dir/app@.yaml', sandbox.replace('images', 'images/@{name}'));
+    put('sandboxes-dir/router.yaml', sandbox);
+    for (const folder of ['processes-dir', 'images']) put(`${folder}/.keep`, '');
+    put('valid.yaml', '{}');
+    put('invalid.yaml', '[');
+    const switchTo = (file: string) => directSwitch(join(root, 'master.yaml'))('router', join(root, file), false);
+    expect(await switchTo('valid.yaml')).toMatchObject({ ok: true });
+    expect(await switchTo('invalid.yaml')).toMatchObject({
+      ok: false,
+      output: expect.stringContaining('invalid.yaml'),
+    });
+    expect(get('processes-dir/router.yaml')).toBe('{}');
+    put('sandboxes-dir/other.yaml', sandbox);
+    expect(await switchTo('valid.yaml')).toBeNull();
+  });
+
   it('reports an unremovable role as orphaned or failed, unless it never ran a command', async () => {
     put('config/templates/t/conf.hbs', '{{#if removed}}{{range role}}{{/if}}x');
     renderYaml('- !Lithos { sandbox: "{{ role }}", src: "{{ files.conf }}" }\n');

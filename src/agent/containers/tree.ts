@@ -2,9 +2,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatProblem } from '../../config/problem.ts';
-import { isInstalled, switchConfig } from '../../lithos/commands/switch.ts';
+import { isCheckedAlone, isInstalled, switchConfig } from '../../lithos/commands/switch.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
-import { patternOf } from '../../lithos/config/pattern.ts';
 import { TreeBusy, type TreeClient, treeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { DirectSwitch } from '../../verwalter/render/role-job.ts';
@@ -112,12 +111,12 @@ export function treeOf(masterFile: string): TreeAccess {
 }
 
 /**
- * Starting `lithos switch` would be the slowest part of each step of a deployment. For a sandbox of a pattern it checks
- * only that sandbox, which is short enough for the control loop.
+ * Starting `lithos switch` would be the slowest part of each step of a deployment. The check of a single sandbox is short
+ * enough for the control loop.
  */
 export function directSwitch(master: string): DirectSwitch {
   return async (sandbox, file, isRepeated) => {
-    if (patternOf(sandbox) === null) return null;
+    if (!isCheckedAlone(sandbox, master)) return null;
     if (isRepeated && isInstalled({ sandbox, file, master }))
       return { ok: true, problem: '', output: 'it is installed already' };
     const parts: string[] = [];

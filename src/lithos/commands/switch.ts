@@ -5,7 +5,7 @@ import { replaceFile } from '../../base/replace-file.ts';
 import { readRegularFile } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { checkAll } from '../config/check.ts';
-import { loadOneSandbox, treeStarter } from '../config/load-desired.ts';
+import { loadOneSandbox, sandboxNames, treeStarter } from '../config/load-desired.ts';
 import { loadMaster } from '../config/master.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { patternOf } from '../config/pattern.ts';
@@ -47,6 +47,18 @@ export async function switchConfig(options: SwitchOptions, output: Output = proc
     return 1;
   }
   return tell(loaded.master, verbose, only, output);
+}
+
+/**
+ * Whether a switch of this sandbox checks no other. That holds for the sandboxes of patterns, and for the only one with a
+ * file of its own, which is usually the router's.
+ */
+export function isCheckedAlone(sandbox: string, master: string): boolean {
+  if (patternOf(sandbox) !== null) return true;
+  const loaded = loadMaster(resolve(master));
+  const found = loaded.kind === 'refused' ? null : sandboxNames(loaded.master.sandboxesDir);
+  if (found === null || 'unreadable' in found) return false;
+  return found.names.filter((name) => patternOf(name) === null).join() === sandbox;
 }
 
 /** Whether the process config of a pattern's sandbox has the content of `file`. */
