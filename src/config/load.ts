@@ -1,6 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { expandYaml } from './expand.ts';
 import { type ConfigProblem, sortProblems } from './problem.ts';
+import type { Parser } from './remembered.ts';
 import { invalid, type Schema, startReading } from './schema.ts';
 import { makeProblem, mostFileBytes, parseYaml, type YamlSource } from './yaml-source.ts';
 
@@ -46,9 +47,14 @@ export function readSource<T>(source: YamlSource, schema: Schema<T>): LoadedConf
 
 /** Reads a file of the host. A file that cannot be read is one problem of the whole file. */
 export function loadConfig<T>(file: string, schema: Schema<T>): LoadedConfig<T> | RefusedConfig {
+  return loadWith(file, (_, bytes) => readConfig(file, bytes, schema));
+}
+
+/** Like `loadConfig`, with any parser. */
+export function loadWith<T>(file: string, parse: Parser<T>): T | RefusedConfig {
   const bytes = readRegularFile(file);
   if (typeof bytes === 'string') return refusal(file, [makeProblem(file, null, '', bytes)], true);
-  return readConfig(file, bytes, schema);
+  return parse(file, bytes);
 }
 
 /** A new buffer of this size for each file would cause frequent full collections. */

@@ -5,6 +5,7 @@ import { parseInteger } from '../../config/number-text.ts';
 import { normalPath, plainAbsolutePath } from '../../config/paths.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
+import { remembered } from '../../config/remembered.ts';
 import {
   anything,
   boolean,
@@ -237,9 +238,11 @@ export interface LoadedContainer extends LoadedConfig<ContainerConfig> {
   readonly problems: readonly ConfigProblem[];
 }
 
+const parseContainer = remembered((file, bytes) => readConfig(file, bytes, containerSchema));
+
 /** Reads the text of a container config; `file` is only its name in messages. */
 export function readContainer(file: string, bytes: Uint8Array): LoadedContainer | RefusedConfig {
-  const loaded = readConfig(file, bytes, containerSchema);
+  const loaded = parseContainer(file, bytes);
   if (loaded.kind === 'refused') return loaded;
   const { value, problemAt } = loaded;
   const problems: ConfigProblem[] = [];

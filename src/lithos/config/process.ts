@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import { idNumber } from '../../config/ids.ts';
-import { type LoadedConfig, type RefusedConfig, readRegularFile, readSource } from '../../config/load.ts';
+import { type LoadedConfig, loadWith, type RefusedConfig, readSource } from '../../config/load.ts';
 import { plainAbsolutePath } from '../../config/paths.ts';
 import type { ConfigProblem, Position } from '../../config/problem.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
+import { remembered } from '../../config/remembered.ts';
 import {
   boolean,
   checked,
@@ -19,7 +20,7 @@ import {
   text,
   type ValueOf,
 } from '../../config/schema.ts';
-import { makeProblem, parseYaml, type YamlSource } from '../../config/yaml-source.ts';
+import { parseYaml, type YamlSource } from '../../config/yaml-source.ts';
 import { doorPorts } from '../doors/api.ts';
 import { parseNetwork } from '../doors/networks.ts';
 import { configName, ipAddress, namePattern } from './common.ts';
@@ -101,10 +102,12 @@ export interface LoadedProcesses extends LoadedConfig<ReadonlyMap<string, Proces
  * an entry refuses only that entry. The whole file is refused if it cannot be split into entries.
  */
 export function loadProcesses(file: string): LoadedProcesses | RefusedConfig {
-  const bytes = readRegularFile(file);
-  if (typeof bytes === 'string') {
-    return { kind: 'refused', file, unreadable: true, problems: [makeProblem(file, null, '', bytes)] };
-  }
+  return loadWith(file, parseProcesses);
+}
+
+const parseProcesses = remembered(readProcesses);
+
+function readProcesses(file: string, bytes: Uint8Array): LoadedProcesses | RefusedConfig {
   const source = parseYaml(file, bytes);
   const whole = readSource(source, processesSchema);
   if (whole.kind === 'loaded') return { ...whole, refused: [], problems: [] };

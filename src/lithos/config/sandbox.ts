@@ -4,6 +4,7 @@ import { greatestId, idNumber, idRanges } from '../../config/ids.ts';
 import { type LoadedConfig, type RefusedConfig, readConfig, readRegularFile } from '../../config/load.ts';
 import { plainAbsolutePath } from '../../config/paths.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
+import { remembered } from '../../config/remembered.ts';
 import {
   absolutePath,
   boolean,
@@ -176,16 +177,7 @@ export function hasOwnNetwork({ bridgedNetwork, doorNetwork }: SandboxConfig): b
   return bridgedNetwork !== null || doorNetwork !== null;
 }
 
-/** One switch of a process config reads its sandbox four times, and parsing is most of its cost. */
-let last:
-  | { readonly file: string; readonly bytes: Uint8Array; readonly loaded: LoadedConfig<SandboxConfig> | RefusedConfig }
-  | undefined;
-
-function parseSandbox(file: string, bytes: Uint8Array): LoadedConfig<SandboxConfig> | RefusedConfig {
-  if (last?.file !== file || Buffer.compare(last.bytes, bytes) !== 0)
-    last = { file, bytes, loaded: readConfig(file, bytes, sandboxSchema) };
-  return last.loaded;
-}
+const parseSandbox = remembered((file, bytes) => readConfig(file, bytes, sandboxSchema));
 
 /** Fills in the name and the range of ids. */
 function readSandbox(file: string, name: string): LoadedConfig<SandboxConfig> | RefusedConfig {

@@ -3,10 +3,11 @@ import { dirname, join } from 'node:path';
 import { decodeText } from '../../base/text-file.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { idRanges, type NumberRange } from '../../config/ids.ts';
-import { loadConfig, readRegularFile } from '../../config/load.ts';
+import { loadWith, readConfig, readRegularFile } from '../../config/load.ts';
 import { isBelow, plainAbsolutePath } from '../../config/paths.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { list, optional, record } from '../../config/record.ts';
+import { remembered } from '../../config/remembered.ts';
 import { boolean, checked, integer, matching, nullable, text, type ValueOf } from '../../config/schema.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox, type SandboxConfig } from '../../lithos/config/sandbox.ts';
@@ -78,6 +79,8 @@ export function loadShares(folders: Folders): readonly ShareConfig[] {
   });
 }
 
+const parseShare = remembered((file, bytes) => readConfig(file, bytes, schema));
+
 function loadShare(name: string, { syncDir, lithosMaster }: Folders, problems: string[]): Share | null {
   const refuse = (...texts: readonly string[]): null => {
     problems.push(...texts);
@@ -85,7 +88,7 @@ function loadShare(name: string, { syncDir, lithosMaster }: Folders, problems: s
   };
   const file = join(syncDir, 'configs', `${name}.yaml`);
   if (!isImagePath(`/${name}`)) return refuse(`${file}: ${pathRule}`);
-  const loaded = loadConfig(file, schema);
+  const loaded = loadWith(file, parseShare);
   if (loaded.kind === 'refused') return refuse(...loaded.problems.map(formatProblem));
   const unsafe = ownerProblem(syncDir) ?? ownerProblem(dirname(file)) ?? ownerProblem(file);
   if (unsafe !== null) return refuse(unsafe);

@@ -1,0 +1,22 @@
+export type Parser<T> = (file: string, bytes: Uint8Array) => T;
+
+/** Enough for the files of one change. More would only take memory in a daemon that is idle. */
+const maxFiles = 8;
+
+/**
+ * Wraps a parser so that it does not parse the same content of a file again. One step of a deployment reads the same
+ * configs several times, and parsing is most of its cost. The result must depend only on the arguments.
+ */
+export function remembered<T>(parse: Parser<T>): Parser<T> {
+  const known = new Map<string, { readonly bytes: Uint8Array; readonly result: T }>();
+  return (file, bytes) => {
+    const last = known.get(file);
+    const isSame = last !== undefined && Buffer.compare(last.bytes, bytes) === 0;
+    const entry = isSame ? last : { bytes: Uint8Array.from(bytes), result: parse(file, bytes) };
+    // A map keeps the order of insertion, so its first key is the least recently used.
+    known.delete(file);
+    known.set(file, entry);
+    if (known.size > maxFiles) known.delete(known.keys().next().value as string);
+    return entry.result;
+  };
+}
