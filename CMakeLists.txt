@@ -39,7 +39,8 @@ if(STELLWERK_TESTS)
     file(GLOB tests CONFIGURE_DEPENDS test/*.cc *_test.cc)
     add_executable(${library}_test ${tests})
     target_link_libraries(${library}_test ${library} GTest::gtest_main)
-    set_target_properties(${library}_test PROPERTIES UNITY_BUILD OFF)
+    # A unity build compiles all tests of a library as one file, so their helpers need distinct names.
+    set_target_properties(${library}_test PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
     target_precompile_headers(${library}_test REUSE_FROM test_headers)
     # Listing the tests has a time limit, which a build at the lowest priority could exceed. So ctest lists them.
     gtest_discover_tests(${library}_test DISCOVERY_MODE PRE_TEST)

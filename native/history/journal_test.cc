@@ -111,10 +111,12 @@ TEST(Journal, BeginsAnewWhereNobodyTookIt) {
   Journal journal;
   Words words;
   std::mt19937_64 random(9);
-  std::size_t scans = 0;
-  for (; scans < 4000; ++scans) {
-    for (int id = 0; id < 600; ++id) {
-      words["key" + std::to_string(id)] = random();
+  for (int id = 0; id < 600; ++id) {
+    words["key" + std::to_string(id)] = 0;
+  }
+  for (int scan = 0; scan < 4000; ++scan) {
+    for (auto& [key, word] : words) {
+      word = random();
     }
     journal.scan(words);
   }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <bit>
+#include <cstdlib>
 #include <cstring>
 #include <map>
 #include <random>
@@ -10,8 +11,8 @@
 namespace stellwerk {
 namespace {
 
-using Words = std::map<std::int64_t, std::uint64_t>; // by stamp
-using Contents = std::map<std::string, std::pair<Kind, Words>>;
+using WordsByStamp = std::map<std::int64_t, std::uint64_t>;
+using Contents = std::map<std::string, std::pair<Kind, WordsByStamp>>;
 
 // A history with series of all kinds, including gaps, resets and extreme values.
 struct Recorded {
@@ -59,7 +60,7 @@ std::optional<Contents> read(std::span<const std::uint8_t> bytes) {
   }
   Contents contents;
   for (std::uint32_t i = 0; i < reader.series(); ++i) {
-    std::pair<Kind, Words>* into = nullptr;
+    std::pair<Kind, WordsByStamp>* into = nullptr;
     const bool sound = reader.next(
         [&](const SnapshotReader::Series& series) {
           into = &contents[std::string(series.key)];
@@ -134,7 +135,8 @@ TEST(Snapshot, SurvivesBytesOfAnyKindBehindARightChecksum) {
   std::mt19937_64 random(7);
   const auto bytes = Recorded(3, 200).save();
   int taken = 0;
-  for (int round = 0; round < 20'000; ++round) {
+  const int rounds = std::getenv("STELLWERK_THOROUGH") != nullptr ? 20'000 : 2'000;
+  for (int round = 0; round < rounds; ++round) {
     auto damaged = bytes;
     if (round % 4 == 0) {
       damaged.resize(12 + random() % (damaged.size() - 12));

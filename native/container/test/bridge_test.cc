@@ -3,6 +3,7 @@
 #include "base/failure_text.hpp"
 #include "container/listening.hpp"
 #include "container/netlink.hpp"
+#include "container/test/new_network.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -47,14 +48,6 @@ public:
 private:
   Fd before_;
 };
-
-Fd newNetwork() {
-  const Fd before = openOwnNetwork();
-  EXPECT_EQ(unshare(CLONE_NEWNET), 0);
-  Fd made = openOwnNetwork();
-  EXPECT_EQ(setns(before.get(), CLONE_NEWNET), 0);
-  return made;
-}
 
 bool exists(const char* name) { return if_nametoindex(name) != 0; }
 

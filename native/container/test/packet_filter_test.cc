@@ -3,6 +3,7 @@
 #include "base/failure_text.hpp"
 #include "base/fd.hpp"
 #include "container/bridge.hpp"
+#include "container/test/new_network.hpp"
 #include "container/test_network.hpp"
 
 #include <arpa/inet.h>
@@ -27,14 +28,6 @@ in_addr address(const char* text) {
 constexpr std::uint16_t kPort = 4000;
 
 sockaddr_in at(const char* host) { return {.sin_family = AF_INET, .sin_port = htons(kPort), .sin_addr = address(host)}; }
-
-Fd newNetwork() {
-  const Fd before(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
-  EXPECT_EQ(unshare(CLONE_NEWNET), 0);
-  Fd made(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
-  EXPECT_EQ(setns(before.get(), CLONE_NEWNET), 0);
-  return made;
-}
 
 Fd receive(const Fd& netns, const char* host) {
   auto visit = Visit::enter(netns.get());

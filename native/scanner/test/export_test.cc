@@ -16,8 +16,8 @@ namespace {
 const JsonRequest kAll{"{", true, true, 100'000, std::nullopt, 100'000};
 
 // A program with two counters that are always equal, and a third metric whose name changes at each write.
-struct Machine : TempDir {
-  Machine() {
+struct ExportedMachine : TempDir {
+  ExportedMachine() {
     FakeProcess program;
     program.environ = "CANTAL_PATH=/app";
     program.environ += '\0';
@@ -61,7 +61,7 @@ void readAll(SharedScan& shared, std::uint64_t& answers) {
 }
 
 TEST(SharedScan, IsReadByTwoThreadsWhileAThirdScans) {
-  const Machine machine;
+  const ExportedMachine machine;
   const auto shared = std::make_shared<SharedScan>(machine.options());
   std::atomic<std::uint64_t> told = 0;
   std::atomic<bool> over = false;
@@ -94,7 +94,7 @@ TEST(SharedScan, IsReadByTwoThreadsWhileAThirdScans) {
 }
 
 TEST(SharedScan, IsFoundForAsLongAsSomebodyHoldsIt) {
-  const Machine machine;
+  const ExportedMachine machine;
   auto shared = std::make_shared<SharedScan>(machine.options());
   const std::uint64_t number = shareScan(shared);
   EXPECT_EQ(shareScan(shared), number);

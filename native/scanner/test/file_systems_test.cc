@@ -48,8 +48,8 @@ TEST(FileSystems, AreThoseOfProcessOneIfItsRootIsAccessible) {
 }
 
 // A host with two mounts. A query of /slow blocks while it is held.
-struct Host {
-  Host() {
+struct MountedHost {
+  MountedHost() {
     machine.write("self/mountinfo", "22 1 8:1 / / rw - ext4 /dev/a rw\n23 1 8:2 / /slow rw - nfs4 s:/x rw\n");
     collector = std::make_unique<FileSystems>(hostMountView(machine.path), [state = state](const std::string& path) {
       std::unique_lock lock(state->mutex);
@@ -102,7 +102,7 @@ struct Host {
 };
 
 TEST(FileSystems, AreThereWithTheFirstScan) {
-  Host host;
+  MountedHost host;
   host.scan();
   EXPECT_EQ(host.value("fs.size", "/"), 1000u);
   EXPECT_EQ(host.value("fs.free", "/slow"), 400u);
@@ -112,7 +112,7 @@ TEST(FileSystems, AreThereWithTheFirstScan) {
 }
 
 TEST(FileSystems, ThatHangLoseOnlyThemselvesAndComeBack) {
-  Host host;
+  MountedHost host;
   host.hold(true);
   const auto begin = std::chrono::steady_clock::now();
   for (int i = 0; i < 12; ++i) {
@@ -131,7 +131,7 @@ TEST(FileSystems, ThatHangLoseOnlyThemselvesAndComeBack) {
 }
 
 TEST(FileSystems, ComeBackEvenWhereThereIsNoOther) {
-  Host host;
+  MountedHost host;
   host.machine.write("self/mountinfo", "23 1 8:2 / /slow rw - nfs4 s:/x rw\n");
   host.hold(true);
   for (int i = 0; i < 12; ++i) {
@@ -143,7 +143,7 @@ TEST(FileSystems, ComeBackEvenWhereThereIsNoOther) {
 }
 
 TEST(FileSystems, ThatAreUnmountedAreMissing) {
-  Host host;
+  MountedHost host;
   host.scan();
   host.machine.write("self/mountinfo", "22 1 8:1 / / rw - ext4 /dev/a rw\n");
   host.collector = std::make_unique<FileSystems>(hostMountView(host.machine.path), [](const std::string&) { return std::optional(FileSystemUse{}); });
@@ -155,7 +155,7 @@ TEST(FileSystems, ThatAreUnmountedAreMissing) {
 
 TEST(FileSystems, CanBeLeftWhileOneHangs) {
   auto state = [] {
-    Host host;
+    MountedHost host;
     host.hold(true);
     host.scan();
     return host.state;

@@ -6,8 +6,8 @@ using namespace stellwerk::test;
 
 namespace {
 
-struct Machine {
-  explicit Machine(ProcessMetrics metrics = ProcessMetrics::None) : rig(folder.path) {
+struct SummedMachine {
+  explicit SummedMachine(ProcessMetrics metrics = ProcessMetrics::None) : rig(folder.path) {
     folder.write("proc/stat", "btime 1000\n");
     processes.emplace(rig.procRoot, unifiedMount(folder.path + "/cg"), metrics, cgroups);
   }
@@ -22,7 +22,7 @@ struct Machine {
 };
 
 TEST(ProcessSums, AreThereForEachGroupEvenWithoutMetricsOfSingleProcesses) {
-  Machine machine;
+  SummedMachine machine;
   writeProcess(machine.folder, {});
   writeProcess(machine.folder, {.pid = 101, .userTime = 10});
   writeProcess(machine.folder, {.pid = 102, .cgroup = "0::/system.slice/db.service\n"});
@@ -46,7 +46,7 @@ TEST(ProcessSums, AreThereForEachGroupEvenWithoutMetricsOfSingleProcesses) {
 }
 
 TEST(ProcessSums, NeverRunBackwardsWhenProcessesEndOrTheirNumbersAreReused) {
-  Machine machine;
+  SummedMachine machine;
   writeProcess(machine.folder, {.userTime = 1000});
   writeProcess(machine.folder, {.pid = 101, .userTime = 50});
   machine.scan();
@@ -63,7 +63,7 @@ TEST(ProcessSums, NeverRunBackwardsWhenProcessesEndOrTheirNumbersAreReused) {
 }
 
 TEST(ProcessSums, OfAProcessThatMovedKeepWhatItUsedWhereItUsedIt) {
-  Machine machine;
+  SummedMachine machine;
   writeProcess(machine.folder, {.userTime = 100});
   writeProcess(machine.folder, {.pid = 101, .userTime = 1});
   machine.scan();
@@ -77,7 +77,7 @@ TEST(ProcessSums, OfAProcessThatMovedKeepWhatItUsedWhereItUsedIt) {
 }
 
 TEST(ProcessSums, OfAGroupThatIsEmptyForAWhileGoOnWhereTheyWere) {
-  Machine machine;
+  SummedMachine machine;
   writeProcess(machine.folder, {.userTime = 100});
   machine.scan();
   fs::remove_all(machine.folder.path + "/proc/100");
@@ -99,7 +99,7 @@ TEST(ProcessSums, OfAGroupThatIsEmptyForAWhileGoOnWhereTheyWere) {
 }
 
 TEST(ProcessSums, OfWhatMayNotBeReadAreAbsentAndGrowOnlyFromWhenItMay) {
-  Machine machine;
+  SummedMachine machine;
   writeProcess(machine.folder, {});
   fs::remove(machine.folder.path + "/proc/100/io");
   machine.scan();
@@ -113,7 +113,7 @@ TEST(ProcessSums, OfWhatMayNotBeReadAreAbsentAndGrowOnlyFromWhenItMay) {
 }
 
 TEST(ProcessSums, ByNameHaveNoSeriesOfSingleProcesses) {
-  Machine machine(ProcessMetrics::ByName);
+  SummedMachine machine(ProcessMetrics::ByName);
   writeProcess(machine.folder, {});
   writeProcess(machine.folder, {.pid = 101});
   writeProcess(machine.folder, {.pid = 102, .name = "helper"});

@@ -8,9 +8,9 @@ using namespace stellwerk::vagga;
 
 namespace {
 
-using Words = std::vector<std::string>;
+using PlanWords = std::vector<std::string>;
 
-std::string join(const Words& words) {
+std::string join(const PlanWords& words) {
   std::string text;
   for (const std::string& word : words) {
     text += word;
@@ -19,14 +19,14 @@ std::string join(const Words& words) {
   return text;
 }
 
-const Words kHead = {"stellwerk vagga plan 2", "package", "/p", "project", "/w", "command", "run", "caller", "1000", "1000", "ann",
+const PlanWords kHead = {"stellwerk vagga plan 2", "package", "/p", "project", "/w", "command", "run", "caller", "1000", "1000", "ann",
                      "0 0 1\n", "0 0 1\n"};
-const Words kBody = {"file", "/w/vagga.yaml", "1", "2", "3", "-4", "5", "33188", "root", "/r", "argv", "sh",
+const PlanWords kBody = {"file", "/w/vagga.yaml", "1", "2", "3", "-4", "5", "33188", "root", "/r", "argv", "sh",
                      "unshare", "user", "unshare", "mount", "uid-map", "0", "1000", "1", "gid-map", "0", "1000", "1", "proc",
                      "/proc"};
 
-Words whole(const Words& more = {}) {
-  Words words = kHead;
+PlanWords whole(const PlanWords& more = {}) {
+  PlanWords words = kHead;
   words.insert(words.end(), kBody.begin(), kBody.end());
   words.insert(words.end(), more.begin(), more.end());
   words.push_back("end");
@@ -73,10 +73,10 @@ TEST(VaggaPlan, IsRefusedWhereAnyEndOfItIsMissing) {
 
 TEST(VaggaPlan, IsRefusedWhereItLacksAPart) {
   for (const char* key : {"package", "project", "command", "caller", "file", "root", "argv", "uid-map", "gid-map", "proc"}) {
-    Words words;
-    const Words all = whole();
+    PlanWords words;
+    const PlanWords all = whole();
     const auto at = std::find(all.begin(), all.end(), key);
-    const Words keys = {"package", "project", "command", "caller", "file", "root", "argv", "uid-map", "gid-map", "proc", "end"};
+    const PlanWords keys = {"package", "project", "command", "caller", "file", "root", "argv", "uid-map", "gid-map", "proc", "end"};
     auto end = at + 1;
     while (std::find(keys.begin(), keys.end(), *end) == keys.end()) {
       ++end;
@@ -102,12 +102,12 @@ TEST(VaggaPlan, NamesTheKeyThatIsWrong) {
 // Random words of the format with random bytes in between, and a valid plan with changed bytes, never cause a crash.
 TEST(VaggaPlan, SurvivesRandomBytes) {
   std::mt19937 random(1);
-  const Words words = {"argv", "bind", "tmpfs", "uid-map", "file", "entry", "/s", "7", "", "ro", "exec", "devices", "caller", "end",
+  const PlanWords words = {"argv", "bind", "tmpfs", "uid-map", "file", "entry", "/s", "7", "", "ro", "exec", "devices", "caller", "end",
                        "set", "A", "copy", "owner", "owner-group", "\xff", "99999999999999999999", "-1", "work-folder", "link"};
   const std::string good = join(whole());
   unsigned plans = 0;
   for (int round = 0; round < 50000; round++) {
-    std::string text = join(random() % 2 == 0 ? kHead : Words{});
+    std::string text = join(random() % 2 == 0 ? kHead : PlanWords{});
     if (random() % 2 == 0) {
       text = good;
       for (unsigned count = random() % 4; count > 0; count--) {
