@@ -46,6 +46,11 @@ function project(name: string, groupOrder: number, options: Project['test']): Pr
   return { plugins: [luaText], test: { name, setupFiles, sequence: { groupOrder }, ...limits, ...options } };
 }
 
+/** Files share their processes, because loading the modules again takes a second or more for each. */
+function sharing(name: string, groupOrder: number, options: Project['test'] & { readonly include: string[] }): Project {
+  return project(name, groupOrder, { ...options, isolate: false, exclude: [...(options.exclude ?? []), ...isolated] });
+}
+
 /**
  * The projects run in the order of their numbers. Files have their own folders, users, ports, networks and cgroups, so they
  * run in parallel. scripts/test-suites.mjs assigns the projects to commands.
@@ -54,16 +59,14 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
-      // Loading the modules again for each file would take a third of the time.
-      project('unit', 1, {
+      sharing('unit', 1, {
         ...unit,
-        isolate: false,
         include: ['test/**/*.test.ts', 'bench/test/*.test.ts'],
-        exclude: ['test/system/**', 'test/examples/**', 'test/packages/**', ...integration, ...isolated],
+        exclude: ['test/system/**', 'test/examples/**', 'test/packages/**', ...integration],
       }),
       project('unit-isolated', 1, { ...unit, include: isolated, exclude: integration }),
       project('demo', 2, { include: [demo] }),
-      project('system', 3, {
+      sharing('system', 3, {
         include: ['test/system/**/*.test.ts'],
         exclude: [vagga, demo, ...timed],
         // These files keep the processors busy. With more workers they only take longer, while idle daemons use CPU too.
@@ -71,8 +74,12 @@ export default defineConfig({
         hookTimeout: 240_000,
       }),
       // Not together with `system`: these agents would scan all processes of its clusters, and report its OOM kills.
-      project('integration', 4, { include: integration, testTimeout: 90_000 }),
-      project('vagga', 4, { include: [vagga] }),
+      sharing('integration', 4, { include: integration, testTimeout: 90_000 }),
+      project('integration-isolated', 4, {
+        include: integration.filter((file) => isolated.includes(file)),
+        testTimeout: 90_000,
+      }),
+      sharing('vagga', 4, { include: [vagga] }),
       project('system-timed', 5, { include: timed, maxWorkers: 1 }),
       project('packages', 6, {
         include: ['test/packages/**/*.test.ts'],

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { identityOf, type LithosHost, lithosHost, lives } from '../support/lithos-host.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 
@@ -207,6 +207,7 @@ describe('a tree', () => {
     host.want({ sleeper: 4 });
     // With this variable the tree does not start again in place, which would hold back signals.
     vi.stubEnv('CANTAL_PATH', join(host.dir, 'metrics'));
+    onTestFinished(() => void vi.unstubAllEnvs());
     const hierarchies = ['.', ...readdirSync('/sys/fs/cgroup')];
     const places = hierarchies.map((name) => join('/sys/fs/cgroup', name, host.cgroupName));
     for (let times = 0; times < 3; times++) {
@@ -216,7 +217,6 @@ describe('a tree', () => {
       await host.endTree('SIGTERM');
       await host.gone();
     }
-    vi.unstubAllEnvs();
   });
 
   it('answers nobody but root, its own user and control-users', async (context) => {
