@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Installation } from '../support/cluster/app-host.ts';
 import { DeployCluster, type StartOptions } from '../support/cluster/deploy-cluster.ts';
-import type { Host } from '../support/cluster/host.ts';
+import { type Host, node } from '../support/cluster/host.ts';
 import { succeed } from '../support/running.ts';
 import { expectVersions } from './mixed-cluster.ts';
 
@@ -41,7 +41,7 @@ export class MixedShop {
   /** Runs the command of a version in the folder of the project. `verb` includes the subcommand. */
   async run(checkout: string, host: number, [verb = '', ...words]: readonly string[], input = ''): Promise<string> {
     const program = [
-      process.execPath,
+      ...node,
       join(checkout, 'bin/stellwerk.js'),
       ...verb.split(' '),
       '--to',
