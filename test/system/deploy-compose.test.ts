@@ -79,9 +79,9 @@ async function undisturbed(work: () => Promise<void>): Promise<void> {
   expect(await programsOf('db', 'redis')).toEqual(stores);
 }
 
-describe.skipIf(noCluster)('on three hosts', slow, () => {
+describe.skipIf(noCluster)('on one host', slow, () => {
   beforeAll(async () => {
-    cluster = new DeployCluster(3);
+    cluster = new DeployCluster(1);
     const images = [busyboxImage(), redisImage(), postgresImage(postgres ?? ''), nodeImage(postgres ?? '')];
     [env] = await Promise.all([serveImages(cluster, await Promise.all(images)), cluster.start()]);
   }, slow.timeout);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { InstanceView } from '../../src/apps/model/api.ts';
 import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
+import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
@@ -89,8 +90,22 @@ jobs:
         }
         await deployed;
       });
-      expect(await shop.version()).toBe('v2');
+      for (const host of shop.cluster.hosts) expect(await shop.version(host)).toBe('v2');
       expect((await logs('shop/prepare')).match(/prepared/g)).toHaveLength(1);
+    });
+
+    it('moves a domain to another app and back without a failed request', async () => {
+      const manifest = 'http: shop.apps.test\ninstances: 1\nmemory: 32Mi\ntls: off';
+      const cwd = shop.cluster.sample('next', { version: 'next', manifest });
+      const { release } = await shop.cluster.app('shop');
+      const { versions } = await shop.underLoad(async () => {
+        await succeed(shop.cluster.run(['deploy', '--take-from', 'shop'], { cwd }));
+        expect(await shop.version()).toContain('next');
+        await succeed(shop.cluster.run(['deploy', 'shop', '--release', `r${release}`, '--take-from', 'next']));
+      });
+      expect(versions).toHaveProperty('next');
+      expect(await shop.version()).not.toContain('next');
+      await succeed(shop.cluster.run(['remove', 'next']));
     });
 
     it('has neither lost, doubled nor overlapped a job', async () => {

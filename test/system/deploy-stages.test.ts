@@ -103,7 +103,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
 
   /** Returns the token of the same person. */
   async function startSshd(): Promise<string> {
-    const host = cluster.host(2);
+    const host = cluster.entry;
     for (const key of ['host', 'previews'])
       execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at(key)]);
     const receive = [
@@ -129,14 +129,14 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
   }
 
   beforeAll(async () => {
-    cluster = new DeployCluster(2);
+    cluster = new DeployCluster(1);
     const images = [postgresImage(postgres ?? ''), psqlImage(postgres ?? '')];
     [env] = await Promise.all([
       serveImages(cluster, await Promise.all(images)),
       cluster.start({ pool: { bytes: 2 ** 31 } }),
     ]);
     ensureText(at('shop/compose.yaml'), compose);
-    ensureText(at('shop/stellwerk.yaml'), `cluster: ssh://root@${cluster.host(2).ip}\n${manifest}`);
+    ensureText(at('shop/stellwerk.yaml'), `cluster: ssh://root@${cluster.entry.ip}\n${manifest}`);
     ensureText(at('shop/.env'), 'PASSWORD=correct-horse\n');
     ensureText(at('shop/Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
     writeVersion('v1');

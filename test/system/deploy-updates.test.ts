@@ -3,7 +3,6 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
-import { succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
@@ -13,7 +12,8 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
   'updates of an app',
   { timeout: 240_000 },
   () => {
-    const shop = deployedShop();
+    // deploy-faults and deploy-commands update an app on three hosts under load.
+    const shop = deployedShop({ hosts: 1 });
 
     it('loses no request and reloads no nginx in deployments, a rollback and scaling', async () => {
       const workers = async () =>
@@ -23,7 +23,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       const { versions } = await shop.underLoad(async () => {
         for (const version of ['v2', 'v3', 'v4', 'v5', 'v6']) {
           expect(await shop.deploy({ version, ports: [3000] })).toContain('it listens on port 3000');
-          for (const host of shop.cluster.hosts) expect(await shop.version(host)).toBe(version);
+          expect(await shop.version()).toBe(version);
         }
         expect(await shop.cluster.run(['rollback', 'shop'])).toMatchObject({
           code: 0,
@@ -107,20 +107,6 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
     it('leads the door to the port in PORT among several', async () => {
       await shop.underLoad(() => shop.deploy({ version: 'ports', ports: [2000, 8080] }));
       expect((await shop.instances()).map(({ port }) => port)).toEqual([8080, 8080, 8080]);
-    });
-
-    it('moves a domain to another app and back without a failed request', async () => {
-      const manifest = 'http: shop.apps.test\ninstances: 1\nmemory: 32Mi\ntls: off';
-      const cwd = shop.cluster.sample('next', { version: 'next', manifest });
-      const { release } = await shop.cluster.app('shop');
-      const { versions } = await shop.underLoad(async () => {
-        await succeed(shop.cluster.run(['deploy', '--take-from', 'shop'], { cwd }));
-        expect(await shop.version()).toContain('next');
-        await succeed(shop.cluster.run(['deploy', 'shop', '--release', `r${release}`, '--take-from', 'next']));
-      });
-      expect(versions).toHaveProperty('next');
-      expect(await shop.version()).not.toContain('next');
-      await succeed(shop.cluster.run(['remove', 'next']));
     });
 
     it('lets the later of two deployments win', async () => {

@@ -7,8 +7,8 @@ export const patiently = { timeout: 90_000, interval: 100 };
 export const manifestOf = (update = 'watch: 0s', more = '') =>
   `instances: 3\nmemory: 32Mi\ncheck: /health\ntls: off\nupdate: { ${update} }\n${more}`;
 
-/** Three hosts with the sample as the app shop, for the tests of the current suite. */
-export function deployedShop(options: StartOptions = {}) {
+/** Hosts with the sample as the app shop, for the tests of the current suite. Default: three. */
+export function deployedShop({ hosts = 3, ...options }: StartOptions & { readonly hosts?: number } = {}) {
   let cluster: DeployCluster;
   const shop = {
     get cluster() {
@@ -52,7 +52,7 @@ export function deployedShop(options: StartOptions = {}) {
     },
   };
   beforeAll(async () => {
-    cluster = new DeployCluster(3);
+    cluster = new DeployCluster(hosts);
     await cluster.start(options);
     await shop.deploy({});
   }, 240_000);
