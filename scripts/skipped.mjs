@@ -5,7 +5,15 @@ import { existsSync } from 'node:fs';
 
 export const longReason = 'only in npm run test:long';
 
-/** CI fails for any other skip, except for those of `longOnly`. */
+/** Any test may skip for these. All but the first are reasons of C++ tests. */
+const allowedReasons = [
+  longReason,
+  'this processor lacks the instructions',
+  'this kernel has no Landlock',
+  'this kernel has no udp_diag',
+];
+
+/** CI fails for any other skip. */
 const allowed = [
   // These need files or servers that `npm run test:install` cannot provide.
   'examples on the official images',
@@ -40,11 +48,20 @@ export function readSkips(text, records) {
 }
 
 /**
+ * @param {string} log The output of GoogleTest programs.
+ * @returns {Skip[]}
+ */
+export function nativeSkips(log) {
+  const skips = log.matchAll(/^\S+:\d+: Skipped\n(.*)\n+\[ {2}SKIPPED \] ([^.\s]+)\./gm);
+  return [...skips].map(([, reason, suite]) => ({ file: 'native', what: `C++ tests of ${suite}`, reason }));
+}
+
+/**
  * @param {readonly Skip[]} skips
  * @returns {Skip[]}
  */
 export function unexpectedSkips(skips) {
-  return skips.filter(({ what, reason }) => reason !== longReason && !allowed.includes(what));
+  return skips.filter(({ what, reason }) => !allowedReasons.includes(reason) && !allowed.includes(what));
 }
 
 /**

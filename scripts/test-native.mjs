@@ -1,8 +1,10 @@
 // Runs the GoogleTest unit tests of the C++ code with AddressSanitizer and UndefinedBehaviorSanitizer.
-import { appendFileSync, existsSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import { cmake } from './prerequisites.mjs';
-import { runInBackground, succeeds } from './run.mjs';
+import { root, runInBackground, succeeds } from './run.mjs';
+import { nativeSkips } from './skipped.mjs';
 
 const folder = 'build/asan';
 const jobs = String(availableParallelism());
@@ -28,9 +30,7 @@ export async function buildNativeTests() {
 /** `built`: the result of buildNativeTests(). Returns false if the build or a test failed. */
 export function runNativeTests(built) {
   if (built === null) {
-    const [what, reason] = ['native unit tests', 'GoogleTest is missing (apt-get install libgtest-dev)'];
-    process.stdout.write(`SKIPPED ${what}: ${reason}\n`);
-    if (process.env.STELLWERK_SKIPPED) appendFileSync(process.env.STELLWERK_SKIPPED, `native\t${what}\t${reason}\n`);
+    noteSkip({ what: 'native unit tests', reason: 'GoogleTest is missing (apt-get install libgtest-dev)' });
     return true;
   }
   if (!built.passed) {
@@ -39,7 +39,17 @@ export function runNativeTests(built) {
   }
   // ctest is in the same folder as cmake.
   const ctest = cmake().replace(/cmake$/, 'ctest');
-  return succeeds(ctest, ['--test-dir', folder, '--output-on-failure', '--parallel', jobs], 'inherit');
+  const passed = succeeds(ctest, ['--test-dir', folder, '--output-on-failure', '--parallel', jobs], 'inherit');
+  // Only this log has the reasons.
+  const log = join(root, folder, 'Testing/Temporary/LastTest.log');
+  if (existsSync(log)) for (const skip of nativeSkips(readFileSync(log, 'utf8'))) noteSkip(skip);
+  return passed;
+}
+
+/** @param {{ what: string, reason: string }} skip */
+function noteSkip({ what, reason }) {
+  process.stdout.write(`SKIPPED ${what}: ${reason}\n`);
+  if (process.env.STELLWERK_SKIPPED) appendFileSync(process.env.STELLWERK_SKIPPED, `native\t${what}\t${reason}\n`);
 }
 
 function tuple() {

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { longReason, readSkips, skippedSummary, unexpectedSkips } from '../../scripts/skipped.mjs';
+import { longReason, nativeSkips, readSkips, skippedSummary, unexpectedSkips } from '../../scripts/skipped.mjs';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 
 describe('the end of npm test', () => {
@@ -41,6 +41,24 @@ describe('CI', () => {
     file,
     failed,
     tests: [{ name: 'one', state: 'skipped', ms: 0 }],
+  });
+
+  it('accepts a C++ test that the processor cannot run, but not one that lacks a program', () => {
+    const log = `[ RUN      ] Kernels/EveryKernel.GivesShorterDigests/2
+native/hash/test/blake2b_test.cc:44: Skipped
+this processor lacks the instructions
+[  SKIPPED ] Kernels/EveryKernel.GivesShorterDigests/2 (0 ms)
+[ RUN      ] PacketFilter.Counts
+native/container/test/packet_filter_test.cc:108: Skipped
+nft is missing
+
+[  SKIPPED ] PacketFilter.Counts (0 ms)
+[  SKIPPED ] 1 test, listed below:
+`;
+    expect(nativeSkips(log)).toHaveLength(2);
+    expect(unexpectedSkips(nativeSkips(log))).toEqual([
+      { file: 'native', what: 'C++ tests of PacketFilter', reason: 'nft is missing' },
+    ]);
   });
 
   it('accepts listed skips and long tests, but not a missing program', () => {

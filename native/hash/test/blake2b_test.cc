@@ -41,7 +41,7 @@ class EveryKernel : public testing::TestWithParam<Blake2b::Kernel> {
 protected:
   void SetUp() override {
     if (!Blake2b::available(GetParam())) {
-      GTEST_SKIP() << "this processor cannot";
+      GTEST_SKIP() << "this processor lacks the instructions";
     }
     Blake2b::use(GetParam());
   }
