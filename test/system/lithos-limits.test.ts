@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
 import { type LithosHost, lithosHost } from '../support/lithos-host.ts';
@@ -29,12 +30,16 @@ async function runs(text: string, more = ''): Promise<number> {
   return running.pid ?? -1;
 }
 
-/** Reads a file of the instance's cgroup in any hierarchy. */
-function limit(file: string): string {
+/** Finds a file of the instance's cgroup in any hierarchy. Empty: there is none. */
+function cgroupFile(file: string): string {
   const found = spawnSync('find', ['/sys/fs/cgroup', '-path', `*${host.cgroupName}*box:app.0.scope/${file}`], {
     encoding: 'utf8',
   });
-  const path = found.stdout.trim().split('\n')[0] ?? '';
+  return found.stdout.trim().split('\n')[0] ?? '';
+}
+
+function limit(file: string): string {
+  const path = cgroupFile(file);
   return path === '' ? 'not there' : readFileSync(path, 'utf8').trim();
 }
 
@@ -62,7 +67,7 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
   () => {
     // In v2 a container ends as a whole (memory.oom.group).
     it.skipIf(skipped(!isUnified, 'cgroup v1', 'this host has cgroup v2'))(
-      'report a killed child while the program keeps running',
+      'report a killed child while the program keeps running, and not for a successor in the same cgroup',
       async () => {
         const child = 'python3 -c "b = bytearray(200 << 20)"';
         const program = `executable: /usr/bin/sh\narguments: [-c, '${child}; sleep 100000']\nmemory-limit: 50Mi\n`;
@@ -73,6 +78,25 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
         );
         expect(after).toMatchObject({ phase: 'running', pid, restarts: 0 });
         expect(host.log()).toContain('box/app.0: out of memory: the kernel has killed 1 of its processes');
+
+        // The tree removes a cgroup only after a moment. This child keeps it for as long as the test needs.
+        const pin = join(dirname(cgroupFile('memory.oom_control')), 'pin');
+        mkdirSync(pin);
+        try {
+          host.want({});
+          await host.client().reload();
+          await host.until('the end', ({ containers }) => containers.length === 0);
+          host.container('app', sleeper);
+          host.want({ app: 1 });
+          await host.client().reload();
+          await host.until('the successor', ({ containers: [each] }) => each?.phase === 'running');
+          // The tree reads the counters once a second.
+          await sleep(2_500);
+        } finally {
+          rmdirSync(pin);
+        }
+        expect((await host.status()).containers).toMatchObject([{ oomKills: 0 }]);
+        expect(host.log().match(/out of memory: .*/g)).toEqual([expect.stringContaining('the container runs on')]);
       },
     );
 

@@ -12,7 +12,7 @@ export interface CgroupLeaves {
   folderOf(name: string): string | null;
   /** Moves the knot and its container out of the tree's service. */
   shelter(name: string, knotPid: number): void;
-  /** Call before a start. Cancels the removal of the cgroup. */
+  /** Call before a start. Cancels the removal of the cgroup, whose earlier OOM kills then no longer count. */
   keep(name: string): void;
   /** The cgroup is removed by `sweep` as soon as it is empty. */
   release(name: string): void;
@@ -21,8 +21,6 @@ export interface CgroupLeaves {
   hasReleased(): boolean;
   /** By name, the number of processes that the kernel has killed for lack of memory since the last call. */
   newOomKills(running: readonly Pick<Instance, 'name' | 'adopted'>[]): ReadonlyMap<string, number>;
-  /** Call after an exit. The cgroup's counter carries over to the next run. */
-  resetOomKills(name: string): void;
 }
 
 export function cgroupLeaves(
@@ -47,7 +45,10 @@ export function cgroupLeaves(
     cgroups: () => cgroups,
     folderOf,
     shelter: (name, knotPid) => cgroups?.shelter(knotPid, leafOf(name)),
-    keep: (name) => void released.delete(name),
+    keep(name) {
+      released.delete(name);
+      seenKills.set(name, killsOf(name) ?? 0);
+    },
     release(name) {
       seenKills.delete(name);
       examined.delete(name);
@@ -71,7 +72,6 @@ export function cgroupLeaves(
       }
       return found;
     },
-    resetOomKills: (name) => void seenKills.set(name, killsOf(name) ?? 0),
   };
 }
 

@@ -106,8 +106,6 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
     // A predecessor's knot is running. Adopt it from its state dir.
     if (exitCode === alreadyRunning && adopt([name])) return;
     const status = readStatus(stateDirOf(stateDir, name));
-    // The status already says why this run ended.
-    leaves.resetOomKills(name);
     const [instance, last] = [state().instances.get(name), status?.knotPid === pid ? status : null];
     // Sleep is routine. A deployment reports a program that ignores its stop signal.
     if (instance !== undefined && !instance.fallsAsleep)

@@ -363,13 +363,16 @@ function outOfMemory(state: State, name: string, kills: number, nowMs: number): 
 function ended(state: State, name: string, status: KnotStatus | null, nowMs: number): Step {
   const instance = state.instances.get(name);
   if (instance === undefined) return done(state);
-  const end = endOf(status, status !== null && status.endedAtMs > 0 ? status.endedAtMs : nowMs);
+  const hasNewKill = (status?.oomKills ?? 0) > instance.oomKills;
+  const told = endOf(status, status !== null && status.endedAtMs > 0 ? status.endedAtMs : nowMs);
+  // The knot counts all kills of the run, also those that the container has survived.
+  const end = instance.stopSentAtMs === null || hasNewKill ? told : { ...told, oomKilled: false, memoryPressure: null };
   const failed = isFailure(instance, status);
   const counted = count(state, instance, {
     deaths: 1,
     failures: failed ? 1 : 0,
     // Kills reported during the run are already counted.
-    oomKills: (status?.oomKills ?? 0) > instance.oomKills ? 1 : 0,
+    oomKills: hasNewKill ? 1 : 0,
   });
   const failing = failed ? failedAgain(instance.failing, end.atMs, runMs(instance, end.atMs)) : null;
   const after = afterEnd(counted, { ...instance, lastEnd: end, failing }, nowMs);
