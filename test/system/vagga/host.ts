@@ -35,7 +35,7 @@ export function missingForRootless(): string | null {
 
 export interface Project {
   readonly folder: string;
-  /** Runs the real command line. */
+  /** Runs the Node program that `vagga` starts if the fast path does not apply. */
   vagga(args: readonly string[], options?: LaunchOptions): SpawnSyncReturns<string>;
   /**
    * Like `vagga`, but this process can answer requests meanwhile. Allows more time, because it may build a
@@ -90,10 +90,8 @@ export async function vaggaHost() {
     if (who === 'user') spawnSync('chown', ['-R', `${uid}:${gid}`, folder]);
     const asUser = who === 'user' ? ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups'] : [];
     const program = (args: readonly string[]): readonly string[] => [...asUser, source('bin/vagga'), ...args];
-    const words = (args: readonly string[]): readonly string[] => [
-      ...asUser,
-      ...[process.execPath, source('bin/stellwerk.js'), 'vagga', ...args],
-    ];
+    const inNode = [process.execPath, source('bin/vagga-node.cjs')];
+    const words = (args: readonly string[]): readonly string[] => [...asUser, ...inNode, ...args];
     const environment = { PATH: process.env.PATH ?? '', HOME: home, TERM: 'vt100' };
     const withOptions = (given: readonly string[], { cwd = folder, env = {}, subuid, subgid }: LaunchOptions) => {
       const script = 'mount --bind "$0" /etc/subuid && mount --bind "$1" /etc/subgid && shift && exec "$@"';
