@@ -3,7 +3,7 @@
 import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { fail, root, runQuietly } from './run.mjs';
+import { fail, root, runQuietly, succeeds } from './run.mjs';
 import { makeIfStale } from './stale.mjs';
 import { uwsFile } from './uws.mjs';
 
@@ -22,9 +22,8 @@ await makeIfStale(`released-${commit}`, {
   async make() {
     await unpack();
     await providePackages();
-    offerNativeParts();
     const [{ buildClusterParts }, { bundleProgram }] = [await script('build-native.mjs'), await script('bundle.mjs')];
-    await Promise.all([buildClusterParts(), bundleProgram('dist')]);
+    await Promise.all([hasSameNativeSources() ? copyNativeParts() : buildClusterParts(), bundleProgram('dist')]);
     copyHttpBackend();
   },
 });
@@ -52,12 +51,17 @@ async function providePackages() {
   else await (await script('packages.mjs')).installPackages();
 }
 
-/** The stamp has the digest of the sources, so the commit's own build keeps these files only if its sources are the same. */
-function offerNativeParts() {
-  const paths = [`prebuilds/linux-${process.arch}`, `build/stamps/cluster-${process.arch}`];
+/** Changes of the C++ tests do not count, because no part contains them. */
+function hasSameNativeSources() {
+  const sources = ['native', 'binding.gyp', 'bindings.gyp', 'scripts/batches.mjs'];
+  const tests = [':!native/*/test/*', ':!native/*_test.cc'];
+  return succeeds('git', ['-C', root, 'diff', '--quiet', commit, '--', ...sources, ...tests]);
+}
+
+function copyNativeParts() {
+  const path = `prebuilds/linux-${process.arch}`;
   const filter = (/** @type {string} */ file) => !basename(file).startsWith('uws_');
-  for (const path of paths.filter((each) => existsSync(join(root, each))))
-    cpSync(join(root, path), join(folder, path), { recursive: true, filter });
+  cpSync(join(root, path), join(folder, path), { recursive: true, filter });
 }
 
 /** Avoids a download of 90 MB. Without the binary, the agent uses node:http. */
