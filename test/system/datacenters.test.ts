@@ -258,9 +258,11 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       const { output: key } = await fra.host(1).run(['link', '--print-key']);
       await third.host(1).run(['link', 'nyc', '--join', fra.host(1).ip, ams.host(1).ip], key);
       await until(async () => (await calls(third, fra, 'reachable')) && calls(third, ams, 'reachable'));
+      // A site counts as silent after this time. The earlier takeover has doubled the patience of fra.
+      const lostMs = 15_000;
+      if (!isTrue) for (const site of [fra, ams]) site.setPolicy({ ...quick, lost_after_ms: lostMs });
       firewalls('oifname wan drop');
-      // The earlier takeover has doubled the patience of fra.
-      await sleep(isTrue ? 150_000 : 2 * quick.lost_after_ms + 8_000);
+      await sleep(isTrue ? 150_000 : 2 * lostMs + 8_000);
       for (const [site, other] of [
         [fra, ams],
         [ams, fra],

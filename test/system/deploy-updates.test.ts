@@ -13,7 +13,8 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
   { timeout: 240_000 },
   () => {
     // deploy-faults and deploy-commands update an app on three hosts under load.
-    const shop = deployedShop({ hosts: 1 });
+    // After a release on PORT, a release on another port would get 90 s to open PORT too.
+    const shop = deployedShop({ hosts: 1, first: { ports: [3000] } });
 
     it('loses no request and reloads no nginx in deployments, a rollback and scaling', async () => {
       const workers = async () =>

@@ -7,8 +7,15 @@ export const patiently = { timeout: 90_000, interval: 100 };
 export const manifestOf = (update = 'watch: 0s', more = '') =>
   `instances: 3\nmemory: 32Mi\ncheck: /health\ntls: off\nupdate: { ${update} }\n${more}`;
 
-/** Hosts with the sample as the app shop, for the tests of the current suite. Default: three. */
-export function deployedShop({ hosts = 3, ...options }: StartOptions & { readonly hosts?: number } = {}) {
+interface ShopOptions extends StartOptions {
+  /** Default: 3. */
+  readonly hosts?: number;
+  /** Of the first release. */
+  readonly first?: SampleOptions;
+}
+
+/** Hosts with the sample as the app shop, for the tests of the current suite. */
+export function deployedShop({ hosts = 3, first = {}, ...options }: ShopOptions = {}) {
   let cluster: DeployCluster;
   const shop = {
     get cluster() {
@@ -54,7 +61,7 @@ export function deployedShop({ hosts = 3, ...options }: StartOptions & { readonl
   beforeAll(async () => {
     cluster = new DeployCluster(hosts);
     await cluster.start(options);
-    await shop.deploy({});
+    await shop.deploy(first);
   }, 240_000);
   afterAll(() => cluster?.stop());
   return shop;

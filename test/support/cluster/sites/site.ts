@@ -61,7 +61,7 @@ export class Site extends Cluster {
     writeFileSync(main, readFileSync(main, 'utf8').replace("rate_of('proxy', 'requests')", demandRule));
     this.#editNumbers(/per_node: 4/g, 'per_node: 6');
     this.#editNumbers('total: 12', 'total: 0');
-    this.#editNumbers(/^policy: .*/m, `policy: ${JSON.stringify(policy)}`);
+    this.setPolicy(policy);
     for (const host of this.hosts) this.#writeProxy(host);
     this.want(6);
   }
@@ -81,6 +81,10 @@ export class Site extends Cluster {
   #editNumbers(from: string | RegExp, to: string): void {
     const file = join(this.configDir, 'runtime/web/numbers.yaml');
     putFile(file, readFileSync(file, 'utf8').replace(from, to));
+  }
+
+  setPolicy(policy: SiteOptions['policy']): void {
+    this.#editNumbers(/^policy: .*/m, `policy: ${JSON.stringify(policy)}`);
   }
 
   /** Not from the start, because a site without a link would run all 12, and give them up only slowly. */
