@@ -5,7 +5,8 @@ const maxFiles = 8;
 
 /**
  * Wraps a parser so that it does not parse the same content of a file again. One step of a deployment reads the same
- * configs several times, and parsing is most of its cost. The result must depend only on the arguments.
+ * configs several times, and parsing is most of its cost. The result must depend only on the arguments, which
+ * excludes schemas with `userId`.
  */
 export function remembered<T>(parse: Parser<T>): Parser<T> {
   const known = new Map<string, { readonly bytes: Uint8Array; readonly result: T }>();

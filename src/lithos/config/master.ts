@@ -1,9 +1,8 @@
 import { dirname, join, resolve } from 'node:path';
 import { uidOf, userId } from '../../config/ids.ts';
-import { loadWith, readConfig } from '../../config/load.ts';
+import { loadConfig } from '../../config/load.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
 import { list, optional, record } from '../../config/record.ts';
-import { remembered } from '../../config/remembered.ts';
 import { absolutePath, boolean, checked, integer, matching, nullable, oneOf, path, text } from '../../config/schema.ts';
 import { logLevels, type MasterConfig } from './master-config.ts';
 
@@ -66,11 +65,9 @@ function facilityOf(name: string): number | null {
 /** The longest path that fits sockaddr_un with its closing NUL, unix(7). */
 const longestSocketBytes = 107;
 
-const parseMaster = remembered((file, bytes) => readConfig(file, bytes, masterSchema));
-
 /** Reads master.yaml, which must exist but may be empty. Creates no folders. */
 export function loadMaster(file: string, warn: (text: string) => void = () => {}): LoadedMaster {
-  const loaded = loadWith(file, parseMaster);
+  const loaded = loadConfig(file, masterSchema);
   if (loaded.kind === 'refused') return loaded;
   const { value } = loaded;
   const problems: ConfigProblem[] = [];
