@@ -223,12 +223,14 @@ describe('an OOM kill', () => {
     expect(counts(step(told.state, ended(20, { signal: 9, oomKills: 3 })).state)?.oomKills).toBe(2);
   });
 
-  it('is not the cause of a requested end, unless another kill follows the request', () => {
-    const killed: Event = { kind: 'out-of-memory', name, kills: 1, nowMs: 15 };
-    const { state } = play(configured(), spawned(), reported, killed, configured('b', 16));
+  it('is not the cause of a requested end, unless the kernel has sent the last signal', () => {
+    // A tree that has adopted the container knows nothing of earlier kills.
+    const { state } = play(configured(), spawned(), reported, configured('b', 16));
     const endAfter = (status: Partial<KnotStatus>) => step(state, ended(20, status)).state.instances.get(name)?.lastEnd;
     expect(endAfter({ exitCode: 130, oomKills: 1 })).toMatchObject({ exitCode: 130, oomKilled: false });
-    expect(endAfter({ signal: 9, oomKills: 2 })).toMatchObject({ oomKilled: true });
+    expect(endAfter({ signal: 9, killed: true, oomKills: 1 })).toMatchObject({ oomKilled: false });
+    for (const end of [{ signal: 9 }, { exitCode: 137 }])
+      expect(endAfter({ ...end, killed: false, oomKills: 1 })).toMatchObject({ oomKilled: true });
   });
 });
 

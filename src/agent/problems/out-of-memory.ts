@@ -14,7 +14,7 @@ const sigterm = 15;
 
 /** When the kernel last killed a process of the container; null: not recently. */
 export function recentOomKillMs({ lastEnd, oomKillAtMs = 0, phase }: ContainerFacts, nowMs: number): number | null {
-  // `oomKilled` is also set if a run has survived a kill long ago, and was then stopped.
+  // `oomKilled` is also set if a run has survived a kill long ago, and was then stopped from outside or by an older tree.
   const wasStopped = lastEnd?.signal === sigterm || [0, 128 + sigterm].includes(lastEnd?.exitCode ?? -1);
   const atMs = Math.max(oomKillAtMs, lastEnd?.oomKilled && !wasStopped ? lastEnd.atMs : 0);
   // The result of a job outlasts its container, so the leader reports that.

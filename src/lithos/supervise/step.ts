@@ -21,6 +21,7 @@ import {
 
 /** A knot kills its container at the kill-timeout. If it still runs this much later, the knot itself is hung. */
 export const knotGraceMs = 5_000;
+const sigkill = 9;
 const sigterm = 15;
 
 /**
@@ -363,16 +364,16 @@ function outOfMemory(state: State, name: string, kills: number, nowMs: number): 
 function ended(state: State, name: string, status: KnotStatus | null, nowMs: number): Step {
   const instance = state.instances.get(name);
   if (instance === undefined) return done(state);
-  const hasNewKill = (status?.oomKills ?? 0) > instance.oomKills;
   const told = endOf(status, status !== null && status.endedAtMs > 0 ? status.endedAtMs : nowMs);
   // The knot counts all kills of the run, also those that the container has survived.
-  const end = instance.stopSentAtMs === null || hasNewKill ? told : { ...told, oomKilled: false, memoryPressure: null };
+  const isByRequest = instance.stopSentAtMs !== null && (status?.killed === true || !isBySigkill(told));
+  const end = isByRequest ? { ...told, oomKilled: false, memoryPressure: null } : told;
   const failed = isFailure(instance, status);
   const counted = count(state, instance, {
     deaths: 1,
     failures: failed ? 1 : 0,
     // Kills reported during the run are already counted.
-    oomKills: hasNewKill ? 1 : 0,
+    oomKills: (status?.oomKills ?? 0) > instance.oomKills ? 1 : 0,
   });
   const failing = failed ? failedAgain(instance.failing, end.atMs, runMs(instance, end.atMs)) : null;
   const after = afterEnd(counted, { ...instance, lastEnd: end, failing }, nowMs);
@@ -382,6 +383,11 @@ function ended(state: State, name: string, status: KnotStatus | null, nowMs: num
     ...after,
     effects: [{ kind: 'say', level: failed ? 'error' : 'info', text }, ...released, ...after.effects],
   };
+}
+
+/** A shell reports the signal that has ended its child as 128 + N. */
+function isBySigkill({ signal, exitCode }: ContainerEnd): boolean {
+  return signal === sigkill || exitCode === 128 + sigkill;
 }
 
 function runMs({ program, lastStartMs }: Instance, endMs: number): number {
