@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 
 export const longReason = 'only in npm run test:long';
 
-/** Any test may skip for these. All but the first are reasons of C++ tests. */
+/** Allowed for any test. The last three come from C++ tests. */
 const allowedReasons = [
   longReason,
   'this processor lacks the instructions',

@@ -287,8 +287,10 @@ describe.skipIf(noBusybox)('a start that fails', () => {
   });
 
   it('leaves no process behind', () => {
+    const children = () => readFileSync(`/proc/${process.pid}/task/${process.pid}/children`, 'utf8');
+    const before = children();
     failureOf({}, ['/bin/nothing']);
-    expect(readFileSync(`/proc/${process.pid}/task/${process.pid}/children`, 'utf8').trim()).toBe('');
+    expect(children()).toBe(before);
   });
 });
 

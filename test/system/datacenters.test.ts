@@ -258,7 +258,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       const { output: key } = await fra.host(1).run(['link', '--print-key']);
       await third.host(1).run(['link', 'nyc', '--join', fra.host(1).ip, ams.host(1).ip], key);
       await until(async () => (await calls(third, fra, 'reachable')) && calls(third, ams, 'reachable'));
-      // A site counts as silent after this time. The earlier takeover has doubled the patience of fra.
+      // After the earlier takeover, fra waits twice this time, so the test waits longer than that.
       const lostMs = 15_000;
       if (!isTrue) for (const site of [fra, ams]) site.setPolicy({ ...quick, lost_after_ms: lostMs });
       firewalls('oifname wan drop');

@@ -108,6 +108,18 @@ jobs:
       await succeed(shop.cluster.run(['remove', 'next']));
     });
 
+    it('takes back a release that answers with errors', async () => {
+      const before = await shop.version();
+      const load = shop.cluster.load(url, 90);
+      const output = await shop
+        .deploy({ version: 'bad', status: 500, manifest: manifestOf('watch: 30s') }, 1)
+        .finally(() => load.stop());
+      expect(output).toMatch(/% of the requests end in errors, 0.0 % before.*error: cannot answer/s);
+      expect(new Set(load.report.failures.map(({ result }) => result))).toEqual(new Set([500]));
+      expect(await shop.version()).toBe(before);
+      await shop.drained();
+    });
+
     it('has neither lost, doubled nor overlapped a job', async () => {
       await expect
         .poll(async () => (await logs('clock/slow')).match(/(begin|end)$/gm)?.join(' '), {

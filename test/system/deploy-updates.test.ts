@@ -12,8 +12,8 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
   'updates of an app',
   { timeout: 240_000 },
   () => {
-    // deploy-faults and deploy-commands update an app on three hosts under load.
-    // After a release on PORT, a release on another port would get 90 s to open PORT too.
+    // One host is enough, because deploy-faults and deploy-commands update an app on three.
+    // The first release uses the port of the next ones, which would otherwise get 90 s to open PORT.
     const shop = deployedShop({ hosts: 1, first: { ports: [3000] } });
 
     it('loses no request and reloads no nginx in deployments, a rollback and scaling', async () => {
@@ -82,18 +82,6 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       );
       expect(versions).not.toHaveProperty('bad');
       expect(await shop.instances()).toEqual(before);
-    });
-
-    it('takes back a release that answers with errors', async () => {
-      const before = await shop.version();
-      const load = shop.cluster.load(url, 90);
-      const output = await shop
-        .deploy({ version: 'bad', status: 500, manifest: manifestOf('watch: 30s') }, 1)
-        .finally(() => load.stop());
-      expect(output).toMatch(/% of the requests end in errors, 0.0 % before.*error: cannot answer/s);
-      expect(new Set(load.report.failures.map(({ result }) => result))).toEqual(new Set([500]));
-      expect(await shop.version()).toBe(before);
-      await shop.drained();
     });
 
     it('takes back a release that refuses visitors although it passes its check', async () => {

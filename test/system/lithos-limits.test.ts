@@ -79,7 +79,7 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
         expect(after).toMatchObject({ phase: 'running', pid, restarts: 0 });
         expect(host.log()).toContain('box/app.0: out of memory: the kernel has killed 1 of its processes');
 
-        // The tree removes a cgroup only after a moment. This child keeps it for as long as the test needs.
+        // The tree removes a cgroup only after a moment. A child cgroup prevents that for as long as the test needs.
         const pin = join(dirname(cgroupFile('memory.oom_control')), 'pin');
         mkdirSync(pin);
         try {
