@@ -69,6 +69,8 @@ export default defineConfig({
       sharing('system', 3, {
         include: ['test/system/**/*.test.ts'],
         exclude: [vagga, demo, ...timed],
+        // These files keep the processors busy. With more workers they only take longer, while idle daemons use CPU too.
+        maxWorkers: maxWorkers - 1,
         hookTimeout: 240_000,
       }),
       // Not together with `system`: these agents would scan all processes of its clusters, and report its OOM kills.
