@@ -1,15 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Browser, Page } from 'playwright-core';
-import { launch, program } from '../web/browser.ts';
+import { type Browser, chromium, type Page } from 'playwright-core';
 import type { Booted } from './booted.ts';
 import { repository } from './place.ts';
 
 /** Starts Chromium in the network of the machine, where the web UI listens on loopback. */
 export function launchBeside({ pid }: Booted): Promise<Browser> {
   const executablePath = join(repository, 'build', 'tools', 'chromium-beside-machine');
-  writeFileSync(executablePath, `#!/bin/sh\nexec nsenter --target=${pid} --net ${program} "$@"\n`, { mode: 0o755 });
-  return launch(executablePath);
+  writeFileSync(executablePath, `#!/bin/sh\nexec nsenter --target=${pid} --net chromium "$@"\n`, { mode: 0o755 });
+  return chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu'] });
 }
 
 /** Opens a page of the machine's web UI. */

@@ -12,7 +12,7 @@ export const results = join(root, 'test-results');
 export const builtUi = join(root, 'dist', 'web');
 
 // The headless shell is the same engine without windows and their UI, which cost more CPU than most pages.
-export const program = [
+const program = [
   '/usr/bin/chromium-headless-shell',
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
@@ -23,10 +23,10 @@ export function noBrowser(what: string): boolean {
   return skipped(program !== undefined, what, 'Chromium is missing (apt-get install chromium)');
 }
 
-export function launch(executablePath = program): Promise<Browser> {
+export function launch(): Promise<Browser> {
   mkdirSync(results, { recursive: true });
   return chromium.launch({
-    ...(executablePath ? { executablePath } : {}),
+    ...(program ? { executablePath: program } : {}),
     env: { ...process.env, LD_PRELOAD: compiled('test/web/no-netlink.cc', '-shared', '-fPIC') },
     args: [
       '--no-sandbox',
