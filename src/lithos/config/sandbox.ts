@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
 import { greatestId, idNumber, idRanges } from '../../config/ids.ts';
-import { type LoadedConfig, type RefusedConfig, readConfig, readRegularFile } from '../../config/load.ts';
+import { type LoadedConfig, loadWith, type RefusedConfig, readConfig } from '../../config/load.ts';
 import { plainAbsolutePath } from '../../config/paths.ts';
 import { list, mapping, optional, record, required } from '../../config/record.ts';
 import { remembered } from '../../config/remembered.ts';
@@ -18,7 +18,6 @@ import {
   text,
   type ValueOf,
 } from '../../config/schema.ts';
-import { makeProblem } from '../../config/yaml-source.ts';
 import { parseNetwork } from '../doors/networks.ts';
 import { hostName, idMap, inRanges, ipAddress, mapId, portRanges } from './common.ts';
 import { findIdRange, idsPerRange } from './id-range.ts';
@@ -181,11 +180,7 @@ const parseSandbox = remembered((file, bytes) => readConfig(file, bytes, sandbox
 
 /** Fills in the name and the range of ids. */
 function readSandbox(file: string, name: string): LoadedConfig<SandboxConfig> | RefusedConfig {
-  const bytes = readRegularFile(file);
-  if (typeof bytes === 'string') {
-    return { kind: 'refused', file, unreadable: true, problems: [makeProblem(file, null, '', bytes)] };
-  }
-  const loaded = parseSandbox(file, fillName(bytes, name));
+  const loaded = loadWith(file, (_, bytes) => parseSandbox(file, fillName(bytes, name)));
   if (loaded.kind === 'refused') return loaded;
   const { idRanges: ranges, recordsDir } = loaded.value;
   if (ranges === null || recordsDir === null) return loaded;
