@@ -8,7 +8,6 @@ import type { ProcessView } from '../../src/apps/model/api.ts';
 import type { AuditEntry } from '../../src/http/access/audit.ts';
 import { clusterObstacle, DeployCluster, type RunOptions } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';
-import { childrenOf } from '../support/proc.ts';
 import type { Running } from '../support/running.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { sshdSettings } from '../support/sshd.ts';
@@ -91,11 +90,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
 
     it('a drain under load moves all but the process with a volume, which runs again after undrain', async () => {
       const host = (await webOf('wiki')).volumes[0]?.host ?? '';
-      const workers = async () =>
-        (await Promise.all(cluster.hosts.map((each) => each.pidOf('stellwerk-router/nginx.0')))).flatMap((pid) =>
-          childrenOf(pid),
-        );
-      const before = await workers();
+      const before = await cluster.routerWorkers();
       const load = cluster.load(shopUrl, 50);
       const text = await run(4, `drain ${host} --reason kernel`);
       expect(text).toMatch(/shop\/web.* to web\d.* ready; 0 connections left on web\d after/);
@@ -111,7 +106,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
         );
       expect(await run(0, `undrain ${host}`)).toContain(`${host} takes work again. wiki/web runs there.`);
       expect((await load.stop()).failures).toEqual([]);
-      expect(before, 'no nginx is reloaded').toEqual(expect.arrayContaining(await workers()));
+      expect(before, 'no nginx is reloaded').toEqual(expect.arrayContaining([...(await cluster.routerWorkers())]));
     });
 
     it.each(['exec', 'run'])('%s passes on exit code, signal, terminal size and standard input', async (verb) => {

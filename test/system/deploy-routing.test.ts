@@ -6,7 +6,6 @@ import { packageRoot } from '../../src/native/load.ts';
 import { selfSigned } from '../apps/self-signed.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import type { Host } from '../support/cluster/host.ts';
-import { childrenOf } from '../support/proc.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Pebble, startPebble } from './router/pebble.ts';
 
@@ -30,10 +29,6 @@ async function onAllHosts(what: string, holds: (host: Host) => Promise<unknown>)
 
 async function certificateOf(host: Host, name: string): Promise<CertificateView | undefined> {
   return (await host.get<CertificateView[]>('/v1/certificates')).find(({ domain }) => domain === name);
-}
-
-async function workers(): Promise<readonly number[]> {
-  return (await Promise.all(cluster.hosts.map((host) => host.pidOf(nginx)))).flatMap((pid) => childrenOf(pid));
 }
 
 describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ?? ''))('routing on three hosts', () => {
@@ -84,7 +79,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   });
 
   it('pauses and resumes under load without a reload, and counts no errors', async () => {
-    const before = await workers();
+    const before = await cluster.routerWorkers();
     const load = cluster.load(plain, 60);
     await succeed('pause', 'shop', '--message', 'Back soon');
     await onAllHosts('the page', async (host) => (await host.http(plain)).body.includes('Back soon'));
@@ -96,7 +91,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     });
     expect(usage.errorsPerSecond).toEqual([0]);
     expect((await load.stop()).failures.filter(({ result }) => result !== 503)).toEqual([]);
-    expect(before).toEqual(expect.arrayContaining([...(await workers())]));
+    expect(before).toEqual(expect.arrayContaining([...(await cluster.routerWorkers())]));
   });
 
   it('serves an own certificate on all hosts, and refuses one with another key', async () => {

@@ -7,6 +7,7 @@ import { writeHostFiles } from '../../../src/apps/setup/host-files.ts';
 import { newAppKeys } from '../../../src/apps/setup/keys.ts';
 import type { ClientReply } from '../../../src/client/agent.ts';
 import type { NetworkOptions } from '../network.ts';
+import { childrenOf } from '../proc.ts';
 import type { Running } from '../running.ts';
 import { type SampleOptions, writeSample } from '../sample.ts';
 import { AppHost, type Installation } from './app-host.ts';
@@ -124,6 +125,12 @@ export class DeployCluster extends Cluster<AppHost> {
       [...stellwerk, command, ...subcommand, ...to.flatMap((addr) => ['--to', addr]), ...words],
       options,
     );
+  }
+
+  /** The pids of the workers of all routers. A reload of nginx replaces them. */
+  async routerWorkers(): Promise<readonly number[]> {
+    const masters = await Promise.all(this.hosts.map((host) => host.pidOf('stellwerk-router/nginx.0')));
+    return masters.flatMap((pid) => childrenOf(pid));
   }
 
   /** Sends `rate` requests per second through the routers of these hosts. */
