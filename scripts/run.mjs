@@ -44,27 +44,7 @@ export function runQuietly(program, args, { inherit = [], ...options } = {}) {
   });
 }
 
-/**
- * Runs a program at the lowest priority, so that it does not delay other work. Resolves to `{ passed, output }`; a failure
- * does not end this script.
- */
-export function runInBackground(program, args) {
-  return new Promise((resolve) => {
-    const child = spawn('nice', ['-n', '19', program, ...args], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
-    running.add(child);
-    let output = '';
-    for (const stream of [child.stdout, child.stderr])
-      stream.setEncoding('utf8').on('data', (text) => (output += text));
-    child.on('error', (error) => fail(`cannot run nice: ${error.message}`));
-    child.on('close', (status, signal) => {
-      running.delete(child);
-      if (status !== 0) output += `${ending(program, args, status, signal)}\n`;
-      resolve({ passed: status === 0, output });
-    });
-  });
-}
-
-function ending(program, args, status, signal) {
+export function ending(program, args, status, signal) {
   return `${program} ${args.join(' ')} ended with ${signal ?? `exit code ${status}`}`;
 }
 

@@ -2,8 +2,9 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { runInBackground } from './background.mjs';
 import { cmake } from './prerequisites.mjs';
-import { root, runInBackground, succeeds } from './run.mjs';
+import { root, succeeds } from './run.mjs';
 import { nativeSkips } from './skipped.mjs';
 
 const folder = 'build/asan';

@@ -1,8 +1,9 @@
 // Prepares what the tests in test/packages install and boot: the packages for this architecture, and Debian roots.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { runInBackground } from './background.mjs';
 import { ownArchitecture } from './package/architectures.mjs';
-import { root, runInBackground } from './run.mjs';
+import { root } from './run.mjs';
 
 /** Sets STELLWERK_PACKAGES, unless it already names a folder with packages. Returns the result of their build. */
 export async function preparePackageTests() {

@@ -1,0 +1,45 @@
+// Runs builds in the CPU time that tests leave.
+import { spawn } from 'node:child_process';
+import { ending, root } from './run.mjs';
+
+/** Linux shares the CPU between sessions first (autogroups), so the session needs the lowest priority too. */
+const lowered = ['-c', '{ echo 19 > /proc/self/autogroup; } 2> /dev/null; exec nice -n 19 "$@"', 'sh'];
+
+/** @type {Set<number>} */
+const sessions = new Set();
+
+function endSessions() {
+  for (const pid of sessions) process.kill(-pid);
+  sessions.clear();
+}
+
+// The signals of the terminal do not reach other sessions.
+process.once('exit', endSessions);
+for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) {
+  process.once(signal, () => {
+    endSessions();
+    process.kill(process.pid, signal);
+  });
+}
+
+/**
+ * A failure does not end this script.
+ * @param {string} program
+ * @param {readonly string[]} args
+ * @returns {Promise<{ passed: boolean, output: string }>}
+ */
+export function runInBackground(program, args) {
+  return new Promise((resolve) => {
+    const stdio = ['ignore', 'pipe', 'pipe'];
+    const child = spawn('sh', [...lowered, program, ...args], { cwd: root, stdio, detached: true });
+    child.once('spawn', () => sessions.add(child.pid)).once('exit', () => sessions.delete(child.pid));
+    let output = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream.setEncoding('utf8').on('data', (text) => (output += text));
+    child.on('error', (error) => (output += `cannot run sh: ${error.message}\n`));
+    child.on('close', (status, signal) => {
+      if (status !== 0) output += `${ending(program, args, status, signal)}\n`;
+      resolve({ passed: status === 0, output });
+    });
+  });
+}
