@@ -5,13 +5,14 @@ import { leaders, leadershipProblem, membershipProblem, restProblem, running } f
 import { world } from '../../src/sim/world.ts';
 import { isThorough } from '../support/thorough.ts';
 
-const nodes = 100;
+/** The time of a simulation grows with the square of its nodes, so only the first test always has 100. */
+const nodes = isThorough ? 100 : 40;
 const second = 1_000;
 /** A tenth of all packets is lost, some are duplicated, and delays change their order. */
 const bad: Weather = { loss: 0.1, duplication: 0.02, delayMs: [1, 120] };
 
-function started(seed: number, weather: Weather): World {
-  const sim = world({ seed, nodes, weather });
+function started(seed: number, weather: Weather, size = nodes): World {
+  const sim = world({ seed, nodes: size, weather });
   for (const node of sim.nodes) sim.start(node.index);
   return sim;
 }
@@ -23,13 +24,13 @@ function settle(sim: World, withinMs: number, problem: () => string | null = () 
 }
 
 const say = (what: string, ms: number): void => {
-  process.stdout.write(`${nodes} nodes: ${what} after ${(ms / second).toFixed(1)} virtual s\n`);
+  process.stdout.write(`${what} after ${(ms / second).toFixed(1)} virtual s\n`);
 };
 
-describe('100 nodes', { timeout: 120_000 }, () => {
+describe('many nodes', { timeout: 120_000 }, () => {
   it('find each other and elect a leader with a tenth of all packets lost and the rest delayed', () => {
-    const sim = started(11, bad);
-    say('all know all and one leads', settle(sim, 60 * second));
+    const sim = started(11, bad, 100);
+    say('100 nodes know each other and one leads', settle(sim, 60 * second));
     // The state stays stable: packet loss does not make nodes declare others dead.
     const [leader] = leaders(sim);
     const deaths = new Set<string>();
@@ -62,9 +63,9 @@ describe('100 nodes', { timeout: 120_000 }, () => {
     const [leader] = leaders(sim);
     const small = sim.nodes
       .filter((node) => node === leader)
-      .concat(sim.nodes.filter((node) => node !== leader).slice(60));
+      .concat(sim.nodes.filter((node) => node !== leader).slice(0.6 * nodes));
     const large = sim.nodes.filter((node) => !small.includes(node));
-    expect([small.length, large.length]).toEqual([40, 60]);
+    expect([small.length, large.length]).toEqual([0.4 * nodes, 0.6 * nodes]);
     sim.net.groups = sim.nodes.map((node) => (small.includes(node) ? 1 : 0));
     say(
       'split, one leader in the larger part',

@@ -1,12 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import * as broken from '../../src/sim/broken-verwalters.ts';
 import { describeFailure, type RunOptions, runSeeds } from '../../src/sim/runs.ts';
+import { isThorough } from '../support/thorough.ts';
 
 describe('small clusters with their schedules under random faults', { timeout: 180_000 }, () => {
-  it('keep all guarantees, and merge schedules that two leaders made separately, over 40 plans', () => {
-    const { failures, steps } = runSeeds({ from: 1, count: 40, schedules: true });
+  it('keep all guarantees, and merge schedules that two leaders made separately, over many plans', () => {
+    const count = isThorough ? 40 : 15;
+    const { failures, steps } = runSeeds({ from: 1, count, schedules: true });
     expect(failures.map((failure) => describeFailure(failure, { schedules: true }))).toEqual([]);
-    expect(steps).toBeGreaterThan(40_000);
+    expect(steps).toBeGreaterThan(1_000 * count);
   });
 });
 
