@@ -28,11 +28,12 @@ const demo = 'test/system/quickstart.test.ts';
 const vagga = 'test/system/vagga-*.test.ts';
 const integration = integrationFiles();
 const isolated = isolatedFiles();
+// Node.js 20 needs 90 ms at each start to read further authorities. Programs that download get them from `downloadEnv`.
+const withoutAuthorities = { NODE_EXTRA_CA_CERTS: '', STELLWERK_TEST_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '' };
 const unit = {
   testTimeout: 90_000,
   env: {
-    // Node.js 20 needs 90 ms at each start to read further authorities, and no unit test downloads anything.
-    NODE_EXTRA_CA_CERTS: '',
+    ...withoutAuthorities,
     // npm would write its cache and logs into the home folder.
     npm_config_cache: join(import.meta.dirname, 'build', 'test-npm-cache'),
   },
@@ -65,22 +66,24 @@ export default defineConfig({
         exclude: ['test/system/**', 'test/examples/**', 'test/packages/**', ...integration],
       }),
       project('unit-isolated', 1, { ...unit, include: isolated, exclude: integration }),
-      project('demo', 2, { include: [demo] }),
+      project('demo', 2, { include: [demo], env: withoutAuthorities }),
       sharing('system', 3, {
         include: ['test/system/**/*.test.ts'],
         exclude: [vagga, demo, ...timed],
         // These files keep the processors busy. With more workers they only take longer, while idle daemons use CPU too.
         maxWorkers: maxWorkers - 1,
         hookTimeout: 240_000,
+        env: withoutAuthorities,
       }),
       // Not together with `system`: these agents would scan all processes of its clusters, and report its OOM kills.
-      sharing('integration', 4, { include: integration, testTimeout: 90_000 }),
+      sharing('integration', 4, { include: integration, testTimeout: 90_000, env: withoutAuthorities }),
       project('integration-isolated', 4, {
         include: integration.filter((file) => isolated.includes(file)),
         testTimeout: 90_000,
+        env: withoutAuthorities,
       }),
       sharing('vagga', 4, { include: [vagga] }),
-      project('system-timed', 5, { include: timed, maxWorkers: 1 }),
+      project('system-timed', 5, { include: timed, maxWorkers: 1, env: withoutAuthorities }),
       project('packages', 6, {
         include: ['test/packages/**/*.test.ts'],
         globalSetup: 'test/packages/build-packages.ts',

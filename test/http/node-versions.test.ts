@@ -2,32 +2,30 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { downloadEnv } from '../support/node.ts';
 import { skipped } from '../support/skipped.ts';
 import { isThorough } from '../support/thorough.ts';
 
 /** Tests that depend on the backend. The other tests in test/http run only with the current Node.js. */
 const ofBackend = ['choose-backend', 'server', 'streams', 'peer-streams', 'wire'];
 
-/** Node.js 24 is in the packages and uses uWebSockets.js. The others show that they load their backend and serve. */
-function filesFor(version: string): readonly string[] {
-  const names = isThorough || version === '24' ? ofBackend : ['choose-backend', 'server'];
-  return names.map((name) => `test/http/${name}.test.ts`);
-}
+const files = ofBackend.map((name) => `test/http/${name}.test.ts`);
 
 const own = process.versions.node.split('.')[0];
-const versions = ['20', '22', '24', '26'].filter((version) => version !== own);
+/** Node.js 24 is in the packages and uses uWebSockets.js. Node.js 20 uses node:http. */
+const versions = (isThorough ? ['20', '22', '24', '26'] : ['20', '24']).filter((version) => version !== own);
 
 const tools = resolve('tools/node-versions');
 const nodeOf = (version: string): string => join(tools, 'node_modules', `node${version}-${process.arch}`, 'bin/node');
 const haveAll = (): boolean => versions.every((version) => existsSync(nodeOf(version)));
 if (!haveAll()) {
   const options = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-  spawnSync('npm', ['ci', ...options], { cwd: tools, stdio: 'inherit' });
+  spawnSync('npm', ['ci', ...options], { cwd: tools, stdio: 'inherit', env: downloadEnv });
 }
 const possible = haveAll();
 if (possible) {
   const targets = ['127', '137'].map((abi) => `${process.arch}_${abi}`);
-  spawnSync(process.execPath, ['scripts/uws.mjs', ...targets], { stdio: 'inherit' });
+  spawnSync(process.execPath, ['scripts/uws.mjs', ...targets], { stdio: 'inherit', env: downloadEnv });
 }
 
 describe.skipIf(skipped(possible, 'HTTP on other versions of Node.js', 'npm cannot install tools/node-versions'))(
@@ -38,7 +36,6 @@ describe.skipIf(skipped(possible, 'HTTP on other versions of Node.js', 'npm cann
       const env = Object.fromEntries(
         Object.entries(process.env).filter(([name]) => !/VITEST|^TEST$|^NODE_/.test(name)),
       );
-      const files = filesFor(version);
       const words = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers', '1', ...files];
       const child = spawn(nodeOf(version), words, { env: { ...env, NO_COLOR: '1' } });
       let output = '';

@@ -2,7 +2,6 @@ import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { ensureText } from '../../src/apps/setup/files.ts';
 import { poolFileOf } from '../../src/apps/volumes/keeper/pool.ts';
@@ -163,14 +162,11 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
     async until(script, timeoutMs = 60_000) {
       let last: Said = { code: 0, output: '' };
       const succeeds = async (): Promise<boolean> => {
-        const startMs = performance.now();
         last = await run(script);
-        // Many scripts start Node.js. Without a pause, they would take the CPU time from what they wait for.
-        if (last.code !== 0) await sleep(Math.min(3 * (performance.now() - startMs), 2_000));
         return last.code === 0;
       };
       const tell = (): string => `it still ends with ${last.code}:\n${last.output}`;
-      await until(succeeds, { what: script, limitMs: timeoutMs, tell });
+      await until(succeeds, { what: script, limitMs: timeoutMs, spares: true, tell });
       return last.output;
     },
     copyIn(from, to) {

@@ -17,6 +17,7 @@ import { startTimeOf } from '../../src/lithos/instance/process-identity.ts';
 import { treeClient } from '../../src/lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../src/lithos/tree/status.ts';
 import { packageRoot } from '../../src/native/load.ts';
+import { node } from './node.ts';
 import { until, untilPasses } from './until.ts';
 
 const ownProgram = join(packageRoot(), 'bin', 'stellwerk.js');
@@ -136,7 +137,7 @@ executable-paths: [/usr]
     cgroupName,
     launch() {
       const errors = join(dir, 'errors');
-      const [first = '', ...rest] = [...within, process.execPath, program, 'lithos', 'tree', '-C', master];
+      const [first = '', ...rest] = [...within, ...node, program, 'lithos', 'tree', '-C', master];
       tree = spawn(first, [...rest, '--log-level', 'info'], {
         stdio: ['ignore', 'ignore', 'pipe'],
         detached: true,

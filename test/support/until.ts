@@ -8,6 +8,8 @@ export interface UntilOptions {
   readonly limitMs?: number;
   /** The pause between two probes. By default it grows from 5 to 100 ms. */
   readonly intervalMs?: number;
+  /** Pauses at least three times as long as the last probe took, up to two seconds. */
+  readonly spares?: boolean;
   /** Treats an error of the probe as "not yet", for example while a server starts. Otherwise the error ends the wait. */
   readonly retryErrors?: boolean;
 }
@@ -40,7 +42,9 @@ export async function until<T>(
       const lines = [`not within ${limitMs / 1000} s: ${what}`, textOf(cause), await told(given.tell)];
       throw new Error(lines.filter((line) => line !== '').join('\n'), { cause });
     }
-    await sleep(given.intervalMs ?? Math.min(100, 5 + waitedMs / 20));
+    // A slow probe, such as a start of Node.js, would otherwise take the CPU time from what it waits for.
+    const restMs = Math.min(3 * (performance.now() - startMs - waitedMs), 2_000);
+    await sleep(Math.max(given.spares ? restMs : 0, given.intervalMs ?? Math.min(100, 5 + waitedMs / 20)));
   }
 }
 

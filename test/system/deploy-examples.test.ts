@@ -16,6 +16,7 @@ import { packageRoot } from '../../src/native/load.ts';
 import { writeArchive } from '../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';
+import { downloadEnv } from '../support/node.ts';
 import { follow, type Running, succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 import { longOnly } from '../support/thorough.ts';
@@ -61,7 +62,7 @@ async function copy(app: string, ...containers: readonly string[]): Promise<void
   cpSync(join(packageRoot(), 'examples/deploy', app), path(app), { recursive: true, filter });
   if (containers.length === 0) return;
   mkdirSync(join(cluster.dir, 'cache'), { recursive: true });
-  const env = { VAGGA_SETTINGS: `cache-dir: ${join(cluster.dir, 'cache')}`, ...process.env };
+  const env = { VAGGA_SETTINGS: `cache-dir: ${join(cluster.dir, 'cache')}`, ...downloadEnv };
   const words = [...stellwerk.slice(1), 'vagga', '_build', ...containers];
   // One at a time, so that all share the layer of Debian.
   builds = builds.then(() => succeed(follow(spawn(process.execPath, words, { cwd: path(app), env }))));
@@ -129,7 +130,7 @@ async function changeBreakAndRollBack({ app, file, options = [], damage, code = 
 describe.skipIf(noCluster)('on three hosts', () => {
   beforeAll(() => {
     // Deleting twelve copies of Debian from a disk can take minutes.
-    cluster = new DeployCluster(3, freemem() > 16 * 2 ** 30 ? 'memory' : 'disk');
+    cluster = new DeployCluster(3, freemem() > 16 * 2 ** 30 ? 'memory' : undefined);
     return cluster.start();
   }, slow.timeout);
   afterAll(() => cluster?.stop(), slow.timeout);

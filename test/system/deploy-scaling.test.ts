@@ -6,7 +6,7 @@ import { clusterObstacle } from '../support/cluster/deploy-cluster.ts';
 import { succeed } from '../support/running.ts';
 import { shortWaits } from '../support/short-waits.ts';
 import { skipped } from '../support/skipped.ts';
-import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
+import { deployedShop, manifestOf, patiently, rarely, url } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle() ?? hostsObstacle('wrk');
 const ranged = (range: string, more = '') =>
@@ -16,7 +16,11 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
   'a range of instances',
   { timeout: 600_000 },
   () => {
-    const shop = deployedShop({ env: shortWaits });
+    const shop = deployedShop({
+      hosts: 2,
+      env: shortWaits,
+      first: { manifest: ranged('{ min: 2, max: 4, requests: 10/s }') },
+    });
     const output = async (...words: readonly string[]) => (await succeed(shop.cluster.run(words))).output;
     const hosts = async () => (await shop.instances()).map(({ host }) => host).sort();
 
@@ -43,16 +47,15 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
     }
 
     it('grows with the requests, says why, and obeys scale until it is released', async () => {
-      await shop.deploy({ manifest: ranged('{ min: 2, max: 6, requests: 10/s }') });
       await underWrk(2, async () => {
-        await shop.ready(6);
-        const reason = /web grows from \d to 6 instances: [\d.]+ requests\/s, with a target of 10 for each/;
+        await shop.ready(4);
+        const reason = /web grows from \d to 4 instances: [\d.]+ requests\/s, with a target of 10 for each/;
         expect(await output('status', 'shop')).toMatch(reason);
-        await expect.poll(() => output('events', 'shop', '--kind', 'scale'), patiently).toMatch(reason);
+        await expect.poll(() => output('events', 'shop', '--kind', 'scale'), rarely).toMatch(reason);
         await output('scale', 'shop', 'web=2');
         await shop.ready(2);
         await output('scale', 'shop', 'web=auto');
-        await shop.ready(6);
+        await shop.ready(4);
       });
     });
 
@@ -70,15 +73,15 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
       });
 
       it('gives a host that returns its share, and then shrinks with the requests', async () => {
-        const [, , { name }] = shop.cluster.hosts as [unknown, unknown, { name: string }];
+        const { name } = shop.cluster.host(2);
         await underWrk(1, async () => {
-          await shop.ready(6);
+          await shop.ready(4);
           await output('drain', name);
           await expect.poll(hosts, patiently).not.toContain(name);
           await output('undrain', name);
           const share = async () => (await hosts()).filter((host) => host === name).length;
           await expect.poll(share, { ...patiently, timeout: 150_000 }).toBe(2);
-          await shop.deploy({ manifest: ranged('{ min: 2, max: 6, requests: 60/s }') });
+          await shop.deploy({ manifest: ranged('{ min: 2, max: 4, requests: 80/s }') });
           await expect.poll(async () => (await hosts()).length, { timeout: 400_000, interval: 1_000 }).toBeLessThan(4);
           await shop.drained();
         });

@@ -40,7 +40,7 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
   }
 
   beforeAll(async () => {
-    cluster = new DeployCluster(2);
+    cluster = new DeployCluster(2, 'disk');
     await cluster.start();
     await run(0, 'deploy', project(processText('db', 'data')));
   }, 240_000);

@@ -1,9 +1,12 @@
 import { afterAll, beforeAll, expect } from 'vitest';
 import { DeployCluster, type StartOptions } from '../support/cluster/deploy-cluster.ts';
 import type { SampleOptions } from '../support/sample.ts';
+import { isThorough } from '../support/thorough.ts';
 
 export const url = 'http://shop.apps.test/';
-export const patiently = { timeout: 90_000, interval: 100 };
+export const patiently = { timeout: 90_000, interval: 400 };
+/** For a probe that runs a command. */
+export const rarely = { ...patiently, interval: 1_500 };
 export const manifestOf = (update = 'watch: 0s', more = '') =>
   `instances: 3\nmemory: 32Mi\ncheck: /health\ntls: off\nupdate: { ${update} }\n${more}`;
 
@@ -51,7 +54,7 @@ export function deployedShop({ hosts = 3, first = {}, ...options }: ShopOptions 
     },
     /** Expects that no request fails meanwhile. */
     async underLoad(work: () => Promise<unknown>) {
-      const load = cluster.load(url, 90);
+      const load = cluster.load(url, isThorough ? 90 : 45);
       await work().finally(() => load.stop());
       expect(load.report.failures).toEqual([]);
       expect(load.report.sent).toBeGreaterThan(0);

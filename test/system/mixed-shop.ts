@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Installation } from '../support/cluster/app-host.ts';
 import { DeployCluster, type StartOptions } from '../support/cluster/deploy-cluster.ts';
-import { type Host, node } from '../support/cluster/host.ts';
+import type { Host } from '../support/cluster/host.ts';
+import { node } from '../support/node.ts';
 import { succeed } from '../support/running.ts';
 import { expectVersions } from './mixed-cluster.ts';
 

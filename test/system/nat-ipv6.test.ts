@@ -35,7 +35,7 @@ describe.skipIf(skipped(reason === null, 'NAT and IPv6', reason ?? '')).each([
   }
 
   beforeAll(async () => {
-    cluster = new DeployCluster(2, 'disk', { isIpv6 });
+    cluster = new DeployCluster(2, undefined, { isIpv6 });
     await cluster.start({ pool: { bytes: 2 ** 30 }, ...(isIpv6 ? {} : { prepare: putBehindNat }) });
     cluster.sample('shop', { manifest });
     await run(cluster.host(1), 'deploy');

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../src/native/load.ts';
 import { DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';
+import { downloadEnv } from '../support/node.ts';
 import { follow, succeed } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
 
@@ -26,7 +27,7 @@ describe.skipIf(isSkipped)('on the official images', { timeout }, () => {
     const cwd = join(cluster.home, app);
     cpSync(join(packageRoot(), 'examples/deploy', app), cwd, { recursive: true });
     for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
-    const env = { ...process.env, HOME: cluster.home, XDG_CONFIG_HOME: undefined, XDG_CACHE_HOME: undefined };
+    const env = { ...downloadEnv, HOME: cluster.home, XDG_CONFIG_HOME: undefined, XDG_CACHE_HOME: undefined };
     const words = [...stellwerk.slice(1), 'deploy', '--to', cluster.entry.addr];
     await succeed(follow(spawn(process.execPath, words, { cwd, env, timeout })));
   }

@@ -2,6 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { packageRoot } from '../../src/native/load.ts';
+import { downloadEnv } from '../support/node.ts';
 import { follow, succeed } from '../support/running.ts';
 
 const commits = {
@@ -38,6 +39,6 @@ export async function buildReleased(version: Released): Promise<string> {
   const folder = join(packageRoot(), 'build/released', commit);
   const script = join(packageRoot(), 'scripts/build-released.mjs');
   const lock = join(packageRoot(), `build/released-${version}.lock`);
-  await succeed(follow(spawn('flock', [lock, process.execPath, script, commit, folder])));
+  await succeed(follow(spawn('flock', [lock, process.execPath, script, commit, folder], { env: downloadEnv })));
   return folder;
 }

@@ -26,7 +26,7 @@ const noRootless = skipped(missing === null, 'builds of vagga', missing ?? '');
 
 let host: Awaited<ReturnType<typeof vaggaHost>>;
 beforeAll(async () => {
-  if (!noRootless) host = await vaggaHost();
+  if (!noRootless) host = await vaggaHost('disk');
 });
 afterAll(() => host?.remove());
 

@@ -29,7 +29,7 @@ commands: { show: ${command('echo main')} }
 
 let host: Awaited<ReturnType<typeof vaggaHost>>;
 beforeAll(async () => {
-  if (!noFastPath) host = await vaggaHost();
+  if (!noFastPath) host = await vaggaHost('disk');
 });
 afterAll(() => host?.remove());
 

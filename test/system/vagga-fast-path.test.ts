@@ -60,7 +60,7 @@ commands:
 
 let host: Awaited<ReturnType<typeof vaggaHost>>;
 beforeAll(async () => {
-  if (!noFastPath) host = await vaggaHost();
+  if (!noFastPath) host = await vaggaHost('disk');
 });
 afterAll(() => host?.remove());
 

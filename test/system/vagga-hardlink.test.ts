@@ -20,7 +20,7 @@ const noRootless = skipped(missing === null, 'hard links of vagga', missing ?? '
 
 let host: Awaited<ReturnType<typeof vaggaHost>>;
 beforeAll(async () => {
-  if (!noRootless) host = await vaggaHost();
+  if (!noRootless) host = await vaggaHost('disk');
 });
 afterAll(() => host?.remove());
 

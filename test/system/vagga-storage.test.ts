@@ -49,7 +49,7 @@ let host: Awaited<ReturnType<typeof vaggaHost>>;
 let outside: string;
 beforeAll(async () => {
   if (noRootless) return;
-  host = await vaggaHost();
+  host = await vaggaHost('disk');
   outside = mkdtempSync(join(tmpdir(), 'vagga-storage-'));
   chmodSync(outside, 0o755);
 });

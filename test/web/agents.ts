@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../support/free-port.ts';
+import { node } from '../support/node.ts';
 import { until } from '../support/until.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -153,7 +154,7 @@ function startAgent(folder: string, number: number, hostname: string, port: numb
   const child = spawn(
     'setpriv',
     [
-      ...['--pdeathsig', 'KILL', process.execPath],
+      ...['--pdeathsig', 'KILL', ...node],
       ...[join(root, 'bin', 'stellwerk.js'), 'agent', '--interval', '500', '--log-level', 'error'],
       ...['--host', `127.0.0.${number}`, '--port', String(port), '--hostname', hostname],
       ...['--machine-id', String(number).padStart(32, '0'), '--cluster-name', 'pages'],

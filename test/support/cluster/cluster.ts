@@ -1,11 +1,10 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { Network, type NetworkOptions } from '../network.ts';
 import { follow, type Running } from '../running.ts';
+import { type Medium, type Scratch, scratchFolder } from '../scratch.ts';
 import { missingPrograms, type Program } from '../skipped.ts';
 import { type UntilOptions, until, untilPasses } from '../until.ts';
 import { removeSlice } from './cgroups.ts';
@@ -14,7 +13,8 @@ import { Host } from './host.ts';
 export interface ClusterOptions {
   /** The host names are this text and a number. Default: n. */
   readonly names?: string;
-  readonly storage?: 'disk' | 'memory';
+  /** Default: `usualMedium`. */
+  readonly storage?: Medium | undefined;
   readonly network?: NetworkOptions;
 }
 
@@ -37,7 +37,7 @@ export function hostsObstacle(...programs: readonly Program[]): string | null {
  * and cgroups are unique on the machine, so several clusters can run side by side.
  */
 export class Cluster<Member extends Host = Host> {
-  readonly dir = mkdtempSync(join(tmpdir(), 'cluster-'));
+  readonly dir: string;
   /** Its host 0 is the user's computer. */
   readonly network: Network;
   readonly hosts: readonly Member[];
@@ -45,17 +45,18 @@ export class Cluster<Member extends Host = Host> {
   /** Whoever changes the key of the hosts sets it, for hosts that are installed later. */
   clusterKey = randomBytes(32).toString('hex');
   /** Of the user. It has the token of an administrator. */
-  readonly home = join(this.dir, 'home');
+  readonly home: string;
   /** The scheduler, templates and metadata of all hosts that have no config folder of their own. */
-  readonly configDir = join(this.dir, 'config');
+  readonly configDir: string;
   readonly #commands: ChildProcess[] = [];
-  readonly #isInMemory: boolean;
+  readonly #scratch: Scratch;
 
   /** Creates the network and the hosts, which are empty and switched off. Call `stop` in any case. */
-  constructor(hosts: number, { names = 'n', storage = 'disk', network }: ClusterOptions = {}) {
-    this.#isInMemory = storage === 'memory';
-    if (this.#isInMemory) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', this.dir]);
-    chmodSync(this.dir, 0o755);
+  constructor(hosts: number, { names = 'n', storage, network }: ClusterOptions = {}) {
+    this.#scratch = scratchFolder('cluster-', storage);
+    this.dir = this.#scratch.dir;
+    this.home = join(this.dir, 'home');
+    this.configDir = join(this.dir, 'config');
     ensureText(join(this.home, '.config/stellwerk/tokens'), `root admin ${this.token}\n`, 0o600);
     this.network = new Network(hosts, network);
     this.hosts = Array.from({ length: hosts }, (_, index) => this.newHost(index + 1, `${names}${index + 1}`));
@@ -95,17 +96,18 @@ export class Cluster<Member extends Host = Host> {
 
   /** Returns the first truthy result. An error counts as "not yet", and a failure shows the logs. */
   until<T>(what: string, probe: () => T | Promise<T>, options?: UntilOptions) {
-    return until(probe, { ...this.#waiting(what), retryErrors: true, ...options });
+    return until(probe, { retryErrors: true, ...this.#waiting(what, options) });
   }
 
   /** Returns the first result of `check` that is not an error. */
   untilPasses<T>(what: string, check: () => T | Promise<T>, options?: UntilOptions): Promise<T> {
-    return untilPasses(check, { ...this.#waiting(what), ...options });
+    return untilPasses(check, this.#waiting(what, options));
   }
 
   /** Each probe costs the daemons CPU time, which other clusters need. */
-  #waiting(what: string): UntilOptions {
-    return { what, limitMs: 120_000, intervalMs: 200, tell: () => this.logs() };
+  #waiting(what: string, options: UntilOptions = {}): UntilOptions {
+    const spares = options.intervalMs === undefined;
+    return { what, limitMs: 120_000, intervalMs: 200, spares, tell: () => this.logs(), ...options };
   }
 
   /** Runs a program as the user. It ends with the cluster at the latest. */
@@ -130,10 +132,7 @@ export class Cluster<Member extends Host = Host> {
     for (const command of this.#commands) command.kill('SIGKILL');
     await Promise.all(this.hosts.map((host) => host.switchOff()));
     this.network.remove();
-    if (process.env.KEEP_NODES === undefined) {
-      if (this.#isInMemory) execFileSync('umount', ['-l', this.dir]);
-      rmSync(this.dir, { recursive: true, force: true });
-    }
+    if (process.env.KEEP_NODES === undefined) this.#scratch.remove();
     await this.untilPasses('the removal of the cgroups', () => {
       for (const { cgroupName } of this.hosts) removeSlice(cgroupName);
     });

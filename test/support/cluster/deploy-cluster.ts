@@ -10,6 +10,7 @@ import type { NetworkOptions } from '../network.ts';
 import { childrenOf } from '../proc.ts';
 import type { Running } from '../running.ts';
 import { type SampleOptions, writeSample } from '../sample.ts';
+import type { Medium } from '../scratch.ts';
 import { AppHost, type Installation } from './app-host.ts';
 import { Cluster, type ExecOptions, hostsObstacle } from './cluster.ts';
 import { type Host, stellwerk } from './host.ts';
@@ -60,7 +61,7 @@ export class DeployCluster extends Cluster<AppHost> {
   readonly #loads: Load[] = [];
 
   /** Creates the network. Call `stop` even if `start` fails. */
-  constructor(hosts = 3, storage: 'disk' | 'memory' = 'disk', network: NetworkOptions = {}) {
+  constructor(hosts = 3, storage?: Medium, network: NetworkOptions = {}) {
     super(hosts, { names: 'web', storage, network });
   }
 

@@ -11,24 +11,13 @@ import { type AgentClient, agentClient, errorOf } from '../../../src/client/agen
 import { type TreeClient, treeClient } from '../../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import type { Network } from '../network.ts';
+import { node } from '../node.ts';
 import { childrenOf } from '../proc.ts';
 import { follow, type Running, succeed } from '../running.ts';
-import { isThorough } from '../thorough.ts';
 import type { UntilOptions } from '../until.ts';
 import { prepareSysRoot } from './cgroups.ts';
 import { endProgram, isRunning, Machine } from './machine.ts';
 import { type Answer, type AskOptions, ask } from './request.ts';
-
-/**
- * The daemons of a test end before saved memory or most optimized code pays off, so these flags save a seventh of their
- * CPU time. Benchmarks, long tests, the demonstration and the installed packages run without them.
- */
-const thrifty = [
-  ...['--no-optimize-for-size', '--no-flush-bytecode', '--no-memory-reducer', '--single-threaded-gc'],
-  // V8 has renamed the threshold from which it optimizes a function.
-  process.versions.node.startsWith('20.') ? '--interrupt-budget=1500000' : '--no-opt',
-];
-export const node: readonly string[] = [process.execPath, ...(process.env.VITEST && !isThorough ? thrifty : [])];
 
 export const stellwerk: readonly string[] = [...node, join(packageRoot(), 'bin', 'stellwerk.js')];
 export const agentPort = 8379;

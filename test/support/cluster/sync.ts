@@ -5,8 +5,8 @@ import { closeSync, copyFileSync, mkdirSync, openSync, readdirSync, readFileSync
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { agentClient } from '../../../src/client/agent.ts';
-import { packageRoot } from '../../../src/native/load.ts';
 import type { Network } from '../network.ts';
+import { stellwerk } from './host.ts';
 
 export interface ClusterOptions {
   /** An empty folder. */
@@ -84,12 +84,7 @@ export class SyncCluster {
 
   #spawn(host: number, words: readonly string[], output: 'pipe' | number, env: NodeJS.ProcessEnv = {}): ChildProcess {
     const { network, uid } = this.#options;
-    const [program = '', ...rest] = [
-      ...(network?.within(host) ?? []),
-      process.execPath,
-      join(packageRoot(), 'bin', 'stellwerk.js'),
-      ...words,
-    ];
+    const [program = '', ...rest] = [...(network?.within(host) ?? []), ...stellwerk, ...words];
     return spawn(program, rest, {
       stdio: ['ignore', output, output],
       uid,

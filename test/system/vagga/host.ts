@@ -1,19 +1,10 @@
 import { type ChildProcessByStdio, execFileSync, type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
-import {
-  chmodSync,
-  chownSync,
-  cpSync,
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  mkdtempSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, chownSync, cpSync, existsSync, lstatSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { packageRoot } from '../../../src/native/load.ts';
+import { type Medium, scratchFolder } from '../../support/scratch.ts';
 import { isThorough } from '../../support/thorough.ts';
 
 /** Unique for this process, because several test runs may share a machine. */
@@ -69,14 +60,13 @@ interface LaunchOptions {
 }
 
 /** Creates a user with subordinate ids, projects for this user and for root, and a base root as `root.tar.gz`. */
-export async function vaggaHost() {
+export async function vaggaHost(medium?: Medium) {
   const source = (path: string): string => join(packageRoot(), path);
-  const home = mkdtempSync(join(tmpdir(), 'vagga-test-'));
+  const { dir: home, remove: removeHome } = scratchFolder('vagga-test-', medium);
   changeAccount('useradd', '--no-create-home', '--home-dir', home, '--shell', '/bin/sh');
   const id = (kind: string): number => Number(spawnSync('id', [kind, account], { encoding: 'utf8' }).stdout);
   const [uid, gid] = [id('-u'), id('-g')];
   chownSync(home, uid, gid);
-  chmodSync(home, 0o755);
   const tar = makeBase(home);
 
   const project = (who: Who, yaml: string, files: Readonly<Record<string, string>> = {}): Project => {
@@ -133,7 +123,7 @@ export async function vaggaHost() {
       spawnSync('pkill', ['-KILL', '-u', String(uid)]);
       // --force: the killed processes may not have ended yet.
       changeAccount('userdel', '--force');
-      rmSync(home, { recursive: true, force: true });
+      removeHome();
     },
   };
 }

@@ -149,7 +149,7 @@ export async function timeUntil(
   tell: () => unknown = () => '',
 ): Promise<number> {
   const startMs = performance.now();
-  await until(holds, { limitMs, tell, intervalMs: 200, retryErrors: true });
+  await until(holds, { limitMs, tell, intervalMs: 400, spares: true, retryErrors: true });
   return performance.now() - startMs;
 }
 

@@ -1,0 +1,20 @@
+import { isThorough } from './thorough.ts';
+
+/**
+ * The daemons of a test end before saved memory or most optimized code pays off, so these flags save a seventh of their
+ * CPU time. Benchmarks, long tests, the demonstration and the installed packages run without them.
+ */
+const thrifty = [
+  ...['--no-optimize-for-size', '--no-flush-bytecode', '--no-memory-reducer', '--single-threaded-gc'],
+  // V8 has renamed the threshold from which it optimizes a function.
+  process.versions.node.startsWith('20.') ? '--interrupt-budget=1500000' : '--no-opt',
+];
+
+/** The words that start Node.js for a daemon or a command of a test. */
+export const node: readonly string[] = [process.execPath, ...(process.env.VITEST && !isThorough ? thrifty : [])];
+
+/** The environment of a program that downloads. vitest.config.ts hides the machine's own authorities from all others. */
+export const downloadEnv: NodeJS.ProcessEnv = {
+  ...process.env,
+  NODE_EXTRA_CA_CERTS: process.env.STELLWERK_TEST_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS,
+};
