@@ -32,7 +32,7 @@ const periodMs = 2_000;
 /** Time until the last child has executed its program. */
 const settleMs = 500;
 const mib = 1024 * 1024;
-const mostMib = 100;
+const maxMib = 100;
 const agentPort = 28_379;
 const exporterPort = 29_100;
 const netdataPort = 29_999;
@@ -55,12 +55,12 @@ export async function measure(): Promise<readonly BenchRow[]> {
   return process.getuid?.() === 0 ? [...rows, ...(await measureAs(limitedLeader))] : rows;
 }
 
-const limitedLeader = `leader limited to ${mostMib} MiB` as const;
+const limitedLeader = `leader limited to ${maxMib} MiB` as const;
 /** Only the leader runs Lua. */
 type Role = 'leader' | 'not leading' | typeof limitedLeader;
 
 async function measureAs(role: Role): Promise<readonly BenchRow[]> {
-  const limit = role === limitedLeader ? memoryLimit(mostMib) : null;
+  const limit = role === limitedLeader ? memoryLimit(maxMib) : null;
   const folder = mkdtempSync(join(tmpdir(), 'stellwerk-bench-'));
   const children: ChildProcess[] = [];
   const monitors = new Map<string, Monitor>();
@@ -167,7 +167,7 @@ function rowsOf(own: Cost, minute: Minute, status: AgentStatus, peers: Peers<Cos
   const what = `${own.metrics} metrics every 2 s with ${samples} samples each, a page open, carbon on`;
   return [
     benchRow({ bench, figure: `CPU, ${what}`, value: own.cpuShare * 100, unit: '% of a core' }, { maxValue: 2 }),
-    benchRow({ bench, figure: `resident memory, ${what}`, value: own.memory.all, unit: 'MiB' }, { maxValue: mostMib }),
+    benchRow({ bench, figure: `resident memory, ${what}`, value: own.memory.all, unit: 'MiB' }, { maxValue: maxMib }),
     benchRow({ bench, figure: 'its maximum', value: minute.peakMib, unit: 'MiB' }),
     benchRow({ bench, figure: 'pages read from the disk', value: minute.majorFaults, unit: 'faults a minute' }),
     benchRow({ bench, figure: 'of it clean pages of programs and libraries', value: own.memory.files, unit: 'MiB' }),

@@ -10,7 +10,7 @@ import { type BenchRow, benchRow, median } from './row.ts';
 
 const rounds = 9;
 const sizes = [10_000, 100_000];
-const mostPerProgram = 10_000;
+const maxPerProgram = 10_000;
 
 /** Compares answers with all series written by the addon with those written by JavaScript on the event loop. */
 export async function measure(): Promise<readonly BenchRow[]> {
@@ -27,8 +27,8 @@ export async function measure(): Promise<readonly BenchRow[]> {
 }
 
 async function ofSeries(folder: string, size: number): Promise<readonly BenchRow[]> {
-  for (let first = 0; first < size; first += mostPerProgram)
-    program(folder, first, Math.min(mostPerProgram, size - first));
+  for (let first = 0; first < size; first += maxPerProgram)
+    program(folder, first, Math.min(maxPerProgram, size - first));
   const scanner = createScanner({
     procRoot: join(folder, 'proc'),
     sysRoot: join(folder, 'sys'),
@@ -117,7 +117,7 @@ function plainRow({ labels, value: [kind, value], timestamp }: MetricTip) {
 
 /** A process that exists only as files. */
 function program(folder: string, first: number, counters: number): void {
-  const pid = 100 + first / mostPerProgram;
+  const pid = 100 + first / maxPerProgram;
   const own = join(folder, 'proc', String(pid));
   const root = join(folder, `root${pid}`);
   for (const each of [own, root, join(folder, 'sys')]) mkdirSync(each, { recursive: true });

@@ -17,8 +17,8 @@ const second = 1_000;
  * rests, and each second is expensive to simulate.
  */
 const weathers = [
-  { loss: 0.01, restMs: 30 * second, mostBytesPerSecond: 1_000 },
-  { loss: 0.1, restMs: 4 * second, mostBytesPerSecond: 15_000 },
+  { loss: 0.01, restMs: 30 * second, maxBytesPerSecond: 1_000 },
+  { loss: 0.1, restMs: 4 * second, maxBytesPerSecond: 15_000 },
 ] as const;
 type Weather = (typeof weathers)[number];
 /** Upper limit; the run ends when all nodes know of all crashes. */
@@ -31,7 +31,7 @@ const sampleEvery = 64;
  * other nodes in acks, a full state exchange every 30 s × 6 for a thousand nodes, and no probes of dead nodes.
  */
 const memberlistLan: Partial<GossipConfig> = {
-  mostProbesPerRound: 1,
+  maxProbesPerRound: 1,
   restAfterMs: null,
   sightingsPerAck: 0,
   syncIntervalMs: 180 * second,
@@ -194,7 +194,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
   return rows;
 }
 
-function rowsOf({ loss, mostBytesPerSecond }: Weather, own: Figures, theirs: Figures): BenchRow[] {
+function rowsOf({ loss, maxBytesPerSecond }: Weather, own: Figures, theirs: Figures): BenchRow[] {
   const bench = 'gossip';
   const peer = 'memberlist’s LAN numbers';
   const where = `${nodes} nodes, ${loss * 100} % loss`;
@@ -262,7 +262,7 @@ function rowsOf({ loss, mostBytesPerSecond }: Weather, own: Figures, theirs: Fig
         peer,
         peerValue: theirs.restBytesPerSecond,
       },
-      { maxValue: mostBytesPerSecond },
+      { maxValue: maxBytesPerSecond },
     ),
     benchRow(
       {

@@ -11,7 +11,7 @@ import { type BenchRow, benchRow, median } from './row.ts';
 
 const series = 10_000;
 /** An hour at intervals of 2 s. */
-const leastScans = 1800;
+const minScans = 1800;
 /**
  * The mean in the Gorilla paper (Pelkonen et al., VLDB 2015, section 4.1), for other data: Facebook's, sampled once a
  * minute.
@@ -55,7 +55,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
     const runs = Array.from({ length: rounds }, () => JSON.parse(replay(String(series))) as Figures);
     const [first] = runs;
     if (first === undefined) throw new Error('no round was run');
-    if (first.scans < leastScans) throw new Error(`the recorded hour has ${first.scans} scans only`);
+    if (first.scans < minScans) throw new Error(`the recorded hour has ${first.scans} scans only`);
     const middle = (of: (figures: Figures) => number): number => median(runs.map(of));
     const what = `${series} series × ${first.scans} samples at 2 s, of ${first.recorded} × ${first.recordedScans} recorded ones`;
     const bytes = {
@@ -152,14 +152,14 @@ function query(folder: string, replay: (...words: readonly string[]) => string):
     const rules = checkRules({
       sum: {
         series: { source: 'Fine', condition: ['Eq', 'block', String(round % 10)] },
-        extract: ['HistoryByNum', leastScans],
+        extract: ['HistoryByNum', minScans],
         functions: [['Sum', 'Ignore']],
       },
     });
     if (rules.kind === 'bad') throw new Error(rules.reason);
     const start = performance.now();
     const answer = evaluate(rules.value, source.now());
-    if (answer.kind !== 'values' || JSON.stringify(answer.values).length < leastScans)
+    if (answer.kind !== 'values' || JSON.stringify(answer.values).length < minScans)
       throw new Error(`no answer: ${JSON.stringify(answer).slice(0, 200)}`);
     return performance.now() - start;
   });

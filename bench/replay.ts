@@ -17,7 +17,7 @@ const hours = Number(process.env.REPLAY_HOURS ?? 0.75);
 const nodes = Number(process.env.REPLAY_NODES ?? 100);
 const roundsOfADay = 17_280;
 const nativeRounds = 20;
-const mostRecorded = 100;
+const maxRecorded = 100;
 
 /**
  * Records and replays the rounds of 100 nodes with 1000 instances. A day (17 280 rounds) with --diff must take less
@@ -83,7 +83,7 @@ async function recordMs(dir: string): Promise<number> {
     const parents = input.parents_meta as readonly { readonly hash: string }[];
     const own = { ...input, runtime: runtime ?? null };
     rounds.push({ ...round, input: own, parentHashes: parents.map(({ hash }) => hash) });
-    if (rounds.length === mostRecorded) break;
+    if (rounds.length === maxRecorded) break;
   }
   const folder = mkdtempSync(join(tmpdir(), 'bench-record-'));
   try {

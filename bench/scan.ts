@@ -158,14 +158,14 @@ function writeValues(path: string): Readonly<Record<string, string>> {
   return { CANTAL_PATH: path };
 }
 
-function compare(pread: string, what: string, metric: string, least: number): readonly BenchRow[] {
+function compare(pread: string, what: string, metric: string, min: number): readonly BenchRow[] {
   const before = openFiles();
   const scanner = createScanner();
   // The first scans open files and create series. After them, each scan does the same work.
   for (let scan = 0; scan < 20; scan++) scanner.scanOnce();
   const files = [...openFiles()].flatMap(([fd, file]) => (before.has(fd) ? [] : [file]));
   const seen = scanner.keysSince(0).filter(({ labels }) => labels.metric?.startsWith(metric)).length;
-  if (seen < least) throw new Error(`${what}: only ${seen} of ${least} series named ${metric} were seen`);
+  if (seen < min) throw new Error(`${what}: only ${seen} of ${min} series named ${metric} were seen`);
   const own: number[] = [];
   const plain: number[] = [];
   const node: number[] = [];

@@ -15,7 +15,7 @@ const sizes = [
 /** By then there is a leader. */
 const warmUpMs = 12_000;
 /** Larger clusters skip the warm-up, because only gossip and the first steps of the election are measured. */
-const mostWarmNodes = 101;
+const maxWarmNodes = 101;
 
 interface Run {
   readonly seconds: number;
@@ -25,7 +25,7 @@ interface Run {
 function simulate(nodes: number, virtualMs: number, checked: boolean, seed: number): Run {
   const sim = world({ seed, nodes, weather: rough, clocksFromZero: true, checked });
   acquaint(sim);
-  if (nodes <= mostWarmNodes) sim.runTo(warmUpMs);
+  if (nodes <= maxWarmNodes) sim.runTo(warmUpMs);
   const before = sim.stats().steps;
   const seconds = processorTime(() => sim.runTo(sim.nowMs() + virtualMs));
   return { seconds, steps: sim.stats().steps - before };

@@ -10,7 +10,7 @@ const programs = [
   { program: 'make', package: 'make', least: '4', why: 'the addons and knot' },
   { program: 'g++', package: 'g++', least: '12', why: 'the addons and knot, which are C++20' },
 ];
-const leastNode = '20.19';
+const minNode = '20.19';
 const architectures = ['x64', 'arm64'];
 
 /** Returns one line for each problem of a host. `versions`: by program; null: not installed. */
@@ -19,7 +19,7 @@ export function problemsOf({ platform, arch, node, isGlibc, versions }) {
   if (platform !== 'linux') problems.push(`this is ${platform}; Stellwerk runs on Linux`);
   else if (!isGlibc) problems.push('this system does not use glibc (Alpine uses musl), which Stellwerk needs');
   if (!architectures.includes(arch)) problems.push(`this processor is ${arch}; supported are x64 and arm64`);
-  if (isOlder(node, leastNode)) problems.push(`Node.js is ${node}; ${leastNode} or newer is needed`);
+  if (isOlder(node, minNode)) problems.push(`Node.js is ${node}; ${minNode} or newer is needed`);
   const wanted = programs.filter(
     ({ program, least }) => versions[program] === null || isOlder(versions[program], least),
   );

@@ -8,9 +8,9 @@ import { brotliCompressSync, constants } from 'node:zlib';
 import { root } from './run.mjs';
 
 const intervalMs = 2000;
-const mostSeries = 1000;
+const maxSeries = 1000;
 /** The share of scans that a series must have, because short-lived series are of no use. */
-const leastShare = 0.99;
+const minShare = 0.99;
 /** Labels with names of this host, which are replaced by numbers. */
 const renamed = ['cgroup', 'mount', 'appname'];
 
@@ -20,10 +20,10 @@ const renamed = ['cgroup', 'mount', 'appname'];
  */
 export function packCorpus(stamps, all) {
   const lasting = all
-    .filter(({ words }) => words.filter((word) => word !== null).length >= leastShare * stamps.length)
+    .filter(({ words }) => words.filter((word) => word !== null).length >= minShare * stamps.length)
     .map((series) => ({ ...series, key: JSON.stringify(Object.entries(series.labels).sort()) }))
     .sort((a, b) => (a.key < b.key ? -1 : 1));
-  const count = Math.min(mostSeries, lasting.length);
+  const count = Math.min(maxSeries, lasting.length);
   const sample = Array.from({ length: count }, (_, index) => lasting[Math.floor((index * lasting.length) / count)]);
   const names = new Map();
   const header = Buffer.alloc(8 + 8 * stamps.length);

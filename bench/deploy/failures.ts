@@ -137,7 +137,7 @@ export async function hostOff(cluster: DeployCluster): Promise<readonly BenchRow
   const report = await load.stop();
   explain(what, report);
   const seconds = (of: (outcome: Outcome) => number): number =>
-    report.delayed.reduce((most, each) => Math.max(most, of(each)), 0) / 1000;
+    report.delayed.reduce((max, each) => Math.max(max, of(each)), 0) / 1000;
   return [
     benchRow(
       { bench, figure: `${what}, until the last delayed request`, value: seconds(({ at }) => at - offMs), unit: 's' },

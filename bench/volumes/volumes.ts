@@ -48,7 +48,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
     const [cluster, startMs] = [new DeployCluster(2), performance.now()];
     try {
       const poolBytes = Math.ceil((1.15 * bytes) / 2 ** 30 + 1) * 2 ** 30;
-      await cluster.start({ pool: { bytes: poolBytes, mostBytes: 3 * poolBytes } });
+      await cluster.start({ pool: { bytes: poolBytes, maxBytes: 3 * poolBytes } });
       for await (const row of run(cluster)) rows.push(row);
     } catch (error) {
       process.stderr.write(cluster.logs());

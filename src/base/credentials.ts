@@ -4,14 +4,14 @@ const mask = '***';
 /** Names of query parameters whose values are credentials. InfluxDB calls its password `p`. */
 const secretParameter = /pass|pwd|secret|token|key|sig|auth|credential|^(?:p|code|jwt)$/i;
 /** A shorter value, such as the tenant 1, would match unrelated parts of a text. */
-const leastSecretLetters = 4;
+const minSecretLetters = 4;
 
 /**
  * Masks the user, the password and the secret parameters of each URL in a text, also of an invalid one. `secrets` are
  * further values to mask wherever they occur.
  */
 export function redactCredentials(text: string, secrets: readonly string[] = []): string {
-  const known = secrets.filter(({ length }) => length >= leastSecretLetters).sort((a, b) => b.length - a.length);
+  const known = secrets.filter(({ length }) => length >= minSecretLetters).sort((a, b) => b.length - a.length);
   const plain = known.reduce((rest, secret) => rest.replaceAll(secret, mask), text);
   return plain.replace(/(?<=:\/\/)\S+/g, (rest) => withoutParameters(withoutUser(rest)));
 }

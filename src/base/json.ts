@@ -11,14 +11,14 @@ export function emptyRecord<T>(): Record<string, T> {
 }
 
 /** Deeper than any value that we read. */
-export const mostJsonNesting = 200;
+export const maxJsonNesting = 200;
 
-/** Whether lists and objects nest in more than `most` levels. Never goes deeper than that itself. */
-export function isDeeper(value: unknown, most: number): boolean {
+/** Whether lists and objects nest in more than `max` levels. Never goes deeper than that itself. */
+export function isDeeper(value: unknown, max: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
-  if (most === 0) return true;
-  if (Array.isArray(value)) return value.some((item) => isDeeper(item, most - 1));
-  for (const key in value) if (isDeeper((value as Readonly<Record<string, unknown>>)[key], most - 1)) return true;
+  if (max === 0) return true;
+  if (Array.isArray(value)) return value.some((item) => isDeeper(item, max - 1));
+  for (const key in value) if (isDeeper((value as Readonly<Record<string, unknown>>)[key], max - 1)) return true;
   return false;
 }
 
@@ -26,8 +26,8 @@ export function isDeeper(value: unknown, most: number): boolean {
  * Parses untrusted JSON and throws an Error if it is invalid or nested too deeply. Later code walks values recursively,
  * and V8 aborts the process if it compiles a regular expression with little stack left.
  */
-export function parseJson(text: string, most = mostJsonNesting): Json {
+export function parseJson(text: string, max = maxJsonNesting): Json {
   const value = JSON.parse(text) as Json;
-  if (isDeeper(value, most)) throw new Error(`nested too deeply; expected at most ${most} levels`);
+  if (isDeeper(value, max)) throw new Error(`nested too deeply; expected at most ${max} levels`);
   return value;
 }

@@ -19,7 +19,7 @@ interface Concern {
 
 const mib = 1024 * 1024;
 /** Builds, deployments and jobs cause shorter deviations all day. */
-const leastMs = 60_000;
+const minMs = 60_000;
 
 const concerns: readonly Concern[] = [
   { metric: /^memory\.MemAvailable$/, text: 'Available memory has fallen sharply' },
@@ -49,7 +49,7 @@ export function concernsOf(deviations: readonly Deviation[]): readonly (string |
 
 function concernOf({ labels, score, lastedMs, value }: Deviation): string | null {
   const concern = concerns.find(({ metric }) => metric.test(labels.metric ?? ''));
-  if (concern === undefined || lastedMs < leastMs) return null;
+  if (concern === undefined || lastedMs < minMs) return null;
   const counts = concern.from === undefined ? score < 0 : score > 0 && value !== null && value >= concern.from;
   return counts ? concern.text : null;
 }

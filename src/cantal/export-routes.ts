@@ -12,9 +12,9 @@ export interface ExportedHost {
 }
 
 /** Limit of series in a reply. `pattern` selects series, and `left_out` counts the omitted ones. */
-const mostSeries = 100_000;
+const maxSeries = 100_000;
 /** Limit of samples in a reply with `since`: an hour of 500 series. */
-const mostSamples = 1_000_000;
+const maxSamples = 1_000_000;
 /**
  * Metrics of single processes. Each new process gives new names, so a database that keeps names for months gets them
  * only on request.
@@ -67,7 +67,15 @@ export function exportRoutes(
         }
         return ask(
           request,
-          { what: 'json', head: `${host},`, timestamp: true, states: false, mostSeries, since, mostSamples },
+          {
+            what: 'json',
+            head: `${host},`,
+            timestamp: true,
+            states: false,
+            mostSeries: maxSeries,
+            since,
+            mostSamples: maxSamples,
+          },
           { pattern: query.get('pattern') },
         );
       },

@@ -8,7 +8,7 @@ import { compileRegex } from './query/regex.ts';
 import { scanAnswers } from './scan-answers.ts';
 import type { Cantal } from './shell.ts';
 
-type Wanted<Request> = Request extends unknown ? Omit<Request, 'pattern'> : never;
+type WithoutPattern<Request> = Request extends unknown ? Omit<Request, 'pattern'> : never;
 
 export interface ExporterOptions {
   /** The client's pattern; default: all series. */
@@ -23,7 +23,7 @@ const stepsPerSample = 30;
  * Compression takes about 6 ms per megabyte, once for each scan. Clients do not notice the difference for smaller
  * answers.
  */
-const leastPackedBytes = 32 * 1024;
+const minPackedBytes = 32 * 1024;
 const packed = promisify(gzip);
 
 /** The client has used up its budget in the meantime, so its query is not executed. */
@@ -40,7 +40,7 @@ export function exporter(cantal: Pick<Cantal, 'onScan' | 'exported'>, cost: Cost
 
   return async function ask(
     { remoteAddress, wanted }: Pick<HttpRequest, 'remoteAddress' | 'wanted'>,
-    request: Wanted<ExportRequest>,
+    request: WithoutPattern<ExportRequest>,
     { pattern = null, contentType }: ExporterOptions = {},
   ): Promise<HttpReply> {
     const regex = compileRegex(pattern ?? '');
@@ -63,7 +63,7 @@ export function exporter(cantal: Pick<Cantal, 'onScan' | 'exported'>, cost: Cost
         if (!complete) return problem(400, 'pattern: it takes too long on the names of all series');
         const written =
           format === 'json' ? bytes : await others.get(`${format} ${question}`, () => inFormat(bytes, format));
-        if (wanted?.gzip !== true || written.length < leastPackedBytes) return replyOf(written, contentType);
+        if (wanted?.gzip !== true || written.length < minPackedBytes) return replyOf(written, contentType);
         const small = await others.get(`${format} gzip ${question}`, () =>
           packed(written, { level: constants.Z_BEST_SPEED }),
         );

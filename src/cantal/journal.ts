@@ -20,7 +20,7 @@ export interface JournalOptions {
   readonly folder: string;
   readonly log: (message: string) => void;
   /** Limit for each of the two files; default 64 MiB. For tests. */
-  readonly mostBytes?: number;
+  readonly maxBytes?: number;
 }
 
 const current = 'current.journal';
@@ -28,9 +28,9 @@ const current = 'current.journal';
 const former = 'former.journal';
 /** In the order in which they must be read. */
 export const journalFiles: readonly string[] = [former, current];
-const usualMostBytes = 64 * 1024 * 1024;
+const usualMaxBytes = 64 * 1024 * 1024;
 /** Limit of the data that waits for a slow disk. */
-const mostWaitingBytes = 16 * 1024 * 1024;
+const maxWaitingBytes = 16 * 1024 * 1024;
 
 interface Chunk {
   readonly bytes: Buffer;
@@ -38,7 +38,7 @@ interface Chunk {
   readonly stretch: boolean;
 }
 
-export function startJournal({ scanner, folder, log, mostBytes = usualMostBytes }: JournalOptions): Journal {
+export function startJournal({ scanner, folder, log, maxBytes = usualMaxBytes }: JournalOptions): Journal {
   const path = join(folder, current);
   let file: FileHandle | null = null;
   let size = 0;
@@ -80,8 +80,8 @@ export function startJournal({ scanner, folder, log, mostBytes = usualMostBytes 
       file = await open(path, 'a', 0o600);
       ({ size } = await file.stat());
     }
-    if (size + bytes.length > mostBytes) {
-      breakOff(`${path} has ${size} bytes, of ${mostBytes} that are allowed: it ends until the next snapshot`);
+    if (size + bytes.length > maxBytes) {
+      breakOff(`${path} has ${size} bytes, of ${maxBytes} that are allowed: it ends until the next snapshot`);
       return;
     }
     broken = false;
@@ -126,7 +126,7 @@ export function startJournal({ scanner, folder, log, mostBytes = usualMostBytes 
       ]) {
         if (chunk.bytes.length > 0) waiting.push(chunk);
       }
-      if (waiting.reduce((sum, chunk) => sum + chunk.bytes.length, 0) > mostWaitingBytes) {
+      if (waiting.reduce((sum, chunk) => sum + chunk.bytes.length, 0) > maxWaitingBytes) {
         waiting = [];
         breakOff(`${path}: the disk is too slow, so later scans are not stored until the next snapshot`);
       }

@@ -1,7 +1,7 @@
 import { parseJson } from '../base/json.ts';
 import type { Stream } from '../http/route.ts';
 import { type Budget, type CostLimit, costLimit } from './query/cost.ts';
-import { mostSamplesPerQuery } from './query/extract.ts';
+import { maxSamplesPerQuery } from './query/extract.ts';
 import type { Following } from './query/follow.ts';
 import type { Cantal } from './shell.ts';
 
@@ -26,9 +26,9 @@ export function queryStream(cantal: Pick<Cantal, 'follow' | 'onScan'>, cost: Cos
         }
         // A client that has used up its budget must wait. The next answer includes what it misses.
         if (next === null || cost.refusal(remoteAddress) !== null) return null;
-        const budget = { samples: mostSamplesPerQuery };
+        const budget = { samples: maxSamplesPerQuery };
         const following = next(budget);
-        cost.charge(remoteAddress, mostSamplesPerQuery - budget.samples);
+        cost.charge(remoteAddress, maxSamplesPerQuery - budget.samples);
         if (following.kind === 'nothing') return null;
         if (following.kind === 'newer') {
           const { timestamp, after, appends, values } = following;

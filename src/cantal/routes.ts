@@ -5,7 +5,7 @@ import { exporter } from './exporter.ts';
 import { nodeExporterRoute } from './node-exporter/routes.ts';
 import { type Budget, type CostLimit, costLimit, tooMuchAsked } from './query/cost.ts';
 import { datasetsToCbor, keyToCbor, valueToCbor } from './query/dataset-cbor.ts';
-import { mostSamplesPerQuery } from './query/extract.ts';
+import { maxSamplesPerQuery } from './query/extract.ts';
 import { compileRegex } from './query/regex.ts';
 import type { Remote } from './remote/remote.ts';
 import { remoteRoutes, rulesOf } from './remote/routes.ts';
@@ -14,7 +14,7 @@ import { socketTable } from './sockets.ts';
 import { topRoutes } from './top/routes.ts';
 
 /** Limit of metrics in a reply of /v1/metrics. `pattern` selects metrics. */
-const mostMetrics = 20_000;
+const maxMetrics = 20_000;
 /** USER_HZ, see usage.ts. */
 const msPerTick = 10;
 
@@ -128,7 +128,7 @@ export function cantalRoutes(
         const pattern = request.query.get('pattern') ?? '';
         if (!isForJson(request)) return metricsReply(cantal, pattern);
         const newest = { head: '{', timestamp: false, states: true, since: null, mostSamples: 0 };
-        return ask(request, { what: 'json', ...newest, mostSeries: mostMetrics }, { pattern });
+        return ask(request, { what: 'json', ...newest, mostSeries: maxMetrics }, { pattern });
       },
     },
     {
@@ -140,7 +140,7 @@ export function cantalRoutes(
         const regex = compileRegex(query.get('pattern') ?? '');
         if (regex.kind === 'bad') return problem(400, `pattern: ${regex.reason}`);
         const all = cantal.anomalies().filter(({ labels }) => regex.test(labels.metric ?? ''));
-        return json({ timestamp: cantal.status().scan_time, anomalies: all.slice(0, mostMetrics) });
+        return json({ timestamp: cantal.status().scan_time, anomalies: all.slice(0, maxMetrics) });
       },
     },
     {
@@ -161,9 +161,9 @@ export function cantalRoutes(
       handle: ({ body, remoteAddress }) => {
         const wait = cost.refusal(remoteAddress);
         if (wait !== null) return tooMuchAsked(wait);
-        const budget = { samples: mostSamplesPerQuery };
+        const budget = { samples: maxSamplesPerQuery };
         const reply = queryReply(cantal, body, budget);
-        cost.charge(remoteAddress, mostSamplesPerQuery - budget.samples);
+        cost.charge(remoteAddress, maxSamplesPerQuery - budget.samples);
         return reply;
       },
     },
@@ -205,7 +205,7 @@ function metricsReply(cantal: Cantal, pattern: string): HttpReply {
     value,
     timestamp,
   }));
-  return json({ metrics: all.slice(0, mostMetrics), left_out: Math.max(0, all.length - mostMetrics) });
+  return json({ metrics: all.slice(0, maxMetrics), left_out: Math.max(0, all.length - maxMetrics) });
 }
 
 /** A row of GET /all_processes. start_time is in milliseconds since boot, processor times are in clock ticks. */

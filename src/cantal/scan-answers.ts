@@ -9,7 +9,7 @@ export interface ScanAnswers<Answer> {
 }
 
 /** Number of different answers kept for a scan. A scraper needs one or two, and an answer may have 16 MB. */
-const mostKept = 4;
+const maxKept = 4;
 
 export function scanAnswers<Answer>(): ScanAnswers<Answer> {
   const known = new Map<string, Promise<Answer>>();
@@ -27,7 +27,7 @@ export function scanAnswers<Answer>(): ScanAnswers<Answer> {
         if (known.get(question) === answer) known.delete(question);
       });
       const [oldest] = known.keys();
-      if (known.size > mostKept && oldest !== undefined) known.delete(oldest);
+      if (known.size > maxKept && oldest !== undefined) known.delete(oldest);
       return answer;
     },
     forget: () => known.clear(),

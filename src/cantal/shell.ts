@@ -44,8 +44,8 @@ export interface CantalOptions {
   readonly procRoot?: string;
   /** Where the history is stored to survive a restart; default: nowhere. */
   readonly store?: { readonly folder: string; readonly keepHistoryMs: number; readonly ended?: (error: Error) => void };
-  /** Where the long history is; default: nowhere. Without `mostBytes`, another thread writes it. */
-  readonly archive?: { readonly folder: string; readonly mostBytes?: number } | undefined;
+  /** Where the long history is; default: nowhere. Without `maxBytes`, another thread writes it. */
+  readonly archive?: { readonly folder: string; readonly maxBytes?: number } | undefined;
   /** Whether consumers() has a record; default: no. */
   readonly recordsConsumers?: boolean;
   /** A burst of new series may take a moment to appear, but does not block this thread; default: no. */
@@ -164,8 +164,8 @@ export function startCantal({
   log = () => {},
 }: CantalOptions): Cantal {
   const source = scannerSource(scanner, onControlLoop, archive && archiveIn(archive.folder, log));
-  const { folder = '', mostBytes } = archive ?? {};
-  const recorder = mostBytes === undefined ? null : startRecorder({ folder, mostBytes, moment: source.now, log });
+  const { folder = '', maxBytes } = archive ?? {};
+  const recorder = maxBytes === undefined ? null : startRecorder({ folder, maxBytes, moment: source.now, log });
   const listeners = new Set<(generation: number) => void>();
   const startupTime = Date.now();
   const bootTime = bootTimeMs(procRoot);
@@ -190,7 +190,7 @@ export function startCantal({
 
   const consumers = usageRecord({
     everyScans: Math.max(1, Math.round(recordedEveryMs / intervalMs)),
-    mostMoments: recordedMs / recordedEveryMs,
+    maxMoments: recordedMs / recordedEveryMs,
   });
   const trafficOf = trafficReader(procRoot);
   const observe = () => ({

@@ -28,7 +28,7 @@ export interface StorageOptions {
   /** For tests; default 60 s. */
   readonly everyMs?: number;
   /** For tests; default 256 MiB. */
-  readonly mostBytes?: number;
+  readonly maxBytes?: number;
 }
 
 export interface Storage {
@@ -50,9 +50,9 @@ const msPerMinute = 60_000;
 const hoursKept = 36;
 const usualEveryMs = 60_000;
 /** Ten times as much as 10 000 metrics need. */
-const usualMostBytes = 256 * 1024 * 1024;
+const usualMaxBytes = 256 * 1024 * 1024;
 /** If more than this is left at the start, the first snapshot is written at once. */
-const mostJournalLeftBytes = 1024 * 1024;
+const maxJournalLeftBytes = 1024 * 1024;
 /** A problem is logged again only after it has ended. */
 type Mishap = 'none' | 'write' | 'size';
 
@@ -100,7 +100,7 @@ function restoreSnapshot({ scanner, folder, log }: StorageOptions, nowMs: () => 
  * hours.
  */
 export function startStorage(options: StorageOptions): Storage {
-  const { scanner, folder, keepHistoryMs, log, everyMs = usualEveryMs, mostBytes = usualMostBytes } = options;
+  const { scanner, folder, keepHistoryMs, log, everyMs = usualEveryMs, maxBytes = usualMaxBytes } = options;
   let status: StorageStatus | null = null;
   let mishap: Mishap = 'none';
   let stopping = false;
@@ -124,12 +124,12 @@ export function startStorage(options: StorageOptions): Storage {
     let size = 0;
     let broken: Error | null = null;
     const write = async ({ fd }: FileHandle): Promise<void> => {
-      const written = await scanner.saveHistory(fd, mostBytes).catch((error: Error) => {
+      const written = await scanner.saveHistory(fd, maxBytes).catch((error: Error) => {
         broken = error;
         throw error;
       });
       ({ size } = written);
-      if (size > mostBytes) throw new Error(`the history takes ${size} bytes, and ${mostBytes} are allowed`);
+      if (size > maxBytes) throw new Error(`the history takes ${size} bytes, and ${maxBytes} are allowed`);
       if (written.failure !== null) throw new Error(`${written.failure.code}: ${written.failure.message}`);
     };
     // Uses only asynchronous calls, so that a hanging disk blocks just one thread of the pool.
@@ -144,7 +144,7 @@ export function startStorage(options: StorageOptions): Storage {
     } catch (error) {
       const { message } = error as Error;
       if (broken !== null && options.ended !== undefined) options.ended(broken);
-      else if (size > mostBytes) fails('size', `${path} is not written: ${message}`);
+      else if (size > maxBytes) fails('size', `${path} is not written: ${message}`);
       else fails('write', `${path} cannot be written, the former one stays: ${message}`);
     }
   };
@@ -158,7 +158,7 @@ export function startStorage(options: StorageOptions): Storage {
   };
   const timer = setInterval(begin, everyMs);
   // Agents that run for less than a minute never write a snapshot, so their journal grows.
-  let due = journalBytes(folder) > mostJournalLeftBytes;
+  let due = journalBytes(folder) > maxJournalLeftBytes;
   return {
     status: () => status,
     scanned() {

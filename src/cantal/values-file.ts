@@ -38,11 +38,11 @@ export interface NamedValue {
   readonly value: Value;
 }
 
-export const mostMetaBytes = 1024 * 1024;
-export const mostValuesBytes = 16 * 1024 * 1024;
-const mostEntries = 10_000;
-const mostNumberSize = 255;
-const mostSize = 65_535;
+export const maxMetaBytes = 1024 * 1024;
+export const maxValuesBytes = 16 * 1024 * 1024;
+const maxEntries = 10_000;
+const maxNumberSize = 255;
+const maxSize = 65_535;
 /** The size of the time before the text of a state. */
 const stateHead = 8;
 
@@ -53,7 +53,7 @@ class Bad extends Error {}
  * offsets.
  */
 export function parseMeta(bytes: Uint8Array): MetaResult {
-  if (bytes.length > mostMetaBytes) return { kind: 'bad', line: 1, reason: `larger than ${mostMetaBytes} bytes` };
+  if (bytes.length > maxMetaBytes) return { kind: 'bad', line: 1, reason: `larger than ${maxMetaBytes} bytes` };
   const lines = splitLines(bytes);
   const byLabels = new Map<string, MetaEntry>();
   const skipped: { line: number; reason: string }[] = [];
@@ -61,7 +61,7 @@ export function parseMeta(bytes: Uint8Array): MetaResult {
   for (const [index, raw] of lines.entries()) {
     const line = index + 1;
     try {
-      if (line > mostEntries) throw new Bad(`more than ${mostEntries} entries`);
+      if (line > maxEntries) throw new Bad(`more than ${maxEntries} entries`);
       const entry = parseLine(raw);
       if (typeof entry.labels === 'string') skipped.push({ line, reason: entry.labels });
       else if (entry.type !== null) {
@@ -107,8 +107,8 @@ function parseLine(raw: Uint8Array): Line {
   const [type = '', sizeText = '', parameter] = (colon < 0 ? line : line.slice(0, colon)).trim().split(' ');
   if (!/^\d{1,9}$/.test(sizeText)) throw new Bad(`"${sizeText}" is not a size in bytes`);
   const size = Number(sizeText);
-  const most = type === 'counter' || type === 'level' ? mostNumberSize : mostSize;
-  if (size > most) throw new Bad(`size ${size} is above ${most}`);
+  const max = type === 'counter' || type === 'level' ? maxNumberSize : maxSize;
+  if (size > max) throw new Bad(`size ${size} is above ${max}`);
   if (type === 'pad') return { type: null, size, labels: {} };
   if (type === 'level' && parameter !== 'signed' && parameter !== 'unsigned' && parameter !== 'float') {
     throw new Bad('a level is signed, unsigned or float');
@@ -176,8 +176,8 @@ function valueAt(view: DataView, type: MetaType, offset: number, size: number): 
       return { kind: 'Integer', value: small(view.getBigInt64(offset, true)) };
     case 'unsigned': {
       const value = view.getBigUint64(offset, true);
-      const most = 2n ** 63n - 1n;
-      return { kind: 'Integer', value: small(value > most ? most : value) };
+      const max = 2n ** 63n - 1n;
+      return { kind: 'Integer', value: small(value > max ? max : value) };
     }
     case 'float': {
       const value = view.getFloat64(offset, true);

@@ -1,6 +1,6 @@
 import { closeSync, constants, fstatSync, openSync, readFileSync, readSync } from 'node:fs';
 import { join, normalize } from 'node:path';
-import { mostMetaBytes, mostValuesBytes, type NamedValue, parseMeta, readValues } from './values-file.ts';
+import { maxMetaBytes, maxValuesBytes, type NamedValue, parseMeta, readValues } from './values-file.ts';
 
 export type ReadResult =
   | {
@@ -33,9 +33,9 @@ function failed(prefix: string, reason: string): ReadResult {
 
 function readPair(base: string, prefix: string): ReadResult {
   try {
-    const meta = parseMeta(readRegular(`${base}.meta`, mostMetaBytes));
+    const meta = parseMeta(readRegular(`${base}.meta`, maxMetaBytes));
     if (meta.kind === 'bad') return failed(prefix, `${prefix}.meta:${meta.line}: ${meta.reason}`);
-    const values = readValues(meta.meta, readRegular(`${base}.values`, mostValuesBytes));
+    const values = readValues(meta.meta, readRegular(`${base}.values`, maxValuesBytes));
     if (values === null)
       return failed(prefix, `${prefix}.values is shorter than the ${meta.meta.totalSize} bytes described`);
     const warnings = meta.meta.skipped.map(({ line, reason }) => `${prefix}.meta:${line}: skipped: ${reason}`);
@@ -46,12 +46,12 @@ function readPair(base: string, prefix: string): ReadResult {
 }
 
 /** Checks the file before reading it, because opening a FIFO could block and opening a device could have an effect. */
-function readRegular(path: string, mostBytes: number): Buffer {
+function readRegular(path: string, maxBytes: number): Buffer {
   const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   try {
     const info = fstatSync(fd);
     if (!info.isFile()) throw new Error(`${path} is no regular file`);
-    if (info.size > mostBytes) throw new Error(`${path} is larger than ${mostBytes} bytes`);
+    if (info.size > maxBytes) throw new Error(`${path} is larger than ${maxBytes} bytes`);
     const bytes = Buffer.alloc(info.size);
     return bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0));
   } finally {

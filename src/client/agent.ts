@@ -23,7 +23,7 @@ export interface ClientReply {
 
 const defaultTimeoutMs = 10_000;
 /** The input of a scheduler for a thousand nodes with their metrics is a few dozen MiB. */
-const mostBytes = 512 * 1024 * 1024;
+const maxBytes = 512 * 1024 * 1024;
 
 /** `spare`: sent only if the agent refuses a request without a token. `tunnel` opens connections in place of TCP. */
 export function agentClient(
@@ -59,7 +59,7 @@ export function agentClient(
           let size = 0;
           reply.on('data', (chunk: Buffer) => {
             size += chunk.length;
-            if (size > mostBytes) sent.destroy(new Error(`the answer is larger than ${mostBytes / 1024 / 1024} MiB`));
+            if (size > maxBytes) sent.destroy(new Error(`the answer is larger than ${maxBytes / 1024 / 1024} MiB`));
             chunks.push(chunk);
           });
           reply.on('error', fail);

@@ -30,9 +30,9 @@ const pauseMs = 200;
 const confirmAfterMs = 30_000;
 const lapseMs = 120_000;
 /** Enough for the answer to a ping, a digest and a heartbeat. */
-const mostHeld = 8;
+const maxHeld = 8;
 /** Limits the requests that replayed datagrams can cause. */
-const mostAddresses = 2_000;
+const maxAddresses = 2_000;
 
 interface Entry {
   askedMs: number;
@@ -65,7 +65,7 @@ export function createClearText({ isOld, resend, failed, nowMs }: ClearTextOptio
     for (const [other, entry] of entries) {
       if (entry.held === null && !isValid(entry) && nowMs() - entry.askedMs >= pauseMs) entries.delete(other);
     }
-    if (entries.size >= mostAddresses) return undefined;
+    if (entries.size >= maxAddresses) return undefined;
     const entry: Entry = { askedMs: never, confirmedMs: never, held: null };
     entries.set(addr, entry);
     return entry;
@@ -83,7 +83,7 @@ export function createClearText({ isOld, resend, failed, nowMs }: ClearTextOptio
       const entry = entries.get(addr);
       if (entry === undefined) return false;
       if (isValid(entry)) return true;
-      if (entry.held !== null && entry.held.length < mostHeld) entry.held.push(body);
+      if (entry.held !== null && entry.held.length < maxHeld) entry.held.push(body);
       return false;
     },
     addresses: () => [...entries].filter(([, entry]) => isValid(entry)).map(([addr]) => addr),

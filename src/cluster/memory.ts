@@ -30,7 +30,7 @@ export interface Memory {
 }
 
 /** Enough to find the other nodes. */
-const mostPeers = 1_000;
+const maxPeers = 1_000;
 /** The year 2200. A clock beyond it is wrong, and its value must not be stored. */
 const latestLife = Date.UTC(2200, 0);
 
@@ -63,7 +63,7 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
     life,
     ...(readStoredFile(peersFile, (bytes) => parsePeers(`${bytes}`), log) ?? { peers: [], others: 0, ids: null }),
     remember(peers, others, ids) {
-      const stored = { ip_addresses: peers.slice(0, mostPeers), nodes: others, ids: ids?.slice(0, mostPeers) };
+      const stored = { ip_addresses: peers.slice(0, maxPeers), nodes: others, ids: ids?.slice(0, maxPeers) };
       wanted = `${JSON.stringify(stored)}\n`;
       writing ??= catchUp();
       return writing;
@@ -92,7 +92,7 @@ function parsePeers(text: string): Pick<Memory, 'peers' | 'others' | 'ids'> {
     readonly nodes?: unknown;
     readonly ids?: unknown;
   };
-  if (!Array.isArray(list) || list.length > mostPeers) throw new Error('no list "ip_addresses"');
+  if (!Array.isArray(list) || list.length > maxPeers) throw new Error('no list "ip_addresses"');
   const peers = list.map((addr: unknown, index) => {
     if (typeof addr === 'string' && splitAddr(addr) !== null) return addr;
     throw new Error(`ip_addresses[${index}] is not IP:PORT`);

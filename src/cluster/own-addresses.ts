@@ -25,10 +25,10 @@ export function isWildcardAddr(addr: string): boolean {
 /**
  * The addresses that a node reports: the one it is bound to, or all addresses of the host that the socket receives on.
  * Omits loopback addresses, which mean another host elsewhere, and link-local ones, which need an interface name.
- * Returns at most `most` addresses after the first. IPv4 comes first, because packets store it that way. Bridges of
+ * Returns at most `max` addresses after the first. IPv4 comes first, because packets store it that way. Bridges of
  * containers come last, because all hosts have the same ones.
  */
-export function ownAddresses(bound: string, interfaces: readonly InterfaceAddress[], most: number): OwnAddresses {
+export function ownAddresses(bound: string, interfaces: readonly InterfaceAddress[], max: number): OwnAddresses {
   if (!isWildcardAddr(bound)) return { addr: bound, otherAddrs: [] };
   const port = splitAddr(bound)?.port ?? 0;
   const both = bound.startsWith('[');
@@ -42,21 +42,21 @@ export function ownAddresses(bound: string, interfaces: readonly InterfaceAddres
   const [addr, ...others] = [...new Set(ranked)];
   // Without a network there is no address to report yet. The addresses are checked again later.
   if (addr === undefined) return { addr: joinAddr('127.0.0.1', port), otherAddrs: [] };
-  return withOthers(addr, others, most);
+  return withOthers(addr, others, max);
 }
 
 /**
  * Puts the outside address of a NAT first. The others stay, because hosts behind the same NAT may be unable to reach each
  * other's outside addresses.
  */
-export function advertising(ip: string, { addr, otherAddrs }: OwnAddresses, most: number): OwnAddresses {
+export function advertising(ip: string, { addr, otherAddrs }: OwnAddresses, max: number): OwnAddresses {
   const first = joinAddr(plainIp(ip), splitAddr(addr)?.port ?? 0);
   const others = [addr, ...otherAddrs].filter((other) => other !== first);
-  return withOthers(first, others, most);
+  return withOthers(first, others, max);
 }
 
-function withOthers(addr: string, others: readonly string[], most: number): OwnAddresses {
-  const kept = others.slice(0, most);
+function withOthers(addr: string, others: readonly string[], max: number): OwnAddresses {
+  const kept = others.slice(0, max);
   const isIp4 = (other: string): boolean => !other.startsWith('[');
   return { addr, otherAddrs: [...kept.filter(isIp4), ...kept.filter((other) => !isIp4(other))] };
 }

@@ -22,7 +22,7 @@ const mask = (1n << BigInt(window)) - 1n;
  */
 const lapseMs = 600_000;
 /** Only senders with the cluster's key are counted. The limit is ten times the largest expected cluster. */
-const mostSenders = 10_000;
+const maxSenders = 10_000;
 
 interface Sender {
   readonly life: number;
@@ -39,7 +39,7 @@ export function createReplayGuard(): ReplayGuard {
   const keep = (id: string, sender: Sender): 'new' => {
     senders.delete(id);
     senders.set(id, sender);
-    if (senders.size > mostSenders) {
+    if (senders.size > maxSenders) {
       const [oldest] = senders.keys();
       if (oldest !== undefined) senders.delete(oldest);
     }

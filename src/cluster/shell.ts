@@ -169,7 +169,7 @@ const rememberAfterMs = 2_000;
 const sayAgainAfterMs = 60_000;
 const interfacesEveryMs = 10_000;
 /** With a larger clock difference, the scheduler may merge schedules in the wrong order. */
-const mostSkewMs = 1_000;
+const maxSkewMs = 1_000;
 /**
  * NTP adjusts the clock by less than this between two checks. A larger change is a jump, after which times are reported
  * by the new clock.
@@ -225,9 +225,9 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   let oldAddrs: ReadonlySet<string> = new Set();
   const interfaces = options.interfaces ?? systemAddresses;
   const whereWeAre = (): OwnAddresses => {
-    const most = roomForAddrs(hostname, name);
-    const own = ownAddresses(udp.addr, interfaces(), most);
-    return options.advertise === undefined ? own : advertising(options.advertise, own, most);
+    const max = roomForAddrs(hostname, name);
+    const own = ownAddresses(udp.addr, interfaces(), max);
+    return options.advertise === undefined ? own : advertising(options.advertise, own, max);
   };
   const env = (): Env => ({ nowMs: clock.nowMs(), wallMs: clock.wallMs(), random: clock.random });
   let state = startNode(
@@ -339,7 +339,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     else clearText?.suspect(addr);
     step({ kind: 'packet', from: sender, addr, packet });
     const skewMs = state.gossip.peers.get(sender)?.skewMs ?? 0;
-    if (Math.abs(skewMs) > mostSkewMs) {
+    if (Math.abs(skewMs) > maxSkewMs) {
       const seconds = (Math.abs(skewMs) / 1_000).toFixed(1);
       say(`skew ${sender}`, `the clock of ${addr} is ${seconds} s ${skewMs > 0 ? 'ahead of' : 'behind'} ours`);
     }

@@ -11,7 +11,7 @@ export interface RoleChange {
 }
 
 /** Enough for a week in a stable cluster, or for an hour with many changes. */
-const mostChanges = 100;
+const maxChanges = 100;
 
 export interface Timeline {
   /** Called at every step. Stores only changes. */
@@ -37,7 +37,7 @@ export function createTimeline(): Timeline {
       if (known !== null && known.leader !== null && leader === null) leftMs = wallMs;
       known = { at_ms: Math.round(wallMs), epoch, role, leader };
       changes.push(known);
-      if (changes.length > mostChanges) changes.shift();
+      if (changes.length > maxChanges) changes.shift();
     },
     changes: () => [...changes],
     lastStableMs: (wallMs) => (known !== null && known.leader !== null ? Math.round(wallMs) : leftMs),

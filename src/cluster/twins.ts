@@ -15,7 +15,7 @@ export interface Twins {
 
 const rememberMs = 300_000;
 /** Limits the list, because any holder of the cluster's key could send packets with any id. */
-const mostTwins = 100;
+const maxTwins = 100;
 
 export function createTwins(): Twins {
   /** `seenMs` is on the monotonic clock. */
@@ -23,7 +23,7 @@ export function createTwins(): Twins {
   return {
     seen(id, addr, nowMs) {
       const key = `${id} ${addr}`;
-      if (!all.has(key) && all.size >= mostTwins) return;
+      if (!all.has(key) && all.size >= maxTwins) return;
       all.set(key, { id, addr, seenMs: nowMs });
     },
     now({ nowMs, wallMs }) {

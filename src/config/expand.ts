@@ -12,9 +12,9 @@ export interface Expanded extends YamlSource {
   readonly files: readonly string[];
 }
 
-const mostIncludes = 100;
+const maxIncludes = 100;
 const deepestInclude = 16;
-const mostNodes = 100_000;
+const maxNodes = 100_000;
 
 interface Expansion {
   readonly read: ReadFile | null;
@@ -66,8 +66,8 @@ function expand(expansion: Expansion, source: YamlSource, node: Node | null, cha
   if (node === null || isAlias(node) || expansion.done.has(node)) return node;
   expansion.done.add(node);
   // The caller limits the size of the first file.
-  if (source !== expansion.sources[0] && ++expansion.nodes > mostNodes) {
-    if (expansion.nodes === mostNodes + 1) refuse(expansion, source, node, 'too large with its included files');
+  if (source !== expansion.sources[0] && ++expansion.nodes > maxNodes) {
+    if (expansion.nodes === maxNodes + 1) refuse(expansion, source, node, 'too large with its included files');
     return node;
   }
   const tag = tagOf(node);
@@ -100,7 +100,7 @@ function include(expansion: Expansion, source: YamlSource, node: Node, chain: re
   }
   const file = [...source.file.split('/').slice(0, -1), ...parts].join('/');
   if (chain.includes(file)) return refuse(expansion, source, node, `!*Include ${path}: the file includes itself`);
-  if (chain.length > deepestInclude || expansion.sources.length > mostIncludes) {
+  if (chain.length > deepestInclude || expansion.sources.length > maxIncludes) {
     return refuse(expansion, source, node, `!*Include ${path}: too many or too deeply nested includes`);
   }
   const bytes = expansion.read(file);
@@ -136,7 +136,7 @@ function unpacked(expansion: Expansion, source: YamlSource, item: Node | null): 
     return isSeq(list) && tagOf(list) === undefined ? (list.items as (Node | null)[]) : [each];
   });
   expansion.nodes += items.length;
-  return expansion.nodes > mostNodes ? [] : items;
+  return expansion.nodes > maxNodes ? [] : items;
 }
 
 /** Resolves `<<: *NAME` and `<<: [*A, *B]`. Existing keys take precedence, then those of earlier mappings. */
@@ -165,9 +165,9 @@ function merge(expansion: Expansion, source: YamlSource, map: YAMLMap): void {
         names.add(name);
         merged.push(pair);
         // Each mapping may merge all those before it.
-        if (++expansion.nodes === mostNodes + 1)
+        if (++expansion.nodes === maxNodes + 1)
           refuse(expansion, source, value, 'merged keys make this file too large');
-        if (expansion.nodes > mostNodes) return;
+        if (expansion.nodes > maxNodes) return;
       }
     }
   }

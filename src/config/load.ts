@@ -3,7 +3,7 @@ import { expandYaml } from './expand.ts';
 import { type ConfigProblem, sortProblems } from './problem.ts';
 import type { Parser } from './remembered.ts';
 import { invalid, type Schema, startReading } from './schema.ts';
-import { makeProblem, mostFileBytes, parseYaml, type YamlSource } from './yaml-source.ts';
+import { makeProblem, maxFileBytes, parseYaml, type YamlSource } from './yaml-source.ts';
 
 /** A validated value with the positions of its keys, for reporting problems that involve several files. */
 export interface LoadedConfig<T> {
@@ -73,7 +73,7 @@ export function readRegularFile(file: string, follow = true): Uint8Array | strin
   }
   try {
     if (!fstatSync(fd).isFile()) return 'not a regular file';
-    scratch ??= new Uint8Array(mostFileBytes + 1);
+    scratch ??= new Uint8Array(maxFileBytes + 1);
     const bytes = scratch;
     let length = 0;
     for (let got = -1; got !== 0 && length < bytes.length; length += got) {

@@ -15,7 +15,7 @@ const decimalInteger = /^([+-]?)(0|[1-9](?:_?\d)*) *(ki|[kMGT]|[KMGT]i)?$/;
 const prefixedInteger = /^0(?:x[\da-fA-F]+|o[0-7]+|b[01]+)$/;
 const decimalFraction = /^[+-]?\d+(?:\.\d*)?(?:[eE][+-]?\d{1,3})?$/;
 /** More digits than any limit needs. Bounds the cost of BigInt conversion for any input. */
-const mostDigits = 40;
+const maxDigits = 40;
 
 /**
  * Parses an integer in a config: decimal such as `1_000` with an optional unit (k M G T are powers of 1000, ki Ki Mi Gi
@@ -23,7 +23,7 @@ const mostDigits = 40;
  * means octal in YAML 1.1 and decimal in YAML 1.2.
  */
 export function parseInteger(text: string): bigint | null {
-  if (text.length > mostDigits) return null;
+  if (text.length > maxDigits) return null;
   if (prefixedInteger.test(text)) return BigInt(text);
   const [, sign, digits, unit = ''] = decimalInteger.exec(text) ?? [];
   if (digits === undefined) return null;
@@ -33,7 +33,7 @@ export function parseInteger(text: string): bigint | null {
 
 /** Parses a decimal number with an optional fraction and exponent. Returns null for invalid text. */
 export function parseDecimal(text: string): number | null {
-  if (text.length > mostDigits || !decimalFraction.test(text)) return null;
+  if (text.length > maxDigits || !decimalFraction.test(text)) return null;
   const value = Number(text);
   return Number.isFinite(value) ? value : null;
 }

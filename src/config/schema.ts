@@ -3,7 +3,7 @@ import { parseDecimal, parseInteger } from './number-text.ts';
 import type { ConfigProblem, Position } from './problem.ts';
 import type { Shape } from './shape.ts';
 import { suggestion } from './suggest.ts';
-import { mostProblems } from './yaml-document.ts';
+import { maxProblems } from './yaml-document.ts';
 import { makeProblem, type YamlSource } from './yaml-source.ts';
 
 /** Returned by `read` after it has reported a problem. */
@@ -24,7 +24,7 @@ export interface Schema<T> {
 export type ValueOf<S> = S extends Schema<infer T> ? T : never;
 
 /** Limits the node visits per file, because aliases can expand a small file without bound. */
-const mostVisits = 200_000;
+const maxVisits = 200_000;
 
 /** The state of reading one file. */
 export interface Reading {
@@ -55,7 +55,7 @@ export function startReading(source: YamlSource): Reading {
 
   const refuse = (node: Node | null, key: string, message: string): Invalid => {
     const position = node === null ? (places.get(key) ?? { line: 1, column: 1 }) : source.positionOf(node);
-    if (problems.length < mostProblems) problems.push(makeProblem(source.file, position, key, message));
+    if (problems.length < maxProblems) problems.push(makeProblem(source.file, position, key, message));
     return invalid;
   };
   const tagOf = (node: Node | null): string | null => {
@@ -77,8 +77,8 @@ export function startReading(source: YamlSource): Reading {
       return value;
     },
     resolve(node, key) {
-      if (++visits > mostVisits) {
-        if (visits === mostVisits + 1) refuse(node, key, 'aliases make this file too large');
+      if (++visits > maxVisits) {
+        if (visits === maxVisits + 1) refuse(node, key, 'aliases make this file too large');
         return invalid;
       }
       if (!places.has(key) && node !== null) places.set(key, source.positionOf(node));
@@ -89,7 +89,7 @@ export function startReading(source: YamlSource): Reading {
       const before = problems.length;
       const value = read();
       // Exceeding the visit limit is a problem of the whole file.
-      return value === invalid && visits <= mostVisits ? problems.splice(before) : (value as T);
+      return value === invalid && visits <= maxVisits ? problems.splice(before) : (value as T);
     },
     isNothing(node) {
       if (node === null) return true;

@@ -1,9 +1,9 @@
 /**
- * Returns the edit distance, capped at `most` + 1. Swapping adjacent characters counts as one edit (optimal string
+ * Returns the edit distance, capped at `max` + 1. Swapping adjacent characters counts as one edit (optimal string
  * alignment, Damerau 1964).
  */
-export function editDistance(from: string, to: string, most: number): number {
-  if (Math.abs(from.length - to.length) > most) return most + 1;
+export function editDistance(from: string, to: string, max: number): number {
+  if (Math.abs(from.length - to.length) > max) return max + 1;
   let before: number[] = [];
   let row = Array.from({ length: to.length + 1 }, (_, index) => index);
   for (let i = 1; i <= from.length; i++) {
@@ -17,18 +17,18 @@ export function editDistance(from: string, to: string, most: number): number {
     before = row;
     row = next;
   }
-  return Math.min(row[to.length] ?? 0, most + 1);
+  return Math.min(row[to.length] ?? 0, max + 1);
 }
 
 /** Returns the most similar known name, or null. Up to a third of the letters may differ. */
 export function closest(word: string, known: readonly string[]): string | null {
   let best: string | null = null;
-  let least = Math.max(1, Math.floor(word.length / 3)) + 1;
+  let min = Math.max(1, Math.floor(word.length / 3)) + 1;
   for (const name of known) {
-    const distance = editDistance(word, name, least - 1);
-    if (distance < least) {
+    const distance = editDistance(word, name, min - 1);
+    if (distance < min) {
       best = name;
-      least = distance;
+      min = distance;
     }
   }
   return best;

@@ -9,7 +9,7 @@ export type TaggedOf<V extends Variants> = {
 }[keyof V & string];
 
 /** With more variants than this, a message names only the closest match. */
-const mostNamesTold = 12;
+const maxNamesTold = 12;
 
 /** A value whose YAML tag (`!Tmpfs { size: 10Mi }`) says which of the variants it is. Names are without the `!`. */
 export function tagged<const V extends Variants>(variants: V): Schema<TaggedOf<V>> {
@@ -27,7 +27,7 @@ export function tagged<const V extends Variants>(variants: V): Schema<TaggedOf<V
       const variant = Object.hasOwn(variants, name) ? variants[name] : undefined;
       if (variant === undefined) {
         const near = suggestion(tag, names);
-        const told = near !== '' && names.length > mostNamesTold ? '' : `; expected ${expected}`;
+        const told = near !== '' && names.length > maxNamesTold ? '' : `; expected ${expected}`;
         return reading.refuse(node, key, `tag ${tag}${told}${near}`);
       }
       const value = reading.withoutTag(node, () => variant.read(reading, node, key));

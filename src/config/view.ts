@@ -38,7 +38,7 @@ export type Resolved =
   | { readonly kind: 'refused'; readonly reason: string };
 
 /** The limit of Linux (path_resolution(7)). */
-const mostSymlinks = 40;
+const maxSymlinks = 40;
 
 /**
  * Resolves a path as the kernel would after pivot_root: absolute symbolic links start at the view's root. Unlike the
@@ -67,8 +67,7 @@ export function resolveInView(view: View, path: string): Resolved {
       return { kind: 'refused', reason };
     }
     if (stats.isSymbolicLink() && !view.mounts.has(at)) {
-      if (++links > mostSymlinks)
-        return { kind: 'refused', reason: `${path}: more than ${mostSymlinks} symbolic links` };
+      if (++links > maxSymlinks) return { kind: 'refused', reason: `${path}: more than ${maxSymlinks} symbolic links` };
       const target = readLink(here);
       if (target === null) return { kind: 'refused', reason: `${at} cannot be read` };
       todo = [...todo, ...target.split('/').reverse()];

@@ -1,9 +1,9 @@
 import { Composer, type CST, type Document, LineCounter, type Node, Parser } from 'yaml';
 
 /** Deeper than any of our schemas. The composer is recursive: without a bound a file could use up the stack. */
-export const mostNesting = 64;
+export const maxNesting = 64;
 /** More would not help the reader, and a binary file would yield one per byte. */
-export const mostProblems = 100;
+export const maxProblems = 100;
 
 export interface SyntaxProblem {
   readonly offset: number;
@@ -31,7 +31,7 @@ export function parseDocument(text: string, schema: 'failsafe' | 'core'): Parsed
   const tokens = [...new Parser(lines.addNewLine).parse(text)];
   const deep = tooDeep(tokens);
   if (deep !== null) {
-    const message = `nested too deeply; expected at most ${mostNesting} levels`;
+    const message = `nested too deeply; expected at most ${maxNesting} levels`;
     return { root: null, lines, problems: [{ offset: deep, message }], second: null };
   }
   return { ...compose(tokens, schema, text.length), lines };
@@ -57,13 +57,13 @@ function compose(
     if (isWarning === true || (code === 'BLOCK_AS_IMPLICIT_KEY' && message.startsWith('Nested mappings'))) return;
     const clear = code === 'ALIAS_PROPS' ? 'a tag or an anchor before an alias; remove it' : firstLine(message);
     problems.push({ offset: offsetOf(place), message: clear });
-    if (problems.length >= mostProblems) throw enough;
+    if (problems.length >= maxProblems) throw enough;
   };
   try {
     let misplaced = 0;
     for (const token of tokens) {
       documents.push(...composer.next(token));
-      if (documents.length > 1 || (token.type === 'error' && ++misplaced >= mostProblems)) break;
+      if (documents.length > 1 || (token.type === 'error' && ++misplaced >= maxProblems)) break;
     }
     documents.push(...composer.end(true, end));
   } catch (error) {
@@ -73,7 +73,7 @@ function compose(
   for (const { pos, message } of first?.errors ?? []) problems.push({ offset: pos[0], message: firstLine(message) });
   return {
     root: (first?.contents ?? null) as Node | null,
-    problems: problems.slice(0, mostProblems),
+    problems: problems.slice(0, maxProblems),
     second: second === undefined ? null : (second.range?.[0] ?? 0),
   };
 }
@@ -90,7 +90,7 @@ function offsetOf(place: Place): number {
 function tooDeep(tokens: readonly CST.Token[]): number | null {
   let level: readonly CST.Token[] = tokens;
   for (let depth = 0; level.length > 0; depth++) {
-    if (depth > mostNesting) return level[0]?.offset ?? 0;
+    if (depth > maxNesting) return level[0]?.offset ?? 0;
     const next: CST.Token[] = [];
     for (const token of level) {
       if (token.type === 'document' && token.value !== undefined) next.push(token.value);

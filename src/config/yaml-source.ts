@@ -2,11 +2,11 @@ import { type Alias, isAlias, isMap, isScalar, isSeq, type Node, YAMLMap } from 
 import { redactCredentials } from '../base/credentials.ts';
 import type { ConfigProblem, Position } from './problem.ts';
 import { decodeYaml } from './yaml-bytes.ts';
-import { mostProblems, parseDocument } from './yaml-document.ts';
+import { maxProblems, parseDocument } from './yaml-document.ts';
 
 /** More than any configuration of a host needs; keeps the time for a damaged one below a second or two. */
-export const mostFileBytes = 512 * 1024;
-const mostMessageLetters = 300;
+export const maxFileBytes = 512 * 1024;
+const maxMessageLetters = 300;
 
 /** One parsed file, with the positions of its nodes and the targets of its aliases. */
 export interface YamlSource {
@@ -32,7 +32,7 @@ export function makeProblem(file: string, position: Position | null, key: string
 }
 
 function printable(text: string): string {
-  const cut = text.length > mostMessageLetters ? `${text.slice(0, mostMessageLetters)}…` : text;
+  const cut = text.length > maxMessageLetters ? `${text.slice(0, maxMessageLetters)}…` : text;
   return cut.replace(/[\p{Cc}\p{Cf}\u2028\u2029]/gu, (letter) => {
     const code = letter.codePointAt(0) ?? 0;
     return `\\u${code.toString(16).padStart(4, '0')}`;
@@ -45,8 +45,8 @@ function printable(text: string): string {
  */
 export function parseYaml(file: string, bytes: Uint8Array): YamlSource {
   const nothing = (problem: ConfigProblem): YamlSource => emptySource(file, [problem]);
-  if (bytes.length > mostFileBytes) {
-    return nothing(makeProblem(file, null, '', `too large; expected at most ${mostFileBytes} bytes`));
+  if (bytes.length > maxFileBytes) {
+    return nothing(makeProblem(file, null, '', `too large; expected at most ${maxFileBytes} bytes`));
   }
   const text = decodeYaml(bytes);
   if (typeof text !== 'string') return nothing(makeProblem(file, text.position, '', text.message));
@@ -82,7 +82,7 @@ export function parseYamlText(file: string, text: string, schema: 'failsafe' | '
   }
   return {
     ...source,
-    problems: problems.slice(0, mostProblems),
+    problems: problems.slice(0, maxProblems),
     damaged,
     target: (alias) => walked.targets.get(alias) ?? null,
   };

@@ -19,8 +19,8 @@ export const linkConfig = {
   reportBytes: { perSecond: 2 * 1024, saved: 64 * 1024 },
   staleMs: 300_000,
   /** Limits the memory that a site with the key can occupy. */
-  mostSites: 64,
-  mostConnections: 256,
+  maxSites: 64,
+  maxConnections: 256,
 };
 
 export type LinkConfig = Readonly<typeof linkConfig>;

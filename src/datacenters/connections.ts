@@ -43,7 +43,7 @@ export function dial(links: Links, { nowMs }: Env): readonly LinkEffect[] {
 
 export function onConnected(links: Links, id: string, { nowMs }: Env): readonly LinkEffect[] {
   const known = links.connections.get(id);
-  if (known === undefined && links.connections.size >= links.config.mostConnections)
+  if (known === undefined && links.connections.size >= links.config.maxConnections)
     return [{ kind: 'close', connection: id }];
   const connection = known ?? newConnection(null, 0, nowMs);
   links.connections.set(id, connection);
@@ -106,8 +106,8 @@ export function onHello(
     if (isOwn && target !== undefined) target.dueMs = Number.POSITIVE_INFINITY;
     return effects;
   }
-  if (!links.sites.has(hello.site) && links.sites.size >= config.mostSites)
-    return close(links, id, `there are ${config.mostSites} other data centres already`, env, true);
+  if (!links.sites.has(hello.site) && links.sites.size >= config.maxSites)
+    return close(links, id, `there are ${config.maxSites} other data centres already`, env, true);
   const site = siteOf(links, hello.site);
   site.version = hello.version;
   if (hello.protocols[0] > protocols[1] || hello.protocols[1] < protocols[0]) {

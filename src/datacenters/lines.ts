@@ -17,9 +17,9 @@ export interface LineEvents {
   closed(reason: string): void;
 }
 
-const mostLineBytes = 1024 * 1024;
+const maxLineBytes = 1024 * 1024;
 /** Far above the limits of a correct sender. A faulty one must not keep the control loop busy. */
-const inflow = { saved: 2 * mostLineBytes, perMs: 32, messages: 64, messagesPerMs: 0.01 } as const;
+const inflow = { saved: 2 * maxLineBytes, perMs: 32, messages: 64, messagesPerMs: 0.01 } as const;
 const closeMs = 3_000;
 
 /**
@@ -57,7 +57,7 @@ export function openLines(stream: Duplex, events: LineEvents, nowMs: () => numbe
       const part = chunk.subarray(start, end < 0 ? chunk.length : end);
       partial.push(part);
       partialBytes += part.length;
-      if (partialBytes > mostLineBytes) throw new Error('a message has more than 1 MiB');
+      if (partialBytes > maxLineBytes) throw new Error('a message has more than 1 MiB');
       if (end < 0) return;
       charge(0, 1);
       const message = readMessage(parseJson(Buffer.concat(partial).toString()));

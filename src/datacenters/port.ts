@@ -13,7 +13,7 @@ export interface PortOptions {
   readonly log: (line: string) => void;
 }
 
-const mostHandshakes = 64;
+const maxHandshakes = 64;
 const handshakeMs = 10_000;
 const logAgainMs = 60_000;
 
@@ -98,7 +98,7 @@ export class LinkPort {
   /** The oldest handshake gives way, so that idle connections cannot keep another site out. */
   #shakeHands(plain: Socket): void {
     const [oldest] = this.#handshakes;
-    if (oldest !== undefined && this.#handshakes.size >= mostHandshakes) {
+    if (oldest !== undefined && this.#handshakes.size >= maxHandshakes) {
       this.#handshakes.delete(oldest);
       oldest.destroy();
     }

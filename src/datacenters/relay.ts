@@ -5,18 +5,18 @@ import type { PeerStream } from '../http/peers/peer-streams.ts';
 
 const path = '/v1/peer/datacenter-link';
 /** The limit of peer-streams.ts. */
-const mostChunkBytes = 16 * 1024;
+const maxChunkBytes = 16 * 1024;
 const openMs = 5_000;
 
 export function relay(socket: Duplex, keeper: Pick<PeerSocketOptions, 'addr' | 'keys' | 'connector'>): void {
   const timer = setTimeout(() => socket.destroy(), openMs);
   const peer = openPeerSocket(
-    { ...keeper, path, maxMessageBytes: 4 * mostChunkBytes },
+    { ...keeper, path, maxMessageBytes: 4 * maxChunkBytes },
     {
       opened() {
         clearTimeout(timer);
         socket.on('data', (chunk: Buffer) => {
-          for (let at = 0; at < chunk.length; at += mostChunkBytes) peer.send(chunk.subarray(at, at + mostChunkBytes));
+          for (let at = 0; at < chunk.length; at += maxChunkBytes) peer.send(chunk.subarray(at, at + maxChunkBytes));
         });
       },
       message: (body) => void socket.write(body),

@@ -60,11 +60,11 @@ export const noOutput: Output = { requests: {}, grants: {}, roles: {}, data: {} 
 export const siteNamePattern = /^[a-z0-9][a-z0-9-]{0,23}$/;
 export const siteNameRule = 'The name of a data centre has at most 24 lower-case letters, digits and dashes.';
 const namePattern = /^[A-Za-z0-9][\w.-]{0,127}$/;
-const leaseMs = { least: 15_000, usual: 60_000, most: 3_600_000 } as const;
-const mostInstances = 1_000_000;
-const mostDataBytes = 4 * 1024;
-export const mostErrorLength = 200;
-export const mostReportBytes = 16 * 1024;
+const leaseMs = { min: 15_000, usual: 60_000, max: 3_600_000 } as const;
+const maxInstances = 1_000_000;
+const maxDataBytes = 4 * 1024;
+export const maxErrorLength = 200;
+export const maxReportBytes = 16 * 1024;
 
 /** Gets the path of an invalid value and what was expected there. The value is then left out. */
 type Complain = (path: string, expected: string) => void;
@@ -97,14 +97,14 @@ function byName<Value>(
 }
 
 function readData(given: unknown, path: string, complain: Complain): Data | undefined {
-  if (isData(given) && Buffer.byteLength(JSON.stringify(given)) <= mostDataBytes) return given;
+  if (isData(given) && Buffer.byteLength(JSON.stringify(given)) <= maxDataBytes) return given;
   if (given !== undefined) complain(path, 'a table of at most 4 KiB');
   return undefined;
 }
 
 function readGrant(given: unknown, path: string, complain: Complain): Grant | null {
   const { instances, data } = isData(given) ? given : {};
-  if (!isAmount(instances) || !Number.isInteger(instances) || instances > mostInstances) {
+  if (!isAmount(instances) || !Number.isInteger(instances) || instances > maxInstances) {
     complain(`${path}.instances`, 'a whole number from 0');
     return null;
   }
@@ -115,8 +115,8 @@ function readGrant(given: unknown, path: string, complain: Complain): Grant | nu
 function readRequest(given: unknown, path: string, complain: Complain): Request | null {
   const grant = readGrant(given, path, complain);
   const { lease_ms: lease = leaseMs.usual } = isData(given) ? given : {};
-  const isValid = isAmount(lease) && lease >= leaseMs.least && lease <= leaseMs.most;
-  if (!isValid) complain(`${path}.lease_ms`, `${leaseMs.least} to ${leaseMs.most}`);
+  const isValid = isAmount(lease) && lease >= leaseMs.min && lease <= leaseMs.max;
+  if (!isValid) complain(`${path}.lease_ms`, `${leaseMs.min} to ${leaseMs.max}`);
   return grant && { ...grant, lease_ms: isValid ? lease : leaseMs.usual };
 }
 
@@ -159,7 +159,7 @@ export function readReport(given: Data): Report {
     cpu: readUsage(given.cpu),
     memory: readUsage(given.memory),
     errors: isAmount(given.errors) ? given.errors : 0,
-    ...(typeof given.first_error === 'string' && { first_error: given.first_error.slice(0, mostErrorLength) }),
+    ...(typeof given.first_error === 'string' && { first_error: given.first_error.slice(0, maxErrorLength) }),
     roles: readRoles(given.roles, ignore),
     stale: given.stale === true,
     requests: byName(given.requests, '', ignore, (value) => readRequest(value, '', ignore)),

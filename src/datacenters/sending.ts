@@ -2,7 +2,7 @@
 import type { Env } from '../base/env.ts';
 import type { Message, Pulse } from './messages.ts';
 import { isOutvoted } from './receiving.ts';
-import { largestRole, mostReportBytes, reportFor } from './report.ts';
+import { largestRole, maxReportBytes, reportFor } from './report.ts';
 import type { Connection, LinkEffect, Links, Outgoing } from './state.ts';
 
 /** Writes the next report for a site. It replaces one that still waits. */
@@ -13,9 +13,9 @@ export function compose(links: Links, name: string, outgoing: Outgoing, nowMs: n
   const text = JSON.stringify(value);
   const bytes = Buffer.byteLength(text);
   outgoing.problem =
-    bytes <= mostReportBytes
+    bytes <= maxReportBytes
       ? null
-      : `the report for ${name} has ${bytes} bytes, more than ${mostReportBytes}; its largest role is ${largestRole(value)}`;
+      : `the report for ${name} has ${bytes} bytes, more than ${maxReportBytes}; its largest role is ${largestRole(value)}`;
   if (outgoing.problem !== null || text === outgoing.waiting?.text) return;
   if (text === outgoing.released?.text) {
     outgoing.waiting = null;

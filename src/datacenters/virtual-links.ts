@@ -26,10 +26,10 @@ export interface VirtualOptions {
   /** Tests pass faulty copies of these two. */
   readonly step?: typeof stepLinks | undefined;
   readonly config?: LinkConfig | undefined;
-  readonly observe?: (keeper: Keeper, event: LinkEvent, effects: readonly LinkEffect[]) => void;
+  readonly observe?: (keeper: LinkEndpoint, event: LinkEvent, effects: readonly LinkEffect[]) => void;
 }
 
-export interface Keeper {
+export interface LinkEndpoint {
   readonly links: Links;
   /** Its ends of connections, by their ids in `links`. */
   readonly ends: Map<string, End>;
@@ -39,7 +39,7 @@ export interface Keeper {
 
 /** One end of a TCP connection, with the data that it has yet to send. Null stands for the end of the stream. */
 interface End {
-  readonly keeper: Keeper;
+  readonly keeper: LinkEndpoint;
   readonly id: string;
   other: End | null;
   readonly unsent: (Message | null)[];
@@ -48,8 +48,8 @@ interface End {
   hasPower: boolean;
 }
 
-const leastRetryMs = 200;
-const mostRetryMs = 120_000;
+const minRetryMs = 200;
+const maxRetryMs = 120_000;
 /** When Linux repeats the first packet of a connection. */
 const connectRetriesMs = [1_000, 2_000, 4_000];
 
@@ -57,7 +57,7 @@ export class VirtualLinks {
   nowMs = 0;
   readonly #options: VirtualOptions;
   readonly #queue = eventQueue<() => void>();
-  readonly #keepers = new Set<Keeper>();
+  readonly #keepers = new Set<LinkEndpoint>();
   #counter = 0;
 
   constructor(options: VirtualOptions) {
@@ -65,17 +65,17 @@ export class VirtualLinks {
   }
 
   /** A node begins to keep the links of its site. It dials all other sites. */
-  start(site: string, node: string, facts: OwnFacts): Keeper {
+  start(site: string, node: string, facts: OwnFacts): LinkEndpoint {
     const self = { site, node, session: `s${++this.#counter}`, version: 'simulated' };
     const links = startLinks(this.#options.config ?? linkConfig, self, facts, this.#env(site));
-    const keeper: Keeper = { links, ends: new Map(), isRunning: true, wakeMs: Number.POSITIVE_INFINITY };
+    const keeper: LinkEndpoint = { links, ends: new Map(), isRunning: true, wakeMs: Number.POSITIVE_INFINITY };
     this.#keepers.add(keeper);
     this.tell(keeper, { kind: 'targets', targets: this.#options.sites.filter((other) => other !== site) });
     return keeper;
   }
 
   /** With power, the kernel still delivers what was sent and closes the connections. */
-  stop(keeper: Keeper, hasPower: boolean): void {
+  stop(keeper: LinkEndpoint, hasPower: boolean): void {
     keeper.isRunning = false;
     this.#keepers.delete(keeper);
     for (const end of keeper.ends.values()) {
@@ -84,7 +84,7 @@ export class VirtualLinks {
     }
   }
 
-  tell(keeper: Keeper, event: LinkEvent): void {
+  tell(keeper: LinkEndpoint, event: LinkEvent): void {
     if (!keeper.isRunning) return;
     const { links, ends } = keeper;
     const effects = (this.#options.step ?? stepLinks)(links, event, this.#env(links.self.site));
@@ -118,7 +118,7 @@ export class VirtualLinks {
     return { nowMs: this.nowMs, wallMs: this.#options.wallMs(site, this.nowMs), random: this.#options.random };
   }
 
-  #newEnd(keeper: Keeper, id: string): End {
+  #newEnd(keeper: LinkEndpoint, id: string): End {
     const end: End = { keeper, id, other: null, unsent: [], arrivesMs: 0, hasPower: true };
     keeper.ends.set(id, end);
     return end;
@@ -161,8 +161,8 @@ export class VirtualLinks {
     for (let waitedMs = lastRetryMs; end.hasPower && end.unsent.length > 0; waitedMs = 0) {
       const delayMs = this.#pass(from, to);
       if (delayMs === null) {
-        const retryMs = Math.max(leastRetryMs, 2 * this.#options.path(from, to, this.nowMs).delayMs, 2 * waitedMs);
-        if (retryMs < mostRetryMs) this.#queue.push(this.nowMs + retryMs, () => this.#transmit(end, other, retryMs));
+        const retryMs = Math.max(minRetryMs, 2 * this.#options.path(from, to, this.nowMs).delayMs, 2 * waitedMs);
+        if (retryMs < maxRetryMs) this.#queue.push(this.nowMs + retryMs, () => this.#transmit(end, other, retryMs));
         return;
       }
       const message = end.unsent.shift() ?? null;

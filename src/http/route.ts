@@ -94,7 +94,7 @@ export interface Route {
   /** Reads the body as JSON even if its type is another one, as `curl -d` sends it. Origin and token are checked first. */
   readonly anyType?: boolean;
   /** Limit for bodies of requests with a valid token. Default, and the limit for all other requests: 64 KiB. */
-  readonly mostBodyBytes?: number;
+  readonly maxBodyBytes?: number;
   handle(request: HttpRequest): HttpReply | Promise<HttpReply>;
 }
 

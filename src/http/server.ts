@@ -6,7 +6,7 @@ import type { Audit } from './access/audit.ts';
 import { proofHeaders } from './access/cluster-auth.ts';
 import { sessionRoutes } from './access/session-routes.ts';
 import { type KeptToken, keptTokens, type Token } from './access/token.ts';
-import { answerer, bodyLimits, fromReply, type Incoming, mostBodyBytes, repeatedAnswer } from './answers/answer.ts';
+import { answerer, bodyLimits, fromReply, type Incoming, maxBodyBytes, repeatedAnswer } from './answers/answer.ts';
 import { recentAnswers } from './answers/recent-answers.ts';
 import { respond } from './answers/respond.ts';
 import { serveStreams } from './answers/streams.ts';
@@ -188,7 +188,7 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
     running += 1;
     const bodyRead = readBody(
       res,
-      { bytes: mostBodyBytes({ access, router: routes }, incoming), ms: options.bodyLimitMs ?? bodyLimits.ms },
+      { bytes: maxBodyBytes({ access, router: routes }, incoming), ms: options.bodyLimitMs ?? bodyLimits.ms },
       onGone,
     );
     const turn = options.turn?.(incoming) ?? null;

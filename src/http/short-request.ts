@@ -7,7 +7,7 @@ export interface ShortAnswer {
   readonly text: string;
 }
 
-const mostLength = 256 * 1024;
+const maxLength = 256 * 1024;
 
 /** One request on a connection of its own. `timeoutMs` limits the whole exchange. Follows no redirects. */
 export async function shortRequest(
@@ -25,7 +25,7 @@ export async function shortRequest(
     let text = '';
     for await (const chunk of answer.setEncoding('utf8')) {
       text += chunk;
-      if (text.length > mostLength) throw new Error('the answer is too long');
+      if (text.length > maxLength) throw new Error('the answer is too long');
     }
     return { status: answer.statusCode ?? 0, headers: answer.headers, text };
   } finally {

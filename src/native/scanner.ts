@@ -228,12 +228,9 @@ export interface Scanner {
   health(): ScannerHealth;
   /**
    * Writes the history into an empty file (native/history/snapshot.hpp), on another thread. The file is incomplete if
-   * there is a `failure`, or if `size` exceeds `mostBytes`.
+   * there is a `failure`, or if `size` exceeds `maxBytes`.
    */
-  saveHistory(
-    fd: number,
-    mostBytes: number,
-  ): Promise<{ readonly size: number; readonly failure: NativeFailure | null }>;
+  saveHistory(fd: number, maxBytes: number): Promise<{ readonly size: number; readonly failure: NativeFailure | null }>;
   /** Restores the file of saveHistory(). Must be called before the first scan. Accepts any bytes. */
   restoreHistory(bytes: Buffer, nowMs: number): RestoredHistory;
   /**

@@ -1,5 +1,5 @@
 import { parseJson } from '../base/json.ts';
-import { isFor, OtherPlatform, type Platform, platformName, type Wanted } from './platform.ts';
+import { type ImageSelector, isFor, OtherPlatform, type Platform, platformName } from './platform.ts';
 import { Refusal } from './refusal.ts';
 import { type Source, sha256 } from './source.ts';
 
@@ -58,7 +58,7 @@ const deepest = 4;
 /**
  * Finds the wanted image and platform in an OCI layout (image-layout.md) or a docker-save archive. Throws a Refusal.
  */
-export async function findImage(source: Source, wanted: Wanted): Promise<Image> {
+export async function findImage(source: Source, wanted: ImageSelector): Promise<Image> {
   if (source.has('index.json')) {
     const chosen = await choose(source, wanted);
     const digest = digestOf(chosen.digest);
@@ -69,14 +69,14 @@ export async function findImage(source: Source, wanted: Wanted): Promise<Image> 
 }
 
 /** Returns the sha256 of the wanted index or manifest in an OCI layout, for pinning in a lock. Throws a Refusal. */
-export async function findDigest(source: Source, wanted: Wanted): Promise<string> {
+export async function findDigest(source: Source, wanted: ImageSelector): Promise<string> {
   return source.has('index.json')
     ? digestOf((await choose(source, wanted)).digest)
     : (await findImage(source, wanted)).id;
 }
 
 /** Selects the wanted entry of index.json. */
-async function choose(source: Source, { platform, tag, digest }: Wanted): Promise<Fields> {
+async function choose(source: Source, { platform, tag, digest }: ImageSelector): Promise<Fields> {
   if (digest !== null) return { digest: `sha256:${digest}` };
   const all = manifestsOf(await json(source, 'index.json'));
   const named = tag === null ? all : all.filter((each) => hasTag(each, tag));
@@ -158,7 +158,7 @@ async function fromManifest(source: Source, named: string, manifest: Fields): Pr
   return imageOf(id, named, await json(source, blobName(digest), id), layers);
 }
 
-async function fromDockerSave(source: Source, { digest }: Wanted): Promise<Image> {
+async function fromDockerSave(source: Source, { digest }: ImageSelector): Promise<Image> {
   const all = parse(await source.read('manifest.json'), 'manifest.json');
   if (!Array.isArray(all) || all.length === 0) throw new Refusal('manifest.json: expected a list of images');
   if (all.length > 1) throw new Refusal(`${all.length} images in it; expected one: docker save IMAGE`);

@@ -9,7 +9,7 @@ export interface Platform {
 }
 
 /** Selects an image in a layout. */
-export interface Wanted {
+export interface ImageSelector {
   readonly platform: Platform;
   readonly tag: string | null;
   /** Hex sha256 of an index or manifest. It takes precedence over the tag. */
@@ -25,7 +25,7 @@ export function machinePlatform(arch: string = process.arch): Platform {
   };
 }
 
-export function anyOf(platform: Platform): Wanted {
+export function anyOf(platform: Platform): ImageSelector {
   return { platform, tag: null, digest: null };
 }
 

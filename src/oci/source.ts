@@ -16,7 +16,7 @@ export interface Source {
   sizeOf(name: string): number;
 }
 
-const mostJsonBytes = 16 * 1024 ** 2;
+const maxJsonBytes = 16 * 1024 ** 2;
 
 /** Reads a folder in place. For an archive, unpacks only its files into `scratch`, under names that cannot escape. */
 export async function openSource(path: string, scratch: string): Promise<Source> {
@@ -63,7 +63,7 @@ function folderSource(dir: string, links: ReadonlyMap<string, string>): Source {
     read(name) {
       const size = statSync(place(name), { throwIfNoEntry: false })?.size;
       if (size === undefined) throw new Refusal(`${name} is not in the image`);
-      if (size > mostJsonBytes) throw new Refusal(`${name}: ${size} bytes; expected at most ${mostJsonBytes}`);
+      if (size > maxJsonBytes) throw new Refusal(`${name}: ${size} bytes; expected at most ${maxJsonBytes}`);
       return readFileSync(place(name));
     },
   };

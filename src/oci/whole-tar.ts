@@ -6,7 +6,7 @@ import { Refusal } from './refusal.ts';
 
 const block = 512;
 /** A map of that size has a million pieces. */
-const mostHeaderBytes = 16 * 1024 ** 2;
+const maxHeaderBytes = 16 * 1024 ** 2;
 const nothing: Buffer = Buffer.alloc(0);
 
 /** A stored region of a sparse file. All bytes outside these regions are zero. */
@@ -108,7 +108,7 @@ async function* expandOld(input: ByteReader, header: Buffer, stored: number): As
     const next = await input.whole(block);
     collect(next, 0, 21);
     more = next[504] !== 0;
-    if (pieces.length * 24 > mostHeaderBytes) throw new Refusal('the map of a sparse file is too large');
+    if (pieces.length * 24 > maxHeaderBytes) throw new Refusal('the map of a sparse file is too large');
   }
   const realSize = numberAt(header, 483, 12);
   yield plainHeader(header, '0', realSize);
@@ -131,7 +131,7 @@ async function* expandPax(
       text += (await input.whole(block)).toString('latin1');
       left -= block;
       numbers = text.split('\n').slice(0, -1);
-      if (text.length > mostHeaderBytes) throw new Refusal('the map of a sparse file is too large');
+      if (text.length > maxHeaderBytes) throw new Refusal('the map of a sparse file is too large');
     } while (numbers.length === 0 || numbers.length < 1 + 2 * Number(numbers[0]));
     pieces = piecesOf(numbers.slice(1, 1 + 2 * Number(numbers[0])));
   }
@@ -301,7 +301,7 @@ function byteReader(chunks: AsyncIterable<Uint8Array>): ByteReader {
   return {
     take,
     async whole(count) {
-      if (count > mostHeaderBytes) throw new Refusal('a header is too large');
+      if (count > maxHeaderBytes) throw new Refusal('a header is too large');
       const bytes = await take(count);
       if (bytes.length < count) throw new Refusal('it ends within a header');
       return bytes;

@@ -34,7 +34,7 @@ export function randomPlan(seed: number, nodes: number, fromMs: number, toMs: nu
 }
 
 function randomFault(random: Random, nodes: number): Fault {
-  const below = (most: number): number => Math.floor(random() * most);
+  const below = (max: number): number => Math.floor(random() * max);
   const node = below(nodes);
   // Mostly about as long as the protocol's timers, because errors are most likely there.
   const forMs = Math.round(100 + random() ** 3 * 20_000);
@@ -65,8 +65,8 @@ function randomFault(random: Random, nodes: number): Fault {
     default: {
       const loss = random() * 0.5;
       // Sometimes packets arrive seconds late, as from a congested queue.
-      const most = random() < 0.15 ? random() * 5_000 : 1 + random() * 200;
-      return { kind: 'weather', weather: { loss, duplication: random() * 0.1, delayMs: [0.2, most] }, forMs };
+      const max = random() < 0.15 ? random() * 5_000 : 1 + random() * 200;
+      return { kind: 'weather', weather: { loss, duplication: random() * 0.1, delayMs: [0.2, max] }, forMs };
     }
   }
 }

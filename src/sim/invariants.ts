@@ -17,7 +17,7 @@ export class InvariantBroken extends Error {
 }
 
 /** The longest delay of a slow node (faults.ts), and of clocks that differ by half a percent. */
-const mostLagMs = 700;
+const maxLagMs = 700;
 
 /** A won election. */
 interface Won {
@@ -78,7 +78,7 @@ export function checker(config: ElectionConfig): Checker {
     const known = knows[node.index];
     if (known?.size !== size) knows[node.index] = { size, sinceMs: nowMs };
     const { role } = election;
-    const slackMs = config.peersFreshMs + reach.mostDelayMs() + mostLagMs;
+    const slackMs = config.peersFreshMs + reach.maxDelayMs() + maxLagMs;
     if (role.kind !== 'follower') delete follows[node.index];
     if (role.kind === 'follower') {
       const whom = `${role.leader} ${election.epoch} ${node.life}`;
@@ -97,9 +97,9 @@ export function checker(config: ElectionConfig): Checker {
     // A node may be wrong about what it has just learned.
     const sinceMs = nowMs - (config.leaseMs + config.heartbeatMs + slackMs);
     const needed = quorum(size);
-    const most = reach.mostTalking(node.index, sinceMs);
-    if (known?.size !== size || known.sinceMs > sinceMs || most >= needed) return null;
-    return ['a leader holds a majority', `leads, could talk with ${most} of the ${needed} that it needs`];
+    const max = reach.maxTalking(node.index, sinceMs);
+    if (known?.size !== size || known.sinceMs > sinceMs || max >= needed) return null;
+    return ['a leader holds a majority', `leads, could talk with ${max} of the ${needed} that it needs`];
   };
 
   return {
@@ -134,8 +134,8 @@ export function checker(config: ElectionConfig): Checker {
       const problem = alone(world, node, after);
       if (problem !== null) throw broken(...problem);
 
-      const ownMost = Math.max(incarnations.get(node.id) ?? 0, gossip.self.incarnation);
-      incarnations.set(node.id, ownMost);
+      const ownMax = Math.max(incarnations.get(node.id) ?? 0, gossip.self.incarnation);
+      incarnations.set(node.id, ownMax);
       if (gossip.peers !== before.gossip.peers) {
         for (const id of touched(before.gossip.peers, gossip.peers)) {
           const peer = gossip.peers.get(id);

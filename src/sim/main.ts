@@ -3,10 +3,10 @@ import { isMainThread, parentPort, Worker, workerData } from 'node:worker_thread
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { whole } from '../base/whole-option.ts';
 import { progressLine } from '../terminal/progress-line.ts';
-import { mostSites } from './datacenters/faults.ts';
+import { maxSites } from './datacenters/faults.ts';
 import { playSeeds } from './datacenters/seeds.ts';
 import { describeFailure, type RunOptions, type RunResult, replayCommand, runSeed } from './runs.ts';
-import { leastNodes, mostNodes, type Sizes } from './sizes.ts';
+import { maxNodes, minNodes, type Sizes } from './sizes.ts';
 import { summaryOf } from './summary.ts';
 
 interface SimOptions {
@@ -29,7 +29,7 @@ interface Share {
 }
 
 /** Further failures are only counted. */
-const mostTold = 5;
+const maxTold = 5;
 const terminalEveryMs = 1_000;
 const linesEveryMs = 30_000;
 /** Larger clusters would work, but need minutes for each seed. */
@@ -45,8 +45,8 @@ function sizes(text: string): Sizes {
 
 function siteCounts(text: string): Sizes {
   const counts = sizes(text);
-  if (counts.to <= mostSites) return counts;
-  throw new InvalidArgumentError(`A number of data centres or a range, from 2 to ${mostSites}.`);
+  if (counts.to <= maxSites) return counts;
+  throw new InvalidArgumentError(`A number of data centres or a range, from 2 to ${maxSites}.`);
 }
 
 function command(): Command {
@@ -60,9 +60,9 @@ function command(): Command {
     .option('--from <seed>', 'the first seed', whole(0, 4_294_967_295), 1)
     .option(
       '--nodes <n or a-b>',
-      `size, or sizes of which each seed draws one, small ones more often (default: ${leastNodes}-${mostNodes})`,
+      `size, or sizes of which each seed draws one, small ones more often (default: ${minNodes}-${maxNodes})`,
       sizes,
-      { from: leastNodes, to: mostNodes },
+      { from: minNodes, to: maxNodes },
     )
     .option('--minutes <n>', 'virtual time under faults, before all heals', whole(1, 600), 1)
     .option('--jobs <n>', 'threads', whole(1, 256), 1)
@@ -97,7 +97,7 @@ async function main(): Promise<number> {
   const progress = progressLine(process.stdout);
   const takes = (result: RunResult): void => {
     const { failures } = summary.take(result);
-    if (result.failure !== null && failures <= mostTold) {
+    if (result.failure !== null && failures <= maxTold) {
       progress.clear();
       process.stdout.write(`\nFAILED ${describeFailure(result, run)}\n\n`);
     }

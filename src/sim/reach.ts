@@ -10,13 +10,13 @@ export interface Reach {
    * The largest number of nodes, including itself, with which this node could communicate in both directions at any
    * time since `sinceMs`.
    */
-  mostTalking(index: number, sinceMs: number): number;
+  maxTalking(index: number, sinceMs: number): number;
   /** Whether there was no partition in the recorded time. */
   wasWhole(): boolean;
   /** Whether two nodes were on the same side of every partition at some time since `sinceMs`. */
   together(a: number, b: number, sinceMs: number): boolean;
   /** The longest time that a packet may have been under way so far. */
-  mostDelayMs(): number;
+  maxDelayMs(): number;
 }
 
 interface Moment {
@@ -29,7 +29,7 @@ const keptMs = 60_000;
 
 export function reachOf(): Reach {
   let dirty = true;
-  let mostDelayMs = 0;
+  let maxDelayMs = 0;
   let paths = '';
   let pathsMs = 0;
   const talking: Moment[][] = [];
@@ -39,7 +39,7 @@ export function reachOf(): Reach {
     if (!dirty) return;
     dirty = false;
     const { net, nodes } = world;
-    mostDelayMs = Math.max(mostDelayMs, net.weather.delayMs[1]);
+    maxDelayMs = Math.max(maxDelayMs, net.weather.delayMs[1]);
     const groupOf = (index: number): number => net.groups?.[index] ?? 0;
     const hears = (index: number): boolean =>
       nodes[index]?.state !== null && !net.deaf.has(index) && !net.mute.has(index);
@@ -73,7 +73,7 @@ export function reachOf(): Reach {
     },
     look,
     // It may have communicated with enough nodes one after another.
-    mostTalking: (index, sinceMs) => (pathsMs > sinceMs ? Number.POSITIVE_INFINITY : most(talking[index], sinceMs)),
+    maxTalking: (index, sinceMs) => (pathsMs > sinceMs ? Number.POSITIVE_INFINITY : max(talking[index], sinceMs)),
     wasWhole: () => sides.length === 1 && sides[0]?.groups === null,
     together(a, b, sinceMs) {
       // Without a record of that time, assumes that the nodes could communicate.
@@ -83,7 +83,7 @@ export function reachOf(): Reach {
         return !ended && (groups === null || groups[a] === groups[b]);
       });
     },
-    mostDelayMs: () => mostDelayMs,
+    maxDelayMs: () => maxDelayMs,
   };
 }
 
@@ -99,7 +99,7 @@ function note(all: Moment[][], index: number, atMs: number, count: number): void
  * The largest number recorded at or after `sinceMs`. Without a record of that time, assumes that all nodes could
  * communicate.
  */
-function most(moments: readonly Moment[] | undefined, sinceMs: number): number {
+function max(moments: readonly Moment[] | undefined, sinceMs: number): number {
   let largest = Number.POSITIVE_INFINITY;
   for (const { atMs, count } of moments ?? []) largest = atMs <= sinceMs ? count : Math.max(largest, count);
   return largest;

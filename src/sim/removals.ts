@@ -35,7 +35,7 @@ export interface RemovalResult {
 /** How often two random nodes compare their records. */
 const compareMs = 5_000;
 /** The lease of a leader, its heartbeat, the longest delay of packets and that of slow nodes. */
-const mostBothMs = 3_000 + 500 + 5_000 + 700;
+const maxBothMs = 3_000 + 500 + 5_000 + 700;
 /** The longest time after the faults until the remaining nodes have a leader. */
 const restMs = 45_000;
 
@@ -150,9 +150,9 @@ function watchLeaders(sim: World, untilMs: number): void {
   let aloneMs = sim.nowMs();
   const look = (): void => {
     const nowMs = sim.nowMs();
-    const leading = leaders(sim).filter(({ pausedUntilMs }) => pausedUntilMs + mostBothMs < nowMs);
+    const leading = leaders(sim).filter(({ pausedUntilMs }) => pausedUntilMs + maxBothMs < nowMs);
     if (leading.length < 2) aloneMs = nowMs;
-    if (nowMs - aloneMs > mostBothMs) {
+    if (nowMs - aloneMs > maxBothMs) {
       const who = leading.map(({ index, state }) => `node ${index} in epoch ${state?.election.epoch}`).join(', ');
       throw new InvariantBroken('two nodes do not lead side by side', nowMs, who);
     }

@@ -11,8 +11,8 @@ const classes = [
   { share: 0.005, from: 41, to: 101 },
 ] as const;
 
-export const leastNodes = classes[0].from;
-export const mostNodes = classes[3].to;
+export const minNodes = classes[0].from;
+export const maxNodes = classes[3].to;
 
 /** Both limits are included. */
 export interface Sizes {

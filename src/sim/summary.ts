@@ -22,7 +22,7 @@ export function summaryOf(): Summary {
   let runs = 0;
   let steps = 0;
   let nodeMs = 0;
-  let most = 0;
+  let max = 0;
   let faults = 0;
   let rest: Slowest | null = null;
   let slowLeader: Slowest | null = null;
@@ -32,7 +32,7 @@ export function summaryOf(): Summary {
       runs += 1;
       steps += result.steps;
       nodeMs += result.nodeMs;
-      most = Math.max(most, result.nodes);
+      max = Math.max(max, result.nodes);
       faults += result.plan.length;
       if (result.failure !== null) failed.push({ seed: result.seed, invariant: result.failure.invariant });
       rest = slower(rest, result.seed, result.restMs ?? -1);
@@ -54,7 +54,7 @@ export function summaryOf(): Summary {
       const sorted = leader.sort((a, b) => a - b);
       const at = (share: number): number => sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? 0;
       const lines = [
-        `${runs} seeds, clusters of up to ${most} nodes, ${faults} faults, ${steps} steps, ${Math.round(nodeMs / 3_600_000)} node-hours in ${clock(seconds)}`,
+        `${runs} seeds, clusters of up to ${max} nodes, ${faults} faults, ${steps} steps, ${Math.round(nodeMs / 3_600_000)} node-hours in ${clock(seconds)}`,
         `a leader after healing: median ${at(0.5)} ms, 99 % ${at(0.99)} ms, slowest ${told(slowLeader)}; at rest: slowest ${told(rest)} (virtual)`,
         ...[...allowed].map(
           ([reason, times]) => `two leaders of one epoch, allowed by the protocol (${reason}): ${times}`,

@@ -16,7 +16,7 @@ const begin = '-----BEGIN OPENSSH PRIVATE KEY-----';
 const end = '-----END OPENSSH PRIVATE KEY-----';
 /** Mode bits that must not be set, because other users could read the key. */
 const othersBits = 0o7177;
-const mostFileBytes = 1_048_576;
+const maxFileBytes = 1_048_576;
 
 /**
  * Reads a file of concatenated OpenSSH private keys (PROTOCOL.key of OpenSSH). The file must belong to root or the
@@ -32,7 +32,7 @@ export function readPrivateKeys(file: string): { readonly keys: readonly Private
   }
   try {
     const stats = fstatSync(fd);
-    if (!stats.isFile() || stats.size > mostFileBytes) return problem('not a regular file of a key');
+    if (!stats.isFile() || stats.size > maxFileBytes) return problem('not a regular file of a key');
     if (stats.uid !== 0 && stats.uid !== process.geteuid?.()) {
       return problem(`belongs to uid ${stats.uid}; expected root as the owner: chown 0 ${file}`);
     }

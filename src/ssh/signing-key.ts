@@ -12,10 +12,10 @@ const rsaType = 'ssh-rsa';
 /** SHA-1 is not accepted. */
 const rsaHashes: Readonly<Record<string, string>> = { 'rsa-sha2-256': 'sha256', 'rsa-sha2-512': 'sha512' };
 /** Shorter keys are weak, and the signatures of longer ones exceed the size of a ticket. */
-const rsaBits = { least: 2048, most: 8192 };
+const rsaBits = { min: 2048, max: 8192 };
 
 export const signingKeyTypes: readonly string[] = [keyType, ...Object.keys(curves), rsaType];
-export const signingKeyRule = `an Ed25519 key, an ECDSA key, or an RSA key of ${rsaBits.least} to ${rsaBits.most} bits`;
+export const signingKeyRule = `an Ed25519 key, an ECDSA key, or an RSA key of ${rsaBits.min} to ${rsaBits.max} bits`;
 
 export interface SigningKey {
   readonly type: string;
@@ -70,7 +70,7 @@ function rsaCheck(exponent: Buffer, modulus: Buffer): Check | null {
   const [e, n] = [magnitude(exponent), magnitude(modulus)];
   if (e === null || n === null || e.length > 8) return null;
   const bits = 8 * n.length + 24 - Math.clz32(n[0] ?? 0);
-  if (bits < rsaBits.least || bits > rsaBits.most) return null;
+  if (bits < rsaBits.min || bits > rsaBits.max) return null;
   return (message, algorithm, value) =>
     Object.hasOwn(rsaHashes, algorithm) &&
     isValid({ kty: 'RSA', e: keyText(e), n: keyText(n) }, rsaHashes[algorithm] ?? null, message, value);

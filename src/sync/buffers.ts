@@ -7,8 +7,8 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
 
 /** The largest piece with its request. */
 const pooledBytes = 1_296 * 1024;
-const leastPooledBytes = 128 * 1024;
-const mostSpare = 16;
+const minPooledBytes = 128 * 1024;
+const maxSpare = 16;
 const keepMs = 3_000;
 
 const lent = new WeakSet<ArrayBufferLike>();
@@ -18,7 +18,7 @@ let closedPort: MessagePort | undefined;
 
 /** Not initialised. A buffer that is never given back is collected as usual. */
 export function takeBuffer(bytes: number): Buffer {
-  if (bytes < leastPooledBytes || bytes > pooledBytes) return Buffer.allocUnsafe(bytes);
+  if (bytes < minPooledBytes || bytes > pooledBytes) return Buffer.allocUnsafe(bytes);
   const memory = spare.pop() ?? Buffer.allocUnsafeSlow(pooledBytes).buffer;
   lent.add(memory);
   return Buffer.from(memory, 0, bytes);
@@ -26,7 +26,7 @@ export function takeBuffer(bytes: number): Buffer {
 
 /** Nothing may use any part of the buffer afterwards. Ignores buffers from other sources. */
 export function giveBack({ buffer }: Buffer): void {
-  if (!lent.delete(buffer) || spare.length >= mostSpare) return;
+  if (!lent.delete(buffer) || spare.length >= maxSpare) return;
   spare.push(buffer);
   timer = timer?.refresh() ?? setTimeout(() => freeNow(spare.splice(0)), keepMs).unref();
 }

@@ -17,7 +17,7 @@ export type Handlers<P extends Protocol> = {
 };
 
 export interface CallLimits {
-  readonly mostBytes?: number;
+  readonly maxBytes?: number;
   /** The channel closes if the reply takes longer. */
   readonly timeoutMs?: number;
 }
@@ -28,7 +28,7 @@ export interface Caller<P extends Protocol> {
 
 export interface ChannelOptions {
   /** Limit for a request, and the default limit for a reply. */
-  readonly mostBytes: number;
+  readonly maxBytes: number;
   /** The channel closes if a request waits this long while almost nothing arrives. */
   readonly stallMs?: number;
   /** The channel closes after this time without requests in either direction. */
@@ -44,8 +44,8 @@ export class Misbehaviour extends Error {}
 
 const [requestKind, replyKind, errorKind] = [1, 2, 3];
 const headBytes = 16;
-const mostOpenRequests = 256;
-const leastBytesPerStall = 4_096;
+const maxOpenRequests = 256;
+const minBytesPerStall = 4_096;
 const pacedBytes = 16 * 1024;
 const largeBytes = 16 * 1024;
 const empty = Buffer.alloc(0);
@@ -53,7 +53,7 @@ const empty = Buffer.alloc(0);
 interface Waiting {
   readonly resolve: (reply: object) => void;
   readonly reject: (error: Error) => void;
-  readonly mostBytes: number;
+  readonly maxBytes: number;
   readonly sinceMs: number;
   readonly timeoutMs: number;
 }
@@ -109,10 +109,10 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     limits: CallLimits = {},
   ): Promise<Theirs[M][1]> {
     if (this.#reason !== null) return Promise.reject(this.#reason);
-    const { mostBytes = this.#options.mostBytes, timeoutMs = Number.POSITIVE_INFINITY } = limits;
+    const { maxBytes = this.#options.maxBytes, timeoutMs = Number.POSITIVE_INFINITY } = limits;
     this.#sequence = (this.#sequence + 1) >>> 0;
     return new Promise((resolve, reject) => {
-      this.#waiting.set(this.#sequence, { resolve, reject, mostBytes, timeoutMs, sinceMs: performance.now() });
+      this.#waiting.set(this.#sequence, { resolve, reject, maxBytes, timeoutMs, sinceMs: performance.now() });
       void this.#send(requestKind, this.#sequence, { ...request, method });
     });
   }
@@ -130,7 +130,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
   #checkTimes(): void {
     const nowMs = performance.now();
     const { stallMs = Number.POSITIVE_INFINITY, idleMs = Number.POSITIVE_INFINITY } = this.#options;
-    if (this.#flow.bytes >= leastBytesPerStall) this.#flow = { sinceMs: nowMs, bytes: 0 };
+    if (this.#flow.bytes >= minBytesPerStall) this.#flow = { sinceMs: nowMs, bytes: 0 };
     for (const { sinceMs, timeoutMs } of this.#waiting.values()) {
       if (nowMs - sinceMs > timeoutMs || nowMs - Math.max(sinceMs, this.#flow.sinceMs) > stallMs) {
         this.close(new Misbehaviour(`no complete answer within ${Math.floor((nowMs - sinceMs) / 1000)} s`));
@@ -153,8 +153,8 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
       const jsonBytes = this.#head.readUInt32BE(8);
       const bodyBytes = this.#head.readUInt32BE(12);
       if (this.#filling === this.#head) {
-        const most = kind === requestKind ? this.#options.mostBytes : (this.#waiting.get(sequence)?.mostBytes ?? 0);
-        if (jsonBytes === 0 || jsonBytes + bodyBytes > most) throw new Error('it is unexpected or too long');
+        const max = kind === requestKind ? this.#options.maxBytes : (this.#waiting.get(sequence)?.maxBytes ?? 0);
+        if (jsonBytes === 0 || jsonBytes + bodyBytes > max) throw new Error('it is unexpected or too long');
         this.#filling = takeBuffer(jsonBytes + bodyBytes);
       } else {
         const frame = this.#filling;
@@ -169,7 +169,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     const message: Record<string, unknown> = { ...(json as object) };
     if ('data' in message) message.data = body;
     if (kind === requestKind) {
-      if (this.#answering >= mostOpenRequests) throw new Error('too many requests');
+      if (this.#answering >= maxOpenRequests) throw new Error('too many requests');
       this.#answer(sequence, message);
       return;
     }

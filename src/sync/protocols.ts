@@ -1,15 +1,15 @@
 import type { Signed } from '../ssh/signature.ts';
 import type { CleanLine, ClusterImage, ImageState, ImageView, ShareView, SyncView, Transfers } from './api.ts';
 import type { Selection } from './holders.ts';
-import { mostIndexBytes } from './trust/ticket.ts';
+import { maxIndexBytes } from './trust/ticket.ts';
 
 /** The messages between uploader, movers and placer (channel.ts). Fields and methods are only ever added. */
 
 export type Nothing = Record<never, never>;
 
 /** Enough for a piece and for the state of an image on a thousand nodes. */
-export const mostNetworkBytes = 2 * 1024 * 1024;
-export const mostLocalBytes = mostIndexBytes + mostNetworkBytes;
+export const maxNetworkBytes = 2 * 1024 * 1024;
+export const maxLocalBytes = maxIndexBytes + maxNetworkBytes;
 
 export interface ImageRef {
   readonly path: string;

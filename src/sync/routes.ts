@@ -8,7 +8,7 @@ import type { Sync } from './shell.ts';
 import type { Greeting } from './trust/greeting.ts';
 
 /** Anybody may present a ticket, and each one costs the placer some time. */
-const mostSubmissions = 16;
+const maxSubmissions = 16;
 const wakeEveryMs = 3_000;
 
 /** `nodes`: the living nodes whose images this node knows. */
@@ -32,7 +32,7 @@ export function syncRoutes(sync: Sync, greet: (name: string | null) => Greeting)
   const submit = async (mover: Caller<MoverProtocol>, body: unknown): Promise<HttpReply> => {
     const { ticket, as } = (body ?? {}) as Partial<Submission>;
     if (ticket === undefined) return problem(400, 'the body is {"ticket": {"text": …, "signature": …}}');
-    if (submissions >= mostSubmissions) return problem(503, 'too many uploads are starting; try again');
+    if (submissions >= maxSubmissions) return problem(503, 'too many uploads are starting; try again');
     submissions += 1;
     try {
       const admission = await mover.call('submit', {
@@ -142,7 +142,7 @@ export function syncMetrics({ shares, counts }: Summary, nowMs: number): readonl
     images: images.filter(({ state }) => state === 'ready').length,
     missing: missing.length,
     conflicts: images.filter(({ state }) => state === 'conflict').length,
-    oldest_missing_s: missing.reduce((most, { time }) => Math.max(most, Math.floor((nowMs - time) / 1000)), 0),
+    oldest_missing_s: missing.reduce((max, { time }) => Math.max(max, Math.floor((nowMs - time) / 1000)), 0),
   };
   const metrics = (kind: OwnMetric['kind'], values: object): readonly OwnMetric[] =>
     Object.entries(values).map(([name, value]) => ({ group: 'sync', name, kind, value }));

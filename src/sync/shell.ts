@@ -8,7 +8,7 @@ import {
   type AgentProtocol,
   type MoverProtocol,
   type MoverSettings,
-  mostLocalBytes,
+  maxLocalBytes,
   noCounts,
   type Peer,
   type Summary,
@@ -151,7 +151,7 @@ export class Sync {
     const channel = new Channel<MoverProtocol, AgentProtocol>(
       threadStream(worker),
       { summary: receive },
-      { mostBytes: mostLocalBytes },
+      { maxBytes: maxLocalBytes },
     );
     worker.on('error', (error) => {
       channel.close(error);

@@ -42,7 +42,7 @@ it('does not claim that a container is missing when its host has not answered', 
 it('passes a single request for a log to a busy control loop at once, but not those of followers', async () => {
   const sent: string[] = [];
   const front = asking({
-    ...{ atOnce: 1, share: 0.25, elsewhere: 10, most: 10, longestWaitMs: 10_000, mostKeptBytes: 0 },
+    ...{ atOnce: 1, share: 0.25, elsewhere: 10, max: 10, longestWaitMs: 10_000, maxKeptBytes: 0 },
     post: (message) => message.kind === 'ask' && sent.push(message.request.principal),
   });
   const route = front.route({ method: 'POST', path: peerLogsPath, access: 'read', summary: '' }, 0, { shared: false });

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assemblePlots, plotRules } from '../../src/agent/overview/plots.ts';
-import { checkRules, mostRules } from '../../src/cantal/query/rule.ts';
+import { checkRules, maxRules } from '../../src/cantal/query/rule.ts';
 import type { ByHost } from '../../src/cantal/remote/by-host.ts';
-import { type DeclaredPlot, mostPlotLines } from '../../src/verwalter/schedule/plots.ts';
+import { type DeclaredPlot, maxPlotLines } from '../../src/verwalter/schedule/plots.ts';
 
 const declared: readonly DeclaredPlot[] = [
   {
@@ -122,13 +122,13 @@ describe('plots', () => {
   });
 
   it('of a schedule with as many lines as it may have are one query', () => {
-    const lines = Array.from({ length: mostPlotLines }, (_, index) => ({
+    const lines = Array.from({ length: maxPlotLines }, (_, index) => ({
       title: `${index}`,
       metric: `m${index}`,
       labels: {},
     }));
     const rules = plotRules([{ title: 'all', per: null, threshold: null, lines }], 3_600_000);
-    expect(Object.keys(rules).length).toBeLessThanOrEqual(mostRules);
+    expect(Object.keys(rules).length).toBeLessThanOrEqual(maxRules);
     expect(checkRules(rules)).toMatchObject({ kind: 'ok' });
   });
 });

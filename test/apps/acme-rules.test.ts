@@ -32,7 +32,7 @@ function failingOrders(domains: number, kind: Doubt['kind'] | null, days: number
   return minutes;
 }
 
-function mostPerHour(minutes: readonly number[]): number {
+function maxPerHour(minutes: readonly number[]): number {
   return Math.max(...minutes.map((from) => minutes.filter((each) => each >= from && each < from + 60).length));
 }
 
@@ -43,12 +43,12 @@ describe('the pace of orders', () => {
   });
 
   it('allows three failed validations per domain and hour after a successful self-check', () => {
-    expect(mostPerHour(failingOrders(1, null, 1).flat())).toBe(3);
+    expect(maxPerHour(failingOrders(1, null, 1).flat())).toBe(3);
   });
 
   it('limits the failures of many domains together, and gives each a turn', () => {
     const minutes = failingOrders(200, 'unclear', 1);
-    expect([mostPerHour(minutes.flat()), minutes.filter(({ length }) => length === 0)]).toEqual([10, []]);
+    expect([maxPerHour(minutes.flat()), minutes.filter(({ length }) => length === 0)]).toEqual([10, []]);
   });
 
   it('applies a Retry-After to its domain and authority, also on request', () => {

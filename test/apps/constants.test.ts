@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { AppAction } from '../../src/apps/model/api.ts';
 import { appNamePattern, parseInstance, reservedAppNames, reservedProcessNames } from '../../src/apps/model/names.ts';
-import { mostInstances, releaseFile, usualStopMs } from '../../src/apps/model/release.ts';
+import { maxInstances, releaseFile, usualStopMs } from '../../src/apps/model/release.ts';
 import { appsStateOf, containerName, type UpdateState } from '../../src/apps/model/state.ts';
 import { cronFields, cronShortcuts } from '../../src/apps/project/manifest/cron.ts';
 import { anyDomain } from '../../src/apps/router/names.ts';
@@ -51,7 +51,7 @@ describe('Lua and TypeScript agree on', () => {
   it.each([
     ['the address of doors', 'apps/doors', 'doors.address', doorAddress],
     ['the ports of doors', 'apps/doors', '{ first = first_port, last = last_port }', doorPorts],
-    ['the maximum number of instances', 'apps/shape', 'shape.most_instances', mostInstances],
+    ['the maximum number of instances', 'apps/shape', 'shape.most_instances', maxInstances],
     ['the site for all names', 'apps/domains', 'domains.all_names', anyDomain],
     ['the actions of an app', 'apps/actions', 'func.keys(of_app)', actions],
     ['the phases of an update', 'apps/update', 'func.keys(phases)', phases],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ResourceMetrics } from '../../src/apps/host/resource-metrics.ts';
 import type { DetailedUsageView } from '../../src/apps/model/usage.ts';
-import { mostPaths, pathPattern } from '../../src/apps/router/path-counts.ts';
+import { maxPaths, pathPattern } from '../../src/apps/router/path-counts.ts';
 import { countLines, RequestCounts } from '../../src/apps/router/request-counts.ts';
 import type { Period } from '../../src/apps/usage/period.ts';
 import { measureUsage } from '../../src/apps/usage/usage.ts';
@@ -117,10 +117,10 @@ describe('the details of requests', () => {
       for (const { name, labels } of counts.details.metrics(own))
         if (name === 'http.path.requests') seen.add(labels?.path ?? '');
     }
-    expect(seen.size).toBeLessThanOrEqual(mostPaths + 1 + 10 + 30);
+    expect(seen.size).toBeLessThanOrEqual(maxPaths + 1 + 10 + 30);
     expect(seen).toContain('GET /cart');
     const totals = counts.details.metrics(own).filter(({ name }) => name === 'http.path.requests');
-    expect(totals).toHaveLength(mostPaths + 1);
+    expect(totals).toHaveLength(maxPaths + 1);
   });
 
   it.each([

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { mostBytes } from '../../src/apps/host/scrape/request.ts';
+import { maxBytes } from '../../src/apps/host/scrape/request.ts';
 import { Scraper, type ScrapeTarget } from '../../src/apps/host/scrape/scraper.ts';
-import { mostSeriesOfInstance, SeriesSet } from '../../src/apps/host/scrape/series-set.ts';
+import { maxSeriesOfInstance, SeriesSet } from '../../src/apps/host/scrape/series-set.ts';
 import { labelsOf, parseSamples, type Sample } from '../../src/apps/host/scrape/text-format.ts';
 import { evaluator } from '../../src/cantal/alerts/evaluate.ts';
 import { scannerSource } from '../../src/cantal/scanner-source.ts';
@@ -38,7 +38,7 @@ async function exporter(answer: RequestListener): Promise<number> {
 
 /** Reports to a real scanner, and answers PromQL as for an alert rule. */
 function scraping(targets: readonly ScrapeTarget[], timeoutMs = 30_000) {
-  const scraper = new Scraper({ everyMs: 50, timeoutMs, mostSeriesOfHost: 20_000 });
+  const scraper = new Scraper({ everyMs: 50, timeoutMs, maxSeriesOfHost: 20_000 });
   scraper.watch(targets);
   onTestFinished(() => scraper.watch([]));
   const scanner = createScanner({ processMetrics: false });
@@ -101,7 +101,7 @@ describe('the series of an instance', () => {
       [[2, 1], 1_003],
       [[3], 1_501],
     ]);
-    expect(set.size).toBe(mostSeriesOfInstance);
+    expect(set.size).toBe(maxSeriesOfInstance);
     expect(take(4, 3_606_000)).toEqual([[4, 1], 0]);
   });
 });
@@ -130,7 +130,7 @@ uptime 1
     ['answers 404', (_, response) => response.writeHead(404).end()],
     ['answers 302', (_, response) => response.writeHead(302, { location: '/login' }).end()],
     ["is not in Prometheus' text format (line 2)", (_, response) => response.end('a 1\n<p>')],
-    ['answers with more than 2.0 MiB', (_, response) => response.write('a'.repeat(mostBytes + 1))],
+    ['answers with more than 2.0 MiB', (_, response) => response.write('a'.repeat(maxBytes + 1))],
     ['fails with ECONNRESET', (_, response) => response.write('a 1\n', () => response.destroy())],
   ])('reports an exporter that %s, reads the others, and notices the repair', async (reason, broken) => {
     let answer = broken;

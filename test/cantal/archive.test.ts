@@ -8,7 +8,7 @@ import { fileAfter, filesIn, type Level, levels, surplusOf } from '../../src/can
 import { archiveIn } from '../../src/cantal/archive/reader.ts';
 import { startRecorder } from '../../src/cantal/archive/recorder.ts';
 import { decodeValues, encodeSegment, encodeValues } from '../../src/cantal/archive/segment.ts';
-import { chooseSeries, keyOf, mostOfPrograms, type SeriesName } from '../../src/cantal/archive/series.ts';
+import { chooseSeries, keyOf, maxOfPrograms, type SeriesName } from '../../src/cantal/archive/series.ts';
 import { instant, overRange } from '../../src/cantal/promql/answer.ts';
 import { catalogs } from '../../src/cantal/promql/catalog.ts';
 import { historyStorage } from '../../src/cantal/promql/history.ts';
@@ -40,14 +40,14 @@ function newFolder(): string {
 }
 
 /** An agent that has just started. It is never stopped, as if it were killed. */
-function agent(folder: string, mostBytes = 2 ** 30) {
+function agent(folder: string, maxBytes = 2 ** 30) {
   const scanner = memoryScanner();
   for (const { labels, kind } of all)
     scanner.series(labels, kind === 'Counter' ? SeriesKind.counter : SeriesKind.integer);
   const lines: string[] = [];
   const log = (line: string) => void lines.push(line);
   const source = scannerSource(scanner, false, archiveIn(folder, log));
-  const recorder = startRecorder({ folder, mostBytes, moment: source.now, log });
+  const recorder = startRecorder({ folder, maxBytes, moment: source.now, log });
   const reading = () => ({
     storage: historyStorage({ source: source.now(), catalog: catalogs()(source.now()), budget: { samples: 2e6 } }),
     notes: takeNotes(),
@@ -209,11 +209,11 @@ describe('the archive', () => {
   it('stays within its size, and says so once', async () => {
     const folder = newFolder();
     const paths = await Promise.all([4, 3, 2, 1].map((back) => store(folder, 'day', midnight - back * day)));
-    const mostBytes = Math.round(2.9 * statSync(paths[0] ?? '').size);
-    const { scan, lines, recorder } = agent(folder, mostBytes);
+    const maxBytes = Math.round(2.9 * statSync(paths[0] ?? '').size);
+    const { scan, lines, recorder } = agent(folder, maxBytes);
     await scan(midnight + 1, midnight + 2 * minute);
     expect(filesIn(folder).reduce((sum, { name }) => sum + statSync(join(folder, name)).size, 0)).toBeLessThan(
-      mostBytes,
+      maxBytes,
     );
     expect(recorder.status().since).toBeGreaterThan(midnight - 3 * day);
     expect(lines).toEqual([expect.stringContaining('Raise --archive-size')]);
@@ -243,7 +243,7 @@ describe('the archive', () => {
 
   it('leaves out details, and the program with the most series', () => {
     const of = (labels: Record<string, string>): SeriesName => ({ kind: 'Float', labels });
-    const flood = Array.from({ length: mostOfPrograms }, (_, id) =>
+    const flood = Array.from({ length: maxOfPrograms }, (_, id) =>
       of({ app: 'a', group: 'scraped.gauge', id: `${id}` }),
     );
     const wanted = [

@@ -388,12 +388,12 @@ describe('cluster-wide', () => {
 
   test('hundreds of hosts are asked in groups', async () => {
     let now = 0;
-    let most = 0;
+    let max = 0;
     const members = Array.from({ length: 300 }, (_, n) => member(`h${n}`, n + 1));
     const remote = remoteOf(members, {
       async postJson() {
         now += 1;
-        most = Math.max(most, now);
+        max = Math.max(max, now);
         await new Promise((resolve) => setTimeout(resolve, 1));
         now -= 1;
         return { values: { r: ['Empty'] } };
@@ -402,7 +402,7 @@ describe('cluster-wide', () => {
     const answer = await remote.queryByHost({ r: requests }, 5000);
     expect(answer.missing).toEqual([]);
     expect(Object.keys(answer.byHost)).toHaveLength(301);
-    expect(most).toBeLessThanOrEqual(64);
+    expect(max).toBeLessThanOrEqual(64);
   });
 
   test('over HTTP: only the hosts, or also the missing ones', async () => {

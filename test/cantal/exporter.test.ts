@@ -186,8 +186,8 @@ describe('the addon writes the same text as JavaScript', () => {
   });
 
   it.each(['pretty', 'gron', 'cbor'] as const)('in the format %s, in slices', async (format) => {
-    for (const mostSeries of [0, 1, 30, 1e6]) {
-      const { bytes } = await exportMetrics(scanner, { ...json, mostSeries, pattern: '' });
+    for (const maxSeries of [0, 1, 30, 1e6]) {
+      const { bytes } = await exportMetrics(scanner, { ...json, mostSeries: maxSeries, pattern: '' });
       const wanted = written({ status: 200, json: JSON.parse(String(bytes)) }, format);
       expect((await inFormat(bytes, format)).equals(Buffer.from(wanted))).toBe(true);
     }

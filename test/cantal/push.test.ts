@@ -73,7 +73,7 @@ describe('a batch', () => {
         fc.array(fc.array(fc.option(fc.integer()), { minLength: 5, maxLength: 5 }), { minLength: 1, maxLength: 6 }),
         fc.nat({ max: 6 }),
         fc.integer({ min: 1, max: 12 }),
-        (table, sentScans, most) => {
+        (table, sentScans, max) => {
           const { scanner, source } = memorySource();
           // The machine's own series have a sample in each scan, so they show which scans there were.
           const up = scanner.series({ metric: 'uptime' }, integer);
@@ -92,7 +92,7 @@ describe('a batch', () => {
               source(),
               batch,
               { ...everything, passes: (name) => name !== 'uptime' },
-              most,
+              max,
             );
             for (const { labels, samples } of series)
               found.push(...samples.map((sample) => [labels.metric, ...sample]));

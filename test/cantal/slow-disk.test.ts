@@ -59,9 +59,9 @@ it.skipIf(skipped(hasDisk, 'a disk that hangs', 'needs root, a loop device and m
       restoreHistory: () => scanner.restoreHistory(Buffer.alloc(0), 0),
       takeJournal: () => scanner.takeJournal(),
       restoreJournal: () => scanner.restoreJournal(Buffer.alloc(0), 0),
-      saveHistory: (fd: number, mostBytes: number) => {
+      saveHistory: (fd: number, maxBytes: number) => {
         saves += 1;
-        return scanner.saveHistory(fd, mostBytes);
+        return scanner.saveHistory(fd, maxBytes);
       },
     };
     const cantal = startCantal({ scanner, intervalMs: 50, version: '1' });

@@ -159,20 +159,20 @@ it('with a slow disk, snapshots are rarer and never queue', async () => {
   const scanner = createScanner();
   scanner.scanOnce();
   let underWay = 0;
-  let most = 0;
+  let max = 0;
   let begun = 0;
   const slow: StorageOptions['scanner'] = {
     snapshot: () => scanner.snapshot(),
     restoreHistory: (bytes, nowMs) => scanner.restoreHistory(bytes, nowMs),
     takeJournal: () => scanner.takeJournal(),
     restoreJournal: (bytes, nowMs) => scanner.restoreJournal(bytes, nowMs),
-    async saveHistory(fd, mostBytes) {
+    async saveHistory(fd, maxBytes) {
       begun += 1;
       underWay += 1;
-      most = Math.max(most, underWay);
+      max = Math.max(max, underWay);
       await sleep(100);
       underWay -= 1;
-      return scanner.saveHistory(fd, mostBytes);
+      return scanner.saveHistory(fd, maxBytes);
     },
   };
   const storage = startStorage(options(slow, { everyMs: 5 }));
@@ -182,7 +182,7 @@ it('with a slow disk, snapshots are rarer and never queue', async () => {
     expect(scan).toBeLessThan(1000);
   }
   await storage.stop();
-  expect(most).toBe(1);
+  expect(max).toBe(1);
   expect(begun).toBeLessThanOrEqual(5);
   expect(said).toEqual([]);
 });
@@ -272,7 +272,7 @@ describe('an agent that is killed', () => {
 
   it('limits the size of the journal', async () => {
     const scanner = createScanner();
-    const journal = startJournal({ scanner, folder, log, mostBytes: 50_000 });
+    const journal = startJournal({ scanner, folder, log, maxBytes: 50_000 });
     // The size of a scan depends on the host. Further scans show that the limit is logged only once.
     for (let scan = 0, beyond = 0; beyond < 10 && scan < 5_000; scan++) {
       scanner.scanOnce();
@@ -324,7 +324,7 @@ it('the first snapshot of each hour is kept for 36 hours, unless the history is 
 it('a history above the size limit is not written, and this is reported once', async () => {
   const scanner = createScanner({ intervalMs: 20 });
   scanner.scanOnce();
-  const storage = startStorage(options(scanner, { mostBytes: 1000, everyMs: 10 }));
+  const storage = startStorage(options(scanner, { maxBytes: 1000, everyMs: 10 }));
   await sleep(100);
   await storage.stop();
   expect(said).toEqual([expect.stringMatching(/is not written: the history takes \d+ bytes, and 1000 are allowed/)]);

@@ -13,7 +13,7 @@ const gib = 1024 ** 3;
 
 /** Scans every 10 s, of which each is recorded; scan N is at N * 10 000 ms. */
 function recordOf(...scans: readonly (readonly ProcessRow[])[]): UsageRecord {
-  const record = usageRecord({ everyScans: 1, mostMoments: 360 });
+  const record = usageRecord({ everyScans: 1, maxMoments: 360 });
   for (const [index, rows] of scans.entries())
     record.scanned(index + 1, () => ({ uptimeMs: (index + 1) * 10_000, rows, machine }));
   return record;
@@ -60,7 +60,7 @@ describe('the record of consumers', () => {
     const many = Array.from({ length: 50 }, (_, pid) =>
       processRow({ pid: pid + 1, name: 'php', rss: pid + 1, fds: 50 - pid }),
     );
-    const record = usageRecord({ everyScans: 5, mostMoments: 3 });
+    const record = usageRecord({ everyScans: 5, maxMoments: 3 });
     for (let scan = 1; scan <= 50; scan++) record.scanned(scan, () => ({ uptimeMs: scan * 2000, rows: many, machine }));
     expect(record.moments().map(({ scan }) => scan)).toEqual([36, 41, 46]);
     const [moment] = record.moments();

@@ -3,7 +3,7 @@ import { joinAddr, splitAddr } from '../../src/base/address.ts';
 import type { ElectionMessage } from '../../src/cluster/election/message.ts';
 import type { DigestEntry, GossipMessage, Report, Sighting } from '../../src/cluster/gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../../src/cluster/member.ts';
-import { mostOtherAddrs, mostTextBytes, roomForAddrs } from '../../src/cluster/wire/bounds.ts';
+import { maxOtherAddrs, maxTextBytes, roomForAddrs } from '../../src/cluster/wire/bounds.ts';
 import type { Envelope } from '../../src/cluster/wire/envelope.ts';
 import { plainIp } from '../../src/cluster/wire/ips.ts';
 
@@ -19,16 +19,16 @@ const addr = fc.oneof(
   fc.tuple(fc.ipV4(), port).map(([host, p]) => joinAddr(host, p)),
   fc.tuple(fc.ipV6(), port).map(([host, p]) => joinAddr(host, p)),
 );
-const text = (most: number, least = 1) =>
+const text = (max: number, min = 1) =>
   fc
-    .string({ unit: 'grapheme', minLength: least, maxLength: most })
-    .filter((value) => Buffer.byteLength(value) <= most && Buffer.byteLength(value) >= least && !/\p{Cc}/u.test(value));
-const longest = (most: number) =>
-  fc.oneof({ weight: 4, arbitrary: text(Math.min(most, 24)) }, fc.constant('x'.repeat(most)));
+    .string({ unit: 'grapheme', minLength: min, maxLength: max })
+    .filter((value) => Buffer.byteLength(value) <= max && Buffer.byteLength(value) >= min && !/\p{Cc}/u.test(value));
+const longest = (max: number) =>
+  fc.oneof({ weight: 4, arbitrary: text(Math.min(max, 24)) }, fc.constant('x'.repeat(max)));
 const liveness = fc.constantFrom<Liveness>('alive', 'suspect', 'dead');
 
 const stamp: fc.Arbitrary<ScheduleStamp | null> = fc.option(
-  fc.record({ timestamp: time, hash: longest(mostTextBytes.hash), origin: anyId }),
+  fc.record({ timestamp: time, hash: longest(maxTextBytes.hash), origin: anyId }),
 );
 
 const none = 0xffff_ffff;
@@ -54,7 +54,7 @@ const addresses = fc
     ),
   )
   .map(([first, ip4, ip6]) => {
-    const first7 = [...ip4, ...ip6].slice(0, mostOtherAddrs);
+    const first7 = [...ip4, ...ip6].slice(0, maxOtherAddrs);
     return { addr: first, otherAddrs: first7.map((ip) => joinAddr(ip, splitAddr(first)?.port ?? 0)) };
   });
 
@@ -68,9 +68,9 @@ const fitted = (
 
 const content = {
   id: anyId,
-  hostname: longest(mostTextBytes.hostname),
-  name: fc.oneof(longest(mostTextBytes.name), fc.constant('')),
-  version: longest(mostTextBytes.version),
+  hostname: longest(maxTextBytes.hostname),
+  name: fc.oneof(longest(maxTextBytes.name), fc.constant('')),
+  version: longest(maxTextBytes.version),
   incarnation: count,
   schedule: stamp,
   errors: small,
@@ -96,8 +96,8 @@ const anySelf: fc.Arbitrary<NodeRecord> = fc
 
 const entry: fc.Arbitrary<DigestEntry> = fc.record({ id: anyId, incarnation: count, liveness });
 
-const gossipWith = (mostNews: number, mostIds: number): fc.Arbitrary<GossipMessage> => {
-  const news = fc.array(anyRumour, { maxLength: mostNews });
+const gossipWith = (maxNews: number, maxIds: number): fc.Arbitrary<GossipMessage> => {
+  const news = fc.array(anyRumour, { maxLength: maxNews });
   return fc.oneof(
     fc.record({ kind: fc.constant('ping' as const), seq: count, target: fc.option(anyId), news }),
     fc.record({
@@ -115,10 +115,10 @@ const gossipWith = (mostNews: number, mostIds: number): fc.Arbitrary<GossipMessa
       from: fc.oneof(anyId, fc.constant('')),
       to: fc.option(anyId),
       entries: fc
-        .uniqueArray(entry, { maxLength: mostIds, selector: (e) => e.id })
+        .uniqueArray(entry, { maxLength: maxIds, selector: (e) => e.id })
         .map((list) => list.sort((a, b) => (a.id < b.id ? -1 : 1))),
     }),
-    fc.record({ kind: fc.constant('want' as const), ids: fc.array(anyId, { maxLength: mostIds }) }),
+    fc.record({ kind: fc.constant('want' as const), ids: fc.array(anyId, { maxLength: maxIds }) }),
   );
 };
 

@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { NodeRecord, Rumour } from '../../src/cluster/member.ts';
 import type { Packet } from '../../src/cluster/packet.ts';
-import { createSeal, mostBodyBytes } from '../../src/cluster/wire/authenticate.ts';
-import { mostDatagramBytes, mostTextBytes, roomForAddrs } from '../../src/cluster/wire/bounds.ts';
+import { createSeal, maxBodyBytes } from '../../src/cluster/wire/authenticate.ts';
+import { maxDatagramBytes, maxTextBytes, roomForAddrs } from '../../src/cluster/wire/bounds.ts';
 import { createCipher } from '../../src/cluster/wire/cipher.ts';
 import { decode } from '../../src/cluster/wire/decode.ts';
 import { encode } from '../../src/cluster/wire/encode.ts';
@@ -28,7 +28,7 @@ describe('encode and decode', () => {
     fc.assert(
       fc.property(shortEnvelope, (envelope) => {
         const datagram = seal.seal(bodyOf(envelope));
-        expect(datagram.length).toBeLessThanOrEqual(mostDatagramBytes);
+        expect(datagram.length).toBeLessThanOrEqual(maxDatagramBytes);
         const opened = seal.open(datagram);
         if (opened.kind === 'refused') throw new Error(opened.reason);
         expect(decode(opened.body)).toEqual({ kind: 'envelope', envelope });
@@ -52,9 +52,9 @@ describe('encode and decode', () => {
   test.each([0, 28, 100, 150, 180])(
     'sender and news of the longest texts and the most addresses still fit one datagram, a name %i shorter too',
     (shorter) => {
-      const text = Object.fromEntries(Object.entries(mostTextBytes).map(([kind, most]) => [kind, 'x'.repeat(most)]));
+      const text = Object.fromEntries(Object.entries(maxTextBytes).map(([kind, max]) => [kind, 'x'.repeat(max)]));
       const { hostname = '', version = '', hash = '' } = text;
-      const name = 'x'.repeat(mostTextBytes.name - shorter);
+      const name = 'x'.repeat(maxTextBytes.name - shorter);
       const addr = '[ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255]:65535';
       const ips = Array.from(
         { length: roomForAddrs(hostname, name) },
@@ -199,7 +199,7 @@ describe('seal', () => {
   test('a bit flipped anywhere is never accepted', () => {
     fc.assert(
       fc.property(
-        fc.uint8Array({ minLength: 1, maxLength: mostBodyBytes }),
+        fc.uint8Array({ minLength: 1, maxLength: maxBodyBytes }),
         fc.nat(),
         fc.boolean(),
         (bytes, flip, isClear) => {

@@ -10,7 +10,7 @@ import { type LinkEvent, startLinks } from '../../src/datacenters/state.ts';
 import { stepLinks } from '../../src/datacenters/step.ts';
 import { Traffic } from '../../src/datacenters/traffic.ts';
 import { linksView } from '../../src/datacenters/views.ts';
-import { type Keeper, VirtualLinks } from '../../src/datacenters/virtual-links.ts';
+import { type LinkEndpoint, VirtualLinks } from '../../src/datacenters/virtual-links.ts';
 import { factsOf } from './played-site.ts';
 
 function twoSites(delayMs = 300) {
@@ -24,7 +24,7 @@ function twoSites(delayMs = 300) {
       if (links.self.site === 'fra' && effects.some(({ kind }) => kind === 'dial')) weather.dials.push(network.nowMs);
     },
   });
-  const say = (keeper: Keeper, output: Partial<Output> = {}) =>
+  const say = (keeper: LinkEndpoint, output: Partial<Output> = {}) =>
     network.tell(keeper, { kind: 'output', output: { ...noOutput, ...output } });
   const [fra, ams] = [network.start('fra', 'f1', factsOf()), network.start('ams', 'a2', factsOf())];
   const pass = (ms: number) => network.runTo(network.nowMs + ms);
@@ -34,7 +34,7 @@ function twoSites(delayMs = 300) {
   return {
     ...{ network, weather, fra, ams, say, pass },
     seen: () => datacentersInput(fra.links, network.nowMs).others.ams,
-    view: ({ links }: Keeper) =>
+    view: ({ links }: LinkEndpoint) =>
       linksView({ links, traffic: new Traffic(), lost: [], granted: new Map(), nowMs: network.nowMs }),
   };
 }

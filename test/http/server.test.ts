@@ -47,7 +47,7 @@ beforeAll(async () => {
       echo('GET', '/v1/item/:name', 'read'),
       echo('GET', '/v1/item/newest', 'read'),
       echo('POST', '/v1/act', 'act'),
-      { ...echo('POST', '/v1/large', 'act'), mostBodyBytes: 100 * 1024 },
+      { ...echo('POST', '/v1/large', 'act'), maxBodyBytes: 100 * 1024 },
       echo('GET', '/status', 'read'),
       {
         ...echo('GET', '/v1/broken', 'read'),

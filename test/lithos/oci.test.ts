@@ -90,15 +90,15 @@ async function layout(
   return place;
 }
 
-const run = (source: string, mostBytes = 1e9) => importInto({ source, imageDir, mostBytes, progress: () => {} });
+const run = (source: string, maxBytes = 1e9) => importInto({ source, imageDir, maxBytes, progress: () => {} });
 
 async function unpacked(...layers: readonly (readonly Entry[])[]): Promise<string> {
   return join(imageDir, (await run(await layout(layers))).name);
 }
 
-async function refusal(source: Promise<string> | string, mostBytes?: number): Promise<string> {
+async function refusal(source: Promise<string> | string, maxBytes?: number): Promise<string> {
   try {
-    await run(await source, mostBytes);
+    await run(await source, maxBytes);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     expect(readdirSync(imageDir)).toEqual([]);

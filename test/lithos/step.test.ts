@@ -314,8 +314,8 @@ describe('an instance of an app', () => {
     ['shop', 1_000, null, 1_000],
     ['app@shop', 1_000, 2_000, 2_000],
     ['app@shop', 90_000, null, 90_000],
-  ])('keeps the limits of its config in %s: %i, %s', (sandbox, restartTimeout, restartTimeoutMax, mostMs) => {
-    expect(restartLimits({ restartTimeout, restartTimeoutMax }, sandbox).restartTimeoutMaxMs).toBe(mostMs);
+  ])('keeps the limits of its config in %s: %i, %s', (sandbox, restartTimeout, restartTimeoutMax, maxMs) => {
+    expect(restartLimits({ restartTimeout, restartTimeoutMax }, sandbox).restartTimeoutMaxMs).toBe(maxMs);
   });
 });
 

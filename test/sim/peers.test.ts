@@ -44,36 +44,36 @@ describe('a node with two addresses whose first one fails', () => {
   /**
    * Measures how long it takes until all reach the node at its second address, and how many considered it dead at most.
    */
-  const dies = (nodes: number, step?: StepNode): { tookMs: number | null; mostDead: number } => {
+  const dies = (nodes: number, step?: StepNode): { tookMs: number | null; maxDead: number } => {
     const sim = started({ seed: 38, nodes, networks: 2 }, step);
     if (whole(sim, 60 * second) === null) throw new Error(`no whole: ${problem(sim)}`);
     const [, node] = sim.nodes;
     if (node === undefined) throw new Error('no node');
     const others = sim.nodes.filter((other) => other !== node);
-    let mostDead = 0;
+    let maxDead = 0;
     sim.net.silent.add(node.addr);
     const tookMs = sim.runUntil(() => {
       const views = others.map((other) => other.state?.gossip.peers.get(node.id));
-      mostDead = Math.max(mostDead, views.filter((peer) => peer?.record.liveness === 'dead').length);
+      maxDead = Math.max(maxDead, views.filter((peer) => peer?.record.liveness === 'dead').length);
       return views.every((peer) => peer?.record.liveness === 'alive' && peer.addr === node.addrs[1]);
     }, 25 * second);
-    return { tookMs, mostDead };
+    return { tookMs, maxDead };
   };
 
   it.each([2, 3, 10, 50])(
     'is reached at the second one within 25 s, and is never held for dead, in a cluster of %i',
     (nodes) => {
-      const { tookMs, mostDead } = dies(nodes);
+      const { tookMs, maxDead } = dies(nodes);
       say(`the second address, ${nodes} nodes`, tookMs);
       expect(tookMs).not.toBeNull();
-      expect(mostDead).toBe(0);
+      expect(maxDead).toBe(0);
     },
   );
 
   it('is lost if others know only the first one', () => {
-    const { tookMs, mostDead } = dies(3, knowsOneAddress);
+    const { tookMs, maxDead } = dies(3, knowsOneAddress);
     expect(tookMs).toBeNull();
-    expect(mostDead).toBeGreaterThan(0);
+    expect(maxDead).toBeGreaterThan(0);
   });
 
   it('is found at the second one even after it was declared dead', () => {

@@ -41,13 +41,13 @@ function withStaleCandidate(step?: StepNode) {
   const forgotten = { ids: new Set([simId(5), simId(6)]), version: 3 };
   for (const index of [0, 1, 2, 3]) sim.tell(index, { kind: 'forgotten', forgotten });
   sim.net.groups = [0, 0, 0, 1, 1, 1, 1];
-  let most = 0;
+  let max = 0;
   for (let second = 0; second < 40; second += 1) {
     sim.runTo(sim.nowMs() + 1_000);
     // A former leader takes up to 4 s to notice that it is alone.
-    if (second > 5) most = Math.max(most, leaders(sim).length);
+    if (second > 5) max = Math.max(max, leaders(sim).length);
   }
-  return most;
+  return max;
 }
 
 it('a node does not vote for a candidate that counts removed nodes', () => {

@@ -15,7 +15,7 @@ function cluster(nodes: number, allowMinority = false): World {
     machine: gossipOnly,
     clocksFromZero: true,
     weather: { loss: 0, duplication: 0, delayMs: [0.2, 2] },
-    gossip: { ...lan, peersPerProbe: 5, mostProbesPerRound: 4 },
+    gossip: { ...lan, peersPerProbe: 5, maxProbesPerRound: 4 },
     election: { ...election, allowMinority },
   });
   acquaint(sim);

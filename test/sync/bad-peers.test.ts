@@ -40,7 +40,7 @@ it.skipIf(cannotSync('peers that send wrong data'))(
             return none();
           },
         };
-        void new Channel<Nothing, PeerProtocol>(socket, handlers, { mostBytes: 1e6 });
+        void new Channel<Nothing, PeerProtocol>(socket, handlers, { maxBytes: 1e6 });
       }).listen(port + 3, host);
       const member = await startCluster({
         host,

@@ -117,7 +117,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     const { port, secret } = (await agentClient(`http://${nodes.addr(1)}`, null).post('/v1/sync/ticket', { ticket }))
       .value as { port: number; secret: string };
     const read = (key: Buffer) => {
-      const channel = new Channel<PeerProtocol>(connectMover(`${nodes.ip(1)}:${port}`, key), {}, { mostBytes: 2e6 });
+      const channel = new Channel<PeerProtocol>(connectMover(`${nodes.ip(1)}:${port}`, key), {}, { maxBytes: 2e6 });
       return channel.call('piece', { path, id: all[0]!.id, piece: 0, only: [0] }).finally(() => channel.close());
     };
     await expect(read(Buffer.from(secret, 'hex'))).rejects.toThrow('unknown request');

@@ -176,7 +176,7 @@ it('a channel answers any frame or closes', async () => {
       async (kind, text, bodyBytes) => {
         const written: Buffer[] = [];
         const stream = new Duplex({ read() {}, write: (bytes, _, done) => done(void written.push(bytes)) });
-        const channel = new Channel<Protocol, Protocol>(stream, { echo: (request) => request }, { mostBytes: 1_000 });
+        const channel = new Channel<Protocol, Protocol>(stream, { echo: (request) => request }, { maxBytes: 1_000 });
         const head = Buffer.from(Uint32Array.of(kind, 1, Buffer.byteLength(text), bodyBytes).buffer).swap32();
         for (const byte of Buffer.concat([head, Buffer.from(text)])) stream.push(Buffer.of(byte));
         await setImmediate();

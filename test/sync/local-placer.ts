@@ -94,7 +94,7 @@ export class LocalPlacer {
     );
   }
 
-  /** Presents ticket and index. `send` then writes the first `most` missing pieces and returns their bytes. */
+  /** Presents ticket and index. `send` then writes the first `max` missing pieces and returns their bytes. */
   async begin(root: string, path: string, mode: TicketFields['mode'] = 'append', owners: 'root' | 'keep' = 'root') {
     const scan = scanFolder(root, { owners, latest: null, cacheDir: null });
     const { handlers } = new Sender(scan);
@@ -103,11 +103,11 @@ export class LocalPlacer {
     const admitted = await this.admit(ticket);
     if (admitted.kind === 'refused') throw new Error(admitted.error);
     await this.call('storeIndex', { ...image, ...(await handlers.index(image, unsent)) });
-    const send = async (most = Number.POSITIVE_INFINITY) => {
+    const send = async (max = Number.POSITIVE_INFINITY) => {
       const needs = await this.call('begin', image);
       if (needs.kind !== 'needs') throw new Error(JSON.stringify(needs));
       let bytes = 0;
-      for (const [piece, only] of needs.missing.slice(0, most)) {
+      for (const [piece, only] of needs.missing.slice(0, max)) {
         // A new sender has not measured its link, so it does not deflate.
         const { data } = await new Sender(scan).handlers.piece({ ...image, piece, only }, unsent);
         const verdict = await this.call('write', { ...image, piece, only, data });

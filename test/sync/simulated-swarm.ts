@@ -70,7 +70,7 @@ export function simulate({ seed, nodes: count, pieces, loss, churn }: Scenario) 
   const flows = new Set<Flow>();
   /** The uploader has one connection, so it sends one piece after the other. */
   const uploader = { up: newLink(), queue: [] as Flow[] };
-  const result = { mostRequests: 0, uploaded: 0 };
+  const result = { maxRequests: 0, uploaded: 0 };
   const isAway = (node?: Node) => node !== undefined && env.nowMs > node.awayMs && env.nowMs < node.awayMs + 4_000;
   const step = (node: Node, event: SwarmEvent) => {
     for (const effect of stepSwarm(node.swarm, event, env)) perform(node, effect);
@@ -83,7 +83,7 @@ export function simulate({ seed, nodes: count, pieces, loss, churn }: Scenario) 
     const fails = () => env.random() < loss || isAway(node) || isAway(other);
     if (effect.kind === 'fetch') {
       const { piece } = effect;
-      result.mostRequests = Math.max(result.mostRequests, ++node.requests[piece]!);
+      result.maxRequests = Math.max(result.maxRequests, ++node.requests[piece]!);
       const arrive = () => {
         if (other === undefined) uploader.queue.shift();
         at(env.nowMs + 2, () => {

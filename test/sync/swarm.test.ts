@@ -8,9 +8,9 @@ it(
   '200 nodes complete despite 5 % loss and absent nodes, and ask at most two sources for a piece',
   () => {
     for (let seed = 1; seed <= seeds; seed++) {
-      const { incomplete, mostRequests } = simulate({ seed, nodes: 200, pieces: 16, loss: 0.05, churn: 0.2 });
+      const { incomplete, maxRequests } = simulate({ seed, nodes: 200, pieces: 16, loss: 0.05, churn: 0.2 });
       expect(incomplete, `seed ${seed}`).toBe(0);
-      expect(mostRequests, `seed ${seed}`).toBeLessThanOrEqual(2);
+      expect(maxRequests, `seed ${seed}`).toBeLessThanOrEqual(2);
     }
   },
   seeds * 3_000,

@@ -33,7 +33,7 @@ function write(files: Readonly<Record<string, string>>): void {
   }
 }
 
-async function build(more: Partial<BuildRequest> = {}, mostBytes: number | null = null) {
+async function build(more: Partial<BuildRequest> = {}, maxBytes: number | null = null) {
   const events: BuildEvent[] = [];
   const built = await buildDockerfile(
     {
@@ -46,7 +46,7 @@ async function build(more: Partial<BuildRequest> = {}, mostBytes: number | null 
         more.onEvent?.(event);
       },
     },
-    { unusedForMs: null, mostBytes },
+    { unusedForMs: null, maxBytes },
   );
   const entries = listImage(built);
   return {

@@ -6,7 +6,7 @@ import { skipped } from '../support/skipped.ts';
 const isRoot = process.getuid?.() === 0;
 const hasKernel = spawnSync('linux.uml', ['--version']).error === undefined;
 const isGuest = process.env.STELLWERK_ROOT !== undefined;
-const mostMs = 600_000;
+const maxMs = 600_000;
 
 /** Not every host has cgroup v2 with controllers, so this boots a User Mode Linux kernel that has it. */
 describe.skipIf(
@@ -39,13 +39,13 @@ describe.skipIf(
       );
       let said = '';
       guest.stdout.on('data', (chunk: Buffer) => (said += chunk));
-      const timer = setTimeout(() => guest.kill('SIGKILL'), mostMs);
+      const timer = setTimeout(() => guest.kill('SIGKILL'), maxMs);
       await new Promise((resolve) => guest.on('close', resolve));
       clearTimeout(timer);
       if (skipped(said.includes('GUEST STARTED'), 'cgroup v2', 'User Mode Linux does not start here')) context.skip();
       expect(said).toContain('GUEST ENDED WITH 0');
       expect(said).toMatch(/Tests\s+6 passed/);
     },
-    mostMs + 20_000,
+    maxMs + 20_000,
   );
 });

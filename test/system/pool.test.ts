@@ -45,7 +45,7 @@ describe.skipIf(skipped(obstacle === null, 'the pool', obstacle ?? ''))('the poo
   afterEach(() => host.stop());
 
   it('grows, and keeps all its blocks through fstrim', async () => {
-    await host.start({ ...small, mostBytes: 512 * mebibyte });
+    await host.start({ ...small, maxBytes: 512 * mebibyte });
     expect([await growIfNeeded(host.root), await growIfNeeded(host.root)]).toEqual([256 * mebibyte, 0]);
     expect((await host.keeper.list()).pool).toMatchObject({ kind: 'file', bytes: 512 * mebibyte, obstacle: null });
     spawnSync('fstrim', [host.root]);
@@ -60,7 +60,7 @@ describe.skipIf(skipped(obstacle === null, 'the pool', obstacle ?? ''))('the poo
     run('mount', '-o', 'loop,noinit_itable', disk, host.dir);
     try {
       mkdirSync(host.root);
-      await host.start({ ...small, mostBytes: 1024 * mebibyte });
+      await host.start({ ...small, maxBytes: 1024 * mebibyte });
       await host.create('shop/db', 'true');
       expect(() => run('fallocate', '-l', '2G', join(host.dir, 'filler'))).toThrow('No space');
       expect(await growIfNeeded(host.root)).toBe(0);

@@ -1,11 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  type Attempt,
-  idempotency,
-  keptMs,
-  mostAnswerBytes,
-  mostKeys,
-} from '../../src/verwalter/actions/idempotency.ts';
+import { type Attempt, idempotency, keptMs, maxAnswerBytes, maxKeys } from '../../src/verwalter/actions/idempotency.ts';
 
 interface Reply {
   readonly status: number;
@@ -78,12 +72,12 @@ describe('keys of actions', () => {
 
   it('are evicted oldest first if there are too many or their responses are too large', async () => {
     const many = bench();
-    for (let key = 0; key <= mostKeys; key++) await many.ask(String(key));
+    for (let key = 0; key <= maxKeys; key++) await many.ask(String(key));
     const before = (await many.ask('1')) as number;
-    expect(before).toBe(mostKeys + 1);
+    expect(before).toBe(maxKeys + 1);
     expect(await many.ask('0')).toBe(before + 1);
     const large = bench();
-    const third = { status: 200, bytes: Math.ceil(mostAnswerBytes / 3) };
+    const third = { status: 200, bytes: Math.ceil(maxAnswerBytes / 3) };
     for (const key of ['a', 'b', 'c', 'd']) await large.ask(key, third);
     expect(await large.ask('d', third)).toBe(4);
     expect(await large.ask('a', third)).toBe(5);

@@ -152,10 +152,10 @@ describe('health', () => {
         most = math.max(most, out)
       end
       return most`;
-    const most = await forEachCase<number>(body, histories);
-    for (const [index, out] of most.entries())
+    const max = await forEachCase<number>(body, histories);
+    for (const [index, out] of max.entries())
       expect(out).toBeLessThanOrEqual(Math.floor((histories[index]?.count ?? 0) / 3));
-    expect(Math.max(...most)).toBeGreaterThan(0);
+    expect(Math.max(...max)).toBeGreaterThan(0);
   });
 
   it('doubles the pause up to two hours', async () => {

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { defaultLimits, runScheduler } from '../../src/verwalter/scheduler/engine.ts';
-import { createVm, type LuaVm, leastMemoryBytes } from '../../src/verwalter/scheduler/lua-vm.ts';
+import { createVm, type LuaVm, minMemoryBytes } from '../../src/verwalter/scheduler/lua-vm.ts';
 
-const newVm = (): LuaVm => createVm({ memoryBytes: leastMemoryBytes, onRefused: () => {} });
+const newVm = (): LuaVm => createVm({ memoryBytes: minMemoryBytes, onRefused: () => {} });
 
 function stateOf(vm: LuaVm): object {
   return {
@@ -46,7 +46,7 @@ describe('the VM after a round', () => {
   });
 
   it('that has grown is reused until a round needs less, and then holds the same bytes', () => {
-    const largeVm = (): LuaVm => createVm({ memoryBytes: 2 * leastMemoryBytes, onRefused: () => {} });
+    const largeVm = (): LuaVm => createVm({ memoryBytes: 2 * minMemoryBytes, onRefused: () => {} });
     const fill = (vm: LuaVm): Buffer => {
       vm.load('leak = ("x"):rep(1e7)', '=test');
       expect(vm.api.lua_pcallk(vm.state, 0, 0, 0, 0, 0)).toBe(0);
@@ -54,14 +54,14 @@ describe('the VM after a round', () => {
     };
     const first = largeVm();
     const bytes = fill(first);
-    expect(first.bytes().length).toBeGreaterThan(leastMemoryBytes);
+    expect(first.bytes().length).toBeGreaterThan(minMemoryBytes);
     first.release();
     const second = largeVm();
     expect(second.api === first.api).toBe(true);
     expect(fill(second)).toEqual(bytes);
     second.release();
     largeVm().release();
-    expect(largeVm().bytes().length).toBe(leastMemoryBytes);
+    expect(largeVm().bytes().length).toBe(minMemoryBytes);
   });
 
   it('is given to only one caller', () => {

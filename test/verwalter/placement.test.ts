@@ -33,14 +33,14 @@ describe('spread', () => {
 
   /** The unevenness of the best placement: no move of an instance to another node could improve it. */
   const best = ({ total, nodes, previous, max }: Plan): number => {
-    const most = (node: string) => max[node] ?? Number.POSITIVE_INFINITY;
+    const maxOn = (node: string) => max[node] ?? Number.POSITIVE_INFINITY;
     let fewest = Number.POSITIVE_INFINITY;
     const walk = (at: number, left: number, counts: number[]): void => {
       if (at === nodes.length) {
         const even = nodes.every((_, i) =>
-          nodes.every((other, j) => (counts[j] ?? 0) >= most(other) || (counts[i] ?? 0) - (counts[j] ?? 0) <= 1),
+          nodes.every((other, j) => (counts[j] ?? 0) >= maxOn(other) || (counts[i] ?? 0) - (counts[j] ?? 0) <= 1),
         );
-        const room = nodes.every((node, i) => (counts[i] ?? 0) >= most(node));
+        const room = nodes.every((node, i) => (counts[i] ?? 0) >= maxOn(node));
         if (!even || (left > 0 && !room)) return;
         fewest = Math.min(
           fewest,
@@ -50,7 +50,7 @@ describe('spread', () => {
         );
         return;
       }
-      for (let count = 0; count <= Math.min(left, most(nodes[at] ?? '')); count++)
+      for (let count = 0; count <= Math.min(left, maxOn(nodes[at] ?? '')); count++)
         walk(at + 1, left - count, [...counts, count]);
     };
     walk(0, total, []);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Json } from '../../src/base/json.ts';
-import { mostPlotLines, readPlots } from '../../src/verwalter/schedule/plots.ts';
+import { maxPlotLines, readPlots } from '../../src/verwalter/schedule/plots.ts';
 import { checkOutput } from '../../src/verwalter/scheduler/output.ts';
 
 function read(value: Json) {
@@ -64,9 +64,9 @@ describe('the plots that a schedule declares', () => {
 
   it('are limited to the size of one query', () => {
     const plot = (lines: number) => ({ title: 'a', lines: Array.from({ length: lines }, () => ({ metric: 'm' })) });
-    const { plots, warnings } = read([plot(mostPlotLines), plot(1)]);
+    const { plots, warnings } = read([plot(maxPlotLines), plot(1)]);
     expect(plots).toHaveLength(1);
-    expect(warnings).toEqual([`plots.1: left out, because all plots together may have ${mostPlotLines} lines`]);
+    expect(warnings).toEqual([`plots.1: left out, because all plots together may have ${maxPlotLines} lines`]);
   });
 
   it('are checked with the scheduler’s output', () => {

@@ -16,7 +16,7 @@ const metricCount = 10_000;
 const hostCount = 500;
 const scanMs = 2000;
 /** The rows visible on a screen and those prepared around it. */
-const mostRows = 120;
+const maxRows = 120;
 
 /** The agent's routes and query engine with simulated scans. One host answers for all 500. */
 function manyMetrics(): { readonly cantal: Cantal; scan(): void } {
@@ -152,13 +152,13 @@ describe.skipIf(noBrowser('pages of large hosts and clusters'))(
       await page.getByText(/^10\s000 of 10\s000 now$/).waitFor();
       const list = page.getByRole('region', { name: 'All metrics' }).last();
       const rows = () => list.locator('tbody tr').count();
-      expect(await rows()).toBeLessThan(mostRows);
+      expect(await rows()).toBeLessThan(maxRows);
       await list.evaluate((element) => {
         element.scrollTop = element.scrollHeight;
       });
       const last = list.getByRole('row', { name: `pid=${metricCount - 13}` });
       await last.waitFor();
-      expect(await rows()).toBeLessThan(mostRows);
+      expect(await rows()).toBeLessThan(maxRows);
       expect(await last.getAttribute('aria-rowindex')).toBe(String(metricCount + 1));
       const value = async () => Number((await last.locator('td.number').first().textContent())?.replace(/\D/g, ''));
       const before = await value();
@@ -183,13 +183,13 @@ describe.skipIf(noBrowser('pages of large hosts and clusters'))(
       const { page } = watched;
       const hosts = page.getByRole('region', { name: 'Hosts', exact: true });
       await hosts.getByRole('link', { name: 'host000.example.com' }).waitFor();
-      expect(await page.locator('canvas').count()).toBeLessThan(mostRows);
+      expect(await page.locator('canvas').count()).toBeLessThan(maxRows);
       await photograph(watched, 'grid-many');
       await hosts.evaluate((element) => {
         element.scrollTop = element.scrollHeight;
       });
       await hosts.getByRole('link', { name: 'host499.example.org' }).waitFor();
-      expect(await page.locator('canvas').count()).toBeLessThan(mostRows);
+      expect(await page.locator('canvas').count()).toBeLessThan(maxRows);
       await page.getByRole('searchbox').fill('host250');
       await hosts.getByRole('row', { name: /host250\.example\.com/ }).waitFor();
       expect(await hosts.locator('tbody tr').count()).toBe(1);

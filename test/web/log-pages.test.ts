@@ -220,13 +220,13 @@ describe('the loaded part of a log', () => {
         fc.nat(),
         fc.nat(),
         fc.integer({ min: 2, max: 40 }),
-        (text, a, b, most) => {
+        (text, a, b, max) => {
           const bytes = file(text);
           const [first, last] = [a % bytes.length, b % bytes.length].sort((x, y) => x - y) as [number, number];
           let tail = held(bytes, first, last);
           for (let steps = 0; endOf(tail) < bytes.length; steps += 1) {
             expect(steps).toBeLessThan(500);
-            const span = spanAfter(tail, most);
+            const span = spanAfter(tail, max);
             const joined = join(tail, piece(bytes, span.first, Math.min(span.last, bytes.length - 1)));
             if (joined.kind !== 'tail') throw new Error('cut');
             tail = joined.tail;

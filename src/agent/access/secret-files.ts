@@ -8,19 +8,19 @@ export function openToAll(file: string): string | null {
 }
 
 /** Fewer than one in a billion random keys has fewer distinct bytes or byte differences than this. */
-const leastVariety = 8;
+const minVariety = 8;
 
 /** Whether somebody may guess the key, because it was typed instead of generated. */
 export function isWeakKey(key: Uint8Array): boolean {
   const first = key.subarray(0, 16);
   const steps = first.map((byte, index) => byte - (first[index - 1] ?? 0));
-  return new Set(first).size < leastVariety || new Set(steps).size < leastVariety;
+  return new Set(first).size < minVariety || new Set(steps).size < minVariety;
 }
 
-const leastSecretLength = 16;
-const leastLetters = 5;
+const minSecretLength = 16;
+const minLetters = 5;
 
 /** Like `isWeakKey`, for a token, which may be any text. */
 export function isWeakSecret(secret: string): boolean {
-  return secret.length < leastSecretLength || new Set(secret).size < leastLetters;
+  return secret.length < minSecretLength || new Set(secret).size < minLetters;
 }

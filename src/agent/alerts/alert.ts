@@ -22,7 +22,7 @@ export function shortId(...parts: readonly unknown[]): string {
 }
 
 /** Applications choose labels, and agents exchange alerts in messages of a limited size. */
-const most = { text: 500, labels: 12, label: 120, lines: 10, line: 200 } as const;
+const max = { text: 500, labels: 12, label: 120, lines: 10, line: 200 } as const;
 
 /** `key` identifies the problem. Another severity makes another alert, so that receivers learn of it. */
 export function alertOf(key: string, problem: Problem, labels: Alert['labels'], origin: string | null): Alert {
@@ -38,12 +38,12 @@ export function alertOf(key: string, problem: Problem, labels: Alert['labels'], 
     since,
     app,
     page,
-    output: output.slice(-most.lines).map((line) => redactCredentials(line).slice(0, most.line)),
+    output: output.slice(-max.lines).map((line) => redactCredentials(line).slice(0, max.line)),
     ...(lostHosts !== undefined && { lostHosts }),
-    message: problem.message.slice(0, most.text),
-    advice: problem.advice.slice(0, most.text),
+    message: problem.message.slice(0, max.text),
+    advice: problem.advice.slice(0, max.text),
     labels: Object.fromEntries(
-      pairs.slice(0, most.labels).map((pair) => pair.map((text) => redactCredentials(text).slice(0, most.label))),
+      pairs.slice(0, max.labels).map((pair) => pair.map((text) => redactCredentials(text).slice(0, max.label))),
     ),
   };
 }
@@ -64,7 +64,7 @@ export function groupedAlerts(alerts: readonly Alert[]): readonly Alert[] {
   return groupByCause(alerts).map(({ cause, symptoms }) => ({
     ...cause,
     ...(cause.app && { id: groupIdOf(cause), origin: null }),
-    ...(symptoms.length > 0 && { symptoms: symptomLines(cause, symptoms).slice(0, most.lines) }),
+    ...(symptoms.length > 0 && { symptoms: symptomLines(cause, symptoms).slice(0, max.lines) }),
   }));
 }
 

@@ -60,10 +60,10 @@ const rounds = {
   beforeTakeover: 4,
 } as const;
 /** Per request. Their deliveries must fit into one request to a peer. */
-const mostNotifications = 20;
+const maxNotifications = 20;
 /** People get a message for each of this many notifications, and a list of more. */
-const mostSeparate = 4;
-const mostListed = 10;
+const maxSeparate = 4;
+const maxListed = 10;
 const heartbeatMs = 60_000;
 
 /**
@@ -122,7 +122,7 @@ export function notifier(options: NotifierOptions): Notifier {
       round,
       nowMs: nowMs(),
     });
-    const size = isForPeople(receiver) ? (due.length > mostSeparate ? mostListed : 1) : mostNotifications;
+    const size = isForPeople(receiver) ? (due.length > maxSeparate ? maxListed : 1) : maxNotifications;
     for (let at = 0; at < due.length && otherSender(receiver) === undefined; at += size) {
       const part = due.slice(at, at + size);
       const error = await options.send(receiver, part);

@@ -41,7 +41,7 @@ export interface AlertingOptions
 const storeFolders = ['', 'schedule', 'render', 'history'];
 const peerPath = '/v1/peer/alerts';
 const peerTimeoutMs = 2_000;
-const mostPeerBytes = 16 * 1024 * 1024;
+const maxPeerBytes = 16 * 1024 * 1024;
 
 export interface Alerting {
   readonly problems: ProblemWatch;
@@ -98,10 +98,10 @@ export function startAlerting(
     silences,
     ledger,
     nowMs,
-    ask: (addr) => http.getJson(addr, peerPath, peerTimeoutMs, mostPeerBytes).then(readPeerAlerts, () => null),
+    ask: (addr) => http.getJson(addr, peerPath, peerTimeoutMs, maxPeerBytes).then(readPeerAlerts, () => null),
     async share(addr, deliveries) {
       // A node that misses them gets them with its next question.
-      await http.postJson(addr, peerPath, { deliveries }, peerTimeoutMs, mostPeerBytes).catch(() => {});
+      await http.postJson(addr, peerPath, { deliveries }, peerTimeoutMs, maxPeerBytes).catch(() => {});
     },
     send: pacedSender(send, () => performance.now()),
   });

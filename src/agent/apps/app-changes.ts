@@ -4,7 +4,7 @@ import { Waiters } from '../../sync/mover/waiters.ts';
 
 const longestWaitMs = 1_000;
 /** Each one holds a place among the requests that the agent handles at the same time. */
-const mostWaiting = 20;
+const maxWaiting = 20;
 
 /** Lets a command follow an app without polling. */
 export class AppChanges {
@@ -31,7 +31,7 @@ export class AppChanges {
       return app === undefined || this.tagOf(app) !== tag;
     };
     this.#waiting += 1;
-    await this.#waiters.until(hasChanged, this.#waiting > mostWaiting ? 0 : longestWaitMs);
+    await this.#waiters.until(hasChanged, this.#waiting > maxWaiting ? 0 : longestWaitMs);
     this.#waiting -= 1;
   }
 

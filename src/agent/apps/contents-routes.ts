@@ -28,7 +28,7 @@ export interface ContentsOptions {
 
 const peerPath = '/v1/peer/release-contents';
 const peerTimeoutMs = 8_000;
-const mostPeerBytes = 64 * 1024 * 1024;
+const maxPeerBytes = 64 * 1024 * 1024;
 
 export function contentsRoutes({ state, releases, records, placed, peers, http }: ContentsOptions): readonly Route[] {
   function appOf(name: unknown): AppState {
@@ -68,7 +68,7 @@ export function contentsRoutes({ state, releases, records, placed, peers, http }
       .sort((a, b) => countOn(b.hostname) - countOn(a.hostname));
     for (const { addr } of holders.slice(0, 2)) {
       const body = { app: app.name, number, indexed };
-      const other = await http.postOnce(addr, peerPath, body, peerTimeoutMs, mostPeerBytes).catch(() => null);
+      const other = await http.postOnce(addr, peerPath, body, peerTimeoutMs, maxPeerBytes).catch(() => null);
       if (!isObject(other)) continue;
       const { configs, indexes } = other as unknown as ContentsView;
       return { configs: { ...configs, ...own.configs }, indexes: { ...indexes, ...own.indexes } };

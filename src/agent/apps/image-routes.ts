@@ -15,7 +15,7 @@ export interface ImageRoutesOptions {
 
 const peerPath = '/v1/peer/image-part';
 const timeoutMs = 10_000;
-const mostPeerBytes = 64 * 1024 * 1024;
+const maxPeerBytes = 64 * 1024 * 1024;
 
 export function imageRoutes({ sync, peers, http }: ImageRoutesOptions): readonly Route[] {
   /** `piece` is null for the index. Null: this host does not have it. */
@@ -37,7 +37,7 @@ export function imageRoutes({ sync, peers, http }: ImageRoutesOptions): readonly
       .members()
       .filter(({ hostname, liveness }) => liveness === 'alive' && sync.summary.ready[hostname]?.includes(path));
     for (const { addr } of holders.slice(0, 3)) {
-      const answer = await http.postOnce(addr, peerPath, { path, piece }, timeoutMs, mostPeerBytes).catch(() => null);
+      const answer = await http.postOnce(addr, peerPath, { path, piece }, timeoutMs, maxPeerBytes).catch(() => null);
       if (isObject(answer) && typeof answer.data === 'string') return answer.data;
     }
     throw new RequestFailure(404, `no host has ${piece === null ? '' : `the piece ${piece} of `}the image ${path}`);

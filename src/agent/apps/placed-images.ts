@@ -6,9 +6,9 @@ import type { ImageReader } from '../../apps/changes/contents.ts';
 import { imagePath } from '../../apps/model/missing-images.ts';
 import type { Sync } from '../../sync/shell.ts';
 
-const mostConfigBytes = 1024 * 1024;
+const maxConfigBytes = 1024 * 1024;
 /** About 400 000 files. Two indexes are in memory at once. */
-const mostIndexBytes = 64 * 1024 * 1024;
+const maxIndexBytes = 64 * 1024 * 1024;
 const indexTimeoutMs = 10_000;
 
 export interface PlacedImages extends ImageReader {
@@ -28,7 +28,7 @@ export function placedImages(sync: Pick<Sync, 'summary' | 'mover'>, folder: stri
     deflatedIndex,
     async index(image) {
       const deflated = await deflatedIndex(image);
-      return deflated && promisify(inflate)(deflated, { maxOutputLength: mostIndexBytes }).catch(() => null);
+      return deflated && promisify(inflate)(deflated, { maxOutputLength: maxIndexBytes }).catch(() => null);
     },
     config: async (image, path) => (folder === null ? null : fileIn(join(folder, app, image), path).catch(() => null)),
   };
@@ -39,5 +39,5 @@ async function fileIn(root: string, path: string): Promise<string | null> {
   const [top, file] = await Promise.all([realpath(root), realpath(join(root, path))]);
   if (!file.startsWith(`${top}/`)) return null;
   const found = await stat(file);
-  return found.isFile() && found.size <= mostConfigBytes ? readFile(file, 'utf8') : null;
+  return found.isFile() && found.size <= maxConfigBytes ? readFile(file, 'utf8') : null;
 }

@@ -9,7 +9,7 @@ import type { RecordStore } from '../records/store.ts';
 const kind = 'app-secrets';
 const path = '/v1/apps/:app/secrets';
 /** All secrets of an app must fit into one request together with its release. */
-const mostBytes = 40 * 1024;
+const maxBytes = 40 * 1024;
 
 export function storedSecrets(records: Pick<RecordStore, 'all'>, app: string): SecretsView['secrets'] {
   const own = [...records.all(kind)].filter(([key]) => key.startsWith(`${app}:`));
@@ -50,8 +50,8 @@ export function secretRoutes(
         const values = given.map(
           ([name, sealed]) => [name, sealed === null ? null : { sealed, at: nowMs(), by: principal }] as const,
         );
-        if (JSON.stringify({ ...storedSecrets(records, app), ...Object.fromEntries(values) }).length > mostBytes) {
-          return problem(413, `the sealed secrets of an app may have at most ${mostBytes / 1024} KiB`);
+        if (JSON.stringify({ ...storedSecrets(records, app), ...Object.fromEntries(values) }).length > maxBytes) {
+          return problem(413, `the sealed secrets of an app may have at most ${maxBytes / 1024} KiB`);
         }
         const changes = Object.fromEntries(values.map(([name, value]) => [`${kind}/${app}:${name}`, value]));
         return json({ untold: await records.set(changes) });

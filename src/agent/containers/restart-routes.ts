@@ -26,7 +26,7 @@ export interface RestartBegun extends RestartAnswer {
 const peerPath = '/v1/peer/restart';
 /** The request only starts the restart and does not wait for it. */
 const timeoutMs = 8_000;
-const mostReplyBytes = 64 * 1024;
+const maxReplyBytes = 64 * 1024;
 
 /** Restarts of single containers, on whichever host they run. */
 export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
@@ -41,7 +41,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
       const begun =
         id === peers.self.id
           ? await tree.restart(name, principal)
-          : await http.postOnce(addr, peerPath, { name, principal, remoteAddress }, timeoutMs, mostReplyBytes);
+          : await http.postOnce(addr, peerPath, { name, principal, remoteAddress }, timeoutMs, maxReplyBytes);
       return json({ host, ...(begun as RestartAnswer) } satisfies RestartBegun);
     } catch (error) {
       return problem(502, refusedBy(host, error));

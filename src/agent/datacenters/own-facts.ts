@@ -1,6 +1,6 @@
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
-import { mostErrorLength, type SiteFigures } from '../../datacenters/report.ts';
+import { maxErrorLength, type SiteFigures } from '../../datacenters/report.ts';
 import type { OwnFacts } from '../../datacenters/state.ts';
 import { verdictsOf } from '../../datacenters/verdicts.ts';
 import { instancesByRole } from '../../verwalter/decide/guard.ts';
@@ -34,7 +34,7 @@ export class OwnSite {
     this.#usage = usageOf(byHost);
     this.#errors = problems
       .filter(({ severity }) => severity !== 'warning')
-      .map(({ host, message }) => `${host === null ? '' : `${host}: `}${message}`.slice(0, mostErrorLength));
+      .map(({ host, message }) => `${host === null ? '' : `${host}: `}${message}`.slice(0, maxErrorLength));
   }
 
   lost(): readonly string[] {

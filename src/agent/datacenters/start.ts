@@ -48,7 +48,7 @@ export interface DatacenterPart extends Datacenters {
 
 export const keeperPath = '/v1/peer/datacenters';
 const askMs = 700;
-const mostViewBytes = 4 * 1024 * 1024;
+const maxViewBytes = 4 * 1024 * 1024;
 const factsEveryMs = 5_000;
 
 /** Links this site to others while it has a name. Throws if the options are invalid. */
@@ -176,7 +176,7 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
       const own = ownView();
       if (settings === null || keeperAddr === null) return own;
       try {
-        return (await sources.http.getJson(keeperAddr, keeperPath, askMs, mostViewBytes)) as DatacentersView;
+        return (await sources.http.getJson(keeperAddr, keeperPath, askMs, maxViewBytes)) as DatacentersView;
       } catch (error) {
         const problem = `the host that keeps the links does not answer: ${(error as Error).message}`;
         return { ...own, problems: [problem, ...own.problems] };

@@ -1,14 +1,14 @@
 import type { ByHost } from '../../cantal/remote/by-host.ts';
 import { busyFields, idleFields } from '../../cantal/usage.ts';
 import type { SiteFigures } from '../../datacenters/report.ts';
-import { nodeSums, sumRules, type Wanted } from '../overview/node-sums.ts';
+import { nodeSums, type SumRequest, sumRules } from '../overview/node-sums.ts';
 
 export const usageEveryMs = 15_000;
 const ticksPerSecond = 100;
 const mebibyte = 2 ** 20;
 
 /** Without a regular expression, which would be tried on every metric of each host. */
-function wanted(group: string, fields: readonly string[], growth: boolean): Wanted {
+function wanted(group: string, fields: readonly string[], growth: boolean): SumRequest {
   const names = fields.map((field): readonly unknown[] => ['Eq', 'metric', `${group}.${field}`]);
   const anyName = names.reduce((others, name) => ['Or', others, name]);
   return { condition: ['And', anyName, ['Not', ['Has', 'cpu']]], growth, byMetric: false };

@@ -78,7 +78,7 @@ export interface EventFilter {
 }
 
 export const usualEvents = 100;
-export const mostEvents = 5_000;
+export const maxEvents = 5_000;
 
 export function eventsPath({ kinds, ...filter }: EventFilter): string {
   const given = Object.entries({ ...filter, kind: kinds?.join(',') }).filter(([, value]) => value != null);

@@ -18,8 +18,8 @@ export type Latest = (subject: string) => EventRecord | undefined;
 
 type Draft = Pick<EventRecord, 'at' | 'kind' | 'level' | 'text'> & Partial<Omit<EventRecord, 'id'>>;
 
-const mostText = 500;
-const mostRecordBytes = 16 * 1024;
+const maxText = 500;
+const maxRecordBytes = 16 * 1024;
 /** The year 10000 would change the form of a date. */
 const endOfTimeMs = Date.UTC(9999, 0);
 
@@ -28,7 +28,7 @@ export function recordOf(identity: readonly unknown[], draft: Draft): EventRecor
   const { at, kind, level, text, app = null, host = null, by = null, version = 0, ...rest } = draft;
   return {
     ...{ id: eventId(identity), at: Math.round(at), kind, level, app, host, by: by && shortened(by, 100) },
-    ...{ text: shortened(text, mostText), version, ...rest },
+    ...{ text: shortened(text, maxText), version, ...rest },
   };
 }
 
@@ -48,7 +48,7 @@ export function isRecord(value: unknown): value is EventRecord {
     typeof at === 'number' &&
     at >= 0 &&
     at < endOfTimeMs &&
-    bytesOf(value) <= mostRecordBytes
+    bytesOf(value) <= maxRecordBytes
   );
 }
 
@@ -73,10 +73,10 @@ export function bytesOf(value: unknown): number {
 }
 
 /**
- * The records of one day that fit into `mostBytes`. Those of the most frequent source go first, from the oldest, so that
+ * The records of one day that fit into `maxBytes`. Those of the most frequent source go first, from the oldest, so that
  * one app cannot displace the events of others.
  */
-export function trimmed(records: readonly EventRecord[], mostBytes: number): readonly EventRecord[] {
+export function trimmed(records: readonly EventRecord[], maxBytes: number): readonly EventRecord[] {
   const sources = groupBy([...records].sort(byTime).reverse(), ({ kind, app, host }) => `${kind} ${app ?? host}`);
   const ranked = [...sources.values()]
     .flatMap((all) => all.map((record, rank) => ({ record, rank: record.kind === 'dropped' ? -1 : rank })))
@@ -84,6 +84,6 @@ export function trimmed(records: readonly EventRecord[], mostBytes: number): rea
   let bytes = 0;
   return ranked.flatMap(({ record }) => {
     bytes += bytesOf(record);
-    return bytes > mostBytes ? [] : [record];
+    return bytes > maxBytes ? [] : [record];
   });
 }

@@ -36,9 +36,9 @@ const path = '/v1/peer/events';
 const timeoutMs = 5_000;
 const compareEveryMs = 30_000;
 /** In a larger cluster, the other hosts get new events with their next comparison. */
-const mostTold = 8;
+const maxTold = 8;
 /** Below the limit of requests. */
-const mostSentBytes = 48 * 1024;
+const maxSentBytes = 48 * 1024;
 /** An answer ends after the day with which it reaches this size. */
 const answerBytes = 512 * 1024;
 
@@ -107,7 +107,7 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
   function neighbours(peers: readonly Peer[]): readonly Peer[] {
     const ring = [...peers.filter((peer) => peer.id > id), ...peers.filter((peer) => peer.id < id)];
     const first = recorder();
-    return ring.filter((peer, index) => index < mostTold || peer.id === first?.id);
+    return ring.filter((peer, index) => index < maxTold || peer.id === first?.id);
   }
 
   function meet(): void {
@@ -128,7 +128,7 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
   const sender = repeater(async () => {
     const events = unsent;
     unsent = [];
-    const body = bytesOf(events) > mostSentBytes ? { invites: true } : { events };
+    const body = bytesOf(events) > maxSentBytes ? { invites: true } : { events };
     // A host that misses them gets them with its next comparison.
     if (events.length > 0) await Promise.all(neighbours(able()).map((peer) => ask(peer, body)));
     return null;

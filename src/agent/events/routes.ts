@@ -1,5 +1,5 @@
 import { json, problem, type Route } from '../../http/route.ts';
-import { type EventFilter, type EventsAnswer, mostEvents, usualEvents } from './api.ts';
+import { type EventFilter, type EventsAnswer, maxEvents, usualEvents } from './api.ts';
 import type { Timeline } from './timeline.ts';
 
 export function eventsRoute(timeline: Timeline, notes: () => readonly string[]): Route {
@@ -24,6 +24,6 @@ function filterOf(query: URLSearchParams): EventFilter | string {
   const [since, until, limit = usualEvents] = ['since', 'until', 'limit'].map((name) =>
     textOf(name) === undefined ? undefined : Number(textOf(name)),
   );
-  if (!Number.isInteger(limit) || limit < 1 || limit > mostEvents) return `limit is 1 to ${mostEvents}`;
+  if (!Number.isInteger(limit) || limit < 1 || limit > maxEvents) return `limit is 1 to ${maxEvents}`;
   return { app: textOf('app'), host: textOf('host'), since, until, limit, kinds: textOf('kind')?.split(',') };
 }

@@ -5,7 +5,7 @@ import { byTime, bytesOf, dayOf, type EventRecord, isRecord, recordOf, replaces,
 /** Only days with events count, so that a wrong clock cannot empty the timeline. */
 export const keptDays = 35;
 /** About 2 000 events. */
-export const mostDayBytes = 512 * 1024;
+export const maxDayBytes = 512 * 1024;
 
 interface Day {
   readonly records: Set<EventRecord>;
@@ -118,10 +118,10 @@ export class Timeline {
 
   #trim(name: string): void {
     const day = this.#days.get(name);
-    if (day === undefined || day.bytes <= mostDayBytes) return;
+    if (day === undefined || day.bytes <= maxDayBytes) return;
     const text = `${name} (UTC) had too many events. The oldest of the most frequent ones are not kept.`;
     this.#put(recordOf(['dropped', name], { at: Date.parse(name), kind: 'dropped', level: 'warning', text }));
-    const kept = new Set(trimmed([...day.records], mostDayBytes));
+    const kept = new Set(trimmed([...day.records], maxDayBytes));
     for (const record of day.records) if (!kept.has(record)) this.#remove(record);
   }
 }

@@ -28,7 +28,7 @@ export interface ClusterWatchOptions {
 }
 
 const alertsTimeoutMs = 2_000;
-const mostAlertBytes = 16 * 1024 * 1024;
+const maxAlertBytes = 16 * 1024 * 1024;
 /** Reports list all containers. While no alert changes, they are read only this often. */
 const reportsEveryMs = { withProblems: 60_000, without: 300_000 } as const;
 
@@ -43,7 +43,7 @@ export function watchCluster(options: ClusterWatchOptions): () => Promise<void> 
   function askAlerts(): Promise<readonly (readonly [host: string, alerts: HostAlerts | null])[]> {
     const living = cluster.members().filter(({ liveness }) => liveness !== 'dead');
     const asked = living.map(async ({ addr, hostname }) => {
-      const answer = await http.getJson(addr, '/v1/peer/alerts', alertsTimeoutMs, mostAlertBytes).catch(() => null);
+      const answer = await http.getJson(addr, '/v1/peer/alerts', alertsTimeoutMs, maxAlertBytes).catch(() => null);
       const isValid = isObject(answer) && Array.isArray(answer.firing) && Array.isArray(answer.active);
       return [hostname, isValid ? (answer as unknown as HostAlerts) : null] as const;
     });

@@ -36,4 +36,4 @@ export interface TerminalSize {
 /** kWindow of native/knot/session.hpp. */
 export const windowBytes = 128 * 1024;
 /** Messages between agents are limited to 16 KiB. */
-export const mostMessageBytes = 15 * 1024;
+export const maxMessageBytes = 15 * 1024;

@@ -1,8 +1,8 @@
-import { type FromClient, mostMessageBytes, type ProgramRequest, type TerminalSize } from './messages.ts';
+import { type FromClient, maxMessageBytes, type ProgramRequest, type TerminalSize } from './messages.ts';
 
 /** Returns the message or an error text. */
 export function readClientMessage(text: string): FromClient | string {
-  if (Buffer.byteLength(text) > mostMessageBytes) return `a message is longer than ${mostMessageBytes} bytes`;
+  if (Buffer.byteLength(text) > maxMessageBytes) return `a message is longer than ${maxMessageBytes} bytes`;
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -38,6 +38,6 @@ function isSize(value: unknown): value is TerminalSize {
   return isCount(columns, 65_535) && isCount(rows, 65_535);
 }
 
-function isCount(value: unknown, most: number): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) <= most;
+function isCount(value: unknown, max: number): value is number {
+  return Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) <= max;
 }

@@ -31,7 +31,7 @@ export interface ExecRequest {
 /** A stream for other agents; its first message is an ExecRequest. */
 export const peerPath = '/v1/peer/exec';
 /** The largest message of a host: a block of output in base64. */
-const mostPeerBytes = 256 * 1024;
+const maxPeerBytes = 256 * 1024;
 const normal = 1000;
 const refused = 1008;
 const broken = 1011;
@@ -141,7 +141,7 @@ export function remoteSession(
   let isOver = false;
   let hasAnswered = false;
   const peer = openPeerSocket(
-    { addr, path: peerPath, keys, connector, maxMessageBytes: mostPeerBytes },
+    { addr, path: peerPath, keys, connector, maxMessageBytes: maxPeerBytes },
     {
       opened() {
         isOpen = true;

@@ -105,7 +105,7 @@ function found(
   return {
     receive(text) {
       if (session !== null) session.receive(text);
-      else if (early.push(text) > mostEarly) outlet.close(1008, 'too much input');
+      else if (early.push(text) > maxEarly) outlet.close(1008, 'too much input');
     },
     leave() {
       hasLeft = true;
@@ -115,7 +115,7 @@ function found(
 }
 
 /** Allows for a client that sends the request and a first window of input without waiting for a reply. */
-const mostEarly = 64;
+const maxEarly = 64;
 
 /** Writes the command to the audit log, with the reason if it was not run. */
 function audited(

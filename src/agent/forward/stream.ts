@@ -24,7 +24,7 @@ const waitMs = 30_000;
 const attemptMs = 3_000;
 const pauseMs = 250;
 /** Each connection may hold about 1 MiB of the agent's memory. */
-const mostConnections = 256;
+const maxConnections = 256;
 const keepAliveMs = 30_000;
 
 export function forwardStream(options: ForwardOptions): Stream {
@@ -36,7 +36,7 @@ export function forwardStream(options: ForwardOptions): Stream {
     summary: 'WebSocket: a TCP connection to the port of APP/PROCESS; ?check only tests whether it is allowed',
     open(query, _send, socket) {
       count += 1;
-      const client = serve(options, query, socket, count > mostConnections);
+      const client = serve(options, query, socket, count > maxConnections);
       return {
         receive: client.receive,
         leave() {
@@ -72,7 +72,7 @@ function serve(options: ForwardOptions, query: URLSearchParams, socket: StreamSo
     // With ssh, `stellwerk receive` connects from the host itself.
     if (!isOwnAddress(address))
       throw new Error('a port is not forwarded over an unencrypted connection; use --to ssh://USER@HOST');
-    if (isFull) throw new Error(`this host already forwards ${mostConnections} connections`);
+    if (isFull) throw new Error(`this host already forwards ${maxConnections} connections`);
     if (!options.hasDoors()) throw new Error('this host is not set up for apps; name another one with --to');
     const way = wayTo(options.state(), name);
     if ('refusal' in way) throw new Error(way.refusal);

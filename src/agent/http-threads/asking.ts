@@ -11,14 +11,14 @@ import { type Asked, type SharedAnswers, sharedAnswers } from './shared-answers.
 export interface AskingOptions extends DeskOptions {
   readonly post: (message: ToOwner) => void;
   /** Total size of the answers that are kept until something changes. */
-  readonly mostKeptBytes: number;
+  readonly maxKeptBytes: number;
 }
 
 /** The front's connection to a thread that owns the state behind routes and streams; owner.ts is the other end. */
 export interface Asking {
   route(facts: RouteFacts, at: number, how: HowAsked): Route;
   /** Further clients are asked to try again later. */
-  stream(facts: StreamFacts, at: number, most: number): Stream;
+  stream(facts: StreamFacts, at: number, max: number): Stream;
   peerStream(facts: Omit<PeerStream, 'open'>, at: number): PeerStream;
   receive(message: FromOwner): void;
   /** From now on, equal requests need a new answer. */
@@ -64,12 +64,12 @@ const tryAgainLater = 1013;
  * changes.
  */
 const longestSharedMs = 2_000;
-export function asking({ post, mostKeptBytes, ...deskOptions }: AskingOptions): Asking {
+export function asking({ post, maxKeptBytes, ...deskOptions }: AskingOptions): Asking {
   const queue: Desk = desk(deskOptions);
   const answers: SharedAnswers<Reply> = sharedAnswers({
     bytesOf: (reply) => ('file' in reply || reply.answer.status !== 200 ? null : lengthOf(reply.answer)),
     longestMs: longestSharedMs,
-    mostBytes: mostKeptBytes,
+    maxBytes: maxKeptBytes,
   });
   const send = sending();
   const pending = new Map<number, Pending>();
@@ -189,14 +189,14 @@ export function asking({ post, mostKeptBytes, ...deskOptions }: AskingOptions): 
         return 'file' in found ? { status: 200, ...found } : send(found, principal);
       },
     }),
-    stream(facts, at, most) {
+    stream(facts, at, max) {
       let count = 0;
       return {
         ...facts,
         open(query, _send, socket) {
-          if (count >= most) {
+          if (count >= max) {
             refused += 1;
-            socket.close(tryAgainLater, `more than ${most} clients of ${facts.path}`);
+            socket.close(tryAgainLater, `more than ${max} clients of ${facts.path}`);
             return () => {};
           }
           count += 1;

@@ -25,7 +25,7 @@ export interface DeskOptions {
    */
   readonly elsewhere: number;
   /** Requests of each rank that may wait. */
-  readonly most: number;
+  readonly max: number;
   /** A request that has waited this long is refused. */
   readonly longestWaitMs: number;
   readonly nowMs?: () => number;
@@ -61,7 +61,7 @@ export function desk({
   atOnce,
   share,
   elsewhere,
-  most,
+  max,
   longestWaitMs,
   nowMs = () => performance.now(),
 }: DeskOptions): Desk {
@@ -113,7 +113,7 @@ export function desk({
     put(question) {
       if (question.urgent) return question.send();
       const queue = queues.get(question.rank);
-      if (queue === undefined || queue.size >= most) return question.refuse(retryAfterS);
+      if (queue === undefined || queue.size >= max) return question.refuse(retryAfterS);
       queue.set(question, nowMs());
       pump();
     },

@@ -27,7 +27,7 @@ export interface FrontOptions extends HttpOptions {
   /** Serves exports for scrapers from this scanner on the front's own thread; default: like other routes. */
   readonly exports?: ExportFacts;
   /** The most clients for a stream of this thread, if each of them costs it time; default: no separate limit. */
-  readonly mostClients?: Readonly<Record<string, number>>;
+  readonly maxClients?: Readonly<Record<string, number>>;
   /** Paths that are served first: the cluster needs them, but does not sign these requests. */
   readonly first?: ReadonlySet<string>;
   /** The bundled worker.ts; by default next to the program's own bundle. */
@@ -55,7 +55,7 @@ export interface FrontData {
     readonly facts: StreamFacts;
     readonly owner: Place;
     readonly at: number;
-    readonly most: number;
+    readonly max: number;
   }[];
   readonly peerStreams: readonly Omit<PeerStream, 'open'>[];
   readonly reader: ReaderPlace | null;
@@ -302,7 +302,7 @@ function frontData(options: FrontOptions): FrontData {
     exports = null,
     health = [],
     first,
-    mostClients,
+    maxClients,
     ...rest
   } = options;
   const { audit: _audit, report: _report, onChange: _onChange, workerUrl: _url, ...plain } = rest;
@@ -328,7 +328,7 @@ function frontData(options: FrontOptions): FrontData {
       facts,
       owner: placeOf(facts.path),
       at,
-      most: mostClients?.[facts.path] ?? Number.POSITIVE_INFINITY,
+      max: maxClients?.[facts.path] ?? Number.POSITIVE_INFINITY,
     })),
     peerStreams: peerStreams.map(({ open: _open, ...facts }) => facts),
     exports,

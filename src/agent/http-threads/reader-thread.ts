@@ -41,7 +41,7 @@ export interface ReaderThread {
 /** Longer than the interval between two scrapes, because a new thread must first read the names of all series. */
 const idleMs = 150_000;
 /** Enough for a million series. Beyond it the thread ends, but not the agent. */
-const mostHeapMb = 1_024;
+const maxHeapMb = 1_024;
 
 /** Manages the thread that answers from the scanner's store. It runs only while there are requests. */
 export function readerThread({ program, data, receive, lost, report }: ReaderThreadOptions): ReaderThread {
@@ -54,7 +54,7 @@ export function readerThread({ program, data, receive, lost, report }: ReaderThr
     const started = new Worker(program, {
       eval: true,
       workerData: data,
-      resourceLimits: { maxOldGenerationSizeMb: mostHeapMb, maxYoungGenerationSizeMb: 8 },
+      resourceLimits: { maxOldGenerationSizeMb: maxHeapMb, maxYoungGenerationSizeMb: 8 },
     });
     started.on('message', (message: FromOwner | ReaderReport) => {
       if (message.kind === 'report') report(message.what, message.error);

@@ -27,7 +27,7 @@ export interface SharedAnswersOptions<Reply> {
   /** The longest time for which an answer is reused if nothing changes. */
   readonly longestMs: number;
   /** Total size of the stored answers. Beyond it the oldest ones are removed. */
-  readonly mostBytes: number;
+  readonly maxBytes: number;
   readonly nowMs?: () => number;
 }
 
@@ -46,7 +46,7 @@ interface Entry<Reply> {
 export function sharedAnswers<Reply>({
   bytesOf,
   longestMs,
-  mostBytes,
+  maxBytes,
   nowMs = () => performance.now(),
 }: SharedAnswersOptions<Reply>): SharedAnswers<Reply> {
   let entries = new Map<string, Entry<Reply>>();
@@ -70,7 +70,7 @@ export function sharedAnswers<Reply>({
     entry.bytes = size;
     bytes += entry.bytes;
     for (const [oldKey, old] of entries) {
-      if (bytes <= mostBytes) break;
+      if (bytes <= maxBytes) break;
       if (old.madeMs !== null) drop(oldKey, old);
     }
   };

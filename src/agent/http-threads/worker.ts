@@ -29,10 +29,10 @@ function report(what: string, error: unknown): void {
 }
 
 const mib = 1024 * 1024;
-const common = { elsewhere: 100, most: 500, longestWaitMs: 10_000 } satisfies Partial<AskingOptions>;
+const common = { elsewhere: 100, max: 500, longestWaitMs: 10_000 } satisfies Partial<AskingOptions>;
 /**
  * A connection needs about 20 kB in this thread. Each waiting client holds one, so the limit is far above the number of
- * requests that may wait (`most`). Requests beyond that number get an answer that says so.
+ * requests that may wait (`max`). Requests beyond that number get an answer that says so.
  */
 const limits: HttpLimits = { requests: 10_000, streams: 1_000, connections: 12_000 };
 /** The control loop has other work, so readers get a quarter of its time, one request after another. */
@@ -40,7 +40,7 @@ const ofControl = asking({
   ...common,
   atOnce: 1,
   share: 0.25,
-  mostKeptBytes: 8 * mib,
+  maxKeptBytes: 8 * mib,
   post: (message) => control.postMessage(message satisfies ToOwner),
 });
 const reader =
@@ -60,7 +60,7 @@ const ofReader =
         ...common,
         atOnce: 2,
         share: 1,
-        mostKeptBytes: 32 * mib,
+        maxKeptBytes: 32 * mib,
         post: (message) => reader.post(message),
       });
 
@@ -142,8 +142,8 @@ async function serve(): Promise<void> {
     if (told) return { ...facts, handle: (request) => healthReply(facts.path, request) ?? asked.handle(request) };
     return { ...asked, handle: counted(asked.handle) };
   });
-  const streams = data.streams.map(({ facts, owner, at, most }) =>
-    (owner === 'reader' && ofReader !== null ? ofReader : ofControl).stream(facts, at, most),
+  const streams = data.streams.map(({ facts, owner, at, max }) =>
+    (owner === 'reader' && ofReader !== null ? ofReader : ofControl).stream(facts, at, max),
   );
   const peerStreams = data.peerStreams.map((facts, at): PeerStream => ofControl.peerStream(facts, at));
 

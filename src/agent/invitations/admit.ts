@@ -14,10 +14,10 @@ export interface InvitationRecord {
 
 export const validMs = 3_600_000;
 /** The ids of all hosts must fit into one shared record. */
-export const mostHosts = 100;
+export const maxHosts = 100;
 /** Records are never fully deleted. Once this many exist, the names of expired invitations are reused. */
-const mostNames = 32;
-const mostValid = 200;
+const maxNames = 32;
+const maxValid = 200;
 
 export function readInvitationRecord(value: Json): InvitationRecord | null {
   if (!isObject(value)) return null;
@@ -33,8 +33,8 @@ export function freeName(
   random: <T>(list: readonly T[]) => T | undefined,
 ): string | null {
   const ended = [...records].filter(([, value]) => (readInvitationRecord(value)?.expires ?? 0) <= nowMs);
-  if (records.size - ended.length >= mostValid) return null;
-  if (records.size >= mostNames) {
+  if (records.size - ended.length >= maxValid) return null;
+  if (records.size >= maxNames) {
     const again = random(ended);
     if (again !== undefined) return again[0];
   }

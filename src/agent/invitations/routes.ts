@@ -16,7 +16,7 @@ import {
   clockProblem,
   freeName,
   type InvitationRecord,
-  mostHosts,
+  maxHosts,
   readInvitationRecord,
   type Verdict,
   validMs,
@@ -44,11 +44,11 @@ export interface InvitationOptions {
 }
 
 const timeoutMs = 3_000;
-const mostBytes = 16 * 1024;
+const maxBytes = 16 * 1024;
 /** These attempts outlast the election of a new leader. */
 const leaderTries = 8;
 /** Enough addresses to discover the rest of the cluster. */
-const mostJoin = 5;
+const maxJoin = 5;
 
 /**
  * The leader decides who may join, so that an invitation for one host admits only one. Without a leader, the host that
@@ -84,7 +84,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       const addr = peers.members().find(({ id }) => id === leadership.leaderId)?.addr;
       if (addr === undefined) break;
       try {
-        return (await http.postJson(addr, admitPath, { name, host, record }, timeoutMs, mostBytes)) as Verdict;
+        return (await http.postJson(addr, admitPath, { name, host, record }, timeoutMs, maxBytes)) as Verdict;
       } catch (error) {
         // Older versions do not have this path.
         if (error instanceof PeerError && error.status !== null) break;
@@ -102,8 +102,8 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       return problem(403, 'invitations are not sent over the network: run this on a host of the cluster');
     }
     const hosts = isObject(body) ? (body.hosts ?? 1) : 1;
-    if (typeof hosts !== 'number' || !Number.isInteger(hosts) || hosts < 1 || hosts > mostHosts) {
-      return problem(400, `hosts is a whole number from 1 to ${mostHosts}`);
+    if (typeof hosts !== 'number' || !Number.isInteger(hosts) || hosts < 1 || hosts > maxHosts) {
+      return problem(400, `hosts is a whole number from 1 to ${maxHosts}`);
     }
     const now = nowMs();
     const name = freeName(records.all('invitation'), now, (list) => list[randomInt(list.length || 1)]);
@@ -150,7 +150,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     const welcome: Welcome = {
       keys: keys.map((key) => Buffer.from(key).toString('hex')),
       options: options.options,
-      join: [peers.self, ...others].slice(0, mostJoin).map(({ addr }) => addr),
+      join: [peers.self, ...others].slice(0, maxJoin).map(({ addr }) => addr),
       ...options.place(),
       seenAs: remoteAddress,
       hosts: [peers.self, ...others].map((each) => each.hostname),

@@ -1,7 +1,7 @@
 /** Response types for container output: GET /v1/logs/NAME and the stream /v1/logs. */
 
 /** Limit per response. */
-export const mostLines = 10_000;
+export const maxLines = 10_000;
 
 export interface LogLine {
   /** When it was written, in milliseconds since 1970; null: not known. */

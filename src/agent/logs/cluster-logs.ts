@@ -2,7 +2,7 @@ import { appOfSandbox } from '../../apps/model/names.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { urgentParameter } from '../http-threads/desk.ts';
-import { type LogAnswer, type LogLine, type LogNote, mostLines } from './api.ts';
+import { type LogAnswer, type LogLine, type LogNote, maxLines } from './api.ts';
 import { holdBack } from './hold-back.ts';
 import { inOrder } from './line.ts';
 import { type LogName, nearestNames } from './name.ts';
@@ -50,7 +50,7 @@ export const peerLogsPath = '/v1/peer/logs';
 const timeoutMs = 3_000;
 /** A single host keeps no other one waiting. This is still less than the time limit of commands. */
 const singleHostTimeoutMs = 8_000;
-const mostAnswerBytes = 64 * 1024 * 1024;
+const maxAnswerBytes = 64 * 1024 * 1024;
 
 interface Host {
   readonly id: string;
@@ -78,7 +78,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
           if (liveness === 'dead') throw new Error('the host is not reachable');
           // A single request has already waited in the queue of this agent. Followers ask several times per second.
           const path = question.follow ? peerLogsPath : `${peerLogsPath}?${urgentParameter}`;
-          const answer = await http.postJson(addr, path, question, limitMs, mostAnswerBytes);
+          const answer = await http.postJson(addr, path, question, limitMs, maxAnswerBytes);
           if (!isOwnAnswer(answer)) throw new Error('its answer is not understood');
           return answer;
         },
@@ -156,7 +156,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
           const places = known?.places ?? null;
           followed.set(host.id, { isMissing: known?.isMissing ?? false, places, isAsked: true, dueMs: 0 });
           // From a host that has not answered yet, request everything since the reader connected.
-          void ask(host, { name: question.name, lines: mostLines, since: startMs, after: places, follow: true }).then(
+          void ask(host, { name: question.name, lines: maxLines, since: startMs, after: places, follow: true }).then(
             (answered) => {
               readMs.set(host.id, now);
               if (!over) note(answered);
@@ -197,13 +197,13 @@ const appMs = 300;
 /** Readers treat a longer silence as a lost connection. */
 const aliveMs = 3_000;
 
-export function merged(answers: readonly HostAnswer[], most: number): LogAnswer {
+export function merged(answers: readonly HostAnswer[], max: number): LogAnswer {
   const lines = inOrder(
     answers.map(({ host, answer }) =>
       (answer?.lines ?? []).map(({ time, instance, text }): LogLine => ({ time, host: host.hostname, instance, text })),
     ),
   );
-  return { lines: lines.slice(Math.max(0, lines.length - most)), notes: answers.flatMap(({ notes }) => notes) };
+  return { lines: lines.slice(Math.max(0, lines.length - max)), notes: answers.flatMap(({ notes }) => notes) };
 }
 
 export function whyNoLog({ text, host }: LogQuestion, answers: readonly HostAnswer[]): NoLog {

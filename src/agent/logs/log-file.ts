@@ -22,7 +22,7 @@ export interface ReadLines {
   readonly place: LogPlace | null;
 }
 
-export interface Wanted {
+export interface TailRequest {
   readonly lines: number;
   /** Reading stops at the first line for which this is true. That line and earlier ones are omitted. */
   readonly isTooOld: (line: string) => boolean;
@@ -32,9 +32,9 @@ export interface Wanted {
 
 const blockBytes = 64 * 1024;
 /** Larger than the longest line, so that each call makes progress. */
-const mostBytes = 1024 * 1024;
+const maxBytes = 1024 * 1024;
 /** Covers the largest number of rotated files that the master config allows. */
-export const mostFiles = 1001;
+export const maxFiles = 1001;
 
 export interface OpenLog {
   readonly fd: number;
@@ -42,12 +42,12 @@ export interface OpenLog {
   readonly size: number;
 }
 
-export async function lastLines(path: string, { lines: most, isTooOld, unfinished }: Wanted): Promise<ReadLines> {
+export async function lastLines(path: string, { lines: max, isTooOld, unfinished }: TailRequest): Promise<ReadLines> {
   let place: LogPlace | null = null;
   let text = Buffer.alloc(0);
   let enough = false;
   const seen = new Set<number>();
-  for (let number = 0; number < mostFiles && !enough; number++) {
+  for (let number = 0; number < maxFiles && !enough; number++) {
     const file = openLog(path, number);
     if (file === null) break;
     try {
@@ -64,7 +64,7 @@ export async function lastLines(path: string, { lines: most, isTooOld, unfinishe
         }
         text = Buffer.concat([block, text]);
         end = start;
-        enough = text.length >= mostBytes || countLines(text) > most || isTooOld(firstWhole(text));
+        enough = text.length >= maxBytes || countLines(text) > max || isTooOld(firstWhole(text));
       }
       place ??= { inode: file.inode, offset: file.size };
     } finally {
@@ -76,7 +76,7 @@ export async function lastLines(path: string, { lines: most, isTooOld, unfinishe
   // The first line is partial, unless the whole file was read.
   if (enough) found.shift();
   const young = found.slice(found.findLastIndex(isTooOld) + 1);
-  return { lines: young.slice(Math.max(0, young.length - most)), place };
+  return { lines: young.slice(Math.max(0, young.length - max)), place };
 }
 
 /** Reads up to 1 MiB after a position, or from the beginning if `after` is null. */
@@ -86,7 +86,7 @@ export async function nextLines(path: string, after: LogPlace | null): Promise<R
   if (after !== null && newest?.ino === after.inode && newest.size === after.offset) return { lines: [], place: after };
   const files: OpenLog[] = [];
   try {
-    for (let number = 0; number < mostFiles; number++) {
+    for (let number = 0; number < maxFiles; number++) {
       const file = openLog(path, number);
       if (file === null) break;
       if (files.some(({ inode }) => inode === file.inode)) {
@@ -98,13 +98,13 @@ export async function nextLines(path: string, after: LogPlace | null): Promise<R
     }
     let place = after;
     const lines: string[] = [];
-    let budget = mostBytes;
+    let budget = maxBytes;
     for (const [index, file] of files.toReversed().entries()) {
       const from = file.inode === place?.inode && place.offset <= file.size ? place.offset : 0;
       const block = await readAt(file.fd, from, Math.min(budget, file.size - from));
       const isRead = from + block.length >= file.size;
       // The last line of a rotated file is final, and an overlong line must not block the reader.
-      const isWhole = (isRead && index < files.length - 1) || (block.length === mostBytes && !block.includes(0x0a));
+      const isWhole = (isRead && index < files.length - 1) || (block.length === maxBytes && !block.includes(0x0a));
       const end = isWhole ? block.length : block.lastIndexOf(0x0a) + 1;
       if (end > 0) lines.push(...block.subarray(0, end).toString('utf8').replace(/\n$/, '').split('\n'));
       place = { inode: file.inode, offset: from + end };

@@ -40,19 +40,19 @@ export function isMeant({ sandbox, process, instance, release }: LogName, name: 
   );
 }
 
-const mostNames = 5;
+const maxNames = 5;
 
 /** Suggests known names, most similar first. */
 export function nearestNames(text: string, instances: readonly string[]): readonly string[] {
   const parts = instances.flatMap((name) => [name.slice(0, name.indexOf('/')), name.replace(/\.\d+$/, ''), name]);
   let left = [...new Set(parts)].sort();
   const nearest: string[] = [];
-  while (nearest.length < mostNames) {
+  while (nearest.length < maxNames) {
     const found = closest(text, left);
     if (found === null) break;
     nearest.push(found);
     left = left.filter((name) => name !== found);
   }
   // If no name is similar, list the existing ones.
-  return nearest.length > 0 ? nearest : left.filter((name) => !name.includes('/')).slice(0, mostNames);
+  return nearest.length > 0 ? nearest : left.filter((name) => !name.includes('/')).slice(0, maxNames);
 }

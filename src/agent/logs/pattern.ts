@@ -6,7 +6,7 @@ export interface Pattern {
   readonly ignoresCase: boolean;
 }
 
-const mostCharacters = 1_000;
+const maxCharacters = 1_000;
 
 /** A match may take any time, so an agent runs the result only in a thread that it can end. */
 export function compiled({ text, isFixed, ignoresCase }: Pattern): RegExp {
@@ -15,7 +15,7 @@ export function compiled({ text, isFixed, ignoresCase }: Pattern): RegExp {
 
 /** Null: it is valid. */
 export function patternProblem(pattern: Pattern): string | null {
-  if (pattern.text.length > mostCharacters) return `a pattern has at most ${mostCharacters} characters`;
+  if (pattern.text.length > maxCharacters) return `a pattern has at most ${maxCharacters} characters`;
   // It would be valid, but match something else than in grep(1).
   if (!pattern.isFixed && /\[:[a-z]+:\]/.test(pattern.text))
     return 'classes such as [[:digit:]] are not supported; use \\d, \\s, \\w or a range';

@@ -1,4 +1,4 @@
-import { type LogLine, mostLines } from './api.ts';
+import { type LogLine, maxLines } from './api.ts';
 import { parseRequest } from './line.ts';
 import { type LogPlace, lastLines, nextLines } from './log-file.ts';
 import type { LogName } from './name.ts';
@@ -17,19 +17,19 @@ type RequestLine = Omit<LogLine, 'host'>;
 /** Reads the router's log of one app. */
 export async function requestLines(
   path: string,
-  { name, lines: most, since, after }: RequestQuestion,
+  { name, lines: max, since, after }: RequestQuestion,
 ): Promise<{ readonly lines: readonly RequestLine[]; readonly places: Places }> {
   const isTooOld = (line: string): boolean => since !== null && Number.parseFloat(line) * 1000 < since;
   const read =
     after === null
-      ? await lastLines(path, { lines: name.process === null ? most : mostLines, isTooOld, unfinished: false })
+      ? await lastLines(path, { lines: name.process === null ? max : maxLines, isTooOld, unfinished: false })
       : await nextLines(path, after.requests ?? null);
   const lines = read.lines
     .flatMap((line) => parseRequest(name, line) ?? [])
     // Each worker of nginx has its own buffer.
     .sort((a, b) => a.time - b.time);
   return {
-    lines: after === null ? lines.slice(Math.max(0, lines.length - most)) : lines,
+    lines: after === null ? lines.slice(Math.max(0, lines.length - max)) : lines,
     places: read.place === null ? {} : { requests: read.place },
   };
 }

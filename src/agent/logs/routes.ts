@@ -1,7 +1,7 @@
 import { appOfSandbox, sandboxOf } from '../../apps/model/names.ts';
 import { json, problem, type Route, type Stream } from '../../http/route.ts';
 import { forOwnApp } from '../containers/find.ts';
-import { type LogAnswer, mostLines } from './api.ts';
+import { type LogAnswer, maxLines } from './api.ts';
 import { type ClusterLogs, type LogQuestion, peerLogsPath } from './cluster-logs.ts';
 import { type LogName, parseLogName } from './name.ts';
 import type { OwnLogs, OwnQuestion } from './own-logs.ts';
@@ -121,7 +121,7 @@ function questionOf(text: string, query: URLSearchParams): LogQuestion | { reado
   const name = parseLogName(text);
   if (name === null) return { error: `"${text}": expected SANDBOX, SANDBOX/PROCESS or SANDBOX/PROCESS.N` };
   const lines = Number(query.get('lines') ?? usualLines);
-  if (!Number.isInteger(lines) || lines < 0 || lines > mostLines) return { error: `lines is 0 to ${mostLines}` };
+  if (!Number.isInteger(lines) || lines < 0 || lines > maxLines) return { error: `lines is 0 to ${maxLines}` };
   const since = query.get('since');
   if (since !== null && !/^\d{1,15}$/.test(since)) return { error: 'since is a time in milliseconds since 1970' };
   const release = query.get('release');
@@ -168,7 +168,7 @@ function ownQuestion(body: unknown): OwnQuestion | null {
   const text = `${sandbox}${process === null ? '' : `/${process}${instance === null ? '' : `.${instance}`}`}`;
   const parsed = parseLogName(text);
   const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
-  if (parsed === null || !isNumber(lines) || lines > mostLines) return null;
+  if (parsed === null || !isNumber(lines) || lines > maxLines) return null;
   if (since !== null && !isNumber(since)) return null;
   const places = Object.entries(after ?? {}).flatMap(([key, place]) =>
     isNumber(place?.inode) && isNumber(place.offset) ? [[key, { inode: place.inode, offset: place.offset }]] : [],

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { InvalidArgumentError, Option } from 'commander';
-import { mostLabels, parseLabel } from '../../cantal/remote/select.ts';
+import { maxLabels, parseLabel } from '../../cantal/remote/select.ts';
 import { type JoinTarget, parseJoin } from '../../cluster/discovery.ts';
 import { networks } from '../../cluster/network-timing.ts';
 import { plainIp } from '../../cluster/wire/ips.ts';
@@ -13,11 +13,11 @@ import { parseRecordKeep, type RecordKeep } from '../../verwalter/recording/reco
 
 /** Parsers for the options that both agents share. Each throws commander's error, which names the option. */
 
-export function number(name: string, least: number, most: number): (text: string) => number {
+export function number(name: string, min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    if (/^\d+$/.test(text) && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`${name} is a whole number from ${least} to ${most}.`);
+    if (/^\d+$/.test(text) && value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`${name} is a whole number from ${min} to ${max}.`);
   };
 }
 
@@ -128,7 +128,7 @@ export function collectLabels(text: string, all: HostLabels): HostLabels {
   const label = parseLabel(text);
   if (typeof label === 'string') throw new InvalidArgumentError(label);
   const others = all.filter(([name]) => name !== label[0]);
-  if (others.length >= mostLabels) throw new InvalidArgumentError(`A host has at most ${mostLabels} labels.`);
+  if (others.length >= maxLabels) throw new InvalidArgumentError(`A host has at most ${maxLabels} labels.`);
   return [...others, label];
 }
 

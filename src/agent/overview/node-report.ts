@@ -10,7 +10,7 @@ import type { ContainerReport, NodeReport } from './api.ts';
 /** Where agents ask each other for their reports. */
 export const reportPath = '/v1/peer/node';
 /** Enough for several hundred containers. */
-const mostReportBytes = 1024 * 1024;
+const maxReportBytes = 1024 * 1024;
 const unscheduled = { stamp: null, renderedHash: null, failedRoles: [], roles: [], errors: {}, held: null };
 
 export interface ReportSources {
@@ -84,7 +84,7 @@ export async function askReport(
   addr: string,
   timeoutMs: number,
 ): Promise<NodeReport> {
-  const report = await http.getJson(addr, reportPath, timeoutMs, mostReportBytes);
+  const report = await http.getJson(addr, reportPath, timeoutMs, maxReportBytes);
   if (!isNodeReport(report)) throw new Error(`${addr}: its report is not understood`);
   return report;
 }

@@ -3,7 +3,7 @@ import type { ByHost } from '../../cantal/remote/by-host.ts';
 import { gridMs } from './grid.ts';
 
 /** Which series of the nodes are added up. */
-export interface Wanted {
+export interface SumRequest {
   /** A condition of a cantal query. */
   readonly condition: readonly unknown[];
   /** Growth per second instead of values. */
@@ -19,7 +19,12 @@ const marginMs = 3 * gridMs;
  * The rules by which each host sums its series. If several nodes share a host, the label `node` distinguishes their
  * series. Series without this label belong to the host that answers.
  */
-export function sumRules(id: string, wanted: Wanted, spanMs: number, step?: number): Readonly<Record<string, unknown>> {
+export function sumRules(
+  id: string,
+  wanted: SumRequest,
+  spanMs: number,
+  step?: number,
+): Readonly<Record<string, unknown>> {
   const { condition, growth, byMetric } = wanted;
   const time = {
     extract: ['HistoryByTime', spanMs + (step === undefined ? marginMs : 2 * step)],
@@ -51,7 +56,7 @@ export interface NodeSum {
  * The sums of all nodes. Agents that share a host all report the series of all its nodes. Only the longest series of
  * each node counts, because a restarted agent has less history than the others.
  */
-export function nodeSums(id: string, { byMetric }: Wanted, byHost: ByHost['byHost']): readonly NodeSum[] {
+export function nodeSums(id: string, { byMetric }: SumRequest, byHost: ByHost['byHost']): readonly NodeSum[] {
   const best = new Map<string, NodeSum>();
   const add = (node: string, { key, points }: Keyed): void => {
     const metric = byMetric ? (key.metric ?? '') : '';

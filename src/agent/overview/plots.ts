@@ -4,7 +4,7 @@ import type { ByHost } from '../../cantal/remote/by-host.ts';
 import type { DeclaredLine, DeclaredPlot, PlotPeriod } from '../../verwalter/schedule/plots.ts';
 import type { PlotFigures, Plots } from './api.ts';
 import { slots, sumOnGrid } from './grid.ts';
-import { type NodeSum, nodeSums, sumRules, type Wanted } from './node-sums.ts';
+import { type NodeSum, nodeSums, type SumRequest, sumRules } from './node-sums.ts';
 
 /** The history in memory, and the archive, which needs a step. */
 export const longestPlotMs = 3_600_000;
@@ -12,8 +12,8 @@ export const longestSteppedMs = 30 * 86_400_000;
 const secondsPer: Readonly<Record<PlotPeriod, number>> = { second: 1, minute: 60, hour: 3600 };
 
 // `series` of GET /v1/plots. Scripts rely on it regardless of the plots that the schedule declares.
-const requests: Wanted = { condition: ['Eq', 'metric', 'requests'], growth: true, byMetric: false };
-const running: Wanted = {
+const requests: SumRequest = { condition: ['Eq', 'metric', 'requests'], growth: true, byMetric: false };
+const running: SumRequest = {
   condition: ['RegexLike', 'metric', '^processes\\..*\\.running$'],
   growth: false,
   byMetric: true,
@@ -59,7 +59,7 @@ export function assemblePlots(
       sum,
     );
   };
-  const column = (id: string, wanted: Wanted, factor: number): readonly (number | null)[] =>
+  const column = (id: string, wanted: SumRequest, factor: number): readonly (number | null)[] =>
     total(nodeSums(id, wanted, byHost), wanted).map((value) => (value === null ? null : value * factor));
   const lines = linesOf(plots);
   return {
@@ -84,13 +84,13 @@ export function assemblePlots(
   };
 }
 
-type Total = (sums: readonly NodeSum[], wanted: Wanted) => readonly (number | null)[];
+type Total = (sums: readonly NodeSum[], wanted: SumRequest) => readonly (number | null)[];
 
 interface PlottedLine {
   readonly id: string;
   readonly plot: DeclaredPlot;
   readonly line: DeclaredLine;
-  readonly wanted: Wanted;
+  readonly wanted: SumRequest;
 }
 
 function linesOf(plots: readonly DeclaredPlot[]): readonly PlottedLine[] {

@@ -16,7 +16,7 @@ export interface AgentRoutesOptions {
 
 /** Hosts that have not answered by then are missing in the sums. */
 const plotDeadlineMs = 2_000;
-const mostSteps = 2_000;
+const maxSteps = 2_000;
 
 export function agentRoutes({ overview, scheduleData, remote, nowMs }: AgentRoutesOptions): readonly Route[] {
   return [
@@ -55,7 +55,7 @@ export function agentRoutes({ overview, scheduleData, remote, nowMs }: AgentRout
         if (!Number.isFinite(since)) return problem(400, 'since is a time in milliseconds since 1970');
         const step = query.has('step') ? Number(query.get('step')) : undefined;
         const from = Math.min(Math.max(since, now - (step === undefined ? longestPlotMs : longestSteppedMs)), now);
-        const shortest = Math.max(gridMs, Math.ceil((now - from) / mostSteps));
+        const shortest = Math.max(gridMs, Math.ceil((now - from) / maxSteps));
         if (step !== undefined && !(Number.isInteger(step) && step >= shortest && step <= longestSteppedMs / 2))
           return problem(400, `step is a whole number of milliseconds from ${shortest} to 15 days`);
         const plots = readPlots(scheduleData()?.plots);

@@ -157,7 +157,7 @@ export async function startCantalPart(
             ended: (error: Error) => fatal('storage', error),
           },
         }),
-    archive: archive && { ...archive, mostBytes: options.archiveSize },
+    archive: archive && { ...archive, maxBytes: options.archiveSize },
     recordsConsumers: true,
     onControlLoop: true,
     log: warn,
@@ -335,7 +335,7 @@ export async function startCantalPart(
           paths: readerPaths,
         },
         // Clients do not share GraphQL operations, so each one adds work.
-        mostClients: { '/graphql': 50, '/v1/graphql': 50 },
+        maxClients: { '/graphql': 50, '/v1/graphql': 50 },
         // Without a cluster key, requests of peers are unsigned, so their path must give them priority.
         first: new Set(['/v1/schedule/:hash']),
         health: ['/health', '/v1/health', '/ready', '/v1/ready'],

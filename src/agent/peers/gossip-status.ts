@@ -12,7 +12,7 @@ export interface GossipStatusClient {
 const timeoutMs = 3_000;
 /** Shorter than a probe, so that a firewall in front of the TLS port causes no suspicion. */
 const optionalTlsMs = 400;
-const mostBytes = 256 * 1024;
+const maxBytes = 256 * 1024;
 
 /**
  * Has its own connections, because it also asks addresses of unknown nodes. The shared connector could not tell whether
@@ -30,11 +30,11 @@ export function gossipStatusClient(mode: PeerTlsMode, keys: readonly Uint8Array[
     log: () => {},
   });
   const [tls, clear] = [peerHttp({ keys, connector }), peerHttp({ keys })];
-  const inClear = (addr: string): Promise<unknown> => clear.getJson(addr, '/status', timeoutMs, mostBytes);
+  const inClear = (addr: string): Promise<unknown> => clear.getJson(addr, '/status', timeoutMs, maxBytes);
   const statusOf = (addr: string): Promise<unknown> => {
     if (mode === 'off') return inClear(addr);
-    if (mode === 'required') return tls.getJson(addr, '/status', timeoutMs, mostBytes);
-    return tls.getJson(addr, '/status', optionalTlsMs, mostBytes).catch(() => inClear(addr));
+    if (mode === 'required') return tls.getJson(addr, '/status', timeoutMs, maxBytes);
+    return tls.getJson(addr, '/status', optionalTlsMs, maxBytes).catch(() => inClear(addr));
   };
   return {
     async isOld(addr) {

@@ -21,7 +21,7 @@ const passedPaths: readonly unknown[] = ['/v1/action', '/v1/wait_action', '/v1/g
 /** Extra time for the round trip. */
 const graceMs = 5_000;
 /** Size limit for the scheduler's response to an action. */
-const mostBytes = 256 * 1024;
+const maxBytes = 256 * 1024;
 
 /**
  * Forwards requests to the leader, authenticated as a peer. A 307 would not work: a page talks to only one agent, and
@@ -34,7 +34,7 @@ export function leaderAsker({ peers, http }: LeaderOptions): OtherNodes['askLead
     const addr = peers.members().find(({ id }) => id === leadership.leaderId)?.addr;
     if (addr === undefined) return null;
     if (request.method === 'GET')
-      return replyOf(http.getJson(addr, path, waitMs + graceMs, mostBytes).then((value) => json(value)));
+      return replyOf(http.getJson(addr, path, waitMs + graceMs, maxBytes).then((value) => json(value)));
     const body = {
       path,
       action: request.body,
@@ -43,7 +43,7 @@ export function leaderAsker({ peers, http }: LeaderOptions): OtherNodes['askLead
       idempotencyKey: request.idempotencyKey,
       deadline: String(waitMs / 1000),
     };
-    return replyOf(http.postOnce(addr, peerPath, body, waitMs + graceMs, mostBytes));
+    return replyOf(http.postOnce(addr, peerPath, body, waitMs + graceMs, maxBytes));
   };
 }
 

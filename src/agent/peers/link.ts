@@ -28,7 +28,7 @@ export interface PeerTlsStatus extends PeerTlsPort, PeerTlsView {
 }
 
 const statusTimeoutMs = 2_000;
-const mostStatusBytes = 256 * 1024;
+const maxStatusBytes = 256 * 1024;
 const closed: PeerTlsPort = { port: null, problem: null };
 
 export function peerLink({ mode, keys, cluster, storageDir, log }: PeerLinkOptions): PeerLink {
@@ -49,7 +49,7 @@ export function peerLink({ mode, keys, cluster, storageDir, log }: PeerLinkOptio
     key,
     nodes,
     members: () => cluster.members(),
-    askStatus: (addr) => clear.getJson(addr, '/status', statusTimeoutMs, mostStatusBytes),
+    askStatus: (addr) => clear.getJson(addr, '/status', statusTimeoutMs, maxStatusBytes),
     log,
   });
   const http = peerHttp({ keys, connector });

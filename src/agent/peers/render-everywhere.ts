@@ -11,7 +11,7 @@ export interface RenderEverywhereOptions {
 const peerPath = '/v1/peer/force_render_all';
 /** The request only starts the render and does not wait for it. */
 const timeoutMs = 3_000;
-const mostBytes = 4096;
+const maxBytes = 4096;
 
 /**
  * Asks every other node that gossip has not declared dead to render everything again. This node has already started.
@@ -21,7 +21,7 @@ export async function renderEverywhere({ peers, http }: RenderEverywhereOptions)
   async function ask({ addr, hostname, liveness }: Member): Promise<readonly [string, string]> {
     if (liveness === 'dead') return [hostname, 'dead'];
     try {
-      await http.postOnce(addr, peerPath, {}, timeoutMs, mostBytes);
+      await http.postOnce(addr, peerPath, {}, timeoutMs, maxBytes);
       return [hostname, 'ok'];
     } catch (error) {
       return [hostname, errorText(error)];

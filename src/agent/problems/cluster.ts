@@ -5,7 +5,7 @@ import type { Finding } from './problem.ts';
 /** An election takes a few seconds. */
 const electionMs = 10_000;
 /** With a larger difference, schedules may be merged in the wrong order. */
-const mostSkewMs = 1_000;
+const maxSkewMs = 1_000;
 /** One slow packet looks like a wrong clock. */
 const skewLastsMs = 10_000;
 
@@ -58,7 +58,7 @@ export function clockFindings({ hostname, members }: Pick<ClusterFacts, 'hostnam
   if (middle === undefined) return [];
   return clocks.flatMap((clock) => {
     const byMs = clock.skewMs - middle.skewMs;
-    if (Math.abs(byMs) <= mostSkewMs) return [];
+    if (Math.abs(byMs) <= maxSkewMs) return [];
     const seconds = (Math.abs(byMs) / 1_000).toFixed(1);
     return [
       {

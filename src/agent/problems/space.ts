@@ -12,7 +12,7 @@ const lowShare = 0.05;
 const emptyShare = 0.02;
 /** On a very large disk, a small share is still enough. */
 const plentyBytes = 100 * 1024 ** 3;
-const leastTrendMs = 600_000;
+const minTrendMs = 600_000;
 const soonMs = { memory: 3_600_000, disk: 24 * 3_600_000, inodes: 24 * 3_600_000 } as const;
 
 export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly Finding[] {
@@ -41,11 +41,11 @@ export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly F
 
 const names = { memory: 'Memory', disk: 'Disk space', inodes: 'Inodes' } as const;
 
-const mostNamedVolumes = 3;
+const maxNamedVolumes = 3;
 
 function volumesText(volumes: readonly string[]): string {
   if (volumes.length === 0) return '';
-  const named = volumes.slice(0, mostNamedVolumes).map((name) => appOfSandbox(name) ?? name);
+  const named = volumes.slice(0, maxNamedVolumes).map((name) => appOfSandbox(name) ?? name);
   const more = volumes.length > named.length ? ` and ${volumes.length - named.length} more` : '';
   return `. It has the volume${volumes.length === 1 ? '' : 's'} ${named.join(', ')}${more}`;
 }
@@ -117,7 +117,7 @@ export function trend(values: Float64Array | null, times: readonly number[]): nu
   const last = values.findLastIndex((value) => !Number.isNaN(value));
   const ms = (times[first] ?? 0) - (times[last] ?? 0);
   const by = (values[last] ?? 0) - (values[first] ?? 0);
-  return first < 0 || ms < leastTrendMs || by <= 0 ? null : by / ms;
+  return first < 0 || ms < minTrendMs || by <= 0 ? null : by / ms;
 }
 
 function durationText(ms: number): string {

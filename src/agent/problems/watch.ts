@@ -54,7 +54,7 @@ export interface ProblemWatch {
 }
 
 /** Limits the problems of one node, because a report has a limited size. */
-const mostOfNode = 100;
+const maxOfNode = 100;
 
 /** Collects the facts for the checks (checks.ts), and remembers what they found. */
 export function watchProblems(options: WatchOptions): ProblemWatch {
@@ -115,7 +115,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     const firing = all
       .flatMap(({ alert, isDue }) => (isDue ? [alert] : []))
       .sort(bySeverity)
-      .slice(0, mostOfNode);
+      .slice(0, maxOfNode);
     for (const { kind, message } of ownWithout(firing, alerts.firing)) log(`problem ${kind}: ${message}`);
     for (const { kind, message } of ownWithout(alerts.firing, firing)) log(`resolved ${kind}: ${message}`);
     const complete = rules.results().length === rules.config().rules.length;
@@ -125,7 +125,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
   timer.unref();
 
   return {
-    ofNode: (tree) => sortProblems(known(ofNode(tree)).problems).slice(0, mostOfNode),
+    ofNode: (tree) => sortProblems(known(ofNode(tree)).problems).slice(0, maxOfNode),
     ofAll(nodes) {
       const told = nodes.flatMap(({ report }) => readProblems(report?.problems));
       const { problems } = known([...ofCluster(), ...reportFindings(nodes, nowMs())]);

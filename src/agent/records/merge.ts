@@ -22,10 +22,10 @@ export interface SharedRecord {
 
 export type SharedRecords = ReadonlyMap<string, SharedRecord>;
 
-export const mostRecords = 2_000;
-const usualMostBytes = 4 * 1024;
+export const maxRecords = 2_000;
+const usualMaxBytes = 4 * 1024;
 /** A secret of 16 KiB has about 22 KiB when it is sealed. Other credentials may have keys and certificates. */
-const mostBytesOf: Readonly<Record<string, number>> = {
+const maxBytesOf: Readonly<Record<string, number>> = {
   'app-secrets': 24 * 1024,
   backups: 24 * 1024,
   'acme-dns': 24 * 1024,
@@ -45,11 +45,11 @@ export function newRecord(
 ): SharedRecord {
   if (!keyPattern.test(key)) throw new Error(`"${key}" cannot be the name of a shared value`);
   const [kind = ''] = key.split('/');
-  const mostBytes = mostBytesOf[kind] ?? usualMostBytes;
-  if (canonicalJson(value).length > mostBytes) throw new Error(`${key}: longer than ${mostBytes} bytes`);
+  const maxBytes = maxBytesOf[kind] ?? usualMaxBytes;
+  if (canonicalJson(value).length > maxBytes) throw new Error(`${key}: longer than ${maxBytes} bytes`);
   const former = records.get(key);
-  if (former === undefined && records.size >= mostRecords) {
-    throw new Error(`${key}: the cluster already holds ${mostRecords} shared values`);
+  if (former === undefined && records.size >= maxRecords) {
+    throw new Error(`${key}: the cluster already holds ${maxRecords} shared values`);
   }
   const at = Math.max(Math.floor(nowMs), newestOf(records, kind) + 1);
   return signed(keys, { key, value, at });

@@ -69,9 +69,9 @@ type Spread = Omit<Shortfall, 'needed'>;
 const peerPath = '/v1/peer/records';
 const timeoutMs = 3_000;
 /** Size limit for a response with all records. */
-const mostBytes = 16 * 1024 * 1024;
+const maxBytes = 16 * 1024 * 1024;
 /** Servers limit a request to 64 KiB. */
-const mostSentBytes = 48 * 1024;
+const maxSentBytes = 48 * 1024;
 
 /**
  * Holds the shared records of the cluster (merge.ts) and stores them (file.ts). A change is sent to all nodes
@@ -148,12 +148,12 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   }
 
   async function send(addr: string, list: readonly SharedRecord[]): Promise<void> {
-    for (const part of parts(list)) await http.postJson(addr, peerPath, { records: part }, timeoutMs, mostBytes);
+    for (const part of parts(list)) await http.postJson(addr, peerPath, { records: part }, timeoutMs, maxBytes);
   }
 
   /** Exchanges differing records with another node. */
   async function compareWith(addr: string): Promise<void> {
-    const reply = (await http.postJson(addr, peerPath, { digest }, timeoutMs, mostBytes)) as { records?: unknown };
+    const reply = (await http.postJson(addr, peerPath, { digest }, timeoutMs, maxBytes)) as { records?: unknown };
     if (reply?.records === undefined) return;
     await merge(reply.records);
     const theirs = new Map(readRecords(keys, reply.records).map((record) => [record.key, record]));
@@ -266,10 +266,10 @@ function namesOf(members: readonly Member[]): readonly string[] {
 /** Splits the records into batches that fit the request size limit. */
 function parts(records: readonly SharedRecord[]): readonly (readonly SharedRecord[])[] {
   const all: SharedRecord[][] = [];
-  let size = mostSentBytes;
+  let size = maxSentBytes;
   for (const record of records) {
     const bytes = Buffer.byteLength(JSON.stringify(record)) + 1;
-    if (size + bytes > mostSentBytes) {
+    if (size + bytes > maxSentBytes) {
       all.push([]);
       size = 0;
     }

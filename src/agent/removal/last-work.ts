@@ -23,7 +23,7 @@ export interface KeepReportsOptions {
 }
 
 const everyMs = 60_000;
-const mostEachTime = 10;
+const maxEachTime = 10;
 
 /**
  * Polls the reports of other nodes, so that the workload of a lost node is known even if nobody had a page open.
@@ -33,7 +33,7 @@ export function keepReports({ peers, reportOf, lastAnswers }: KeepReportsOptions
   let turn = 0;
   const ask = (): void => {
     const alive = peers.members().filter(({ liveness }) => liveness === 'alive');
-    for (let count = Math.min(mostEachTime, alive.length); count > 0; count -= 1) {
+    for (let count = Math.min(maxEachTime, alive.length); count > 0; count -= 1) {
       const member = alive[turn % alive.length];
       turn += 1;
       if (member === undefined) continue;

@@ -28,7 +28,7 @@ export interface RemovalOptions {
 }
 
 /** Enough for a returning node to find the others. */
-const mostAddresses = 10;
+const maxAddresses = 10;
 
 interface Target {
   readonly id: string;
@@ -97,7 +97,7 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
       hostname,
       at: nowMs(),
       remaining: Math.max(1, known - 1),
-      addresses: remaining.slice(0, mostAddresses),
+      addresses: remaining.slice(0, maxAddresses),
     },
   });
   // The removed node is no longer a member, so notify it separately.

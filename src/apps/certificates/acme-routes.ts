@@ -26,7 +26,7 @@ interface RouteOptions
   readonly whyNotOrdered: (domain: string) => string | null;
 }
 
-const mostNames = 100;
+const maxNames = 100;
 const longestPropagationMs = 3_600_000;
 
 export function acmeRoutes(options: RouteOptions): readonly Route[] {
@@ -157,13 +157,9 @@ async function setProvider(body: JsonObject, { records, shared, secretsKeyFile }
 
 function listOf(body: JsonObject, key: string, isValid: (text: string) => boolean, example: string): readonly string[] {
   const { [key]: list = [] } = body;
-  if (
-    Array.isArray(list) &&
-    list.length <= mostNames &&
-    list.every((each) => typeof each === 'string' && isValid(each))
-  )
+  if (Array.isArray(list) && list.length <= maxNames && list.every((each) => typeof each === 'string' && isValid(each)))
     return [...new Set(list as readonly string[])];
-  throw new RequestFailure(400, `${key}: expected up to ${mostNames} values ${example}`);
+  throw new RequestFailure(400, `${key}: expected up to ${maxNames} values ${example}`);
 }
 
 /** Creates the account at once, so that a wrong key is never stored. */

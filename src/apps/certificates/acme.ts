@@ -84,7 +84,7 @@ interface Authorization extends Resource {
 /** A signed request. Without a payload it only reads. */
 type Post = (url: string, payload?: object) => Promise<ShortAnswer>;
 
-const mostNonces = 20;
+const maxNonces = 20;
 const longestWaitMs = 120_000;
 /** For a slow order, so that the others need not wait. */
 const postponeMs = 60_000;
@@ -105,7 +105,7 @@ export async function acmeClient(options: AcmeOptions): Promise<AcmeClient> {
       const answer = await send(options, 'POST', url, signed(account, { ...signer, nonce, url }, payload));
       nonce = answer.headers['replay-nonce'];
       const isStale = answer.status === 400 && problemOf(answer).type === `${errorPrefix}badNonce`;
-      if (!isStale || attempt === mostNonces) return accepted(answer, 'kid' in signer ? 'domain' : 'account');
+      if (!isStale || attempt === maxNonces) return accepted(answer, 'kid' in signer ? 'domain' : 'account');
     }
   }
 

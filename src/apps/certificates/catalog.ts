@@ -73,7 +73,7 @@ export type Catalog = Readonly<Record<Source, ReadonlyMap<string, Entry>>>;
 
 const kinds = { acme: 'acme-certificate', own: 'own-certificate' } as const;
 /** Records are limited and a removed one still counts. Numbered records are reused, so domains cannot exhaust them. */
-const mostOrdered = 1_000;
+const maxOrdered = 1_000;
 
 export function readCatalog(records: Records): Catalog {
   const byDomain = (source: Source): ReadonlyMap<string, Entry> =>
@@ -99,9 +99,9 @@ export async function setOrdered(records: Records, entry: Entry, inUse: readonly
   const entries = entriesOf(records, 'acme');
   const name =
     [...entries].findLast(([, { domain }]) => domain === entry.domain)?.[0] ??
-    Array.from({ length: mostOrdered }, (_, index) => String(index)).find((number) => !entries.has(number)) ??
+    Array.from({ length: maxOrdered }, (_, index) => String(index)).find((number) => !entries.has(number)) ??
     [...entries].find(([, { domain }]) => !inUse.includes(domain))?.[0];
-  if (name === undefined) throw new Error(`a cluster can order certificates for at most ${mostOrdered} domains`);
+  if (name === undefined) throw new Error(`a cluster can order certificates for at most ${maxOrdered} domains`);
   // An issued certificate must not be lost, because the authority limits how often it can be ordered.
   await records.setWithoutMajority({ [`${kinds.acme}/${name}`]: entry });
 }

@@ -31,7 +31,7 @@ export interface KeyFiles {
 const peerPath = '/v1/peer/certificates';
 const digestPattern = /^[0-9a-f]{64}$/;
 const timeoutMs = 3_000;
-const mostBytes = 512 * 1024;
+const maxBytes = 512 * 1024;
 /** A file arrives before the record that names it. */
 const unnamedMs = 3_600_000;
 
@@ -72,7 +72,7 @@ export function keyFiles({ settings, peers, http }: KeyFileOptions): KeyFiles {
     if (settings() === null || !digestPattern.test(digest)) return false;
     for (const { addr } of from) {
       if (has(digest)) break;
-      const answer = await http.getJson(addr, `${peerPath}/${digest}`, timeoutMs, mostBytes).catch(() => null);
+      const answer = await http.getJson(addr, `${peerPath}/${digest}`, timeoutMs, maxBytes).catch(() => null);
       if (isObject(answer) && typeof answer.pem === 'string' && digestOf(answer.pem) === digest) write(answer.pem);
     }
     return has(digest);
@@ -86,7 +86,7 @@ export function keyFiles({ settings, peers, http }: KeyFileOptions): KeyFiles {
       write(text);
       // The others fetch it: only the server of a request knows whether the connection is encrypted.
       const news = { digest: digestOf(text), from: peers.self.id };
-      await Promise.allSettled(others().map(({ addr }) => http.postJson(addr, peerPath, news, timeoutMs, mostBytes)));
+      await Promise.allSettled(others().map(({ addr }) => http.postJson(addr, peerPath, news, timeoutMs, maxBytes)));
       return news.digest;
     },
     keepOnly(digests) {

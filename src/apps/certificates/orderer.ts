@@ -30,7 +30,7 @@ const pauseMs = 2_000;
 const recheckMs = [2_000, 5_000, 15_000];
 const laterRecheckMs = 60_000;
 /** Per turn, so that orders need not wait for long. */
-const mostRenewalChecks = 10;
+const maxRenewalChecks = 10;
 
 /** Returns the work for a repeater. Each kind of challenge has its own, because a DNS record can take minutes. */
 export function orderer(options: OrdererOptions, challenge: 'http' | 'dns'): () => Promise<number | null> {
@@ -112,7 +112,7 @@ export function orderer(options: OrdererOptions, challenge: 'http' | 'dns'): () 
     if (due.length > 0) await order(due, orderingOf(host, url, account));
     if (unplanned.length > 0) {
       const { checkRenewals } = await import('./renewal-check.ts');
-      const waitMs = await checkRenewals(unplanned.slice(0, mostRenewalChecks), orderingOf(host, url, account));
+      const waitMs = await checkRenewals(unplanned.slice(0, maxRenewalChecks), orderingOf(host, url, account));
       unasked = { url, untilMs: nowMs() + waitMs };
     }
     await copyWildcards(choices);

@@ -29,7 +29,7 @@ export interface Relay {
 
 /** Less than the time for which lego waits for an answer. */
 const holdMs = 10_000;
-const mostBodyLength = 16_384;
+const maxBodyLength = 16_384;
 
 export async function startRelay({ domain, token, account, longestMs, onRecord }: RelayOptions): Promise<Relay> {
   const key = newKey();
@@ -88,7 +88,7 @@ async function isSignedBy({ key }: Account, request: IncomingMessage): Promise<b
   let text = '';
   for await (const chunk of request.setEncoding('utf8')) {
     text += chunk;
-    if (text.length > mostBodyLength) return false;
+    if (text.length > maxBodyLength) return false;
   }
   const { protected: head, payload, signature } = JSON.parse(text);
   const publicKey = { key: createPublicKey(key), dsaEncoding: 'ieee-p1363' } as const;

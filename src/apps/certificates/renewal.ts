@@ -5,7 +5,7 @@ import type { Entry, Issued, Renewal } from './catalog.ts';
 import { isNight } from './decide.ts';
 import { elementsIn, oid, tags } from './der.ts';
 
-const checkMs = { least: 60_000, usual: 6 * 3_600_000, most: 86_400_000 };
+const checkMs = { min: 60_000, usual: 6 * 3_600_000, max: 86_400_000 };
 /** Enough to hit the night of a window of a day or more almost always. */
 const draws = 64;
 
@@ -29,7 +29,7 @@ export function planRenewal(
   nowMs: number,
   random: () => number,
 ): Renewal {
-  const checkAt = nowMs + Math.min(checkMs.most, Math.max(checkMs.least, waitMs ?? checkMs.usual));
+  const checkAt = nowMs + Math.min(checkMs.max, Math.max(checkMs.min, waitMs ?? checkMs.usual));
   const window = isObject(answer) && isObject(answer.suggestedWindow) ? answer.suggestedWindow : {};
   const [start, end] = [Date.parse(String(window.start)), Date.parse(String(window.end))];
   if (!(start < end) || (start === before?.start && end === before.end)) return { ...before, checkAt };
@@ -46,5 +46,5 @@ export function firstRenewal(
   nowMs: number,
 ): Pick<Entry, 'renewal'> {
   if (before?.at === undefined || before.at > nowMs) return {};
-  return { renewal: { checkAt: 0, earliest: nowMs + Math.min(checkMs.most, (life.notAfter - life.notBefore) / 3) } };
+  return { renewal: { checkAt: 0, earliest: nowMs + Math.min(checkMs.max, (life.notAfter - life.notBefore) / 3) } };
 }

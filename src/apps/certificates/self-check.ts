@@ -35,10 +35,10 @@ interface Probe extends SelfCheck {
   readonly token: string;
 }
 
-const mostAddresses = 16;
-const mostRedirects = 10;
+const maxAddresses = 16;
+const maxRedirects = 10;
 /** Of the answer, including white space at its end. */
-const mostBytes = 127;
+const maxBytes = 127;
 const timeoutMs = 5_000;
 /** For a chain of slow redirects. */
 const longestMs = 20_000;
@@ -94,7 +94,7 @@ async function visit(
   }
 
   const { status, headers, text } = answer;
-  const isOurs = text.trimEnd() === `${probe.token}.${probe.thumbprint}` && Buffer.byteLength(text) <= mostBytes;
+  const isOurs = text.trimEnd() === `${probe.token}.${probe.thumbprint}` && Buffer.byteLength(text) <= maxBytes;
   if (status === 200 && isOurs) return { kind: 'ours', steps: [] };
   const { location = '' } = headers;
   if (status < 300 || status > 399 || location === '' || !URL.canParse(location, url.href)) {
@@ -108,7 +108,7 @@ async function visit(
   const visited = [...before, url.href];
   const problem =
     redirectProblem(status, target, Object.values(ports)) ??
-    (visited.includes(target.href) ? 'a loop' : visited.length > mostRedirects ? 'too many redirects' : null);
+    (visited.includes(target.href) ? 'a loop' : visited.length > maxRedirects ? 'too many redirects' : null);
   if (problem !== null) return { kind: mistaken, steps: [`${step} (${problem})`] };
   const found = await addressesOf(hostOf(target), probe);
   const allowed = found.filter((each) => mayFollow(target, each, { ...probe, sender: address }));
@@ -126,7 +126,7 @@ function hostOf({ hostname }: URL): string {
 }
 
 async function addressesOf(name: string, { resolve = lookUp }: SelfCheck): Promise<readonly string[]> {
-  return isIP(name) !== 0 ? [name] : (await resolve(name).catch(() => [])).toSorted().slice(0, mostAddresses);
+  return isIP(name) !== 0 ? [name] : (await resolve(name).catch(() => [])).toSorted().slice(0, maxAddresses);
 }
 
 async function lookUp(domain: string): Promise<readonly string[]> {

@@ -14,7 +14,7 @@ export interface Comparison {
 }
 
 /** An event of the timeline contains all lines. */
-const most = { lines: 16, length: 240, files: 5 } as const;
+const max = { lines: 16, length: 240, files: 5 } as const;
 const notCompared = 'image: changed; its files and variables could not be compared';
 
 /** How `after` differs from `before`. */
@@ -51,10 +51,10 @@ export async function compareReleases(before: Release, after: Release, images: I
     ...(hasSite && !isOfProgram ? await filesOf(before.image, after.image) : []),
     ...appChanges(before, after),
   ];
-  const rest = lines.length - most.lines;
+  const rest = lines.length - max.lines;
   return {
     changes: [
-      ...lines.slice(0, most.lines).map((line) => shortened(line, most.length)),
+      ...lines.slice(0, max.lines).map((line) => shortened(line, max.length)),
       ...(rest > 0 ? [`and ${rest} more`] : []),
     ],
     isComplete: ![...found.map(({ line }) => line), ...lines].includes(notCompared),
@@ -84,11 +84,11 @@ async function fileChanges(
     if (configs.has(path)) return;
     const folder = folders.find((each) => path.startsWith(each));
     const group = folder === undefined ? groups.image : groups.files;
-    if (group.count++ < most.files) group.names.push(`${shortened(path.slice(folder?.length), 60)} ${difference}`);
+    if (group.count++ < max.files) group.names.push(`${shortened(path.slice(folder?.length), 60)} ${difference}`);
   });
   const { files, image } = groups;
   const imageText =
-    image.count > most.files
+    image.count > max.files
       ? `${ids.map((id) => id.slice(0, 8)).join(' → ')}, ${image.count} files differ`
       : listText(image.names);
   return [

@@ -13,10 +13,10 @@ export interface Configured {
   readonly container: ContainerConfig | null;
 }
 
-const mostNames = 8;
+const maxNames = 8;
 
 export function listText(names: readonly string[], count = names.length): string {
-  const shown = names.slice(0, mostNames);
+  const shown = names.slice(0, maxNames);
   return `${shown.join(', ')}${count > shown.length ? ` and ${count - shown.length} more` : ''}`;
 }
 

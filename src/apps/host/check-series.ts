@@ -39,14 +39,14 @@ export interface CheckResult extends Omit<Series, 'failures' | 'refusals'> {
 
 export const portRetries = 3;
 /** About 2 s for an instance that has not passed yet. */
-const mostRefusals = 8;
+const maxRefusals = 8;
 const firstPauseMs = 250;
 export const portPauseMs = 2_000;
 const routineMs = 250;
 /** The longest pause while an instance is not healthy. Docker has the same one during the start period. */
 const unhealthyPauseMs = 5_000;
 /** The problem becomes part of the schedule, which all hosts fetch. */
-const mostOutputLength = 300;
+const maxOutputLength = 300;
 /** The exit code of a shell that does not find a program. */
 const notFoundCode = 127;
 
@@ -94,7 +94,7 @@ export function resultOf(port: Series, command: Series, commandRetries: number):
     problem: port.problem ?? (command.hasPassed && !isCommandFailing ? null : command.problem),
     ms: port.ms + command.ms,
     answer: port.answer,
-    isRefusing: (port.refusals ?? 0) >= mostRefusals,
+    isRefusing: (port.refusals ?? 0) >= maxRefusals,
   };
 }
 
@@ -139,5 +139,5 @@ function lacksProgram(end: CommandEnd): boolean {
 function outputLine(output: string): string {
   const line = redactCredentials(stripVTControlCharacters(output).replace(/[\s\p{Cc}]+/gu, ' ')).trim();
   const letters = [...line];
-  return letters.length <= mostOutputLength ? line : `...${letters.slice(-mostOutputLength).join('')}`;
+  return letters.length <= maxOutputLength ? line : `...${letters.slice(-maxOutputLength).join('')}`;
 }

@@ -33,7 +33,7 @@ export class FactExchange {
     method: 'POST',
     path,
     access: 'cluster',
-    mostBodyBytes: 1024 * 1024,
+    maxBodyBytes: 1024 * 1024,
     summary: 'capacity, labels and instances of another host, for the scheduler',
     handle: ({ body }) => {
       const { id, epoch, facts } = isObject(body) ? body : {};

@@ -38,7 +38,7 @@ const path = '/v1/peer/app-notes';
 const freshMs = 2_000;
 /** Commands poll the view of an app, and a slow host must not delay them. */
 const waitMs = 300;
-const mostWarnings = 5;
+const maxWarnings = 5;
 
 export async function ownNotes(
   tree: Pick<TreeClient, 'volumes' | 'copies'>,
@@ -96,7 +96,7 @@ export function refusalWarnings(state: AppsState, app: string, notes: Iterable<H
     const key = `${each.process} ${each.target}`;
     if (each.app === app) sums.set(key, { ...each, count: each.count + (sums.get(key)?.count ?? 0) });
   }
-  const worst = [...sums.values()].sort((a, b) => b.count - a.count).slice(0, mostWarnings);
+  const worst = [...sums.values()].sort((a, b) => b.count - a.count).slice(0, maxWarnings);
   return worst.map(({ process, target, count }) => {
     const allowed = reachesFor(state, target);
     const advice = allowed === undefined ? '' : ` To allow it: reaches: [${allowed}]`;

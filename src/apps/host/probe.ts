@@ -33,7 +33,7 @@ export type Answer = (HttpAnswer | { readonly problem: string }) & {
 export const usualTimeoutMs = 5_000;
 /** Servers also give these answers while they start, so waiting may help. */
 const passingStatuses = [404, 408, 409, 423, 425, 429];
-const mostLocationLength = 200;
+const maxLocationLength = 200;
 
 /** Checks an instance once. `askFirst` may be a cheaper way to get the answer. */
 export async function probe(target: Probe, askFirst: typeof ask = ask): Promise<Outcome> {
@@ -149,6 +149,6 @@ export function answerOf(status: number, location: string | undefined): HttpAnsw
     location: location
       .replace(/[?#;].*/s, '')
       .replace(/[^!-~]/g, '?')
-      .slice(0, mostLocationLength),
+      .slice(0, maxLocationLength),
   };
 }

@@ -7,7 +7,7 @@ export interface SiteVersions {
 }
 
 /** Far more than the schedules that can arrive during one reload. */
-const mostVersions = 100;
+const maxVersions = 100;
 
 /**
  * Finds the schedule whose routes nginx serves while it lags behind. During a series of first deployments it may never
@@ -21,7 +21,7 @@ export class RouteProgress {
     if (prepared === null) return 0;
     if (prepared === answered) this.#serials.clear();
     this.#serials.set(prepared, serial);
-    if (this.#serials.size > mostVersions) this.#serials.delete(this.#serials.keys().next().value as string);
+    if (this.#serials.size > maxVersions) this.#serials.delete(this.#serials.keys().next().value as string);
     return answered === null || answered === prepared ? 0 : (this.#serials.get(answered) ?? 0);
   }
 }

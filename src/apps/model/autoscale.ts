@@ -1,6 +1,6 @@
 // The automatic number of instances, as a release stores it.
 
-export const mostPriority = 1_000;
+export const maxPriority = 1_000;
 export const usualSleepAfterMs = 15 * 60_000;
 
 /** Each target is the load for one instance. Without a target, the process has `max` instances if there is room. */

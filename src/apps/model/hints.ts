@@ -29,9 +29,9 @@ export interface FailedStart {
 type Rule = readonly [pattern: RegExp, hint: (failed: FailedStart, match: RegExpExecArray) => string | null];
 
 /** More would hide the cause among the harmless errors that programs print. */
-const mostHints = 3;
+const maxHints = 3;
 /** Limits the time for matching a line. */
-const mostLineLength = 1_000;
+const maxLineLength = 1_000;
 
 const variable = '([A-Z][A-Z\\d]*(?:_[A-Z\\d]+)+)';
 const shellVariable = '([A-Z_][A-Z\\d_]*)';
@@ -137,7 +137,7 @@ export function hintsFor(failed: FailedStart): readonly string[] {
   if (failed.end.includes('in stellwerk.yaml')) return [];
   const apply = (rules: readonly Rule[], text: string): readonly string[] => {
     for (const [pattern, hint] of rules) {
-      const match = pattern.exec(stripVTControlCharacters(text.slice(0, mostLineLength)).trimEnd());
+      const match = pattern.exec(stripVTControlCharacters(text.slice(0, maxLineLength)).trimEnd());
       if (match !== null) return [hint(failed, match) ?? []].flat();
     }
     return [];
@@ -148,7 +148,7 @@ export function hintsFor(failed: FailedStart): readonly string[] {
   const ofEnd = apply(endRules, failed.end.replace(/ \(limit: [^)]*\)$/, ''));
   // The kernel's verdict is certain. Otherwise the output usually has the reason for the end.
   const all = outOfMemoryEnd.test(failed.end) ? [...ofEnd, ...hints] : [...hints, ...ofEnd];
-  return [...new Set(all)].slice(0, mostHints);
+  return [...new Set(all)].slice(0, maxHints);
 }
 
 function readOnly({ program }: FailedStart): string {

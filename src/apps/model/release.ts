@@ -6,7 +6,7 @@ import type { Promotion } from './stages.ts';
 
 export const releaseFile = 'release.json';
 /** Of one process. */
-export const mostInstances = 1_000;
+export const maxInstances = 1_000;
 /** The time that a program gets to stop. Workers and databases need it to finish. Releases state only longer times. */
 export const usualStopMs = 10_000;
 /** The memory limit in the container config of a program without a limit. Sandboxes require one. */

@@ -4,7 +4,7 @@ import { stagePattern } from '../../http/access/covered-roles.ts';
 /** Stands for the app itself wherever a stage is expected. */
 export const production = 'production';
 
-export const expiryRangeMs = { least: 1_000, most: 365 * 86_400_000 } as const;
+export const expiryRangeMs = { min: 1_000, max: 365 * 86_400_000 } as const;
 
 /** When the scheduler removes a stage with its volumes. Each deployment moves `at` to `afterMs` after itself. */
 export interface Expiry {

@@ -4,7 +4,7 @@ import { isBelow } from '../../config/paths.ts';
 import { camel } from '../../config/record.ts';
 import type { Release } from '../model/release.ts';
 import type { RouterOptions } from '../model/router-options.ts';
-import { mostHeaderPaths } from '../router/option-values.ts';
+import { maxHeaderPaths } from '../router/option-values.ts';
 import { chooser } from './choose.ts';
 import type { Tree } from './image/tree.ts';
 import { namesOf } from './manifest/declaration.ts';
@@ -77,8 +77,7 @@ function headersByPath(
     }
     byPath[path] = headers;
   }
-  if (Object.keys(byPath).length > mostHeaderPaths)
-    throw errorAt('headers', `expected at most ${mostHeaderPaths} paths`);
+  if (Object.keys(byPath).length > maxHeaderPaths) throw errorAt('headers', `expected at most ${maxHeaderPaths} paths`);
   return byPath;
 }
 

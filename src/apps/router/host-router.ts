@@ -17,7 +17,7 @@ import { locationsOf, type Routing } from './routing.ts';
 import { writeSampleFiles } from './samples.ts';
 import { linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
 
-export interface Wanted extends Pick<RouterRole, 'paused' | 'files'> {
+export interface RouterTarget extends Pick<RouterRole, 'paused' | 'files'> {
   readonly routing: Routing;
   readonly isDrained: boolean;
 }
@@ -26,7 +26,7 @@ export interface HostRouter extends Pick<RequestLogs, 'requests' | 'takeAnswers'
   /** Sets the files that select samples. */
   sample(files: readonly string[]): void;
   features(): NginxFeatures;
-  want(wanted: Wanted): void;
+  want(wanted: RouterTarget): void;
   /** The configuration may have been rendered. */
   wake(): void;
   isAnswering(): boolean;
@@ -50,8 +50,8 @@ export function hostRouter(
   const control = nginxControl(settings, router, options);
   const logs = requestLogs(settings);
   const loop = repeater(step, (problem) => options.log(`router: ${problem}`));
-  let wanted: Wanted | null = null;
-  let written: Wanted | null = null;
+  let wanted: RouterTarget | null = null;
+  let written: RouterTarget | null = null;
   let missingImages: readonly MissingImage[] = [];
   let answered: string | null = null;
   let cleaned: string | null = null;

@@ -9,7 +9,7 @@ interface OpenLog {
 /** Longer than any line that nginx writes. */
 const blockBytes = 256 * 1024;
 /** More than this in one call would block the agent. The excess is skipped. */
-const mostBytes = 32 * 1024 * 1024;
+const maxBytes = 32 * 1024 * 1024;
 /** Workers write to a renamed file until they have handled the signal. */
 const renamedMs = 10_000;
 
@@ -61,7 +61,7 @@ function open(path: string, offset: number): OpenLog {
 
 function readRest(log: OpenLog, take: (text: string) => void, size = fstatSync(log.fd).size): number {
   if (size === log.offset) return size;
-  log.offset = Math.max(size < log.offset ? 0 : log.offset, size - mostBytes);
+  log.offset = Math.max(size < log.offset ? 0 : log.offset, size - maxBytes);
   const block = Buffer.allocUnsafe(Math.min(blockBytes, size - log.offset));
   while (log.offset < size) {
     const length = readSync(log.fd, block, 0, block.length, log.offset);

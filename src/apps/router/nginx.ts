@@ -16,7 +16,7 @@ export type NginxFeatures = {
 
 type ProgramFeatures = Omit<NginxFeatures, 'processes'>;
 
-const leastVersion = '1.18.0';
+const minVersion = '1.18.0';
 
 /** Why this program cannot be the router; null if it can. */
 export function nginxProblem(program: string): string | null {
@@ -24,7 +24,7 @@ export function nginxProblem(program: string): string | null {
   const [loaderError] = /error while loading shared libraries: .*|version `.*' not found/.exec(build) ?? [];
   if (loaderError !== undefined) return `${program} does not start: ${loaderError}`;
   if (!build.includes('nginx version')) return `${program} is missing or is not nginx (apt-get install nginx)`;
-  if (!isAtLeast(build, leastVersion)) return `${program} is too old: the router needs nginx ${leastVersion} or newer`;
+  if (!isAtLeast(build, minVersion)) return `${program} is too old: the router needs nginx ${minVersion} or newer`;
   if (!build.includes('--with-http_ssl_module')) return `${program} was built without http_ssl_module`;
   const [, missing] = /--without-(http_(?:geo|limit_req)_module)/.exec(build) ?? [];
   return missing === undefined ? null : `${program} was built without ${missing} (apt-get install nginx-core)`;
@@ -55,8 +55,8 @@ function buildOf(program: string): string {
   return spawnSync(program, ['-V'], { encoding: 'utf8', timeout: 10_000 }).stderr ?? '';
 }
 
-function isAtLeast(build: string, least: string): boolean {
+function isAtLeast(build: string, min: string): boolean {
   const rank = (text: string): number =>
     (/(\d+)\.(\d+)\.(\d+)/.exec(text) ?? []).slice(1).reduce((sum, part) => sum * 1000 + Number(part), 0);
-  return rank(build) >= rank(least);
+  return rank(build) >= rank(min);
 }

@@ -3,11 +3,11 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { isSitePath } from './names.ts';
 
 export const errorStatuses = ['404', '502', '503', '504'] as const;
-export const mostRequests = 100_000;
+export const maxRequests = 100_000;
 /** Each path multiplies the locations of the app in the configuration. */
-export const mostHeaderPaths = 20;
+export const maxHeaderPaths = 20;
 /** Of users, networks, and the headers of one path. */
-export const mostEntries = 100;
+export const maxEntries = 100;
 
 export const userPattern = /^[\w.@+-]{1,64}$/;
 /** nginx computes the hash for each request and serves nobody meanwhile, so expensive parameters are excluded. */

@@ -8,9 +8,9 @@ import {
   isHeaderName,
   isHeaderValue,
   isPagePath,
-  mostEntries,
-  mostHeaderPaths,
-  mostRequests,
+  maxEntries,
+  maxHeaderPaths,
+  maxRequests,
   networkOf,
   userPattern,
 } from './option-values.ts';
@@ -22,13 +22,13 @@ function textThat(test: (text: string) => boolean): Test {
 }
 
 function listOf(item: Test): Test {
-  return (value) => Array.isArray(value) && value.length <= mostEntries && value.every(item);
+  return (value) => Array.isArray(value) && value.length <= maxEntries && value.every(item);
 }
 
-function tableOf(key: (name: string) => boolean, item: Test, most = mostEntries): Test {
+function tableOf(key: (name: string) => boolean, item: Test, max = maxEntries): Test {
   return (value) =>
     isObject(value) &&
-    Object.keys(value).length <= most &&
+    Object.keys(value).length <= max &&
     Object.entries(value).every(([name, each]) => key(name) && item(each));
 }
 
@@ -48,8 +48,8 @@ const tests: Readonly<Record<keyof RouterOptions, Test>> = {
     (value.per === 's' || value.per === 'min') &&
     Number.isInteger(value.requests) &&
     Number(value.requests) >= 1 &&
-    Number(value.requests) <= mostRequests,
-  headers: tableOf(isSitePath, tableOf(isHeaderName, textThat(isHeaderValue), 2 * mostEntries), mostHeaderPaths),
+    Number(value.requests) <= maxRequests,
+  headers: tableOf(isSitePath, tableOf(isHeaderName, textThat(isHeaderValue), 2 * maxEntries), maxHeaderPaths),
   fallback: textThat(isPagePath),
   errorPages: tableOf((status) => errorStatuses.some((each) => each === status), textThat(isPagePath)),
 };

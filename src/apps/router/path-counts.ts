@@ -13,17 +13,17 @@ interface Place extends PathCount {
 
 /** The name under which all paths without a place are counted. */
 export const otherPaths = 'other';
-export const mostPaths = 20;
-const mostCandidates = 200;
+export const maxPaths = 20;
+const maxCandidates = 200;
 /** A path that was asked for fewer times displaces no other. */
-const leastRequests = 3;
+const minRequests = 3;
 /** Each change of a place makes new series. After a calm time, this many may change at once. */
 const burstOfChanges = 10;
 const secondsPerChange = 120;
 /** Scores are halved after this time. */
 const roundSeconds = 60;
-const mostSegments = 5;
-const mostCharacters = 100;
+const maxSegments = 5;
+const maxCharacters = 100;
 const methods = /^(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) \//;
 /** Numbers, hashes, tokens and mail addresses. */
 const identifier = /^\d+(?:\.\w+)?$|^(?=.*\d)(?:[\da-f-]{8,}|.{16,})$|^.{40,}$|@|%40/i;
@@ -31,11 +31,11 @@ const identifier = /^\d+(?:\.\w+)?$|^(?=.*\d)(?:[\da-f-]{8,}|.{16,})$|^.{40,}$|@
 /** `GET /orders/17;a=b` → `GET /orders/:id`. The request must be without its query. */
 export function pathPattern(request: string): string | null {
   if (!methods.test(request)) return null;
-  const [method, ...segments] = request.replace(/[;#].*/, '').split('/', mostSegments + 2);
-  const shown = segments.map((each, index) => (index === mostSegments ? '*' : identifier.test(each) ? ':id' : each));
+  const [method, ...segments] = request.replace(/[;#].*/, '').split('/', maxSegments + 2);
+  const shown = segments.map((each, index) => (index === maxSegments ? '*' : identifier.test(each) ? ':id' : each));
   return [method, ...shown]
     .join('/')
-    .slice(0, mostCharacters)
+    .slice(0, maxCharacters)
     .replace(/[^ -~]/g, '?');
 }
 
@@ -69,7 +69,7 @@ export class PathCounts {
     const known = this.#places.get(path ?? '');
     // Scanners ask for many paths that do not exist.
     if (path === null || known !== undefined || (status >= 400 && status < 500)) return known;
-    if (this.#places.size >= mostPaths && !this.#makeRoom(path, weight)) return undefined;
+    if (this.#places.size >= maxPaths && !this.#makeRoom(path, weight)) return undefined;
     const place = { requests: 0, errors: 0, timeMs: 0, score: this.#candidates.get(path)?.score ?? 0 };
     this.#candidates.delete(path);
     this.#places.set(copyOf(path), place);
@@ -79,13 +79,13 @@ export class PathCounts {
   #makeRoom(path: string, weight: number): boolean {
     const candidate = this.#candidates.get(path);
     if (candidate === undefined) {
-      if (this.#candidates.size >= mostCandidates) this.#forgetRareCandidates();
+      if (this.#candidates.size >= maxCandidates) this.#forgetRareCandidates();
       this.#candidates.set(copyOf(path), { requests: 1, score: weight });
       return false;
     }
     candidate.requests += 1;
     candidate.score += weight;
-    if (candidate.requests < leastRequests || this.#changes < 1) return false;
+    if (candidate.requests < minRequests || this.#changes < 1) return false;
     const [name, weakest] = [...this.#places].reduce((a, b) => (b[1].score < a[1].score ? b : a));
     if (candidate.score <= 2 * weakest.score) return false;
     // The last change is for the best candidate, not for the first.
@@ -96,7 +96,7 @@ export class PathCounts {
 
   #forgetRareCandidates(): void {
     const weakestFirst = [...this.#candidates].sort(([, a], [, b]) => a.score - b.score);
-    for (const [path] of weakestFirst.slice(0, mostCandidates / 2)) this.#candidates.delete(path);
+    for (const [path] of weakestFirst.slice(0, maxCandidates / 2)) this.#candidates.delete(path);
   }
 
   #beginRound(second: number): void {

@@ -16,11 +16,11 @@ export interface Requests {
 type Counts = { -readonly [Name in keyof Requests]: number };
 
 const keptSeconds = 600;
-const mostKinds = 1_000;
-const mostSamples = 2_000;
+const maxKinds = 1_000;
+const maxSamples = 2_000;
 /** Longer than the mark of a sample. */
 const tailLength = 32;
-const mostKindLength = 200;
+const maxKindLength = 200;
 /** Limits the work for a busy app. Its frequent kinds are among these anyway. */
 const samplesPerSecond = 50;
 /** The client has caused these by being too slow or too fast, or by leaving. */
@@ -61,7 +61,7 @@ export class RequestCounts {
   }
 
   addSample(sample: Sample | null): void {
-    if (sample !== null && this.#answers.samples.length < mostSamples) this.#answers.samples.push(sample);
+    if (sample !== null && this.#answers.samples.length < maxSamples) this.#answers.samples.push(sample);
   }
 
   takeAnswers(): Answers {
@@ -97,7 +97,7 @@ export class RequestCounts {
     // A part of a string would keep the whole piece of the log in memory.
     this.#kinds.add(Buffer.from(kind).toString());
     const [oldest = ''] = this.#kinds;
-    if (this.#kinds.size > mostKinds) this.#kinds.delete(oldest);
+    if (this.#kinds.size > maxKinds) this.#kinds.delete(oldest);
   }
 }
 
@@ -112,7 +112,7 @@ export function countLines(text: string, byProcess: ReadonlyMap<string, RequestC
   const kindOf = (): string | null => {
     const [, host, target] = asked ?? [];
     // Pages that differ only in an id are of one kind.
-    return target ? `${host} ${target.slice(0, mostKindLength).replace(/[\da-f-]{16,}|\d+/g, '0')}` : null;
+    return target ? `${host} ${target.slice(0, maxKindLength).replace(/[\da-f-]{16,}|\d+/g, '0')}` : null;
   };
   let start = 0;
   do {

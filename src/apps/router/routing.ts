@@ -120,8 +120,8 @@ function locationOf(path: string, location: SiteLocation): Location {
   };
 }
 
-function within(value: number, least: number, most: number): number {
-  return Math.min(most, Math.max(least, Math.round(value)));
+function within(value: number, min: number, max: number): number {
+  return Math.min(max, Math.max(min, Math.round(value)));
 }
 
 /** nginx selects one server by name, so that server also needs the paths that only a wildcard serves. */

@@ -41,7 +41,7 @@ export class Score {
 type Rule = (second: number, count: number) => number;
 
 /** The defaults of Kubernetes: sync period, tolerance, stabilization of scaling down, and the policies for scaling up. */
-const hpa = { syncSeconds: 15, tolerance: 0.1, stableSeconds: 300, mostFactor: 2, mostAdded: 4 } as const;
+const hpa = { syncSeconds: 15, tolerance: 0.1, stableSeconds: 300, maxFactor: 2, maxAdded: 4 } as const;
 
 /** It gets the exact mean of its last period at once. A real one waits for a pipeline of metrics. */
 export function horizontalPodAutoscaler({ arrived, target, min, max }: Workload): Rule {
@@ -51,7 +51,7 @@ export function horizontalPodAutoscaler({ arrived, target, min, max }: Workload)
     const rate = arrived.subarray(second - hpa.syncSeconds, second).reduce((sum, each) => sum + each) / hpa.syncSeconds;
     const desired = Math.abs(rate / target / count - 1) <= hpa.tolerance ? count : Math.ceil(rate / target);
     recommended = [...recommended, desired].slice(-hpa.stableSeconds / hpa.syncSeconds);
-    const limit = Math.max(count * hpa.mostFactor, count + hpa.mostAdded);
+    const limit = Math.max(count * hpa.maxFactor, count + hpa.maxAdded);
     const next = desired > count ? Math.min(desired, limit) : Math.min(count, Math.max(...recommended));
     return Math.max(min, Math.min(max, next));
   };
@@ -80,7 +80,7 @@ export function baselines(process: string, workload: Workload): readonly SizingR
     play(workload, min, horizontalPodAutoscaler(workload)).result(process, 'Kubernetes HPA'),
     fixed(
       'peak',
-      rates.reduce((most, each) => Math.max(most, each), 0),
+      rates.reduce((max, each) => Math.max(max, each), 0),
     ),
     fixed('mean', rates.reduce((sum, each) => sum + each, 0) / Math.max(1, rates.length)),
   ];

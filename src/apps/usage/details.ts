@@ -11,7 +11,7 @@ import { growthRule, steppedRule } from './rules.ts';
 
 const shownPaths = 10;
 /** Keeps the answer of a host below its limit of 1 MiB, however often the counted paths have changed. */
-const mostPathSeries = 2_000;
+const maxPathSeries = 2_000;
 const microsPerSecond = 1_000_000;
 
 export function detailRules(app: string, period: Period): Readonly<Record<string, unknown>> {
@@ -26,7 +26,7 @@ export function detailRules(app: string, period: Period): Readonly<Record<string
     ...(period.metric !== undefined && nameRules(app)),
     statuses: steppedRule(period, of(detailGroup, 'http.responses'), rateBy('status')),
     buckets: steppedRule(period, of(detailGroup, 'http.duration.bucket'), rateBy('le')),
-    paths: growthRule(period, of(detailGroup, 'http.path.(requests|errors|time)'), [['TopK', mostPathSeries]]),
+    paths: growthRule(period, of(detailGroup, 'http.path.(requests|errors|time)'), [['TopK', maxPathSeries]]),
     memory: steppedRule(period, of('app', 'app.memory(.largest|.limit)?'), []),
     cpu: steppedRule(period, of('app', 'app.cpu'), rateBy('process')),
   };

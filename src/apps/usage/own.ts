@@ -8,7 +8,7 @@ import type { Period } from './period.ts';
 import { steppedRule } from './rules.ts';
 
 const shownLines = 6;
-const mostSeriesOfHost = 30;
+const maxSeriesOfHost = 30;
 /** Client libraries add these, so they are not the first choice. */
 const ofRuntime = /^(go|process|python|nodejs|jvm|ruby|promhttp)_|_(created|info|sum|count)$/;
 
@@ -32,7 +32,7 @@ export function namesIn(tips: readonly Keyed[]): readonly string[] {
 
 export function lineRules(app: string, name: string, period: Period): Readonly<Record<string, unknown>> {
   const named = ['Eq', 'metric', scrapedPrefix + name];
-  const largest = ['TopK', mostSeriesOfHost];
+  const largest = ['TopK', maxSeriesOfHost];
   return {
     rates: steppedRule(period, ofGroup(app, scrapedGroups.counter, named), [['NonNegativeDerivative'], largest]),
     levels: steppedRule(period, ofGroup(app, scrapedGroups.gauge, named), [largest]),

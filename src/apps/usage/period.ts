@@ -11,7 +11,7 @@ export interface Period {
 /** The length of cantal's history in memory. */
 export const historySeconds = 3_600;
 const longestSeconds = 30 * 86_400;
-const mostPoints = 1_000;
+const maxPoints = 1_000;
 /** Two scans, so that every host has a sample in every interval. */
 const shortestIntervalSeconds = 4;
 
@@ -21,9 +21,9 @@ export function parsePeriod(query: URLSearchParams): Period | { readonly error: 
   if (!Number.isInteger(seconds) || seconds < shortestIntervalSeconds || seconds > longestSeconds)
     return { error: `seconds must be a whole number from ${shortestIntervalSeconds} to ${longestSeconds}` };
   const points = Number(query.get('points') ?? 1);
-  const most = Math.min(mostPoints, Math.floor(seconds / shortestIntervalSeconds));
-  if (!Number.isInteger(points) || points < 1 || points > most)
-    return { error: `points must be a whole number from 1 to ${most} for ${seconds} seconds` };
+  const max = Math.min(maxPoints, Math.floor(seconds / shortestIntervalSeconds));
+  if (!Number.isInteger(points) || points < 1 || points > max)
+    return { error: `points must be a whole number from 1 to ${max} for ${seconds} seconds` };
   const until = query.get('until');
   const metric = query.get('metric');
   if (until !== null && !/^\d{1,15}$/.test(until)) return { error: 'until must be a time in milliseconds since 1970' };

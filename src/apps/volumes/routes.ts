@@ -35,7 +35,7 @@ interface Operation extends Omit<OperationRequest, 'host'> {
 
 const peerPath = '/v1/peer/volumes';
 const listMs = 5_000;
-const mostBytes = 64 * 1024 * 1024;
+const maxBytes = 64 * 1024 * 1024;
 const noKeeper = 'no keeper runs there; see stellwerk doctor on that host';
 const tooOld = 'its agent is too old for this; upgrade it';
 
@@ -80,7 +80,7 @@ export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesO
     if (node === undefined) return 'it is lost';
     if (node.id === peers.self.id) return ownList(query);
     return http
-      .getJson(node.addr, `${peerPath}?${query}`, listMs, mostBytes)
+      .getJson(node.addr, `${peerPath}?${query}`, listMs, maxBytes)
       .then((answer) => (answer as { readonly list: KeeperList | string }).list, reasonOf);
   }
 
@@ -134,7 +134,7 @@ export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesO
     const answer = (await (node.id === peers.self.id
       ? perform(operation)
       : http
-          .postOnce(node.addr, peerPath, operation, operationMs, mostBytes)
+          .postOnce(node.addr, peerPath, operation, operationMs, maxBytes)
           .catch((error) => ({ error: reasonOf(error) })))) as OperationAnswer;
     return answer.error === undefined ? json(answer) : json({ ...answer, error: `${host}: ${answer.error}` }, 409);
   }

@@ -60,15 +60,15 @@ export class TarFlow {
     return this.#input;
   }
 
-  async send(source: AsyncIterable<Buffer>, mostBytes: number): Promise<void> {
+  async send(source: AsyncIterable<Buffer>, maxBytes: number): Promise<void> {
     for await (const chunk of source) {
-      for (let start = 0; start < chunk.length; start += mostBytes) {
+      for (let start = 0; start < chunk.length; start += maxBytes) {
         while (this.#unconfirmed >= windowBytes && !this.#isStopped)
           await new Promise<void>((resolve) => {
             this.#wake = resolve;
           });
         if (this.#isStopped) throw new Error('the transfer was interrupted');
-        const block = chunk.subarray(start, start + mostBytes);
+        const block = chunk.subarray(start, start + maxBytes);
         this.#unconfirmed += block.length;
         this.#post({ data: block.toString('base64') });
       }

@@ -4,7 +4,7 @@ import { historyStorage } from '../promql/history.ts';
 import { takeNotes } from '../promql/notes.ts';
 import { type Parsed, parsePromql } from '../promql/parse.ts';
 import { Unanswerable } from '../promql/vector.ts';
-import { mostSamplesPerQuery } from '../query/extract.ts';
+import { maxSamplesPerQuery } from '../query/extract.ts';
 import type { SeriesSource } from '../query/source.ts';
 import type { Match } from './rule.ts';
 import { trafficEvaluator } from './traffic-rules.ts';
@@ -14,10 +14,10 @@ export type Evaluation =
   | { readonly kind: 'failed'; readonly reason: string };
 
 /** Of one rule, so that it cannot displace all other problems of a host. */
-const mostMatches = 20;
+const maxMatches = 20;
 
 function limited(all: readonly Match[]): Evaluation {
-  return { kind: 'matches', matches: all.slice(0, mostMatches), leftOut: Math.max(0, all.length - mostMatches) };
+  return { kind: 'matches', matches: all.slice(0, maxMatches), leftOut: Math.max(0, all.length - maxMatches) };
 }
 
 /** Returns a function that evaluates an expression at the time of the newest scan. */
@@ -33,11 +33,11 @@ export function evaluator(): (expression: string, source: SeriesSource) => Evalu
     // The parser replaces start() and end() by the time.
     if (!/\b(start|end)\b/i.test(expression)) known.set(expression, parsed);
     if (parsed.kind === 'bad') return { kind: 'failed', reason: parsed.reason };
-    const storage = historyStorage({ source, catalog: catalogOf(source), budget: { samples: mostSamplesPerQuery } });
+    const storage = historyStorage({ source, catalog: catalogOf(source), budget: { samples: maxSamplesPerQuery } });
     try {
       const data = instant(parsed.expr, { storage, notes: takeNotes() }, ms);
       if (data.resultType !== 'vector') return { kind: 'failed', reason: `the result is a ${data.resultType}` };
-      const matches = data.result.slice(0, mostMatches).map(({ metric, value: [, text] }) => ({
+      const matches = data.result.slice(0, maxMatches).map(({ metric, value: [, text] }) => ({
         labels: metric,
         value: Number(text.replace('Inf', 'Infinity')),
       }));

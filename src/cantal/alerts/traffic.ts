@@ -34,7 +34,7 @@ const halfLifeMs = 60 * minuteMs;
 const errorLimits = { start: { count: 10, share: 0.05 }, end: { count: 3, share: 0.025 } } as const;
 const slowLimits = { start: { factor: 3, riseMs: 300 }, end: { factor: 2, riseMs: 150 } } as const;
 /** The mean of fewer requests says little. */
-const leastRequests = 20;
+const minRequests = 20;
 /** After this time, the longer response time counts as the usual one. */
 const longestSlowMs = 24 * 60 * minuteMs;
 
@@ -52,8 +52,8 @@ export function trafficAfter(before: Traffic, added: Interval | null, nowMs: num
 
 function withInterval(usual: Traffic['usual'], { endMs, requests, timeMs }: Interval): Traffic['usual'] {
   // An app that is used rarely keeps enough requests for a comparison.
-  const least = Math.min(1, leastRequests / usual.requests);
-  const weight = Math.max(least, 0.5 ** (Math.abs(endMs - usual.endMs) / halfLifeMs));
+  const min = Math.min(1, minRequests / usual.requests);
+  const weight = Math.max(min, 0.5 ** (Math.abs(endMs - usual.endMs) / halfLifeMs));
   return { endMs, requests: usual.requests * weight + requests, timeMs: usual.timeMs * weight + timeMs };
 }
 
@@ -87,8 +87,8 @@ function slownessOf(
   before: Traffic['slow'],
   nowMs: number,
 ): Traffic['slow'] {
-  const last = newest(recent, nowMs - minuteMs, before === null ? leastRequests : leastRequests / 4);
-  if (last === null || usual.requests < leastRequests) return null;
+  const last = newest(recent, nowMs - minuteMs, before === null ? minRequests : minRequests / 4);
+  if (last === null || usual.requests < minRequests) return null;
   const usualMs = usual.timeMs / usual.requests;
   // The median of the intervals, because one download or long poll would dominate the mean of all requests.
   const means = last.map(({ timeMs, requests }) => timeMs / requests).sort((a, b) => a - b);

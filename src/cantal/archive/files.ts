@@ -77,7 +77,7 @@ export interface Surplus {
 }
 
 /** If the files are too large, the fine step of past days goes first, and then the oldest times. */
-export function surplusOf(files: readonly (ArchiveFile & { readonly bytes: number })[], mostBytes: number): Surplus {
+export function surplusOf(files: readonly (ArchiveFile & { readonly bytes: number })[], maxBytes: number): Surplus {
   const [days, hours] = [files.filter(({ level }) => level === 'day'), files.filter(({ level }) => level === 'hour')];
   const isInDay = ({ startMs }: ArchiveFile) => days.some((day) => day.startMs <= startMs && startMs < day.endMs);
   const surplus = new Set([...days.slice(0, -keptDays), ...hours.slice(0, -keptHours).filter(isInDay)]);
@@ -85,7 +85,7 @@ export function surplusOf(files: readonly (ArchiveFile & { readonly bytes: numbe
   let isShortened = false;
   const copies = hours.filter(isInDay);
   for (const file of [...copies, ...files]) {
-    if (bytes <= mostBytes) break;
+    if (bytes <= maxBytes) break;
     if (surplus.has(file)) continue;
     surplus.add(file);
     bytes -= file.bytes;

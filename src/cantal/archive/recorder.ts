@@ -12,7 +12,7 @@ import { chooseSeries, keepsLowest, keyOf, peakOf } from './series.ts';
 
 export interface RecorderOptions {
   readonly folder: string;
-  readonly mostBytes: number;
+  readonly maxBytes: number;
   readonly moment: () => SeriesSource;
   readonly log: (line: string) => void;
 }
@@ -40,8 +40,8 @@ export interface Recorder {
 /** After a start or a failure, the history in memory supplies at most this much. */
 const catchUpMs = 60 * minuteMs;
 
-export function startRecorder({ folder, mostBytes, moment, log }: RecorderOptions): Recorder {
-  let status: ArchiveStatus = { bytes: 0, limit: mostBytes, since: null, series: 0, left_out: 0, problem: null };
+export function startRecorder({ folder, maxBytes, moment, log }: RecorderOptions): Recorder {
+  let status: ArchiveStatus = { bytes: 0, limit: maxBytes, since: null, series: 0, left_out: 0, problem: null };
   let triedMs: number | null = null;
   let running: Promise<void> | null = null;
   let isStopped = false;
@@ -70,10 +70,10 @@ export function startRecorder({ folder, mostBytes, moment, log }: RecorderOption
       ...file,
       bytes: statSync(join(folder, file.name), { throwIfNoEntry: false })?.size ?? 0,
     }));
-    const surplus = surplusOf(files, mostBytes);
+    const surplus = surplusOf(files, maxBytes);
     for (const { name } of surplus.files) await rm(join(folder, name), { force: true });
     if (surplus.isShortened && !isShortened)
-      log(`${folder}: ${formatBytes(mostBytes)} hold less than ${keptDays} days of history. Raise --archive-size`);
+      log(`${folder}: ${formatBytes(maxBytes)} hold less than ${keptDays} days of history. Raise --archive-size`);
     isShortened ||= surplus.isShortened;
     const kept = files.filter((file) => !surplus.files.includes(file));
     status = { ...status, bytes: kept.reduce((sum, { bytes }) => sum + bytes, 0), since: kept[0]?.startMs ?? null };

@@ -39,8 +39,8 @@ const keptOfCgroup =
   /^(cgroup\.(cpu\.(usage|throttled_time)|memory\.(working_set|max|events\.oom_kill)|io\.[rw]bytes|pids\.current)|processes\.(rss|(user|system)_time))$/;
 
 /** Series that programs choose. They must not use up the space of the others. */
-export const mostOfPrograms = 6_000;
-const mostOfHost = 20_000;
+export const maxOfPrograms = 6_000;
+const maxOfHost = 20_000;
 
 /** Details that are numerous and short-lived, or that a total covers. */
 function isDetail({ metric = '', cgroup, pid, process, cpu, interface: link }: Labels): boolean {
@@ -55,20 +55,20 @@ export function chooseSeries<T extends SeriesName>(all: readonly T[]): { kept: r
   const wanted = all.filter(({ labels }) => !isDetail(labels));
   const isOfProgram = ({ labels }: T) => labels.pid !== undefined || isScraped(labels);
   const kept = [
-    ...within(wanted.filter(isOfProgram), mostOfPrograms),
+    ...within(wanted.filter(isOfProgram), maxOfPrograms),
     ...within(
       wanted.filter((each) => !isOfProgram(each)),
-      mostOfHost,
+      maxOfHost,
     ),
   ];
   return { kept, leftOut: wanted.length - kept.length };
 }
 
-function within<T extends SeriesName>(all: readonly T[], most: number): readonly T[] {
-  if (all.length <= most) return all;
+function within<T extends SeriesName>(all: readonly T[], max: number): readonly T[] {
+  if (all.length <= max) return all;
   const owners = groupBy(all, ({ labels }) => labels.app ?? labels.cgroup ?? labels.pid ?? labels.metric ?? '');
   return [...owners.values()]
     .sort((a, b) => a.length - b.length)
     .flat()
-    .slice(0, most);
+    .slice(0, max);
 }

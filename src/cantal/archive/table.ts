@@ -7,7 +7,7 @@ import { detached, type Selection } from './reader.ts';
 import type { Segment } from './segment.ts';
 import { keepsLowest, keyOf, nameOf, peakOf, type SeriesName } from './series.ts';
 
-export interface Wanted {
+export interface TableQuery {
   /** The matching series in memory. */
   readonly ids: readonly number[];
   readonly selection: Selection;
@@ -57,7 +57,7 @@ export function isArchived({ archive, scanTimes }: SeriesSource, fromMs: number)
 }
 
 /** Returns null if the budget does not suffice. */
-export function readTable(source: SeriesSource, wanted: Wanted, budget: Budget): Table | null {
+export function readTable(source: SeriesSource, wanted: TableQuery, budget: Budget): Table | null {
   const { fromMs, toMs, stepMs } = wanted;
   const table = tableBuilder(stepMs);
   const tiers: Tier[] = [];

@@ -27,7 +27,7 @@ export interface BulkThread extends BulkJobs {
 }
 
 /** Enough for a million series. Beyond it the job fails, but not the agent. */
-const mostHeapMb = 1_024;
+const maxHeapMb = 1_024;
 /** A thread that was needed only for a replay returns its memory after this time. */
 const idleMs = 150_000;
 
@@ -40,7 +40,7 @@ export function bulkThread({ program, limitMs, ...data }: BulkThreadOptions): Bu
   let stopped = false;
 
   const start = (): Worker => {
-    const resourceLimits = { maxOldGenerationSizeMb: mostHeapMb, maxYoungGenerationSizeMb: 16 };
+    const resourceLimits = { maxOldGenerationSizeMb: maxHeapMb, maxYoungGenerationSizeMb: 16 };
     // The running job reports the error. Without a listener, a late one would end the process.
     return new Worker(program, { eval: true, workerData: data, resourceLimits }).on('error', () => {});
   };

@@ -1,6 +1,6 @@
 import type { GraphqlService } from '../../http/graphql/service.ts';
 import { tooMuchAsked } from '../query/cost.ts';
-import { mostSamplesPerQuery } from '../query/extract.ts';
+import { maxSamplesPerQuery } from '../query/extract.ts';
 import { type Context, rootOf, type World } from './resolve.ts';
 import { schema } from './schema.ts';
 
@@ -19,10 +19,10 @@ export function serviceOf(world: World): GraphqlService {
     begin(remoteAddress) {
       const waitSeconds = world.cost.refusal(remoteAddress);
       if (waitSeconds !== null) return { waitSeconds, reply: tooMuchAsked(waitSeconds) };
-      const budget = { samples: mostSamplesPerQuery };
+      const budget = { samples: maxSamplesPerQuery };
       return {
         context: { budget } satisfies Context,
-        end: () => world.cost.charge(remoteAddress, mostSamplesPerQuery - budget.samples),
+        end: () => world.cost.charge(remoteAddress, maxSamplesPerQuery - budget.samples),
       };
     },
     onEvent(happened) {

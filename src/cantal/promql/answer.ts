@@ -6,7 +6,7 @@ import { finalTags, noTags, type Tags, toObject } from './tags.ts';
 import { checkDistinct, Unanswerable, type Vector } from './vector.ts';
 
 /** The same limit as in Prometheus, several times the width of the widest screen. */
-export const mostSteps = 11_000;
+export const maxSteps = 11_000;
 
 type Point = readonly [seconds: number, value: string];
 type Metric = Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@ import { groupBy } from '../../base/group-by.ts';
 import { isObject } from '../../base/json.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import { type CostLimit, clusterQueryCost } from '../query/cost.ts';
-import { mostSamplesPerQuery } from '../query/extract.ts';
+import { maxSamplesPerQuery } from '../query/extract.ts';
 import type { ClusterMember } from '../remote/by-host.ts';
 import { type PeerPost, pull } from '../remote/pull.ts';
 import type { Cantal } from '../shell.ts';
@@ -29,9 +29,9 @@ export interface ClusterPromqlOptions {
 
 export const peerPromqlPath = '/v1/peer/promql';
 /** Of all hosts together, because the control loop evaluates them. */
-const mostSamples = 4_000_000;
-const mostBytes = 32 * 1024 * 1024;
-const mostNamed = 10;
+const maxSamples = 4_000_000;
+const maxBytes = 32 * 1024 * 1024;
+const maxNamed = 10;
 
 export function clusterPromqlRoutes(options: ClusterPromqlOptions): readonly Route[] {
   const { cantal, hostname, http, cost, nowMs = Date.now, deadlineMs = 5_000 } = options;
@@ -54,7 +54,7 @@ export function clusterPromqlRoutes(options: ClusterPromqlOptions): readonly Rou
     const answers = await pull(
       peers.filter(({ liveness }) => liveness !== 'dead'),
       {
-        ...{ http, path: peerPromqlPath, deadlineMs, mostBytes },
+        ...{ http, path: peerPromqlPath, deadlineMs, maxBytes },
         body: {
           question,
           renamed: Object.fromEntries(
@@ -68,9 +68,9 @@ export function clusterPromqlRoutes(options: ClusterPromqlOptions): readonly Rou
       },
     );
     const silent = peers.flatMap(({ id, host }) => (answers.has(id) ? [] : host));
-    const more = silent.length > mostNamed ? ` and ${silent.length - mostNamed} more` : '';
+    const more = silent.length > maxNamed ? ` and ${silent.length - maxNamed} more` : '';
     if (silent.length > 0)
-      notes.warn(`no answer from ${silent.slice(0, mostNamed).join(', ')}${more}`, 'their series are missing');
+      notes.warn(`no answer from ${silent.slice(0, maxNamed).join(', ')}${more}`, 'their series are missing');
     const others = peers.map(({ id, host }) => {
       const answer = answers.get(id) ?? { part: read(partOf(question, host, null, nowMs())) };
       if ('refused' in answer) throw new Unanswerable(`${host}: ${answer.refused}`);
@@ -104,7 +104,7 @@ export function clusterPromqlRoutes(options: ClusterPromqlOptions): readonly Rou
           return [];
         },
       });
-      const share = (hosts: number) => Math.min(mostSamplesPerQuery, Math.floor(mostSamples / hosts));
+      const share = (hosts: number) => Math.min(maxSamplesPerQuery, Math.floor(maxSamples / hosts));
       const make = (hosts: number): Question => ({ kind: 'samples', selects, mostSamples: share(hosts) });
       const parts = await gather(
         selects.map(({ matchers }) => matchers),

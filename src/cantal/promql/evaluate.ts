@@ -24,7 +24,7 @@ import { calculate, checkDistinct, ofVectors, tagRules, Unanswerable, type Vecto
 /** As in Prometheus, a series without a newer sample than this has no value. */
 const lookBackMs = 5 * 60_000;
 /** Limit of samples read, counted for each window of each step. 40 million take about 200 ms. */
-const mostWork = 40_000_000;
+const maxWork = 40_000_000;
 /** These functions have no value for a single sample. */
 const ofTwoSamples: ReadonlySet<string> = new Set([
   'rate',
@@ -77,7 +77,7 @@ export function samplesOf(expr: RangeExpr, storage: Storage, notes: Notes, ms: n
 }
 
 function evaluator(storage: Storage, notes: Notes) {
-  let workLeft = mostWork;
+  let workLeft = maxWork;
   const spend = (amount: number): void => {
     workLeft -= amount;
     if (workLeft < 0)
@@ -314,23 +314,23 @@ function evaluator(storage: Storage, notes: Notes) {
       case 'clamp': {
         const [of, low, high] = [mapped(first, () => (value) => value), scalar(second), scalar(third)];
         return giving((ms) => {
-          const [least, most] = [low(ms), high(ms)];
-          if (most < least || of.kind !== 'vector') return [];
-          return of.at(ms).map(({ tags, value }) => ({ tags, value: Math.max(least, Math.min(most, value)) }));
+          const [min, max] = [low(ms), high(ms)];
+          if (max < min || of.kind !== 'vector') return [];
+          return of.at(ms).map(({ tags, value }) => ({ tags, value: Math.max(min, Math.min(max, value)) }));
         });
       }
       case 'clamp_min': {
         const low = scalar(second);
         return mapped(first, (ms) => {
-          const least = low(ms);
-          return (value) => Math.max(least, value);
+          const min = low(ms);
+          return (value) => Math.max(min, value);
         });
       }
       case 'clamp_max': {
         const high = scalar(second);
         return mapped(first, (ms) => {
-          const most = high(ms);
-          return (value) => Math.min(most, value);
+          const max = high(ms);
+          return (value) => Math.min(max, value);
         });
       }
       case 'timestamp': {

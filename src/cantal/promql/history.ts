@@ -20,7 +20,7 @@ const advice = 'narrow the selector or the time';
 
 /** The history of this agent. A scan that has not seen a series ends it. */
 export function historyStorage({ source, catalog, budget }: Moment): Storage {
-  const mostSamples = budget.samples;
+  const maxSamples = budget.samples;
   const times = new Float64Array(source.scanTimes).reverse();
 
   /** Returns null if the archive has nothing for that time. */
@@ -31,7 +31,7 @@ export function historyStorage({ source, catalog, budget }: Moment): Storage {
     const ids = live.map(({ id }) => id);
     const table = readTable(source, { ...span, ids, selection: selectionOf(matchers) }, budget);
     if (table === null)
-      throw new Unanswerable(`this is more than the ${mostSamples} samples that a query may read: ${advice}`);
+      throw new Unanswerable(`this is more than the ${maxSamples} samples that a query may read: ${advice}`);
     const shared = Float64Array.from(table.times);
     const liveTags = new Map(live.map(({ id, tags }) => [JSON.stringify(source.index.labels(id)), tags]));
     return Array.from(table.series.values(), (series) => {
@@ -56,7 +56,7 @@ export function historyStorage({ source, catalog, budget }: Moment): Storage {
     budget.samples -= found.length * samples;
     if (budget.samples < 0) {
       throw new Unanswerable(
-        `${found.length} series of ${samples} samples are more than the ${mostSamples} that a query may read: ${advice}`,
+        `${found.length} series of ${samples} samples are more than the ${maxSamples} that a query may read: ${advice}`,
       );
     }
     const shared = times.subarray(oldest);

@@ -7,13 +7,13 @@ export interface Notes {
 }
 
 /** A mistake in one series may occur in thousands. */
-const mostNotes = 10;
+const maxNotes = 10;
 
 export function takeNotes(): Notes {
   const warnings = new Set<string>();
   const infos = new Set<string>();
   const add = (set: Set<string>, text: string): void => {
-    if (set.size < mostNotes) set.add(text);
+    if (set.size < maxNotes) set.add(text);
   };
   return {
     warnings,

@@ -38,7 +38,7 @@ const noTimes: QueryTimes = { startMs: 0, endMs: 0, stepMs: 0 };
 /** The step of a subquery without one: the default evaluation interval of Prometheus. */
 const defaultStepMs = 60_000;
 /** Dashboards use some hundred characters. */
-const mostCharacters = 10_000;
+const maxCharacters = 10_000;
 const deepest = 50;
 
 class Bad extends Error {}
@@ -46,7 +46,7 @@ class Bad extends Error {}
 /** Parses an expression. Refuses unsupported parts of PromQL by name. */
 export function parsePromql(written: string, times: QueryTimes = noTimes): Parsed {
   const text = normalized(written);
-  if (text.length > mostCharacters) return { kind: 'bad', reason: `longer than ${mostCharacters} characters` };
+  if (text.length > maxCharacters) return { kind: 'bad', reason: `longer than ${maxCharacters} characters` };
   const top = parser.parse(text).topNode;
   try {
     checkSyntax(top, text);
@@ -369,8 +369,8 @@ function reader(text: string, times: QueryTimes) {
     const { takes, optional = 0, repeats = false }: Signature = functions[name];
     const args = argumentsOf(node);
     if (args.length < takes.length - optional || (args.length > takes.length && !repeats)) {
-      const least = takes.length - optional;
-      const count = repeats ? `${least} or more` : optional > 0 ? `${least} to ${takes.length}` : `${least}`;
+      const min = takes.length - optional;
+      const count = repeats ? `${min} or more` : optional > 0 ? `${min} to ${takes.length}` : `${min}`;
       return fail(node, `${name}() takes ${count} ${count === '1' ? 'argument' : 'arguments'}, not ${args.length}`);
     }
     if (name === 'start' || name === 'end') {

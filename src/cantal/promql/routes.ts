@@ -1,8 +1,8 @@
 import { type HttpReply, type HttpRequest, json, type Route } from '../../http/route.ts';
 import { type Budget, type CostLimit, costLimit } from '../query/cost.ts';
-import { mostSamplesPerQuery } from '../query/extract.ts';
+import { maxSamplesPerQuery } from '../query/extract.ts';
 import type { Cantal } from '../shell.ts';
-import { type Data, instant, mostSteps, overRange, type Reading } from './answer.ts';
+import { type Data, instant, maxSteps, overRange, type Reading } from './answer.ts';
 import type { Expr } from './ast.ts';
 import { catalogs } from './catalog.ts';
 import { prepare, samplesOf } from './evaluate.ts';
@@ -79,7 +79,7 @@ export function apiRoutes(api: Api): readonly Route[] {
   const { cost, nowMs } = api;
 
   const asked = async (request: HttpRequest, answer: Answer): Promise<HttpReply> => {
-    const budget = { samples: mostSamplesPerQuery };
+    const budget = { samples: maxSamplesPerQuery };
     try {
       // Loaded on demand, because the parser's tables are large.
       const parser = await import('./parse.ts');
@@ -96,7 +96,7 @@ export function apiRoutes(api: Api): readonly Route[] {
       if (error instanceof Unanswerable) return failed({ status: 422, errorType: 'execution', error: error.message });
       throw error;
     } finally {
-      cost.charge(request.remoteAddress, mostSamplesPerQuery - budget.samples);
+      cost.charge(request.remoteAddress, maxSamplesPerQuery - budget.samples);
     }
   };
 
@@ -245,6 +245,6 @@ function rangeOf(query: URLSearchParams): QueryTimes {
   const step = durationOf(needed('step'));
   if (step === null || !(step >= 1)) throw new Refused('step: a duration as 15s, or seconds, of at least 1 ms');
   if (end < start) throw new Refused('end is before start');
-  if ((end - start) / step > mostSteps) throw new Refused(`more than ${mostSteps} steps: take a longer step`);
+  if ((end - start) / step > maxSteps) throw new Refused(`more than ${maxSteps} steps: take a longer step`);
   return { startMs: start, endMs: end, stepMs: step };
 }

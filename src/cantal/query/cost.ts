@@ -23,7 +23,7 @@ const burst = 20_000_000;
 /** The cost of a query to all hosts, whatever it reads there: four per second on average. */
 export const clusterQueryCost = 500_000;
 /** Beyond this number, clients without debt are removed. */
-const mostClients = 1_000;
+const maxClients = 1_000;
 
 export function costLimit(nowMs: () => number = () => performance.now()): CostLimit {
   const owed = new Map<string, { readonly samples: number; readonly at: number }>();
@@ -43,7 +43,7 @@ export function costLimit(nowMs: () => number = () => performance.now()): CostLi
     charge(client, samples) {
       if (samples <= 0) return;
       owed.set(client, { samples: owes(client) + samples, at: nowMs() });
-      if (owed.size <= mostClients) return;
+      if (owed.size <= maxClients) return;
       for (const each of [...owed.keys()]) if (owes(each) === 0) owed.delete(each);
     },
   };

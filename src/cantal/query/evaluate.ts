@@ -1,6 +1,6 @@
 import type { Budget } from './cost.ts';
 import { type Dataset, type Result, toDataset } from './dataset.ts';
-import { extract, mostSamplesPerQuery, TooMuch } from './extract.ts';
+import { extract, maxSamplesPerQuery, TooMuch } from './extract.ts';
 import { fold } from './fold.ts';
 import { pastSource } from './past.ts';
 import { extractRates } from './rates.ts';
@@ -34,7 +34,7 @@ export function evaluate(rules: ReadonlyMap<string, Rule>, source: SeriesSource,
 export function resultsOf(
   rules: ReadonlyMap<string, Rule>,
   source: SeriesSource,
-  budget: Budget = { samples: mostSamplesPerQuery },
+  budget: Budget = { samples: maxSamplesPerQuery },
 ): Results {
   const known = new Map<string, Result>();
 

@@ -9,7 +9,7 @@ import type { SeriesSource } from './source.ts';
  * Reading is synchronous. On a machine with 2 cores, 1000 series of an hour (1.8 million samples) take 60 ms to read
  * and 200 ms to write as 36 MB of JSON, without the scanner's own decoding.
  */
-export const mostSamplesPerQuery = 2_000_000;
+export const maxSamplesPerQuery = 2_000_000;
 
 export class TooMuch extends Error {}
 
@@ -28,7 +28,7 @@ export function select(rule: Rule, source: SeriesSource, budget: Budget): Select
   budget.samples -= ids.length * samples;
   if (budget.samples < 0) {
     throw new TooMuch(
-      `${ids.length} series of ${samples} samples are more than the ${mostSamplesPerQuery} that a query may read: narrow the condition or the time`,
+      `${ids.length} series of ${samples} samples are more than the ${maxSamplesPerQuery} that a query may read: narrow the condition or the time`,
     );
   }
   return { ids, samples, timestamps: source.scanTimes.slice(0, samples) };

@@ -3,7 +3,7 @@ import { levels } from '../archive/files.ts';
 import type { Selection } from '../archive/reader.ts';
 import { isArchived, needsArchive, readTable, type Table } from '../archive/table.ts';
 import type { Budget } from './cost.ts';
-import { mostSamplesPerQuery, TooMuch } from './extract.ts';
+import { maxSamplesPerQuery, TooMuch } from './extract.ts';
 import { fulfils, labelIndex } from './label-index.ts';
 import type { Condition, Rule } from './rule.ts';
 import type { SeriesSource } from './source.ts';
@@ -29,7 +29,7 @@ export function pastSource(rule: Rule, now: SeriesSource, budget: Budget): Serie
   budget.samples = left.samples + (table === null ? 0 : table.series.size * table.times.length);
   if (table !== null) return sourceOf(table, now.movedMs);
   throw new TooMuch(
-    `this is more than the ${mostSamplesPerQuery} samples that a query may read: narrow the condition or the time, or set a longer step`,
+    `this is more than the ${maxSamplesPerQuery} samples that a query may read: narrow the condition or the time, or set a longer step`,
   );
 }
 

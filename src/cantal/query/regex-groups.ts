@@ -1,4 +1,4 @@
-import { compile, contains, holds, type Instruction, mostPatternLength } from './regex.ts';
+import { compile, contains, holds, type Instruction, maxPatternLength } from './regex.ts';
 import { Bad, parseRegex } from './regex-syntax.ts';
 
 /** What the groups of a match contain: the whole text first, '' for a group that took no part. */
@@ -15,7 +15,7 @@ export type GroupsResult =
 
 /** As compileRegex(), for patterns whose groups are used. They must match the whole text. */
 export function compileGroups(pattern: string): GroupsResult {
-  if (pattern.length > mostPatternLength) return { kind: 'bad', reason: `longer than ${mostPatternLength} characters` };
+  if (pattern.length > maxPatternLength) return { kind: 'bad', reason: `longer than ${maxPatternLength} characters` };
   try {
     const { root, groups } = parseRegex(pattern);
     const program = compile(root, true);

@@ -36,7 +36,7 @@ export interface Syntax {
 /** The pattern is invalid or not supported. */
 export class Bad extends Error {}
 
-const mostRepetitions = 1_000;
+const maxRepetitions = 1_000;
 
 const digits: readonly Range[] = [[0x30, 0x39]];
 export const word: readonly Range[] = [
@@ -111,8 +111,8 @@ export function parseRegex(pattern: string): Syntax {
     if (eat(',')) max = number() ?? Number.POSITIVE_INFINITY;
     if (!eat('}')) fail('"}" is missing');
     if (max < min) fail('a repetition with its limits swapped');
-    if (min > mostRepetitions || (Number.isFinite(max) && max > mostRepetitions)) {
-      fail(`more than ${mostRepetitions} repetitions`);
+    if (min > maxRepetitions || (Number.isFinite(max) && max > maxRepetitions)) {
+      fail(`more than ${maxRepetitions} repetitions`);
     }
     return { min, max };
   };

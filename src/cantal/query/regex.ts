@@ -15,9 +15,9 @@ export type RegexResult =
 export type RegexProgram = string | Int32Array;
 
 /** Long enough for a list of about fifty names. */
-export const mostPatternLength = 500;
+export const maxPatternLength = 500;
 /** Counted repetitions are expanded, so this limits the cost of a step over one character. */
-const mostInstructions = 2_000;
+const maxInstructions = 2_000;
 
 export type Instruction =
   | { readonly kind: 'set'; readonly set: CharSet }
@@ -29,7 +29,7 @@ export type Instruction =
   | { readonly kind: 'match' };
 
 export function compileRegex(pattern: string): RegexResult {
-  if (pattern.length > mostPatternLength) return { kind: 'bad', reason: `longer than ${mostPatternLength} characters` };
+  if (pattern.length > maxPatternLength) return { kind: 'bad', reason: `longer than ${maxPatternLength} characters` };
   if (!/[\\^$.*+?()[\]{}|]/.test(pattern)) {
     return { kind: 'regex', test: (text) => text.includes(pattern), program: pattern };
   }
@@ -43,7 +43,7 @@ export function compileRegex(pattern: string): RegexResult {
 }
 
 /** So many names are remembered. Hosts have some thousand. */
-const mostAnswers = 50_000;
+const maxAnswers = 50_000;
 
 /** For patterns that are matched with the names of all series again and again. */
 export function remembering(test: Regex): Regex {
@@ -51,7 +51,7 @@ export function remembering(test: Regex): Regex {
   return (text) => {
     const known = answers.get(text);
     if (known !== undefined) return known;
-    if (answers.size >= mostAnswers) answers.clear();
+    if (answers.size >= maxAnswers) answers.clear();
     const answer = test(text);
     answers.set(text, answer);
     return answer;
@@ -80,7 +80,7 @@ export function compile(root: Node, groups: boolean): readonly Instruction[] {
   const write = (node: Node): void => {
     // Repeated empty parts generate no instructions, but take time here.
     steps += 1;
-    if (steps > 4 * mostInstructions || program.length > mostInstructions) throw new Bad('too large when written out');
+    if (steps > 4 * maxInstructions || program.length > maxInstructions) throw new Bad('too large when written out');
     switch (node.kind) {
       case 'empty':
         return;

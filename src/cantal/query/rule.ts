@@ -62,12 +62,12 @@ export type Checked<T> =
   | { readonly kind: 'bad'; readonly path: string; readonly reason: string };
 
 /** Users write some dozens. These limits bound the cost of a request. */
-export const mostRules = 100;
-const mostFunctions = 16;
-const mostConditions = 200;
+export const maxRules = 100;
+const maxFunctions = 16;
+const maxConditions = 200;
 const deepestCondition = 32;
 /** More than an hour at the shortest scan interval of 100 ms. */
-const mostSamples = 100_000;
+const maxSamples = 100_000;
 /** The archive, with room for a step before it. */
 const longestMs = 61 * 24 * 3_600_000;
 
@@ -108,7 +108,7 @@ function checked<T>(check: () => T): Checked<T> {
 
 function rulesOf(value: unknown, path: string): ReadonlyMap<string, Rule> {
   const entries = Object.entries(record(value, path));
-  if (entries.length > mostRules) fail(path, `more than ${mostRules} rules`);
+  if (entries.length > maxRules) fail(path, `more than ${maxRules} rules`);
   const rules = new Map(entries.map(([id, rule]) => [id, ruleOf(rule, `${path}.${id}`)]));
   checkRatios(rules, path);
   return rules;
@@ -139,9 +139,9 @@ function ruleOf(value: unknown, path: string): Rule {
   const series = record(rule.series, `${path}.series`, ['source', 'condition']);
   const source = series.source;
   if (source !== 'Fine' && source !== 'Tip') fail(`${path}.series.source`, `"Fine" or "Tip", not ${shown(source)}`);
-  const left = { conditions: mostConditions };
+  const left = { conditions: maxConditions };
   const functions = list(rule.functions ?? [], `${path}.functions`);
-  if (functions.length > mostFunctions) fail(`${path}.functions`, `more than ${mostFunctions} functions`);
+  if (functions.length > maxFunctions) fail(`${path}.functions`, `more than ${maxFunctions} functions`);
   return {
     ...(typeof at === 'number' && { at }),
     ...(step !== undefined && { step: whole(step, `${path}.step`, longestMs) }),
@@ -156,7 +156,7 @@ function ruleOf(value: unknown, path: string): Rule {
 
 function conditionOf(value: unknown, path: string, left: { conditions: number }, depth: number): Condition {
   left.conditions -= 1;
-  if (left.conditions < 0) fail(path, `more than ${mostConditions} conditions`);
+  if (left.conditions < 0) fail(path, `more than ${maxConditions} conditions`);
   if (depth > deepestCondition) fail(path, `nested more than ${deepestCondition} deep`);
   const [name, args] = variant(value, path);
   const inner = (index: number) => conditionOf(args[index], `${path}[${index + 1}]`, left, depth + 1);
@@ -198,10 +198,10 @@ function extractOf(value: unknown, path: string): Extract {
       return { kind: 'tip' };
     case 'DiffToAtMost':
       count(args, 1, path, name, 'a number of samples');
-      return { kind: 'diff', samples: whole(args[0], `${path}[1]`, mostSamples) };
+      return { kind: 'diff', samples: whole(args[0], `${path}[1]`, maxSamples) };
     case 'HistoryByNum':
       count(args, 1, path, name, 'a number of samples');
-      return { kind: 'byNum', samples: whole(args[0], `${path}[1]`, mostSamples) };
+      return { kind: 'byNum', samples: whole(args[0], `${path}[1]`, maxSamples) };
     case 'HistoryByTime':
       count(args, 1, path, name, 'milliseconds');
       return { kind: 'byTime', ms: whole(args[0], `${path}[1]`, longestMs) };
@@ -313,9 +313,9 @@ function text(value: unknown, path: string): string {
   return typeof value === 'string' ? value : fail(path, `a string, not ${shown(value)}`);
 }
 
-function whole(value: unknown, path: string, most: number): number {
-  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= most) return value;
-  return fail(path, `a whole number from 1 to ${most}, not ${shown(value)}`);
+function whole(value: unknown, path: string, max: number): number {
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max) return value;
+  return fail(path, `a whole number from 1 to ${max}, not ${shown(value)}`);
 }
 
 function ignore(value: unknown, path: string): void {

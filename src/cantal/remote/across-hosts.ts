@@ -20,7 +20,7 @@ export const peerFoldPath = '/v1/peer/fold';
 /** Labels change only with a restart, so a host with other labels is queried again after this time. */
 const labelsKeptMs = 60_000;
 /** For queries of open pages. The closed buckets of each query are kept while it is repeated. */
-const mostKeptQueries = 16;
+const maxKeptQueries = 16;
 const partsKeptMs = 180_000;
 
 type Labels = HostFacts['labels'];
@@ -77,7 +77,7 @@ export function acrossHosts({ cantal, cluster, http, streams, self }: AcrossHost
     kept.delete(key);
     kept.set(key, found);
     const [oldest] = kept.keys();
-    if (kept.size > mostKeptQueries && oldest !== undefined) kept.delete(oldest);
+    if (kept.size > maxKeptQueries && oldest !== undefined) kept.delete(oldest);
     return found;
   };
 

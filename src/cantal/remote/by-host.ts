@@ -80,7 +80,7 @@ export class RefusedQuery extends Error {
 export const peerQueryPath = '/v1/peer/query';
 /** If the newest message of a stream is older than this many scan intervals, the host is asked directly. */
 const freshPeriods = 3;
-const leastFreshMs = 2_000;
+const minFreshMs = 2_000;
 
 /** Rejects with a RefusedQuery if the rules cannot be answered at all. Hosts that fail are only listed as missing. */
 export async function queryByHost(
@@ -152,7 +152,7 @@ function fromStream(streams: Streams, id: string, rules: Rules, filters: Filters
   const peer = streams.state().peers.get(id);
   if (peer === undefined || peer.link.kind !== 'open' || peer.beacon === null || peer.beaconMs === null) return null;
   const { beacon, beaconMs } = peer;
-  if (streams.nowMs() - beaconMs > Math.max(leastFreshMs, freshPeriods * beacon.interval)) return null;
+  if (streams.nowMs() - beaconMs > Math.max(minFreshMs, freshPeriods * beacon.interval)) return null;
   const mirrorOf = (filter: string, rule: Rule): Mirror | null => {
     const mirror = streams.live(peer, filter);
     if (mirror === null || !mirror.covers(rule)) return null;

@@ -158,5 +158,5 @@ export function continued(known: Part, told: Part, since: number, window: number
 }
 
 function longest({ groups }: SeriesPart): number {
-  return groups.reduce((most, { values }) => Math.max(most, values.length), 0);
+  return groups.reduce((max, { values }) => Math.max(max, values.length), 0);
 }

@@ -24,7 +24,7 @@ export function decodeReply(body: Uint8Array): Decoded<Reply> {
 }
 
 /** Several lists may refer to the same long text, so the total length of the decoded texts is limited too. */
-const mostTextLength = 8 * limits.mostMessageBytes;
+const maxTextLength = 8 * limits.maxMessageBytes;
 
 interface Reader {
   readonly body: Uint8Array;
@@ -32,7 +32,7 @@ interface Reader {
 }
 
 function readerOf(body: Uint8Array): Reader {
-  return { body, textLeft: mostTextLength };
+  return { body, textLeft: maxTextLength };
 }
 
 class Refused extends Error {}
@@ -55,7 +55,7 @@ function readRequest(body: Uint8Array): Request {
     case Message.Subscribe: {
       const wire: Subscribe = frame.message(new Subscribe()) ?? refuse('no message');
       const samples = wire.samples();
-      if (samples < 1 || samples > limits.mostSamples) refuse(`${samples} samples`);
+      if (samples < 1 || samples > limits.maxSamples) refuse(`${samples} samples`);
       return { kind: 'subscribe', filter: filterOf(wire.filter()), text: wire.text() ?? refuse('no filter'), samples };
     }
     case Message.Unsubscribe: {
@@ -121,14 +121,14 @@ function readBeacon(wire: WireBeacon, reader: Reader): Beacon {
 
 function readStats(wire: WireStats, reader: Reader): Stats {
   const times = listOf(wire.timesLength(), reader, 8, (index) => finite(wire.times(index) ?? Number.NaN));
-  if (times.length > limits.mostSamples) refuse(`${times.length} scans at once`);
+  if (times.length > limits.maxSamples) refuse(`${times.length} scans at once`);
   if (times.some((time, index) => index > 0 && time <= (times[index - 1] ?? 0))) refuse('times that do not rise');
   const keys = listOf(wire.keysLength(), reader, 4, (index) => {
     const key = wire.keys(index) ?? refuse('a missing key');
     const kind = kindsByCode[key.kind()] ?? refuse(`a series of unknown kind ${key.kind()}`);
     return { kind, labels: labelsOf(key.labelsLength(), reader, (at) => key.labels(at)) };
   });
-  if (keys.length > limits.mostSlots) refuse(`${keys.length} series`);
+  if (keys.length > limits.maxSlots) refuse(`${keys.length} series`);
   const states = listOf(wire.statesLength(), reader, 4, (index) => {
     const state = wire.states(index) ?? refuse('a missing state');
     return {
@@ -138,7 +138,7 @@ function readStats(wire: WireStats, reader: Reader): Stats {
       text: text(reader, state.text()),
     };
   });
-  if (states.length > limits.mostSlots) refuse(`${states.length} states`);
+  if (states.length > limits.maxSlots) refuse(`${states.length} states`);
   return {
     filter: filterOf(wire.filter()),
     anew: wire.anew(),

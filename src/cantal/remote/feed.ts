@@ -60,13 +60,13 @@ function seriesFeed(filter: string, rule: Rule): Feed {
     slots = [];
     byId = new Map();
     for (const id of source.index.match(rule.condition)) {
-      if (source.history(id, limits.mostSamples).some((sample) => sample !== null)) addSlot(source, id);
+      if (source.history(id, limits.maxSamples).some((sample) => sample !== null)) addSlot(source, id);
     }
     last = slots.map(({ id }) => (id === null ? null : source.tip(id)));
     newest = source.scanTimes[0] ?? null;
     place += missed;
     increment = null;
-    refused = slots.length > limits.mostSlots ? tooMany(slots.length) : null;
+    refused = slots.length > limits.maxSlots ? tooMany(slots.length) : null;
   };
 
   const addSlot = (source: SeriesSource, id: number): Slot | null => {
@@ -121,7 +121,7 @@ function seriesFeed(filter: string, rule: Rule): Feed {
           whole: count === there,
         },
       });
-      if (body.length <= limits.mostMessageBytes) return { kind: 'body', body };
+      if (body.length <= limits.maxMessageBytes) return { kind: 'body', body };
     }
     return { kind: 'refused', reason: 'one scan of it does not fit a message' };
   };
@@ -134,13 +134,13 @@ function seriesFeed(filter: string, rule: Rule): Feed {
       ({ movedMs } = source);
       if (now === undefined || now === newest) return;
       const known = newest === null ? -1 : source.scanTimes.indexOf(newest);
-      const dead = slots.filter(({ missingFor }) => missingFor > limits.mostSamples).length;
-      if (known < 0 || known > limits.mostSamples || (dead > fewDead && dead > slots.length * deadShare)) {
-        begin(source, known < 0 ? limits.mostSamples : known);
+      const dead = slots.filter(({ missingFor }) => missingFor > limits.maxSamples).length;
+      if (known < 0 || known > limits.maxSamples || (dead > fewDead && dead > slots.length * deadShare)) {
+        begin(source, known < 0 ? limits.maxSamples : known);
         return;
       }
       const keys = follow(source);
-      if (slots.length > limits.mostSlots) {
+      if (slots.length > limits.maxSlots) {
         begin(source, known);
         return;
       }
@@ -157,7 +157,7 @@ function seriesFeed(filter: string, rule: Rule): Feed {
         kind: 'stats',
         stats: { filter, anew: false, times, keys, rows: encoded, whole: false, states: null },
       });
-      increment = body.length <= limits.mostMessageBytes ? { from: place, body } : null;
+      increment = body.length <= limits.maxMessageBytes ? { from: place, body } : null;
       newest = now;
       place += known;
     },
@@ -167,7 +167,7 @@ function seriesFeed(filter: string, rule: Rule): Feed {
       if (refused !== null) return { kind: 'refused', reason: refused };
       if (increment !== null && from === increment.from) return { kind: 'body', body: increment.body };
       const missed = from === null ? 0 : place - from;
-      return snapshot(Math.min(limits.mostSamples, Math.max(samples, missed)), source);
+      return snapshot(Math.min(limits.maxSamples, Math.max(samples, missed)), source);
     },
   };
 }
@@ -192,13 +192,13 @@ function statesFeed(filter: string, rule: Rule): Feed {
       if (place > 0 && next === text) return;
       text = next;
       place += 1;
-      refused = states.length > limits.mostSlots ? tooMany(states.length) : null;
+      refused = states.length > limits.maxSlots ? tooMany(states.length) : null;
       if (refused !== null) return;
       body = encodeReply({
         kind: 'stats',
         stats: { filter, anew: true, times: [], keys: [], rows: new Uint8Array(), whole: true, states },
       });
-      if (body.length > limits.mostMessageBytes) refused = 'it does not fit a message';
+      if (body.length > limits.maxMessageBytes) refused = 'it does not fit a message';
     },
     place: () => place,
     next(from) {
@@ -210,7 +210,7 @@ function statesFeed(filter: string, rule: Rule): Feed {
 }
 
 function tooMany(count: number): string {
-  return `it selects ${count} series, more than ${limits.mostSlots}`;
+  return `it selects ${count} series, more than ${limits.maxSlots}`;
 }
 
 function sameLabels(a: Labels, b: Labels): boolean {

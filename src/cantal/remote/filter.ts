@@ -32,10 +32,10 @@ export function filtersOf(
   const filters = new Map<string, WantedFilter>();
   for (const [id, rule] of checked) {
     const samples = rule.source === 'Tip' ? 1 : rowsOf(rule, intervalMs);
-    if (rule.at !== undefined || rule.step !== undefined || samples > limits.mostSamples) return null;
+    if (rule.at !== undefined || rule.step !== undefined || samples > limits.maxSamples) return null;
     const { series } = rules[id] as { series: { condition: unknown } };
     const text = JSON.stringify([rule.source, series.condition]);
-    if (Buffer.byteLength(text) > limits.mostFilterBytes) return null;
+    if (Buffer.byteLength(text) > limits.maxFilterBytes) return null;
     filters.set(id, { id: filterId(text), text, samples });
   }
   return filters;

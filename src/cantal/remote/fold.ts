@@ -44,10 +44,10 @@ export interface Group {
 }
 
 /** The most numbers in a part, which is half a megabyte. */
-export const mostNumbers = 50_000;
+export const maxNumbers = 50_000;
 /** More points than a page can show. An hour in steps of 10 s has 360. */
-export const mostBuckets = 2_000;
-const leastStepMs = 100;
+export const maxBuckets = 2_000;
+const minStepMs = 100;
 const longestStepMs = 24 * 3_600_000;
 /** Significant digits sent to other hosts. They are sufficient for sums of rates and halve the size. */
 const digits = 9;
@@ -60,8 +60,8 @@ export function checkFold(value: unknown): Checked<FoldSpec> {
   const { step, across = 'Sum', by = [], ...others } = value as Readonly<Record<string, unknown>>;
   const strange = Object.keys(others)[0];
   if (strange !== undefined) return bad(`.${strange}`, 'not known here; known: step, across, by');
-  if (typeof step !== 'number' || !Number.isInteger(step) || step < leastStepMs || step > longestStepMs) {
-    return bad('.step', `a whole number of milliseconds from ${leastStepMs} to ${longestStepMs}`);
+  if (typeof step !== 'number' || !Number.isInteger(step) || step < minStepMs || step > longestStepMs) {
+    return bad('.step', `a whole number of milliseconds from ${minStepMs} to ${longestStepMs}`);
   }
   const labels = typeof by === 'string' ? [by] : by;
   if (!Array.isArray(labels) || labels.length > 8 || labels.some((label) => typeof label !== 'string')) {
@@ -111,8 +111,8 @@ export function partOf(result: Result, spec: FoldSpec, host: Labels): Part | str
       const columns = result.series.map(
         (series): Column => ({ key: series.key, buckets: bucketsOf(series, spec.step, top) }),
       );
-      if (columns.some(({ buckets }) => buckets.length > mostBuckets)) {
-        return `more than ${mostBuckets} buckets: make the step longer or the time shorter`;
+      if (columns.some(({ buckets }) => buckets.length > maxBuckets)) {
+        return `more than ${maxBuckets} buckets: make the step longer or the time shorter`;
       }
       const groups = grouped(columns, spec, host);
       return typeof groups === 'string' ? groups : { kind: 'series', newest: top, groups };
@@ -124,7 +124,7 @@ export function partOf(result: Result, spec: FoldSpec, host: Labels): Part | str
 
 interface Bucket {
   readonly mean: number;
-  readonly least: number;
+  readonly smallest: number;
   readonly largest: number;
 }
 
@@ -139,7 +139,7 @@ function bucketsOf({ timestamps, values }: Series, step: number, top: number): r
   for (const [row, time] of timestamps.entries()) {
     const index = top - Math.floor(time / step);
     // Beyond the limit, only the length matters, because the result is refused.
-    if (index > mostBuckets) return Array.from({ length: index + 1 }, () => null);
+    if (index > maxBuckets) return Array.from({ length: index + 1 }, () => null);
     while (lists.length <= index) lists.push([]);
     const value = values[row] ?? null;
     if (value !== null) lists[index]?.push(Number(value));
@@ -150,15 +150,15 @@ function bucketsOf({ timestamps, values }: Series, step: number, top: number): r
 function mean(samples: readonly Exclude<Sample, null>[]): Bucket | null {
   if (samples.length === 0) return null;
   let sum = 0;
-  let least = Number.POSITIVE_INFINITY;
+  let smallest = Number.POSITIVE_INFINITY;
   let largest = Number.NEGATIVE_INFINITY;
   for (const sample of samples) {
     const value = Number(sample);
     sum += value;
-    if (value < least) least = value;
+    if (value < smallest) smallest = value;
     if (value > largest) largest = value;
   }
-  return { mean: sum / samples.length, least, largest };
+  return { mean: sum / samples.length, smallest, largest };
 }
 
 function grouped(columns: readonly Column[], { across, by }: FoldSpec, host: Labels): readonly Group[] | string {
@@ -182,8 +182,8 @@ function grouped(columns: readonly Column[], { across, by }: FoldSpec, host: Lab
     };
   });
   const numbers = made.reduce((sum, { values, counts }) => sum + values.length + (counts?.length ?? 0), 0);
-  return numbers > mostNumbers
-    ? `${made.length} groups with ${numbers} numbers are more than the ${mostNumbers} of one host: group by less, or make the step longer`
+  return numbers > maxNumbers
+    ? `${made.length} groups with ${numbers} numbers are more than the ${maxNumbers} of one host: group by less, or make the step longer`
     : made;
 }
 
@@ -195,7 +195,7 @@ function joined(row: readonly Bucket[], how: Across['how']): number | null {
     case 'Quantile':
       return rounded(row.reduce((sum, { mean: value }) => sum + value, 0));
     case 'Min':
-      return rounded(row.reduce((least, bucket) => Math.min(least, bucket.least), Number.POSITIVE_INFINITY));
+      return rounded(row.reduce((min, bucket) => Math.min(min, bucket.smallest), Number.POSITIVE_INFINITY));
     case 'Max':
       return rounded(row.reduce((largest, bucket) => Math.max(largest, bucket.largest), Number.NEGATIVE_INFINITY));
     case 'Count':
@@ -231,8 +231,8 @@ export function foldParts(parts: readonly Part[], { step, across }: FoldSpec, no
   const latest = Math.floor(nowMs / step) + 1;
   const newest = series.reduce((max, part) => Math.max(max, Math.min(part.newest, latest)), 0);
   const rows = Math.min(
-    mostBuckets * 2,
-    series.reduce((most, part) => Math.max(most, newest - part.newest + longest(part.groups)), 0),
+    maxBuckets * 2,
+    series.reduce((max, part) => Math.max(max, newest - part.newest + longest(part.groups)), 0),
   );
   const timestamps = Array.from({ length: rows }, (_, row) => (newest - row) * step);
   const offsets = series.map((part) => ({ groups: part.groups, offset: newest - part.newest }));
@@ -266,7 +266,7 @@ function foldTips(parts: readonly Extract<Part, { kind: 'tips' }>[], across: Acr
 }
 
 function longest(groups: readonly Group[]): number {
-  return groups.reduce((most, { values }) => Math.max(most, values.length), 0);
+  return groups.reduce((max, { values }) => Math.max(max, values.length), 0);
 }
 
 interface Member {
@@ -297,7 +297,7 @@ function fold(members: readonly Member[], row: number, across: Across): number |
     case 'Count':
       return rounded(there.reduce((sum, value) => sum + value, 0));
     case 'Min':
-      return there.reduce((least, value) => Math.min(least, value));
+      return there.reduce((min, value) => Math.min(min, value));
     case 'Max':
       return there.reduce((largest, value) => Math.max(largest, value));
     case 'Avg': {
@@ -327,9 +327,9 @@ export function readPart(value: unknown): Part | null {
   const read: Group[] = [];
   for (const each of groups as readonly unknown[]) {
     const group = readGroup(each);
-    if (group === null || group.values.length > mostBuckets) return null;
+    if (group === null || group.values.length > maxBuckets) return null;
     numbers += group.values.length + (group.counts?.length ?? 0);
-    if (numbers > mostNumbers) return null;
+    if (numbers > maxNumbers) return null;
     read.push(group);
   }
   if (kind === 'series') {

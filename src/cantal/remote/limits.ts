@@ -3,8 +3,8 @@ import { scaled } from '../../base/time-scale.ts';
 /** Limits and timing of the connections between agents. */
 export const limits = {
   /** The most agents to which one agent connects. */
-  mostPeers: 4096,
-  mostConnecting: 64,
+  maxPeers: 4096,
+  maxConnecting: 64,
   handshakeMs: 30_000,
   /** Without any message for this long, the connection counts as broken. */
   silenceMs: 15_000,
@@ -15,16 +15,16 @@ export const limits = {
   keepSubscriptionMs: scaled(180_000),
   cleanMs: scaled(60_000),
   /** For each series of a mirror: 5 minutes at the default interval. */
-  mostSamples: 150,
-  mostMessageBytes: 1024 * 1024,
+  maxSamples: 150,
+  maxMessageBytes: 1024 * 1024,
   /** The text of a filter must fit into a request of 16 KiB. */
-  mostFilterBytes: 15 * 1024,
+  maxFilterBytes: 15 * 1024,
   /** Filters of one connection, as many as a query may have rules. */
-  mostFilters: 100,
+  maxFilters: 100,
   /** Series of one filter. A query that selects more is sent to the peer each time, so that the peer can aggregate. */
-  mostSlots: 2_000,
+  maxSlots: 2_000,
   /** Samples in all mirrors of an agent, with 8 to 16 bytes each. */
-  mostMirrored: 8_000_000,
+  maxMirrored: 8_000_000,
   /** Peers with long scan intervals send beacons this often. */
   beaconMs: 5_000,
 } as const;

@@ -7,7 +7,7 @@ import { limits } from './limits.ts';
 import type { StateRow, Stats } from './message.ts';
 import { DamagedRows, decodeRows } from './rows.ts';
 
-/** A copy of the data that one filter selects on a peer: the newest scans, at most `limits.mostSamples`. */
+/** A copy of the data that one filter selects on a peer: the newest scans, at most `limits.maxSamples`. */
 export interface Mirror {
   /** Adds received data. Returns what is wrong with it, or null. Invalid data changes nothing. */
   merge(stats: Stats, intervalMs: number): string | null;
@@ -61,7 +61,7 @@ export function createMirror(): Mirror {
       if (!any && !stats.anew) return 'stats without a beginning';
       if (!stats.anew && (stats.times[0] ?? Number.POSITIVE_INFINITY) <= newest) return 'stats of a time that was told';
       const known = stats.anew ? [] : slots;
-      if (known.length + stats.keys.length > limits.mostSlots) return 'too many series';
+      if (known.length + stats.keys.length > limits.maxSlots) return 'too many series';
       const kinds = [...known, ...stats.keys].map(({ kind }) => kind);
       const nextLast: Sample[] = stats.anew ? [] : [...last];
       while (nextLast.length < kinds.length) nextLast.push(null);
@@ -84,8 +84,8 @@ export function createMirror(): Mirror {
         times.push(time);
         for (const [slot, { values }] of slots.entries()) values.push(rows[index]?.[slot] ?? null);
       }
-      if (times.length > limits.mostSamples + slackRows || (stats.anew && times.length > limits.mostSamples)) {
-        const excess = times.length - limits.mostSamples;
+      if (times.length > limits.maxSamples + slackRows || (stats.anew && times.length > limits.maxSamples)) {
+        const excess = times.length - limits.maxSamples;
         times.splice(0, excess);
         for (const { values } of slots) values.splice(0, excess);
         whole = false;
@@ -117,11 +117,11 @@ function fillGap(times: number[], slots: readonly Slot[], time: number, interval
   }
 }
 
-/** The times of missing scans between two scans, at most the newest `limits.mostSamples`. */
+/** The times of missing scans between two scans, at most the newest `limits.maxSamples`. */
 function missingTimes(from: number, to: number, intervalMs: number): readonly number[] {
   if (intervalMs <= 0 || to - from <= gapPeriods * intervalMs) return [];
   const count = Math.floor((to - from) / intervalMs - 0.5);
-  const first = Math.max(0, count - limits.mostSamples);
+  const first = Math.max(0, count - limits.maxSamples);
   return Array.from({ length: count - first }, (_, index) => from + (first + index + 1) * intervalMs);
 }
 
@@ -151,7 +151,7 @@ function sourceOf(
     until === null || newest === undefined
       ? []
       : [...missingTimes(newest, until.nowMs + until.intervalMs, until.intervalMs)].reverse();
-  const scanTimes = [...silent, ...times.toReversed()].slice(0, limits.mostSamples);
+  const scanTimes = [...silent, ...times.toReversed()].slice(0, limits.maxSamples);
   const ids = slots.map((_, id) => id);
   const valueAt = (id: number, row: number): Sample => {
     const { values } = slots[id] ?? { values: [] };

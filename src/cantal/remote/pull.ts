@@ -12,26 +12,26 @@ export interface Pull<T> {
   readonly body: unknown;
   readonly deadlineMs: number;
   /** The largest accepted reply of a peer; default: 1 MiB. */
-  readonly mostBytes?: number;
+  readonly maxBytes?: number;
   /** Returns null if the reply is invalid. */
   readonly read: (reply: unknown) => T | null;
 }
 
-const mostInFlight = 64;
+const maxInFlight = 64;
 
 /** The answers that arrived in time, by node id. */
 export async function pull<T>(
   peers: readonly { readonly id: string; readonly addr: string }[],
-  { http, path, body, deadlineMs, mostBytes = 1024 * 1024, read }: Pull<T>,
+  { http, path, body, deadlineMs, maxBytes = 1024 * 1024, read }: Pull<T>,
 ): Promise<ReadonlyMap<string, T>> {
   const answers = new Map<string, T>();
   if (peers.length === 0) return answers;
   const deadline = performance.now() + deadlineMs;
-  const asked = workOn(peers, mostInFlight, async (peer) => {
+  const asked = workOn(peers, maxInFlight, async (peer) => {
     const left = deadline - performance.now();
     if (left <= 0) return;
     try {
-      const answer = read(await http.postJson(peer.addr, path, body, left, mostBytes));
+      const answer = read(await http.postJson(peer.addr, path, body, left, maxBytes));
       if (answer !== null && performance.now() <= deadline) answers.set(peer.id, answer);
     } catch {
       // The caller lists the host as missing.

@@ -38,8 +38,8 @@ export function selects(selector: HostSelector, { labels, id, hostname, name }: 
 }
 
 /** Labels are part of each beacon and answer, so these limits keep them short. */
-export const mostLabels = 16;
-const mostValueBytes = 64;
+export const maxLabels = 16;
+const maxValueBytes = 64;
 
 /** Parses "role=web". Returns a text if it is invalid. */
 export function parseLabel(text: string): readonly [name: string, value: string] | string {
@@ -49,8 +49,8 @@ export function parseLabel(text: string): readonly [name: string, value: string]
     return 'A label is NAME=VALUE; a name is a letter and up to 31 letters, digits, and the signs "_", "-", ".".';
   }
   if (['id', 'hostname', 'name', 'host'].includes(name)) return `${name} is what every host has already.`;
-  if (Buffer.byteLength(value) > mostValueBytes || /\p{Cc}/u.test(value)) {
-    return `The value of a label has at most ${mostValueBytes} bytes and no control characters.`;
+  if (Buffer.byteLength(value) > maxValueBytes || /\p{Cc}/u.test(value)) {
+    return `The value of a label has at most ${maxValueBytes} bytes and no control characters.`;
   }
   return [name, value];
 }

@@ -110,7 +110,7 @@ export function servePeers({ cantal, beacon }: ServeOptions): PeerService {
           const rule = ruleOfFilter(text);
           if (rule === null || filterId(text) !== filter) return outlet.close('a subscription to what is no filter');
           if (!subscribers.has(filter)) {
-            if (subscribers.size >= limits.mostFilters) return outlet.close('too many subscriptions');
+            if (subscribers.size >= limits.maxFilters) return outlet.close('too many subscriptions');
             const known = feeds.get(filter) ?? { feed: createFeed(filter, rule), subscribers: 0 };
             if (known.subscribers === 0) known.feed.advance(cantal.moment());
             known.subscribers += 1;

@@ -36,7 +36,7 @@ export interface PeerLink {
   readonly heardMs: number | null;
 }
 
-export interface Wanted extends WantedFilter {
+export interface AskedFilter extends WantedFilter {
   readonly askedMs: number;
 }
 
@@ -44,7 +44,7 @@ export interface RemoteState {
   /** Empty while the connections are closed. */
   readonly peers: ReadonlyMap<string, PeerLink>;
   readonly members: readonly MemberAddr[];
-  readonly wanted: ReadonlyMap<string, Wanted>;
+  readonly wanted: ReadonlyMap<string, AskedFilter>;
   /** When the connections were last requested explicitly; null: never. */
   readonly startedMs: number | null;
   readonly on: boolean;

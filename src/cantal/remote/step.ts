@@ -3,7 +3,7 @@ import type { Loss } from '../../http/peers/peer-socket.ts';
 import type { WantedFilter } from './filter.ts';
 import { limits } from './limits.ts';
 import type { Reply, Request, Stats } from './message.ts';
-import type { Link, MemberAddr, PeerLink, RemoteState, Wanted } from './state.ts';
+import type { AskedFilter, Link, MemberAddr, PeerLink, RemoteState } from './state.ts';
 
 export type RemoteEvent =
   | { readonly kind: 'tick' }
@@ -45,7 +45,7 @@ interface Draft {
   readonly env: Env;
   readonly state: { -readonly [K in keyof RemoteState]: RemoteState[K] } & {
     peers: Map<string, PeerLink>;
-    wanted: Map<string, Wanted>;
+    wanted: Map<string, AskedFilter>;
   };
   readonly out: RemoteEffect[];
 }
@@ -98,7 +98,7 @@ export function step(before: RemoteState, event: RemoteEvent, env: Env): RemoteS
 export function remoteWakeMs(state: RemoteState): number {
   if (!state.on) return Number.POSITIVE_INFINITY;
   let wake = state.nextCleanMs;
-  const full = connecting(state) >= limits.mostConnecting;
+  const full = connecting(state) >= limits.maxConnecting;
   for (const { link, alive } of state.peers.values()) {
     switch (link.kind) {
       case 'waiting':
@@ -138,7 +138,7 @@ function turnOn(draft: Draft): void {
  */
 function follow(draft: Draft): void {
   const { state, env } = draft;
-  const members = new Map(state.members.slice(0, limits.mostPeers).map((member) => [member.id, member]));
+  const members = new Map(state.members.slice(0, limits.maxPeers).map((member) => [member.id, member]));
   for (const [id, { link }] of state.peers) {
     if (members.has(id)) continue;
     hangUp(draft, link);
@@ -178,14 +178,14 @@ function subscribe(draft: Draft, peer: PeerLink, id: string): void {
   const { link } = peer;
   const wanted = draft.state.wanted.get(id);
   if (link.kind !== 'open' || wanted === undefined || link.refused.has(id)) return;
-  if (!link.subscribed.has(id) && link.subscribed.size >= limits.mostFilters) return;
+  if (!link.subscribed.has(id) && link.subscribed.size >= limits.maxFilters) return;
   // The first message includes the data since the previous connection.
   const { heardMs, beacon } = peer;
   const missed =
     heardMs === null || beacon === null || beacon.interval <= 0
       ? 0
       : Math.ceil((draft.env.nowMs - heardMs) / beacon.interval) + 2;
-  const samples = Math.min(limits.mostSamples, Math.max(wanted.samples, missed));
+  const samples = Math.min(limits.maxSamples, Math.max(wanted.samples, missed));
   draft.out.push({
     kind: 'send',
     socket: link.socket,
@@ -303,7 +303,7 @@ function timers(draft: Draft): void {
   }
   let under = connecting(state);
   for (const peer of due.sort((a, b) => waitsUntil(a) - waitsUntil(b))) {
-    if (under >= limits.mostConnecting) return;
+    if (under >= limits.maxConnecting) return;
     under += 1;
     const socket = state.nextSocket;
     state.nextSocket += 1;
@@ -346,6 +346,6 @@ function clean(draft: Draft): void {
   draft.out.push({ kind: 'remote', on: false });
 }
 
-function between(env: Env, [least, most]: readonly [number, number]): number {
-  return uniform(env, least, most);
+function between(env: Env, [min, max]: readonly [number, number]): number {
+  return uniform(env, min, max);
 }

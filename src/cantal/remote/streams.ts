@@ -119,7 +119,7 @@ export function startStreams(options: StreamsOptions): Streams {
       take({ kind: 'damaged', id, socket, reason });
     };
     const opened = connect(
-      { addr, path: peerStreamPath, keys, connector, maxMessageBytes: limits.mostMessageBytes + 1024 },
+      { addr, path: peerStreamPath, keys, connector, maxMessageBytes: limits.maxMessageBytes + 1024 },
       {
         opened: () => take({ kind: 'opened', id, socket }),
         message(body) {
@@ -154,7 +154,7 @@ export function startStreams(options: StreamsOptions): Streams {
     kept.socket = socket;
     mirrored += kept.mirror.samples() - before;
     const { filter } = stats;
-    if (mirrored > limits.mostMirrored) queueMicrotask(() => take({ kind: 'too-much', id, filter }));
+    if (mirrored > limits.maxMirrored) queueMicrotask(() => take({ kind: 'too-much', id, filter }));
   }
 
   function forget(id: string | null, filter: string | null): void {

@@ -1,5 +1,5 @@
 /**
- * A queue of at most `most` lines for a receiver. If it is full, drops and counts the oldest lines that are not being
+ * A queue of at most `max` lines for a receiver. If it is full, drops and counts the oldest lines that are not being
  * sent. Each block has one or more complete lines.
  */
 export interface LineQueue {
@@ -9,7 +9,7 @@ export interface LineQueue {
   readonly dropped: number;
   push(lines: readonly Uint8Array[], size?: 'limited' | 'unlimited'): void;
   /** Takes the oldest blocks, up to this many bytes but at least one block; null: the queue is empty. */
-  take(mostBytes: number): readonly Uint8Array[] | null;
+  take(maxBytes: number): readonly Uint8Array[] | null;
   /** Confirms the oldest unconfirmed result of take(). Returns its number of lines. */
   confirm(): number;
   /** Puts all lines that are being sent back at the front, because they may not have arrived. */
@@ -21,7 +21,7 @@ interface Block {
   readonly lines: number;
 }
 
-export function lineQueue(most: number): LineQueue {
+export function lineQueue(max: number): LineQueue {
   let waiting: Block[] = [];
   const taken: (readonly Block[])[] = [];
   let size = 0;
@@ -37,17 +37,17 @@ export function lineQueue(most: number): LineQueue {
       const added = lines.map(blockOf);
       waiting = [...waiting, ...added];
       size += linesIn(added);
-      if (limit === 'unlimited' || size <= most) return;
-      const over = Math.min(linesIn(waiting), size - most);
+      if (limit === 'unlimited' || size <= max) return;
+      const over = Math.min(linesIn(waiting), size - max);
       waiting = withoutFirstLines(waiting, over);
       size -= over;
       dropped += over;
     },
-    take(mostBytes) {
+    take(maxBytes) {
       let length = 0;
       let count = 0;
       for (const { bytes } of waiting) {
-        if (count > 0 && length + bytes.length > mostBytes) break;
+        if (count > 0 && length + bytes.length > maxBytes) break;
         length += bytes.length;
         count += 1;
       }

@@ -123,7 +123,7 @@ export function historyOf(
   moments: readonly TimedMoment[],
   by: Resource,
   group: Grouping,
-  mostLines: number,
+  maxLines: number,
 ): UsageHistory {
   const groupsOf = ({ programs, cgroups }: Moment): readonly GroupUse[] => (group === 'program' ? programs : cgroups);
   const lines = new Map<string, (number | null)[]>();
@@ -140,7 +140,7 @@ export function historyOf(
     .map(([name, values]) => ({ name, values, peak: peak(values) }))
     .filter((line) => line.peak > 0)
     .sort((a, b) => b.peak - a.peak)
-    .slice(0, mostLines)
+    .slice(0, maxLines)
     .map(({ name, values }) => ({ name, values }));
   return { times: moments.map(({ time }) => time), lines: sorted };
 }

@@ -72,13 +72,13 @@ export interface UsageRecord {
 
 export interface RecordOptions {
   readonly everyScans: number;
-  readonly mostMoments: number;
+  readonly maxMoments: number;
 }
 
 /** For each resource. */
-const mostConsumers = 8;
+const maxConsumers = 8;
 /** Command lines can have megabytes. */
-const mostCommandLength = 300;
+const maxCommandLength = 300;
 /** See usage.ts. */
 const msPerTick = 10;
 
@@ -90,7 +90,7 @@ interface Counted {
 }
 
 /** A moment refers to its scan, not to a time, so that it stays correct when the clock is set. */
-export function usageRecord({ everyScans, mostMoments }: RecordOptions): UsageRecord {
+export function usageRecord({ everyScans, maxMoments }: RecordOptions): UsageRecord {
   const moments: Moment[] = [];
   let before: { readonly uptimeMs: number; readonly counted: ReadonlyMap<number, Counted> } | null = null;
 
@@ -116,7 +116,7 @@ export function usageRecord({ everyScans, mostMoments }: RecordOptions): UsageRe
         programs: largest(sums(all, ({ name }) => name)),
         cgroups: largest(sums(all, ({ cgroup }) => cgroup)),
       });
-      if (moments.length > mostMoments) moments.shift();
+      if (moments.length > maxMoments) moments.shift();
     },
     moments: () => moments,
   };
@@ -124,7 +124,7 @@ export function usageRecord({ everyScans, mostMoments }: RecordOptions): UsageRe
 
 /** Uses the former description again while it holds, because most processes are in many moments. */
 function countedOf(row: ProcessRow, old: Counted | undefined, traffic: Traffic | undefined): Counted {
-  const command = row.cmdline.slice(0, mostCommandLength).replaceAll('\0', ' ').trim();
+  const command = row.cmdline.slice(0, maxCommandLength).replaceAll('\0', ' ').trim();
   const isSame =
     old !== undefined &&
     old.process.name === row.name &&
@@ -191,7 +191,7 @@ function largest<T extends { readonly used: Used }>(all: readonly T[]): readonly
   for (const resource of resources) {
     const amount = ({ used }: T) => used[resource] ?? 0;
     const users = all.filter((each) => amount(each) > 0).sort((a, b) => amount(b) - amount(a));
-    for (const each of users.slice(0, mostConsumers)) chosen.add(each);
+    for (const each of users.slice(0, maxConsumers)) chosen.add(each);
   }
   return [...chosen];
 }

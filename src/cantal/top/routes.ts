@@ -7,8 +7,8 @@ import { type Resource, resources } from './record.ts';
 /** How often the largest consumers are recorded. */
 export const recordedEveryMs = 10_000;
 const usualLimit = 20;
-const mostLimit = 100;
-const mostLines = 8;
+const maxLimit = 100;
+const maxLines = 8;
 
 /** The answer of GET /v1/top. */
 export interface TopAnswer {
@@ -61,7 +61,7 @@ export function topRoutes({ moments, processes }: TopSource): readonly Route[] {
         const by = oneOf(resources, query.get('by') ?? 'memory');
         if (by === null) return problem(400, `by: one of ${resources.join(', ')}`);
         const limit = wholeNumber(query.get('limit') ?? `${usualLimit}`);
-        if (limit === null || limit < 1 || limit > mostLimit) return problem(400, `limit: 1 to ${mostLimit}`);
+        if (limit === null || limit < 1 || limit > maxLimit) return problem(400, `limit: 1 to ${maxLimit}`);
         const all = moments();
         const newest = all.at(-1);
         if (newest === undefined) return problem(503, 'nothing is recorded yet; try again in a few seconds');
@@ -83,7 +83,7 @@ export function topRoutes({ moments, processes }: TopSource): readonly Route[] {
         if (by === null) return problem(400, `by: one of ${resources.join(', ')}`);
         const group: Grouping | null = oneOf(groupings, query.get('group') ?? 'program');
         if (group === null) return problem(400, `group: one of ${groupings.join(', ')}`);
-        const { times, lines } = historyOf(moments(), by, group, mostLines);
+        const { times, lines } = historyOf(moments(), by, group, maxLines);
         const inUnits = (value: number | null) => (by === 'cpu' ? percentOf(value) : rounded(value));
         return json({ times, lines: lines.map(({ name, values }) => ({ name, values: values.map(inUnits) })) });
       },

@@ -8,7 +8,7 @@ export interface StageOptions {
   readonly stage?: string | undefined;
 }
 
-const mostLetters = 32;
+const maxLetters = 32;
 
 export function stageName(text: string): string {
   if (plainNamePattern.test(text)) return text;
@@ -26,7 +26,7 @@ export function inStage(name: string, stage: string | undefined): string {
   const own = stageOf(app);
   if (own !== null && own.stage !== stage) throw new UsageError(`${app} is the stage ${own.stage}, not ${stage}`);
   const staged = stageApp(own?.app ?? app, stage);
-  if (staged.length > mostLetters)
-    throw new UsageError(`${staged} has more than ${mostLetters} characters; choose a shorter name for the stage`);
+  if (staged.length > maxLetters)
+    throw new UsageError(`${staged} has more than ${maxLetters} characters; choose a shorter name for the stage`);
   return [staged, ...rest].join('/');
 }

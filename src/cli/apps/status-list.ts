@@ -3,7 +3,7 @@ import { ungrouped } from '../../agent/problems/causes.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
 import { busiestOf, totalReadyText } from '../../apps/model/process-text.ts';
 import { aligned } from '../../terminal/table.ts';
-import { durationText, mostDetailed } from '../cluster/status/text.ts';
+import { durationText, maxDetailed } from '../cluster/status/text.ts';
 import { counted } from './deploy/report.ts';
 import type { MeasuredApp } from './requests.ts';
 import { appLines, hasProblem, notesOf, trafficText } from './status-text.ts';
@@ -15,7 +15,7 @@ export function appListLines(
   problems: readonly Problem[],
 ): readonly string[] {
   const details = (some: readonly MeasuredApp[]) => some.flatMap((app) => ['', ...appLines(app, now)]);
-  if (apps.length <= mostDetailed) return details(apps);
+  if (apps.length <= maxDetailed) return details(apps);
   const troubled = new Set(ungrouped(problems).map(({ app }) => app));
   const notable = apps.filter((app) => troubled.has(app.name) || needsAttention(app, now));
   const rows = apps.filter((app) => !notable.includes(app)).map((app) => rowOf(app, now));

@@ -4,13 +4,13 @@ export interface GossipConfig {
   readonly probeTimeoutMs: number;
   /** Each round probes one node for every `peersPerProbe` living peers. */
   readonly peersPerProbe: number;
-  readonly mostProbesPerRound: number;
+  readonly maxProbesPerRound: number;
   /** See rest.ts; null: never. */
   readonly restAfterMs: number | null;
   readonly restingSyncIntervalMs: number;
   readonly indirectProbes: number;
   readonly nackShare: number;
-  readonly mostHealth: number;
+  readonly maxHealth: number;
   readonly suspicionMult: number;
   readonly suspicionMaxMult: number;
   readonly spreadIntervalMs: number;
@@ -19,11 +19,11 @@ export interface GossipConfig {
   readonly newsBudgetBytes: number;
   readonly syncIntervalMs: number;
   readonly digestEntries: number;
-  readonly mostPushPackets: number;
+  readonly maxPushPackets: number;
   readonly deadProbeIntervalMs: number;
   readonly joinFirstMs: readonly [number, number];
   readonly joinAttempts: number;
-  readonly joinMostMs: number;
+  readonly joinMaxMs: number;
   readonly seedRetryMs: number;
   readonly aloneRetryMs: number;
   readonly sightingsPerAck: number;
@@ -43,7 +43,7 @@ export const lan: GossipConfig = {
   // counts nodes heard within 75 s, and 20 s of silence is shown as pre-fail.
   peersPerProbe: 20,
   // Limits the traffic in large clusters.
-  mostProbesPerRound: 10,
+  maxProbesPerRound: 10,
   // Several digests without news, so that a joining node keeps its pace.
   restAfterMs: 60_000,
   restingSyncIntervalMs: 30_000,
@@ -52,7 +52,7 @@ export const lan: GossipConfig = {
   // A relay answers "not yet" at 80 % of the timeout, so that the answer arrives before the asking node decides.
   nackShare: 0.8,
   // Lifeguard: a node that has trouble itself takes up to nine times longer to suspect others.
-  mostHealth: 8,
+  maxHealth: 8,
   // Gives a suspect time to learn of the suspicion and to refute it: 4 rounds × log10(n).
   suspicionMult: 4,
   // If no other node confirms a suspicion, the fault may be ours, so it lasts six times longer.
@@ -70,13 +70,13 @@ export const lan: GossipConfig = {
   // With 28 bytes each, a digest stays below 6 KiB.
   digestEntries: 200,
   // The most packets that a new node gets at once. The rest follows after the next digest.
-  mostPushPackets: 16,
+  maxPushPackets: 16,
   // One dead peer every 5 s. Since all nodes on both sides do this, the end of a partition is noticed within seconds.
   deadProbeIntervalMs: 5_000,
   // Delay before the first attempt to reach an introduced host.
   joinFirstMs: [50, 150],
   joinAttempts: 5,
-  joinMostMs: 3_600_000,
+  joinMaxMs: 3_600_000,
   // Configured addresses are retried for ever, as long as no living node has them.
   seedRetryMs: 30_000,
   // A node without living peers retries every address it has ever known, each at least once a minute.

@@ -5,7 +5,7 @@ import type { GossipConfig } from './config.ts';
  * this node, indicate a problem of this node. It then takes longer to suspect others.
  */
 export function adjusted(config: GossipConfig, health: number, delta: number): number {
-  return Math.min(config.mostHealth, Math.max(0, health + delta));
+  return Math.min(config.maxHealth, Math.max(0, health + delta));
 }
 
 export function stretched(health: number, ms: number): number {

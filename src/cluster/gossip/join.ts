@@ -8,13 +8,13 @@ import { takeNews } from './rumours.ts';
 export function addHost(draft: Edit, addr: string): void {
   const { state, env } = draft;
   if (addr === state.self.addr || state.self.otherAddrs.includes(addr) || state.joins.has(addr)) return;
-  const [least, most] = state.config.joinFirstMs;
+  const [min, max] = state.config.joinFirstMs;
   state.joins.set(addr, {
     addr,
     seed: false,
     attempts: 0,
-    delayMs: most,
-    nextMs: env.nowMs + uniform(env, least, most),
+    delayMs: max,
+    nextMs: env.nowMs + uniform(env, min, max),
   });
 }
 
@@ -32,9 +32,9 @@ export function joinTimers(draft: Edit): void {
     }
     state.seq += 1;
     send(draft, join.addr, { kind: 'ping', seq: state.seq, target: null, news: takeNews(draft) });
-    const { seedRetryMs, aloneRetryMs, joinMostMs } = state.config;
-    const most = join.seed ? seedRetryMs : state.live === 0 ? aloneRetryMs : joinMostMs;
-    const delayMs = nextBackoffMs({ firstMs: 0, maxMs: most }, join.delayMs, uniform(env, 0.5, 1.5));
+    const { seedRetryMs, aloneRetryMs, joinMaxMs } = state.config;
+    const max = join.seed ? seedRetryMs : state.live === 0 ? aloneRetryMs : joinMaxMs;
+    const delayMs = nextBackoffMs({ firstMs: 0, maxMs: max }, join.delayMs, uniform(env, 0.5, 1.5));
     state.joins.set(join.addr, { ...join, attempts: join.attempts + 1, delayMs, nextMs: env.nowMs + delayMs });
   }
 }

@@ -121,7 +121,7 @@ export function hear(draft: Edit, rumour: Rumour): void {
  * node dies, others last heard it at different times too, but these differ by less than a suspicion takes.
  */
 function heardSince({ lastSignMs, suspicion }: Peer, rumour: Rumour, nowMs: number): boolean {
-  return rumour.silentMs - (nowMs - lastSignMs) > (suspicion?.leastMs ?? 0);
+  return rumour.silentMs - (nowMs - lastSignMs) > (suspicion?.minMs ?? 0);
 }
 
 /** Suspects a peer, or counts another accuser. `accuser` may be this node. */

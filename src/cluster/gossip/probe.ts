@@ -16,7 +16,7 @@ export function probeRound(draft: Edit): void {
   const { config, live } = draft.state;
   const count = isResting(draft.state, draft.env.nowMs)
     ? 1
-    : Math.min(config.mostProbesPerRound, Math.ceil(live / config.peersPerProbe));
+    : Math.min(config.maxProbesPerRound, Math.ceil(live / config.peersPerProbe));
   for (let index = 0; index < count; index += 1) {
     const target = nextTarget(draft);
     if (target !== null) probe(draft, target);
@@ -119,11 +119,11 @@ function askRelays(draft: Edit, seq: number): void {
   // Perhaps only the node's first address has failed, so another one is tried at once.
   const other = elsewhere(draft, target);
   if (other !== null) ping(draft, target, other, seq);
-  const least = env.nowMs + state.config.probeIntervalMs - state.config.probeTimeoutMs;
+  const min = env.nowMs + state.config.probeIntervalMs - state.config.probeTimeoutMs;
   state.probes.set(seq, {
     ...probe,
     phase: 'indirect',
-    deadlineMs: Math.max(probe.failMs, least),
+    deadlineMs: Math.max(probe.failMs, min),
     nacksExpected: relays.length,
   });
 }

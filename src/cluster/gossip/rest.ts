@@ -5,7 +5,7 @@ import type { GossipState } from './state.ts';
  * a failure one probe per round is enough at any size.
  */
 export function mayRest({ config, live }: GossipState): boolean {
-  return config.restAfterMs !== null && live > config.peersPerProbe * config.mostProbesPerRound;
+  return config.restAfterMs !== null && live > config.peersPerProbe * config.maxProbesPerRound;
 }
 
 /** A resting node probes one peer per round and sends fewer digests. */

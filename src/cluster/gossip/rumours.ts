@@ -78,7 +78,7 @@ export function takeNews(draft: Edit, first: readonly Rumour[] = []): Rumour[] {
   const news = [...first];
   if (rumours.size === 0) return news;
   let room = config.newsBudgetBytes - first.reduce((sum, rumour) => sum + rumourBytes(rumour), 0);
-  const most = config.retransmitMult * Math.ceil(Math.log10(peers.size + 2));
+  const maxTold = config.retransmitMult * Math.ceil(Math.log10(peers.size + 2));
   for (const [id, told] of leastTold(rumours, Math.ceil(config.newsBudgetBytes / fewestRumourBytes))) {
     const rumour = rumourAbout(draft, id);
     if (rumour === null) {
@@ -89,7 +89,7 @@ export function takeNews(draft: Edit, first: readonly Rumour[] = []): Rumour[] {
     if (bytes > room && news.length > 0) break;
     room -= bytes;
     if (!first.some((other) => other.id === id)) news.push(rumour);
-    if (told + 1 >= most) rumours.delete(id);
+    if (told + 1 >= maxTold) rumours.delete(id);
     else rumours.set(id, told + 1);
   }
   return news;

@@ -11,8 +11,8 @@ export function sightings(draft: Edit, receiver: string): Sighting[] {
   const { env, state } = draft;
   const told = (peer: Peer): boolean =>
     isLive(peer) && peer.report !== null && peer.lastReportDirectMs !== null && peer.record.id !== receiver;
-  const most = Math.min(state.config.sightingsPerAck, state.live - 1);
-  return tryToDraw(draft, most, told).flatMap(({ record, lastReportDirectMs, report, roundtrip }) =>
+  const max = Math.min(state.config.sightingsPerAck, state.live - 1);
+  return tryToDraw(draft, max, told).flatMap(({ record, lastReportDirectMs, report, roundtrip }) =>
     lastReportDirectMs === null || report === null
       ? []
       : [

@@ -104,11 +104,11 @@ export interface GossipState {
 }
 
 export function startGossip(config: GossipConfig, self: NodeRecord, seeds: readonly string[], env: Env): GossipState {
-  const [least, most] = config.joinFirstMs;
+  const [min, max] = config.joinFirstMs;
   const joins = new Map<string, Join>();
   for (const addr of seeds) {
     if (addr === self.addr || self.otherAddrs.includes(addr)) continue;
-    joins.set(addr, { addr, seed: true, attempts: 0, delayMs: most, nextMs: env.nowMs + uniform(env, least, most) });
+    joins.set(addr, { addr, seed: true, attempts: 0, delayMs: max, nextMs: env.nowMs + uniform(env, min, max) });
   }
   return {
     config,

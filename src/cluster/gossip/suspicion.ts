@@ -6,8 +6,8 @@ import type { GossipConfig } from './config.ts';
  */
 export interface Suspicion {
   readonly startedMs: number;
-  readonly leastMs: number;
-  readonly mostMs: number;
+  readonly minMs: number;
+  readonly maxMs: number;
   /** Number of further independent accusers that reduce the timeout to the minimum. */
   readonly needed: number;
   /** The first entry is the node that reported the suspicion. */
@@ -15,14 +15,14 @@ export interface Suspicion {
 }
 
 export function suspect(config: GossipConfig, nowMs: number, accuser: string, clusterSize: number): Suspicion {
-  const leastMs = config.suspicionMult * Math.max(1, Math.log10(clusterSize)) * config.probeIntervalMs;
+  const minMs = config.suspicionMult * Math.max(1, Math.log10(clusterSize)) * config.probeIntervalMs;
   // Two nodes of the cluster cannot be further accusers: the suspect and the first accuser.
   const wanted = config.suspicionMult - 2;
   const needed = clusterSize - 2 < wanted ? 0 : wanted;
   return {
     startedMs: nowMs,
-    leastMs,
-    mostMs: needed === 0 ? leastMs : leastMs * config.suspicionMaxMult,
+    minMs,
+    maxMs: needed === 0 ? minMs : minMs * config.suspicionMaxMult,
     needed,
     accusers: [accuser],
   };
@@ -35,8 +35,8 @@ export function confirm(suspicion: Suspicion, accuser: string): Suspicion | null
 }
 
 export function deadlineMs(suspicion: Suspicion): number {
-  const { startedMs, leastMs, mostMs, needed, accusers } = suspicion;
-  if (needed === 0) return startedMs + leastMs;
+  const { startedMs, minMs, maxMs, needed, accusers } = suspicion;
+  if (needed === 0) return startedMs + minMs;
   const share = Math.log(accusers.length) / Math.log(needed + 1);
-  return startedMs + Math.max(leastMs, mostMs - share * (mostMs - leastMs));
+  return startedMs + Math.max(minMs, maxMs - share * (maxMs - minMs));
 }

@@ -22,10 +22,10 @@ export function compareViews(draft: Edit): void {
   state.nextSyncMs = env.nowMs + uniform(env, 0.5, 1.5) * intervalMs;
   if (peer === undefined) return;
   const ids = knownIds(draft);
-  const most = state.config.digestEntries;
-  const first = ids.length <= most ? 0 : Math.floor(env.random() * ids.length);
-  const chosen = ids.slice(first, first + most);
-  const to = ids[first + most] ?? null;
+  const max = state.config.digestEntries;
+  const first = ids.length <= max ? 0 : Math.floor(env.random() * ids.length);
+  const chosen = ids.slice(first, first + max);
+  const to = ids[first + max] ?? null;
   const from = first === 0 ? '' : (chosen[0] ?? '');
   const entries = chosen.flatMap((id) => entryOf(draft, id));
   send(draft, peer.addr, { kind: 'digest', from, to, entries });
@@ -79,10 +79,10 @@ export function answerWant(draft: Edit, addr: string, ids: readonly string[]): v
 
 function push(draft: Edit, addr: string, all: readonly Rumour[]): void {
   const frames = inFrames(draft, all);
-  const most = draft.state.config.mostPushPackets;
+  const max = draft.state.config.maxPushPackets;
   // If there are too many packets for one burst, starts at a random one, so that several peers together send all of
   // them.
-  const first = frames.length <= most ? 0 : Math.floor(draft.env.random() * frames.length);
-  const chosen = [...frames.slice(first), ...frames.slice(0, first)].slice(0, most);
+  const first = frames.length <= max ? 0 : Math.floor(draft.env.random() * frames.length);
+  const chosen = [...frames.slice(first), ...frames.slice(0, first)].slice(0, max);
   for (const news of chosen) send(draft, addr, { kind: 'news', news });
 }

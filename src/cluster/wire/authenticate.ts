@@ -1,5 +1,5 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
-import { mostDatagramBytes } from './bounds.ts';
+import { maxDatagramBytes } from './bounds.ts';
 import { cipherBytes, createCipher } from './cipher.ts';
 
 /**
@@ -36,7 +36,7 @@ const bodyAt = macAt + macBytes;
 /** What an encrypted datagram has in addition to its body. */
 export const sealBytes = macAt + cipherBytes;
 /** The largest body of a datagram. */
-export const mostBodyBytes = mostDatagramBytes - sealBytes;
+export const maxBodyBytes = maxDatagramBytes - sealBytes;
 
 export function createSeal(clusterName: string, keys: readonly Uint8Array[]): Seal {
   const cluster = createHash('sha256').update(`stellwerk cluster 1\n${clusterName}`).digest().subarray(0, 8);
@@ -63,7 +63,7 @@ export function createSeal(clusterName: string, keys: readonly Uint8Array[]): Se
     sign,
     open(datagram) {
       if (datagram.length <= bodyAt) return { kind: 'refused', reason: 'too-short' };
-      if (datagram.length > mostDatagramBytes) return { kind: 'refused', reason: 'too-long' };
+      if (datagram.length > maxDatagramBytes) return { kind: 'refused', reason: 'too-long' };
       if (!magic.equals(datagram.subarray(0, magic.length))) return { kind: 'refused', reason: 'not-ours' };
       const format = datagram[magic.length];
       const isEncrypted = format === formats.encrypted;

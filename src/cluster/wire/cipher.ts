@@ -28,7 +28,7 @@ const nonceBytes = 12;
 const tagBytes = 16;
 const datagramsPerSalt = 2 ** 24;
 /** Twice the largest expected cluster. Only holders of the key can add an entry. */
-const mostSenders = 2_000;
+const maxSenders = 2_000;
 
 /** What the cipher adds to head and body. */
 export const cipherBytes = saltBytes + nonceBytes + tagBytes;
@@ -85,7 +85,7 @@ export function createCipher(
         const key = derive(each, salt);
         const body = decryptWith(key, datagram);
         if (body === null) continue;
-        if (senders.size >= mostSenders) senders.clear();
+        if (senders.size >= maxSenders) senders.clear();
         senders.set(name, key);
         return body;
       }

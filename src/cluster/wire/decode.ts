@@ -304,7 +304,7 @@ function plainRecord(rumour: Rumour): NodeRecord {
 }
 
 /** The other addresses have the same port as the first one. */
-function readOtherAddrs(reader: Reader, wire: WireRecord, addr: string, most: number): string[] {
+function readOtherAddrs(reader: Reader, wire: WireRecord, addr: string, max: number): string[] {
   const port = splitAddr(addr)?.port ?? 0;
   const ip4 = list(reader, 'other_ip4', wire.otherIp4Length.bind(wire), 4, (index) =>
     joinAddr(ip4Text(wire.otherIp4(index) ?? refuse('missing')), port),
@@ -314,7 +314,7 @@ function readOtherAddrs(reader: Reader, wire: WireRecord, addr: string, most: nu
     return joinAddr(ip6Text(ip.high(), ip.low()), port);
   });
   const all = [...ip4, ...ip6];
-  return all.length <= most ? all : field(reader, 'other_ip6', () => refuse(`${all.length} other addresses`));
+  return all.length <= max ? all : field(reader, 'other_ip6', () => refuse(`${all.length} other addresses`));
 }
 
 const none = 0xffff_ffff;

@@ -3,7 +3,7 @@ import { splitAddr } from '../../base/address.ts';
 import type { ElectionMessage } from '../election/message.ts';
 import type { GossipMessage, Report, Sighting } from '../gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../member.ts';
-import { mostBodyBytes } from './authenticate.ts';
+import { maxBodyBytes } from './authenticate.ts';
 import { isNodeId, roomForAddrs, type Text, textProblem } from './bounds.ts';
 import type { Envelope } from './envelope.ts';
 import { DigestEntry } from './generated/digest-entry.ts';
@@ -55,7 +55,7 @@ export function encode({ sender, life, counter, datacenter = 0, packet }: Envelo
   WireEnvelope.addDatacenter(builder, datacenter);
   WireEnvelope.finishEnvelopeBuffer(builder, WireEnvelope.endEnvelope(builder));
   const body = builder.asUint8Array();
-  return body.length > mostBodyBytes ? { kind: 'too-long', bytes: body.length } : { kind: 'body', body };
+  return body.length > maxBodyBytes ? { kind: 'too-long', bytes: body.length } : { kind: 'body', body };
 }
 
 function gossip(builder: Builder, message: GossipMessage): [Message, Offset] {

@@ -7,10 +7,10 @@ export interface Attempts {
 }
 
 /** Wrong secrets that a client may try at once, and the time after which it may try another one. */
-const most = 20;
+const max = 20;
 const regainMs = 5_000;
-const mostNetworks = 10_000;
-const mostSecrets = 1_000;
+const maxNetworks = 10_000;
+const maxSecrets = 1_000;
 
 interface Guesser {
   /** Wrong secrets, less those that time has forgiven. */
@@ -35,7 +35,7 @@ export function attempts(): Attempts {
     waitS(address, digest, nowMs) {
       const guesser = guessers.get(networkOf(address));
       if (guesser === undefined || guesser.seen.has(digest)) return 0;
-      const excess = wrongNow(guesser, nowMs) - (most - 1);
+      const excess = wrongNow(guesser, nowMs) - (max - 1);
       return excess <= 0 ? 0 : Math.ceil((excess * regainMs) / 1000);
     },
     note(address, digest, isRight, nowMs) {
@@ -48,16 +48,16 @@ export function attempts(): Attempts {
       // The most recently used ones are kept.
       guesser.seen.delete(digest);
       guesser.seen.add(digest);
-      dropFirst(guesser.seen, mostSecrets);
+      dropFirst(guesser.seen, maxSecrets);
       guessers.delete(network);
       guessers.set(network, guesser);
-      dropFirst(guessers, mostNetworks);
+      dropFirst(guessers, maxNetworks);
     },
   };
 }
 
-function dropFirst(entries: Map<string, unknown> | Set<string>, mostEntries: number): void {
-  if (entries.size <= mostEntries) return;
+function dropFirst(entries: Map<string, unknown> | Set<string>, maxEntries: number): void {
+  if (entries.size <= maxEntries) return;
   for (const key of entries.keys()) {
     entries.delete(key);
     return;

@@ -37,7 +37,7 @@ export const clockToleranceMs = 30_000;
  * Limit of stored nonces: two windows with 500 requests a second. If it is reached, requests are refused, because
  * dropping nonces would allow replays.
  */
-const mostNonces = 60_000;
+const maxNonces = 60_000;
 
 function macOf(key: Uint8Array, request: SignedRequest, date: string, nonce: string): Buffer {
   const digest = createHash('sha256').update(request.body).digest('hex');
@@ -101,7 +101,7 @@ export function clusterGate(keys: readonly Uint8Array[]): ClusterGate {
       // Only holders of the key reach this point, so others cannot fill the list.
       forget(nowMs);
       if (seen.has(proof.nonce)) return refused('this request was already received');
-      if (seen.size >= mostNonces) return refused('too many requests from peers at once');
+      if (seen.size >= maxNonces) return refused('too many requests from peers at once');
       // The latest time at which the request's date could still be accepted.
       seen.set(proof.nonce, nowMs + 2 * clockToleranceMs + 1);
       return { kind: 'proven', key, nonce: proof.nonce };

@@ -64,9 +64,9 @@ export interface Parts {
 }
 
 /** How much of a body is read. The larger limit of a route applies only to requests with a valid token. */
-export function mostBodyBytes({ access, router }: Pick<Parts, 'access' | 'router'>, incoming: Incoming): number {
+export function maxBodyBytes({ access, router }: Pick<Parts, 'access' | 'router'>, incoming: Incoming): number {
   const match = router.match(incoming.method, incoming.path);
-  const wanted = match.kind === 'route' ? match.route.mostBodyBytes : undefined;
+  const wanted = match.kind === 'route' ? match.route.maxBodyBytes : undefined;
   if (match.kind !== 'route' || wanted === undefined) return bodyLimits.bytes;
   const decision = access.decide(askedOf(incoming, match.route.access, Buffer.alloc(0)), Date.now());
   return decision.kind === 'granted' && decision.grant !== null ? wanted : bodyLimits.bytes;
@@ -168,11 +168,11 @@ export function answerer({ access, router, files, audit, recent }: Parts) {
     // A request that changes something must be refused before it runs. A route that only reads may answer in its own
     // format.
     if (format === null && route.method === 'POST') return refuse(406, notAcceptable);
-    const most = mostBodyBytes({ access, router }, incoming);
-    if (Number(incoming.contentLength) > most) return refuse(413, tooLarge(most));
+    const max = maxBodyBytes({ access, router }, incoming);
+    if (Number(incoming.contentLength) > max) return refuse(413, tooLarge(max));
     const body = await bodyRead;
     if (body.kind === 'gone') return null;
-    if (body.kind === 'tooLarge') return refuse(413, tooLarge(most));
+    if (body.kind === 'tooLarge') return refuse(413, tooLarge(max));
     if (body.kind === 'tooSlow') return refuse(408, `the body took longer than ${bodyLimits.ms / 1000} s`);
 
     const asked = askedOf(incoming, route.access, body.bytes, route);
@@ -248,8 +248,8 @@ export function actionOf(reply: HttpReply): string | null {
 }
 
 const noBody = { kind: 'value', value: undefined } as const;
-function tooLarge(most: number): string {
-  return `the body is larger than ${most / 1024} KiB`;
+function tooLarge(max: number): string {
+  return `the body is larger than ${max / 1024} KiB`;
 }
 const notAcceptable = 'this answers application/json or application/cbor (or gron, with the suffix .gron)';
 function isApi(path: string): boolean {
@@ -276,8 +276,8 @@ async function sealed(answer: Answer, decision: Exclude<Decision, { kind: 'refus
   const { body } = answer;
   if (typeof body === 'object' && 'read' in body) {
     await body.close();
-    const most = `a peer is sent at most ${heldBytes / 1024} KiB of a file at once: ask for it by ranges`;
-    return sealed(fromReply(problem(413, most), 'json'), decision);
+    const max = `a peer is sent at most ${heldBytes / 1024} KiB of a file at once: ask for it by ranges`;
+    return sealed(fromReply(problem(413, max), 'json'), decision);
   }
   const mac = proveReply(decision.key, decision.nonce, answer.status, body);
   return { ...answer, headers: [...answer.headers, [proofHeaders.mac, mac]] };

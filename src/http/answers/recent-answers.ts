@@ -20,7 +20,7 @@ export interface RecentAnswers {
   find(target: string, wish: Wish, askedOf: (kept: Pick<Asked, 'localAlways'>) => Asked): Answer | null;
 }
 
-const mostKept = 64;
+const maxKept = 64;
 
 export function recentAnswers(access: AccessControl): RecentAnswers {
   const kept = new Map<string, Wish & Pick<Asked, 'localAlways'> & { reader: Reader; answer: Answer }>();
@@ -28,7 +28,7 @@ export function recentAnswers(access: AccessControl): RecentAnswers {
     keep({ signed, localAlways = false }, { accept, acceptEncoding }, reader, answer) {
       const { body } = answer;
       if (answer.reuse === undefined || body.length > smallBytes) return;
-      if (kept.size >= mostKept) kept.clear();
+      if (kept.size >= maxKept) kept.clear();
       const ready = { ...answer, body: typeof body === 'string' ? Buffer.from(body) : body };
       kept.set(signed.target, { accept, acceptEncoding, localAlways, reader, answer: ready });
     },

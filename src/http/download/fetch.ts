@@ -6,8 +6,8 @@ import { asStored, readingAhead, storedHeaders } from './read-ahead.ts';
 
 /** Downloads through the proxies of the environment, if any. The caller must close it. */
 export interface Fetcher {
-  /** Returns the whole response body, or null for status 404. Throws on other errors, and for more than `mostBytes`. */
-  bytes(url: string, mostBytes?: number): Promise<Buffer | null>;
+  /** Returns the whole response body, or null for status 404. Throws on other errors, and for more than `maxBytes`. */
+  bytes(url: string, maxBytes?: number): Promise<Buffer | null>;
   toFile(url: string, file: string): Promise<void>;
   close(): Promise<void>;
 }
@@ -38,10 +38,10 @@ export function openFetcher(environment: ReadonlyMap<string, string>): Fetcher {
     return answer;
   };
   return {
-    bytes: (url, mostBytes = Number.POSITIVE_INFINITY) =>
+    bytes: (url, maxBytes = Number.POSITIVE_INFINITY) =>
       again(url, async () => {
         try {
-          return await readAtMost((await ask(url)).body, mostBytes);
+          return await readAtMost((await ask(url)).body, maxBytes);
         } catch (error) {
           if (error instanceof StatusError && error.status === 404) return null;
           throw error;
@@ -57,12 +57,12 @@ export function openFetcher(environment: ReadonlyMap<string, string>): Fetcher {
   };
 }
 
-async function readAtMost(body: AsyncIterable<Uint8Array> | null, mostBytes: number): Promise<Buffer> {
+async function readAtMost(body: AsyncIterable<Uint8Array> | null, maxBytes: number): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of body ?? []) {
     size += chunk.length;
-    if (size > mostBytes) throw new RangeError(`it has more than ${mostBytes} bytes`);
+    if (size > maxBytes) throw new RangeError(`it has more than ${maxBytes} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);

@@ -1,7 +1,7 @@
 import type { Dispatcher } from 'undici';
 
 /** How far a download may be ahead of its reader. */
-const mostBytesAhead = 256 * 1024 ** 2;
+const maxBytesAhead = 256 * 1024 ** 2;
 
 /**
  * A dispatcher that buffers responses for slow readers, up to a limit. Before version 8, undici crashes the process if
@@ -38,7 +38,7 @@ export function readingAhead(dispatcher: Dispatcher): Dispatcher {
       onResponseData(controller, chunk) {
         ahead += chunk.length;
         handler.onResponseData?.(lenient(controller), chunk);
-        if (isBehind && ahead >= mostBytesAhead) controller.pause();
+        if (isBehind && ahead >= maxBytesAhead) controller.pause();
       },
       onResponseEnd: (controller, trailers) => handler.onResponseEnd?.(lenient(controller), trailers),
       // Despite the types, there is no controller if the connection failed.

@@ -24,7 +24,7 @@ export const builtInName = 'common';
 const kinds: ReadonlySet<string> = new Set(['js', 'css', 'fonts', 'img', 'files']);
 /** A name without separators and without a leading dot, so that it cannot lead to another folder. */
 const segmentPattern = /^[A-Za-z0-9_][\w.@-]*$/;
-const mostBytes = 16 * 1024 * 1024;
+const maxBytes = 16 * 1024 * 1024;
 
 /**
  * Serves front-ends in addition to the built-in one. `/~NAME/(js|css|fonts|img|files)/…` is that file of NAME, any
@@ -98,7 +98,7 @@ function readBelow(root: string, parts: readonly string[]): Buffer | null {
     const fd = openSync(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
       const stat = fstatSync(fd);
-      return stat.isFile() && stat.size <= mostBytes ? readFileSync(fd) : null;
+      return stat.isFile() && stat.size <= maxBytes ? readFileSync(fd) : null;
     } finally {
       closeSync(fd);
     }

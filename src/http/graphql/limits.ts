@@ -7,14 +7,14 @@ import {
 } from 'graphql';
 
 /** A page uses some hundred tokens; the introspection query of an explorer about 700. */
-export const mostTokens = 4_000;
+export const maxTokens = 4_000;
 /** The introspection query of an explorer has 13 levels. */
 const deepest = 20;
 /**
  * The number of fields, where those below a list count ten times. It allows two lists of all cgroups with all their
  * processes.
  */
-const mostCost = 10_000;
+const maxCost = 10_000;
 const listWeight = 10;
 /** The cost of a field that reads more than data in memory. */
 const queryWeight = 500;
@@ -59,7 +59,7 @@ export function measure(document: DocumentNode, operation: OperationDefinitionNo
           : each.kind === Kind.INLINE_FRAGMENT
             ? sizeOf(each.selectionSet, level + 1)
             : fragmentSize(each.name.value, level + 1);
-      cost = Math.min(cost + size.cost, mostCost + 1);
+      cost = Math.min(cost + size.cost, maxCost + 1);
       depth = Math.max(depth, size.depth);
     }
     return { cost, depth };
@@ -97,7 +97,7 @@ export function measure(document: DocumentNode, operation: OperationDefinitionNo
 
   const { cost, depth } = sizeOf(operation.selectionSet, 1);
   if (depth > deepest) return { kind: 'tooMuch', reason: `the query is nested more than ${deepest} deep` };
-  if (cost > mostCost) return { kind: 'tooMuch', reason: 'the query asks for too many fields: ask in several parts' };
+  if (cost > maxCost) return { kind: 'tooMuch', reason: 'the query asks for too many fields: ask in several parts' };
   collect(operation.selectionSet, new Set());
   return { kind: 'measured', cost, roots };
 }

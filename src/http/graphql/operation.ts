@@ -10,7 +10,7 @@ import {
   specifiedRules,
   validate,
 } from 'graphql';
-import { measure, mostTokens } from './limits.ts';
+import { maxTokens, measure } from './limits.ts';
 import type { GraphqlService } from './service.ts';
 
 /** {query, operationName?, variables?} as received. */
@@ -32,7 +32,7 @@ export type Prepared =
 
 /** A subscription may have several top-level fields, as in the original. */
 const rules = specifiedRules.filter((rule) => rule !== SingleFieldSubscriptionsRule);
-const mostErrors = 20;
+const maxErrors = 20;
 
 /** The parts of a request, or the reason why it is invalid. */
 export function askedOf(body: unknown): Asked | string {
@@ -50,7 +50,7 @@ const shape = 'the body is {"query": TEXT, "operationName"?: NAME, "variables"?:
 export function prepare(service: GraphqlService, { query, operationName, variables }: Asked): Prepared {
   let document: DocumentNode;
   try {
-    document = parse(query, { maxTokens: mostTokens });
+    document = parse(query, { maxTokens: maxTokens });
   } catch (error) {
     // The parser is recursive, so thousands of levels overflow the stack.
     return bad(error instanceof GraphQLError ? error : new GraphQLError('the query is nested too deep'));
@@ -64,7 +64,7 @@ export function prepare(service: GraphqlService, { query, operationName, variabl
   }
   const measured = measure(document, operation, service.weights);
   if (measured.kind === 'tooMuch') return bad(new GraphQLError(measured.reason));
-  const errors = validate(service.schema, document, rules, { maxErrors: mostErrors });
+  const errors = validate(service.schema, document, rules, { maxErrors: maxErrors });
   if (errors.length > 0) return { kind: 'bad', errors };
 
   return {

@@ -27,7 +27,7 @@ const keepAliveMs = 20_000;
 /** Time for the client's `init` message. graphql-ws closes with code 4408 after it (PROTOCOL.md). */
 const greetingMs = 10_000;
 /** A page uses one. */
-const mostOperations = 32;
+const maxOperations = 32;
 
 type Operation = Extract<Prepared, { readonly kind: 'operation' }>;
 
@@ -116,8 +116,8 @@ export function session(service: GraphqlService, words: Words, socket: StreamSoc
       if (words.greetingNeeded) return socket.close(4409, `Subscriber for ${id} already exists`);
       end(id);
     }
-    if (subscriptions.size >= mostOperations) {
-      return socket.post(words.failed(id, [new GraphQLError(`more than ${mostOperations} operations at once`)]));
+    if (subscriptions.size >= maxOperations) {
+      return socket.post(words.failed(id, [new GraphQLError(`more than ${maxOperations} operations at once`)]));
     }
     const prepared = prepare(service, asked);
     if (prepared.kind === 'bad') return socket.post(words.failed(id, prepared.errors));

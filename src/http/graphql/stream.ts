@@ -5,7 +5,7 @@ import type { GraphqlService } from './service.ts';
 type Open = (socket: StreamSocket) => StreamClient;
 
 /** Limit of messages that a client may send while the library is loaded. A page sends two or three. */
-const mostWaiting = 100;
+const maxWaiting = 100;
 
 /**
  * GraphQL over WebSocket. The library is loaded for the first client, because it is half a megabyte of code that most
@@ -56,7 +56,7 @@ function onceLoaded(loaded: Promise<Open>, socket: StreamSocket): StreamClient {
   return {
     receive(text) {
       if (client !== null) client.receive(text);
-      else if (said.length < mostWaiting) said.push(text);
+      else if (said.length < maxWaiting) said.push(text);
       else socket.close(1008, 'too many messages before the first answer');
     },
     drained: () => client?.drained?.(),

@@ -11,7 +11,7 @@ export interface TlsNodes {
 }
 
 /** Far more than a cluster has. The oldest entries are dropped. */
-const most = 10_000;
+const max = 10_000;
 
 /** `folder` null: nothing is stored. */
 export function openTlsNodes(folder: string | null, log: (line: string) => void): TlsNodes {
@@ -36,7 +36,7 @@ export function openTlsNodes(folder: string | null, log: (line: string) => void)
       if (nodes.has(id)) return;
       nodes.add(id);
       for (const oldest of nodes) {
-        if (nodes.size <= most) break;
+        if (nodes.size <= max) break;
         nodes.delete(oldest);
       }
       isStored = false;
@@ -48,5 +48,5 @@ export function openTlsNodes(folder: string | null, log: (line: string) => void)
 
 function read(file: string, log: (line: string) => void): readonly string[] {
   const nodes = readStoredFile(file, (bytes) => listOfVersion1(JSON.parse(`${bytes}`), 'nodes'), log) ?? [];
-  return nodes.filter((id) => typeof id === 'string').slice(-most);
+  return nodes.filter((id) => typeof id === 'string').slice(-max);
 }

@@ -65,10 +65,10 @@ export type TcpPort = ValueOf<typeof tcpPort>;
 const memoryLimit: Schema<number | null> = {
   ...scalar<number | null>('bytes', () => null),
   read(reading, node, key) {
-    const least = 1;
-    const bytes = scalar(`bytes from ${least}, as 64Mi`, (value) => {
+    const min = 1;
+    const bytes = scalar(`bytes from ${min}, as 64Mi`, (value) => {
       const number = parseInteger(value);
-      return number !== null && number >= least ? number : null;
+      return number !== null && number >= min ? number : null;
     }).read(reading, node, key);
     if (typeof bytes !== 'bigint') return bytes;
     return bytes >= 2n ** 63n - 1n ? null : Number(bytes);

@@ -61,7 +61,7 @@ interface Parts {
 type Outcome = { readonly instances: readonly DesiredInstance[] } | { readonly problems: readonly ConfigProblem[] };
 
 /** HOST_NAME_MAX, gethostname(2). */
-const mostHostnameBytes = 64;
+const maxHostnameBytes = 64;
 
 /** Plans the instances of one entry. A Command is validated too, but yields no supervised instances. */
 export function planProcess(context: ProcessContext): Outcome {
@@ -361,6 +361,6 @@ function pidProblems(container: LoadedContainer): readonly ConfigProblem[] {
 /** `PROCESS-N.SANDBOX`, restricted to the characters of hostname(7). The sandbox part is truncated if needed. */
 export function hostnameOf(sandbox: string, process: string, index: number): string {
   const clean = (text: string): string => text.replace(/[_@]/g, '-').replace(/^-+|-+$/g, '') || 'x';
-  const own = `${clean(process).slice(0, mostHostnameBytes - 8)}-${index}`;
-  return `${own}.${clean(sandbox)}`.slice(0, mostHostnameBytes).replace(/[-.]+$/, '');
+  const own = `${clean(process).slice(0, maxHostnameBytes - 8)}-${index}`;
+  return `${own}.${clean(sandbox)}`.slice(0, maxHostnameBytes).replace(/[-.]+$/, '');
 }

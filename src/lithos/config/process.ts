@@ -30,7 +30,7 @@ import { volumeIdentity } from './volume-identity.ts';
 const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digits, _, . and -');
 
 /** A typo must not start a million containers. */
-export const mostInstances = 10_000;
+export const maxInstances = 10_000;
 
 const idleTime = checked(decimal({ min: 1, max: 366 * 86_400 }, 'seconds'), (seconds) => ({
   value: Math.round(seconds * 1000),
@@ -68,7 +68,7 @@ export const processSchema = record('process config', {
   kind: optional(oneOf(['Daemon', 'Command', 'Job']), 'Daemon'),
   image: required(text),
   config: required(plainAbsolutePath),
-  instances: optional(integer({ min: 0, max: mostInstances }), 1),
+  instances: optional(integer({ min: 0, max: maxInstances }), 1),
   variables: optional(mapping(text, text), new Map<string, string>()),
   'ip-addresses': optional(list(ipAddress), []),
   'extra-secrets-namespaces': optional(list(secretsNamespace), []),

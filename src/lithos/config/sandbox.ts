@@ -29,8 +29,8 @@ const secretsNamespace = matching(/^[a-zA-Z0-9_.-]*$/, 'a name of letters, digit
 /** `ADDRESS/PREFIX`. */
 const network = scalar('a network as 10.0.0.0/24', (value) => {
   const [, address = '', bits = ''] = /^([0-9a-fA-F.:]+)\/(\d{1,3})$/.exec(value) ?? [];
-  const most = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
-  return most > 0 && Number(bits) <= most && Number(bits) > 0 ? { address, prefix: Number(bits) } : null;
+  const max = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
+  return max > 0 && Number(bits) <= max && Number(bits) > 0 ? { address, prefix: Number(bits) } : null;
 });
 
 const bridgedNetwork = record('a bridged network', {

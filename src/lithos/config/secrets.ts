@@ -77,7 +77,7 @@ export type OpenedSecrets =
 
 /** Each health check needs all variables again, while the tree does nothing else. Only the tree's user can read its memory. */
 const plaintexts = new Map<string, string>();
-const mostPlaintexts = 4096;
+const maxPlaintexts = 4096;
 
 function openKnown(wires: readonly string[], keys: readonly PrivateKey[], namespaces: readonly string[]) {
   const asked = JSON.stringify([
@@ -90,7 +90,7 @@ function openKnown(wires: readonly string[], keys: readonly PrivateKey[], namesp
   // The entry moves to the end, so the first one is the least recently used.
   plaintexts.delete(asked);
   if ('secret' in result) plaintexts.set(asked, result.secret);
-  if (plaintexts.size > mostPlaintexts) plaintexts.delete(plaintexts.keys().next().value ?? '');
+  if (plaintexts.size > maxPlaintexts) plaintexts.delete(plaintexts.keys().next().value ?? '');
   return result;
 }
 

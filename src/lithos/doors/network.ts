@@ -69,7 +69,7 @@ export interface DoorNetwork extends Pick<PacketFilter, 'allow' | 'namesOf'> {
 const agentSilenceMs = 6_000;
 const idleLookMs = 1_000;
 /** For each instance, in the status. */
-const mostListed = 20;
+const maxListed = 20;
 
 export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
   const { runtimeDir, tunnelKeyFile, log, nowMs, drained } = options;
@@ -229,11 +229,11 @@ function instanceNetwork(lease: Lease, run: Run | undefined, refused: readonly C
   const listens = new Set(run?.listening.map(({ local }) => joinAddr(local.host, local.port)));
   return {
     address: lease.address,
-    listens: [...listens].sort().slice(0, mostListed),
+    listens: [...listens].sort().slice(0, maxListed),
     port: lease.port,
     ports: portsOf(lease),
     isServing: isServing(lease),
     door: lease.drainUntilMs !== null ? 'draining' : lease.isOpen ? 'open' : 'shut',
-    refused: Object.fromEntries(refused.slice(0, mostListed).map(({ asked, packets }) => [asked, packets])),
+    refused: Object.fromEntries(refused.slice(0, maxListed).map(({ asked, packets }) => [asked, packets])),
   };
 }

@@ -34,7 +34,7 @@ const lookShare = 1 / 30;
 /** Connections are waiting, however long the program needs. */
 const wakingLookMs = 50;
 /** Of one container. Each port causes rules on all hosts. */
-const mostPorts = 100;
+const maxPorts = 100;
 
 /** A program whose ports have not changed for this long is examined less often. */
 const settledMs = 30_000;
@@ -71,14 +71,14 @@ export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOpt
       isReachable(lease, address),
     );
     run.sightings = sightingsAfter(before, open, now);
-    const ports = lastingPorts(run.sightings, now).slice(0, mostPorts);
+    const ports = lastingPorts(run.sightings, now).slice(0, maxPorts);
     if (!isDeepStrictEqual(ports, lease.ports)) [run.changedMs, run.countAtMs] = [now, 0];
     leases.update(lease.name, { port: findPort(lease, run.listening), ports });
     const isAwaited = lease.wish.door !== null && !leases.get(lease.name)?.isOpen;
     // A program that has just opened a port often opens more.
     const pauseMs = Math.min(now - run.changedMs, isAwaited ? (now - run.sinceMs) * lookShare : idleAtMs - now);
-    const mostMs = lease.sleep?.phase === 'waking' ? wakingLookMs : Number.POSITIVE_INFINITY;
-    run.lookAtMs = Math.min(idleAtMs, now + Math.max(shortestLookMs, Math.min(mostMs, pauseMs)));
+    const maxMs = lease.sleep?.phase === 'waking' ? wakingLookMs : Number.POSITIVE_INFINITY;
+    run.lookAtMs = Math.min(idleAtMs, now + Math.max(shortestLookMs, Math.min(maxMs, pauseMs)));
   }
 
   function lookForConnections(lease: Lease, run: Run, untilMs: number): void {

@@ -9,7 +9,7 @@ import { contains, routerNetwork } from './networks.ts';
 const pausesMs = { atRest: 500, afterLoss: 200 } as const;
 const afterLossMs = 5_000;
 /** On a local network, the second timeout comes about 0.7 s after the request. A single lost packet causes only one. */
-const leastTimeouts = 2;
+const minTimeouts = 2;
 
 function retransmissions(snmp: string): string | undefined {
   const [names = [], values = []] = (snmp.match(/^Tcp:.*/gm) ?? []).map((line) => line.split(' '));
@@ -22,7 +22,7 @@ export function isStalled(socket: TcpSocket, sleep: Door['sleep']): boolean {
   if (!contains(routerNetwork, peer.host) || sleep === 'allowed') return false;
   // The first retransmission of a SYN comes after the time that the router waits at other doors.
   if (sleep === 'suspended' && isConnecting(socket)) return timeouts > 0;
-  return local.host === repeatableSource && timeouts >= leastTimeouts;
+  return local.host === repeatableSource && timeouts >= minTimeouts;
 }
 
 export interface DoorWay {

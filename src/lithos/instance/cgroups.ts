@@ -249,7 +249,7 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
         }
         // Not every hierarchy had a cgroup for containers. The next round moves children that are forked meanwhile.
         const members = (): readonly string[] => [...new Set(places.flatMap(({ before }) => processesOf(before)))];
-        for (let left = members(), rounds = 0; left.length > 0 && rounds < mostRounds; left = members(), rounds++) {
+        for (let left = members(), rounds = 0; left.length > 0 && rounds < maxRounds; left = members(), rounds++) {
           for (const { now } of places) joinCgroup(now, left);
         }
         for (const { before } of places) removed(before);
@@ -334,7 +334,7 @@ function copyLimits(from: string, to: string): void {
   }
 }
 
-const mostRounds = 100;
+const maxRounds = 100;
 
 /** Prefers v2 if it has the controllers that limits need, otherwise v1. Never uses both for one controller. */
 export function chooseHierarchies(all: readonly Hierarchy[], wanted: readonly string[]): readonly Hierarchy[] {

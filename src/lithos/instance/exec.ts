@@ -41,12 +41,12 @@ export interface ExecsOptions {
 }
 
 /** Each costs about 1 MiB of memory outside of the container. */
-const mostAtOnce = 32;
+const maxAtOnce = 32;
 /**
  * Checks have a limit of their own, so that they neither exclude people nor the checks of other containers. The session
  * of the last check may still be ending when the next one starts.
  */
-const mostChecksPerContainer = 2;
+const maxChecksPerContainer = 2;
 
 export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
   /** By pid. `checked` is the container of a check, or null for another session. */
@@ -64,9 +64,9 @@ export function execs({ master, log, entranceOf }: ExecsOptions): Execs {
         if (checked === null) log.warn(`${name}: exec for ${by} refused: ${refused}`);
         return { status: 403, error: refused };
       }
-      const [most, what] = checked === null ? [mostAtOnce, 'exec sessions'] : [mostChecksPerContainer, 'checks'];
+      const [max, what] = checked === null ? [maxAtOnce, 'exec sessions'] : [maxChecksPerContainer, 'checks'];
       const open = [...running.values()].filter((each) => each.checked === checked).length;
-      if (open >= most) return { status: 503, error: `${most} ${what} are already open` };
+      if (open >= max) return { status: 503, error: `${max} ${what} are already open` };
       const { plan, knotPid, knotStartTime, secrets } = target;
       const helper = spawn(knotProgram(), ['--exec', plan, `${knotPid}`, `${knotStartTime}`], {
         detached: true,

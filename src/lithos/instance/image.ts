@@ -27,8 +27,8 @@ function fail(messages: readonly string[], code = 1): number {
  * Prints the image name to use for `image:` in a process config. Exit code: 0 success, 1 failure, 2 invalid options.
  */
 export async function importImage(options: ImageOptions): Promise<number> {
-  const mostBytes = parseInteger(options.maxBytes);
-  if (mostBytes === null || mostBytes < 1n)
+  const maxBytes = parseInteger(options.maxBytes);
+  if (maxBytes === null || maxBytes < 1n)
     return fail([`--max-bytes ${options.maxBytes}: expected bytes, as 20Gi`], usage);
   const dir = imageDirOf(options);
   if ('problems' in dir) return fail(dir.problems, dir.code);
@@ -37,7 +37,7 @@ export async function importImage(options: ImageOptions): Promise<number> {
     const imported = await importInto({
       source: resolve(options.source),
       imageDir: dir.imageDir,
-      mostBytes: Number(mostBytes),
+      maxBytes: Number(maxBytes),
       progress: say.progress,
     });
     say.end();

@@ -43,7 +43,7 @@ export interface InstanceLogFiles {
 }
 
 /** A short log uses an inode and a block as well. */
-const leastBytes = 64 * 1024;
+const minBytes = 64 * 1024;
 
 /**
  * The logs to remove. Those of running instances limit themselves. The others may together use as much as the log of one
@@ -61,7 +61,7 @@ export function surplusLogs(
     .sort((a, b) => b.modifiedMs - a.modifiedMs)
     .filter((log) => {
       const sandbox = log.name.slice(0, log.name.indexOf('/'));
-      const sum = (used.get(sandbox) ?? 0) + Math.max(log.bytes, leastBytes);
+      const sum = (used.get(sandbox) ?? 0) + Math.max(log.bytes, minBytes);
       used.set(sandbox, sum);
       return sum > bytes * (files + 1);
     });

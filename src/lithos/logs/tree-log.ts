@@ -23,14 +23,14 @@ const priorities = [3, 4, 6, 7, 7] as const;
 const standardError = 2;
 
 /** Throws if the file cannot be opened initially. Later errors drop the message so that the supervisor survives. */
-export function treeLog(place: LogPlace, most: LogLevel, now: () => Date = () => new Date()): TreeLog {
+export function treeLog(place: LogPlace, max: LogLevel, now: () => Date = () => new Date()): TreeLog {
   let fd = place.kind === 'file' ? openLog(place.path) : standardError;
   if (place.kind === 'syslog') containerAddon().openSyslog(place.name, place.facility);
   const write =
     (level: LogLevel) =>
     (text: string): void => {
       const rank = logLevels.indexOf(level);
-      if (rank > logLevels.indexOf(most)) return;
+      if (rank > logLevels.indexOf(max)) return;
       if (place.kind === 'syslog') {
         containerAddon().syslog(priorities[rank] ?? 7, text);
         return;

@@ -9,7 +9,7 @@ export interface PacketQueues {
   /** Those that have packets. */
   waiting(): readonly number[];
   /** Lets the rules decide again on the oldest packets. */
-  release(queue: number, most: number): void;
+  release(queue: number, max: number): void;
 }
 
 const subsystem = 3;
@@ -23,7 +23,7 @@ const withoutContent = Buffer.of(0, 0, 0, 0, 1);
 /** NF_REPEAT */
 const repeat = 4;
 /** As many as a worker of the router has connections. */
-const mostPackets = 8_192;
+const maxPackets = 8_192;
 
 function request(type: keyof typeof types, queue: number, ...parts: readonly Buffer[]): Buffer {
   return message((subsystem << 8) | types[type], 0, Buffer.of(0, 0), bigEndian(queue, 2), ...parts);
@@ -45,7 +45,7 @@ export function packetQueues(arrived: () => void): PacketQueues {
       const settings = [
         attribute(configKeys.command, bind),
         attribute(configKeys.parameters, withoutContent),
-        attribute(configKeys.length, mostPackets),
+        attribute(configKeys.length, maxPackets),
       ];
       queues.set(queue, []);
       try {
@@ -59,8 +59,8 @@ export function packetQueues(arrived: () => void): PacketQueues {
       }
     },
     waiting: () => [...queues].flatMap(([queue, ids]) => (ids.length > 0 ? queue : [])),
-    release(queue, most) {
-      const last = queues.get(queue)?.splice(0, most).at(-1);
+    release(queue, max) {
+      const last = queues.get(queue)?.splice(0, max).at(-1);
       if (last === undefined) return;
       const verdict = attribute(packetKeys.verdict, Buffer.concat([bigEndian(repeat, 4), bigEndian(last, 4)]));
       // The kernel empties all queues when an interface or a hook is removed.

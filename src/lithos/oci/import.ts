@@ -14,7 +14,7 @@ export interface ImportOptions {
   /** A folder or an archive. */
   readonly source: string;
   readonly imageDir: string;
-  readonly mostBytes: number;
+  readonly maxBytes: number;
   /** Called before each layer and while it is unpacked. */
   readonly progress: (text: string) => void;
 }
@@ -40,7 +40,7 @@ function none(): Losses {
  * Unpacks an image under a temporary name and renames it when complete. An interrupted import therefore leaves nothing
  * that looks like an image, and the next import removes its leftovers. Throws a Refusal.
  */
-export async function importInto({ source, imageDir, mostBytes, progress }: ImportOptions): Promise<Imported> {
+export async function importInto({ source, imageDir, maxBytes, progress }: ImportOptions): Promise<Imported> {
   mkdirSync(imageDir, { recursive: true });
   removeAbandoned(imageDir);
   const own = join(imageDir, `${staging}${process.pid}`);
@@ -58,7 +58,7 @@ export async function importInto({ source, imageDir, mostBytes, progress }: Impo
     const folders = recordedFolders(root);
     const count = (more: number): void => {
       bytes += more;
-      if (bytes > mostBytes) throw new Refusal(`it unpacks to more than ${mostBytes} bytes; --max-bytes allows more`);
+      if (bytes > maxBytes) throw new Refusal(`it unpacks to more than ${maxBytes} bytes; --max-bytes allows more`);
     };
     const isRoot = process.geteuid?.() === 0;
     for (const [index, layer] of image.layers.entries()) {

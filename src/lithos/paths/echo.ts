@@ -9,17 +9,17 @@ const stepMs = 2_500;
  * do, because virtual links pass it on in one piece, whatever their MTU is.
  */
 const exchanges = [1, 1_368, 1_448] as const;
-const mostBytes = 4_096;
-const mostConnections = 64;
+const maxBytes = 4_096;
+const maxConnections = 64;
 
 /** Returns what it receives, within limits, and interprets nothing. */
 export function echoServer(): Server {
   const server = createServer({ noDelay: true }, (socket) => {
     const timer = setTimeout(() => socket.destroy(), 5 * stepMs).unref();
     socket.on('close', () => clearTimeout(timer)).on('error', () => socket.destroy());
-    socket.on('data', (bytes) => (socket.bytesRead > mostBytes ? socket.destroy() : socket.write(bytes)));
+    socket.on('data', (bytes) => (socket.bytesRead > maxBytes ? socket.destroy() : socket.write(bytes)));
   });
-  server.maxConnections = mostConnections;
+  server.maxConnections = maxConnections;
   return server;
 }
 

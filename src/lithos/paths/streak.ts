@@ -4,7 +4,7 @@ import type { Blockage, PathResult } from './api.ts';
 /** From the start of one round of tests to that of the next. */
 export const roundMs = 4_000;
 /** They span 8 s, which is longer than a reload of a firewall or a restart of a daemon. */
-const leastFailures = 3;
+const minFailures = 3;
 
 /** The failures of a path since it was last open. */
 export interface Streak {
@@ -27,5 +27,5 @@ export function streaksAfter<Path>(before: Streaks<Path>, results: ReadonlyMap<P
 }
 
 export function lastingFailures<Path>(streaks: Streaks<Path>): ReadonlyMap<Path, Blockage> {
-  return new Map([...streaks].flatMap(([path, { count, last }]) => (count >= leastFailures ? [[path, last]] : [])));
+  return new Map([...streaks].flatMap(([path, { count, last }]) => (count >= minFailures ? [[path, last]] : [])));
 }

@@ -38,7 +38,7 @@ export const closingMs = 100;
 /** Connections wait this long for a start. The router waits a little longer. */
 export const longestWakeMs = 60_000;
 /** As in an update. The restarts continue, but connections are refused until one succeeds. */
-const mostFailures = 3;
+const maxFailures = 3;
 
 export function sleepStep(sleep: Sleep | null, seen: Observation): SleepStep {
   const { nowMs, afterMs, container, isOpen, idleMs, hasWaiters } = seen;
@@ -69,5 +69,5 @@ function whileWaking(sleep: Sleep & { readonly phase: 'waking' }, seen: Observat
   if (container === 'asleep') return { sleep, effect: 'start' };
   if (container === 'falling') return { sleep };
   if (isOpen) return { sleep: null, woke: { atMs: wokenMs, tookMs: Math.max(0, nowMs - wokenMs), cause } };
-  return { sleep: failures >= mostFailures || nowMs - wokenMs >= longestWakeMs ? null : sleep };
+  return { sleep: failures >= maxFailures || nowMs - wokenMs >= longestWakeMs ? null : sleep };
 }

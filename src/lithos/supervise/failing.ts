@@ -9,8 +9,8 @@ export interface Failing {
 
 /** Only after a run of this length do further failures count as a new fault. */
 const forgottenMs = 600_000;
-const leastSettledMs = 5_000;
-const mostSettledMs = 300_000;
+const minSettledMs = 5_000;
+const maxSettledMs = 300_000;
 /** A program that fails after a minute must run for longer than a minute to show that it works. */
 const settledShare = 1.5;
 
@@ -20,7 +20,7 @@ export function failedAgain(before: Failing | null, atMs: number, runMs: number,
   return {
     sinceMs: goesOn ? before.sinceMs : atMs,
     ends: (goesOn ? before.ends : 0) + ends,
-    settledMs: Math.min(mostSettledMs, Math.max(leastSettledMs, Math.round(runMs * settledShare))),
+    settledMs: Math.min(maxSettledMs, Math.max(minSettledMs, Math.round(runMs * settledShare))),
   };
 }
 
@@ -29,7 +29,7 @@ export function failedAgain(before: Failing | null, atMs: number, runMs: number,
  * problem would end with each run that is a little longer than the last.
  */
 export function withGap(failing: Failing, grownMs: number): Failing {
-  return { ...failing, settledMs: Math.min(mostSettledMs, Math.max(failing.settledMs, Math.round(grownMs / 2))) };
+  return { ...failing, settledMs: Math.min(maxSettledMs, Math.max(failing.settledMs, Math.round(grownMs / 2))) };
 }
 
 /** Returns null if it never failed or has run long enough since. `startedAtMs` is null if it is not running. */

@@ -411,7 +411,7 @@ function describeEnd(end: ContainerEnd, status: KnotStatus | null): string {
   return status === null ? 'its knot left no status' : 'its knot was killed, and the container with it';
 }
 
-function afterEnd(state: State, instance: Instance, nowMs: number, mostGapMs = Infinity): Step {
+function afterEnd(state: State, instance: Instance, nowMs: number, maxGapMs = Infinity): Step {
   const { desired, lastEnd: end } = instance;
   const record = desired?.jobRecord;
   const effects: readonly Effect[] = record === undefined || end === null ? [] : [{ kind: 'record-job', record, end }];
@@ -436,7 +436,7 @@ function afterEnd(state: State, instance: Instance, nowMs: number, mostGapMs = I
   if (record !== undefined || hasFinished) {
     return { state: put(state, { ...idle, phase: 'ended', nextStartAtMs: null, failing: null }), effects };
   }
-  const gapMs = Math.min(nextGapMs(instance, desired, nowMs), mostGapMs);
+  const gapMs = Math.min(nextGapMs(instance, desired, nowMs), maxGapMs);
   return done(
     put(state, {
       ...idle,

@@ -4,13 +4,13 @@ import { isObject, type Json } from '../../base/json.ts';
 import { instanceLogOf } from '../logs/instance-log.ts';
 import { BadRequest } from './bad-request.ts';
 
-const mostLength = 2_000;
+const maxLength = 2_000;
 
 /** Returns a single line, so that the text cannot imitate other entries. */
 export function parseCheckProblem(value: unknown): string {
   const { problem } = isObject(value as Json) ? (value as { readonly problem?: unknown }) : {};
   if (typeof problem !== 'string') throw new BadRequest('problem: expected a text');
-  return problem.replace(/\p{Cc}+/gu, ' ').slice(0, mostLength);
+  return problem.replace(/\p{Cc}+/gu, ' ').slice(0, maxLength);
 }
 
 /** The knot creates the file, and appends to it at the same time. */

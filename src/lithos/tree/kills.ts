@@ -7,7 +7,7 @@ import type { Kill } from './status.ts';
 /** As long as the alert rule for OOM kills looks back. */
 export const killsKeptMs = 15 * 60_000;
 /** The status of the tree is read every second. */
-const mostKills = 100;
+const maxKills = 100;
 
 type Ended = Pick<Instance, 'name' | 'sandbox' | 'process' | 'knot' | 'stopSentAtMs' | 'killSent'>;
 type LastStatus = Pick<KnotStatus, 'killed' | 'signal' | 'oomKills'> | null;
@@ -21,7 +21,7 @@ export function killsAfter(kills: readonly Kill[], ended: Ended, status: LastSta
   const { name, sandbox, process, knot, stopSentAtMs } = ended;
   const others = recentKills(kills, nowMs).filter((each) => each.name !== name);
   if (knot === null || !wasKilled(ended, status)) return stopSentAtMs === null ? kills : others;
-  return [...others, { name, sandbox, process, atMs: nowMs, timeoutMs: knot.killTimeoutMs }].slice(-mostKills);
+  return [...others, { name, sandbox, process, atMs: nowMs, timeoutMs: knot.killTimeoutMs }].slice(-maxKills);
 }
 
 function wasKilled({ stopSentAtMs, killSent }: Ended, status: LastStatus): boolean {

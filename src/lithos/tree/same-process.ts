@@ -37,13 +37,13 @@ export function watchCrashes(more: Environment, log: TreeLog): void {
   const crashed = (error: unknown): void => {
     log.error(`internal error, restarting: ${error instanceof Error ? (error.stack ?? error.message) : error}`);
     // The delay keeps a crash loop from occupying a core.
-    setTimeout(() => log.error(startAgain(more)), Math.max(0, startedMs + leastLifeMs - Date.now()));
+    setTimeout(() => log.error(startAgain(more)), Math.max(0, startedMs + minLifeMs - Date.now()));
   };
   process.on('uncaughtException', crashed);
   process.on('unhandledRejection', crashed);
 }
 
-const leastLifeMs = 1_000;
+const minLifeMs = 1_000;
 
 const program = process.argv[1] ?? process.execPath;
 /** The files that this process runs: the program, its bundle and the addon. */

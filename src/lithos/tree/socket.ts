@@ -132,16 +132,16 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
 }
 
 /** Enough for all doors and their names with 30 hosts each. */
-const mostBodyBytes = 8 * 1024 * 1024;
+const maxBodyBytes = 8 * 1024 * 1024;
 
 async function bodyOf(asked: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of asked as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes <= mostBodyBytes) chunks.push(chunk);
+    if (bytes <= maxBodyBytes) chunks.push(chunk);
   }
-  if (bytes > mostBodyBytes) throw new BadRequest(`the body has more than ${mostBodyBytes} bytes`, 413);
+  if (bytes > maxBodyBytes) throw new BadRequest(`the body has more than ${maxBodyBytes} bytes`, 413);
   return Buffer.concat(chunks).toString('utf8');
 }
 

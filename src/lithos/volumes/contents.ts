@@ -3,15 +3,15 @@ import { lstatSync, opendirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Mount points are few. A larger tree counts as content, so that the search ends soon. */
-const mostEntries = 1000;
+const maxEntries = 1000;
 
 /** The first names in a folder, which may have millions. Empty if it cannot be read. */
-export function firstNames(folder: string, most: number): readonly string[] {
+export function firstNames(folder: string, max: number): readonly string[] {
   const names: string[] = [];
   try {
     const open = opendirSync(folder);
     try {
-      for (let entry = open.readSync(); entry !== null && names.length < most; entry = open.readSync()) {
+      for (let entry = open.readSync(); entry !== null && names.length < max; entry = open.readSync()) {
         names.push(entry.name);
       }
     } finally {
@@ -28,9 +28,9 @@ export function hasOnlyMountPoints(folder: string): boolean {
   const todo = [folder];
   let seen = 0;
   for (const each of todo) {
-    for (const name of firstNames(each, mostEntries + 1)) {
+    for (const name of firstNames(each, maxEntries + 1)) {
       const stats = lstatSync(join(each, name), { throwIfNoEntry: false });
-      if (++seen > mostEntries || stats === undefined) return false;
+      if (++seen > maxEntries || stats === undefined) return false;
       if (stats.isDirectory()) todo.push(join(each, name));
       else if (!stats.isFile() || stats.size > 0) return false;
     }

@@ -1,7 +1,7 @@
 // Keeps a volume usable when the user of its container changes.
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lchown, lstat, readdir } from 'node:fs/promises';
-import { ignoring, mostLevels, type Owner, pathIn, type Work, withFolder, withOpen } from './work.ts';
+import { ignoring, maxLevels, type Owner, pathIn, type Work, withFolder, withOpen } from './work.ts';
 
 /** The part of a volume's record that says whose files it has. Ids are those in the container, so they are valid on all hosts. */
 export interface Ownership {
@@ -95,7 +95,7 @@ export async function changeOwners(
   }
 
   async function visit(folder: FileHandle, level: number): Promise<void> {
-    if (level > mostLevels) throw new Error(`it has more than ${mostLevels} levels of folders`);
+    if (level > maxLevels) throw new Error(`it has more than ${maxLevels} levels of folders`);
     for (const name of await readdir(pathIn(folder), { encoding: 'buffer' })) {
       work.check();
       // A container that shares the volume may remove or replace the entry meanwhile.

@@ -19,7 +19,7 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { firstNames, hasContentBesides, hasOnlyMountPoints, pointsBelow } from './contents.ts';
-import { ignoring, mostLevels, type Owner, pathIn, type Work, withFolder, withOpen } from './work.ts';
+import { ignoring, maxLevels, type Owner, pathIn, type Work, withFolder, withOpen } from './work.ts';
 
 const incomplete = '.lithos-copying';
 const complete = '.lithos-copied';
@@ -142,7 +142,7 @@ async function setTop(volume: FileHandle, { top }: Seed): Promise<void> {
  * same content, and a write to one of them must not change the others.
  */
 async function copyEntries(from: FileHandle, to: FileHandle, seed: Seed, work: Work, level: number): Promise<void> {
-  if (level > mostLevels) throw new Error(`the image has more than ${mostLevels} levels of folders there`);
+  if (level > maxLevels) throw new Error(`the image has more than ${maxLevels} levels of folders there`);
   const { omitted = [] } = seed;
   for (const name of await namesIn(pathIn(from))) {
     work.check();

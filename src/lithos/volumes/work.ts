@@ -20,7 +20,7 @@ export interface Work {
 }
 
 /** Each level keeps a descriptor of the tree open. */
-export const mostLevels = 256;
+export const maxLevels = 256;
 
 /** For more files, syncfs(2) is faster than fsync(2), although it also waits for the writes of all other programs. */
 const fewFiles = 100;

@@ -25,7 +25,7 @@ export interface BlobCache {
    * Stores a blob if it matches the digest and size limit. Otherwise discards it and throws an error that names `what`.
    * Two processes may store the same blob concurrently.
    */
-  keep(digest: string, what: string, mostBytes: number, bytes: AsyncIterable<Uint8Array>): Promise<void>;
+  keep(digest: string, what: string, maxBytes: number, bytes: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
 export function blobCache(folder: string): BlobCache {
@@ -35,7 +35,7 @@ export function blobCache(folder: string): BlobCache {
     read: (digest) => readFile(place(digest)),
     open: (digest) => createReadStream(place(digest)),
     sizeOf: (digest) => statSync(place(digest)).size,
-    async keep(digest, what, mostBytes, bytes) {
+    async keep(digest, what, maxBytes, bytes) {
       mkdirSync(folder, { recursive: true });
       const part = partName(place(digest));
       // Open synchronously, because a delayed open could recreate the file after its removal.
@@ -45,7 +45,7 @@ export function blobCache(folder: string): BlobCache {
       async function* checked(): AsyncGenerator<Uint8Array> {
         for await (const chunk of bytes) {
           size += chunk.length;
-          if (size > mostBytes) throw new Error(`more than the ${mostBytes} bytes that were announced`);
+          if (size > maxBytes) throw new Error(`more than the ${maxBytes} bytes that were announced`);
           hash.update(chunk);
           yield chunk;
         }

@@ -22,7 +22,7 @@ const manifestTypes = [
   'application/vnd.docker.distribution.manifest.v2+json',
 ].join(', ');
 /** The size limit of registries (distribution-spec, "Pushing Manifests"). */
-const mostManifestBytes = 4 * 1024 ** 2;
+const maxManifestBytes = 4 * 1024 ** 2;
 
 export function openRepository({ scheme, host, repository }: RegistryReference, client: HttpClient): Repository {
   const base = `${scheme}://${host}/v2/${repository}`;
@@ -46,7 +46,7 @@ export function openRepository({ scheme, host, repository }: RegistryReference, 
     name: `${host}/${repository}`,
     async manifest(reference) {
       const answer = await get(`manifests/${reference}`, manifestTypes);
-      const bytes = await limited(answer, mostManifestBytes, `${base}/manifests/${reference}`);
+      const bytes = await limited(answer, maxManifestBytes, `${base}/manifests/${reference}`);
       const digest = sha256(bytes);
       if (reference.startsWith('sha256:') && reference !== `sha256:${digest}`) {
         throw new Error(`${base}: the manifest at ${reference} has the digest sha256:${digest}`);
@@ -81,7 +81,7 @@ async function authorize(
   const answer = await client.get(address, login === null ? {} : { authorization: login.header });
   if (!answer.ok)
     throw answerError(answer, `${address}: no token: ${await complaint(answer)}${loginHint(answer.status, login)}`);
-  const text = (await limited(answer, mostManifestBytes, address)).toString('utf8');
+  const text = (await limited(answer, maxManifestBytes, address)).toString('utf8');
   let fields: { readonly token?: unknown; readonly access_token?: unknown };
   try {
     fields = (JSON.parse(text) ?? {}) as typeof fields;
@@ -98,7 +98,7 @@ async function authorize(
 async function complaint(answer: Response): Promise<string> {
   const status = `status ${answer.status} ${answer.statusText}`.trimEnd();
   try {
-    const { errors } = JSON.parse((await limited(answer, mostManifestBytes, '')).toString('utf8')) as {
+    const { errors } = JSON.parse((await limited(answer, maxManifestBytes, '')).toString('utf8')) as {
       readonly errors?: readonly { readonly code?: unknown; readonly message?: unknown }[];
     };
     const said = errors?.[0]?.message ?? errors?.[0]?.code;
@@ -108,12 +108,12 @@ async function complaint(answer: Response): Promise<string> {
   }
 }
 
-export async function limited(answer: Response, mostBytes: number, url: string): Promise<Buffer> {
+export async function limited(answer: Response, maxBytes: number, url: string): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of bodyOf(answer)) {
     size += chunk.length;
-    if (size > mostBytes) throw new Error(`${url}: more than ${mostBytes} bytes`);
+    if (size > maxBytes) throw new Error(`${url}: more than ${maxBytes} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);

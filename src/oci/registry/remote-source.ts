@@ -11,8 +11,8 @@ import { limited, openRepository, type Repository } from './registry.ts';
 
 /** Presents a remote image as a local layout. Blobs are downloaded to the cache on demand. */
 export interface RemoteSource extends Source {
-  /** Downloads a blob of at most `mostBytes` by its name in the layout. */
-  bring(name: string, mostBytes: number): Promise<void>;
+  /** Downloads a blob of at most `maxBytes` by its name in the layout. */
+  bring(name: string, maxBytes: number): Promise<void>;
 }
 
 export interface Downloads {
@@ -25,10 +25,10 @@ export interface Downloads {
 interface Remote {
   readonly index: Buffer;
   /** Downloads a blob to the cache. `isManifest` marks an index or manifest, which registries serve at a separate path. */
-  readonly fetch: (digest: string, isManifest: boolean, mostBytes: number) => Promise<void>;
+  readonly fetch: (digest: string, isManifest: boolean, maxBytes: number) => Promise<void>;
 }
 
-const mostIndexBytes = 16 * 1024 ** 2;
+const maxIndexBytes = 16 * 1024 ** 2;
 const blobsFolder = 'blobs/sha256/';
 
 /** Errors include the registry's response. A reference by digest needs no network if its blobs are cached. */
@@ -42,12 +42,12 @@ export async function openRegistry(reference: RegistryReference, downloads: Down
     if (!cache.has(top)) await cache.keep(top, `sha256:${top}`, found.bytes.length, Readable.from([found.bytes]));
   }
   const index = Buffer.from(JSON.stringify({ manifests: [{ digest: `sha256:${top}` }] }));
-  const fetch: Remote['fetch'] = (blob, isManifest, mostBytes) =>
+  const fetch: Remote['fetch'] = (blob, isManifest, maxBytes) =>
     ask(async (repository) => {
       const bytes = isManifest
         ? Readable.from([(await repository.manifest(`sha256:${blob}`)).bytes])
         : bodyOf(await repository.blob(blob));
-      await cache.keep(blob, `${repository.name}, blob sha256:${blob}`, mostBytes, bytes);
+      await cache.keep(blob, `${repository.name}, blob sha256:${blob}`, maxBytes, bytes);
     });
   return remoteSource({ index, fetch }, cache, [top]);
 }
@@ -83,9 +83,9 @@ export async function openWebLayout(address: string, { client, cache, tell }: Do
       await answer.body?.cancel();
       throw answerError(answer, `${url}: status ${answer.status} ${answer.statusText}`.trimEnd());
     }, tell);
-  const index = await get('index.json', (answer, url) => limited(answer, mostIndexBytes, url));
-  const fetch: Remote['fetch'] = (blob, _isManifest, mostBytes) =>
-    get(blobsFolder + blob, (answer, url) => cache.keep(blob, url, mostBytes, bodyOf(answer)));
+  const index = await get('index.json', (answer, url) => limited(answer, maxIndexBytes, url));
+  const fetch: Remote['fetch'] = (blob, _isManifest, maxBytes) =>
+    get(blobsFolder + blob, (answer, url) => cache.keep(blob, url, maxBytes, bodyOf(answer)));
   return remoteSource({ index, fetch }, cache, []);
 }
 
@@ -96,15 +96,15 @@ function remoteSource(remote: Remote, cache: BlobCache, tops: readonly string[])
     if (!/^[0-9a-f]{64}$/.test(digest)) throw new Error(`${name} is not in the image`);
     return digest;
   };
-  const bring = async (name: string, mostBytes: number): Promise<void> => {
+  const bring = async (name: string, maxBytes: number): Promise<void> => {
     const digest = digestIn(name);
-    if (!cache.has(digest)) await remote.fetch(digest, manifests.has(digest), mostBytes);
+    if (!cache.has(digest)) await remote.fetch(digest, manifests.has(digest), maxBytes);
   };
   return {
     has: (name) => name === 'index.json',
     async read(name) {
       if (name === 'index.json') return remote.index;
-      await bring(name, mostIndexBytes);
+      await bring(name, maxIndexBytes);
       const bytes = await cache.read(digestIn(name));
       for (const child of childrenOf(bytes)) manifests.add(child);
       return bytes;

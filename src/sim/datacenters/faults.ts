@@ -38,11 +38,11 @@ export interface Scenario {
 }
 
 /** The role of each site without faults. All sites together must run the sum of `wanted`. */
-export const usual = { wanted: 20, most: 60 } as const;
+export const usual = { wanted: 20, max: 60 } as const;
 
 export const minuteMs = 60_000;
 const names = ['fra', 'ams', 'nyc', 'sin'];
-export const mostSites = names.length;
+export const maxSites = names.length;
 
 export function isActive({ atMs, forMs }: Span, nowMs: number): boolean {
   return nowMs >= atMs && nowMs < atMs + forMs;
@@ -54,7 +54,7 @@ export function endOf(fault: Fault): number {
 
 /** Most plans last some minutes. One in twenty has a fault of more than an hour. */
 export function drawScenario(seed: number, count: { from: number; to: number }, random: Random): Scenario {
-  const between = (least: number, most: number): number => Math.floor(least + random() * (most - least + 1));
+  const between = (min: number, max: number): number => Math.floor(min + random() * (max - min + 1));
   const pick = <Value>(values: readonly Value[]): Value => values[between(0, values.length - 1)] as Value;
   const sites = names.slice(0, between(count.from, count.to));
   const draw = (): readonly Fault[] => {

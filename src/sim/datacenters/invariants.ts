@@ -2,7 +2,7 @@
 import { linkConfig } from '../../datacenters/config.ts';
 import type { Grant } from '../../datacenters/report.ts';
 import { type LinkEffect, type LinkEvent, stateOf } from '../../datacenters/state.ts';
-import type { Keeper } from '../../datacenters/virtual-links.ts';
+import type { LinkEndpoint } from '../../datacenters/virtual-links.ts';
 import { endOf, type Fault, isActive, minuteMs, usual } from './faults.ts';
 import { type Round, roundMs, type SimSite } from './site.ts';
 
@@ -32,7 +32,7 @@ function sumOf(deals: Readonly<Record<string, Readonly<Record<string, Grant>>>>)
 export class Invariants {
   readonly #sites: readonly SimSite[];
   readonly #faults: readonly Fault[];
-  readonly #exchanges = new WeakMap<Keeper, Map<string, Exchange>>();
+  readonly #exchanges = new WeakMap<LinkEndpoint, Map<string, Exchange>>();
   /** These are keyed by "site other". */
   readonly #renewedMs = new Map<string, number>();
   readonly #takeovers = new Map<string, readonly number[]>();
@@ -44,7 +44,7 @@ export class Invariants {
     this.#faults = faults;
   }
 
-  afterLinkStep(keeper: Keeper, event: LinkEvent, effects: readonly LinkEffect[], nowMs: number): void {
+  afterLinkStep(keeper: LinkEndpoint, event: LinkEvent, effects: readonly LinkEffect[], nowMs: number): void {
     const { connections, sites, self } = keeper.links;
     const siteAt = (connection: string): string => connections.get(connection)?.hello?.site ?? '';
     if (event.kind === 'message' && event.message.kind !== 'hello') {
@@ -102,7 +102,7 @@ export class Invariants {
     const ownOf = ({ name }: SimSite): number =>
       Math.max(
         usual.wanted,
-        ...this.#faults.map((fault) => (fault.kind === 'load' && fault.site === name ? usual.most : 0)),
+        ...this.#faults.map((fault) => (fault.kind === 'load' && fault.site === name ? usual.max : 0)),
       );
     const part = Math.max(
       round.role.total,
@@ -112,7 +112,7 @@ export class Invariants {
       throw new Violation(11, round.atMs, `${site.name} takes over ${started} instances in one round`);
   }
 
-  #exchange(keeper: Keeper, other: string): Exchange {
+  #exchange(keeper: LinkEndpoint, other: string): Exchange {
     const all = this.#exchanges.get(keeper) ?? new Map<string, Exchange>();
     const exchange = all.get(other) ?? { heardMs: keeper.links.startedMs, newestReport: 0, sent: [] };
     this.#exchanges.set(keeper, all.set(other, exchange));

@@ -45,7 +45,7 @@ function roleAt({ faults, sites, isUsed }: Scenario, site: string, nowMs: number
   const active = faults.filter((fault) => fault.site === site && isActive(fault, nowMs));
   return {
     wanted: active.findLast((fault) => fault.kind === 'load')?.wanted ?? usual.wanted,
-    most: active.some(({ kind }) => kind === 'half') ? usual.most / 2 : usual.most,
+    most: active.some(({ kind }) => kind === 'half') ? usual.max / 2 : usual.max,
     total: usual.wanted * Object.keys(sites).length,
     in_use: isUsed ? true : null,
   };

@@ -5,7 +5,7 @@ import { noOutput, type Output, readOutput } from '../../datacenters/report.ts';
 import { keeperOf } from '../../datacenters/shell.ts';
 import type { OwnFacts } from '../../datacenters/state.ts';
 import { verdictsOf } from '../../datacenters/verdicts.ts';
-import type { Keeper, VirtualLinks } from '../../datacenters/virtual-links.ts';
+import type { LinkEndpoint, VirtualLinks } from '../../datacenters/virtual-links.ts';
 import { betweenRoundsMs, debounceMs } from '../../verwalter/decide/state.ts';
 import { runIfSmall } from '../../verwalter/scheduler/engine.ts';
 import type { SimNode, World } from '../model.ts';
@@ -33,7 +33,7 @@ export interface Role {
 
 export interface Round {
   readonly atMs: number;
-  readonly keeper: Keeper;
+  readonly keeper: LinkEndpoint;
   readonly role: Role;
   readonly state: Decided;
   readonly output: Output;
@@ -64,7 +64,7 @@ function siteWorld(seed: number, nodes: number): World {
 export class SimSite {
   readonly name: string;
   readonly world: World;
-  readonly keepers = new Map<SimNode, Keeper>();
+  readonly keepers = new Map<SimNode, LinkEndpoint>();
   /** The same nodes with the same faults, but without links. Null: they are not compared. */
   readonly alone: World | null;
   last: Round | null = null;
@@ -101,7 +101,7 @@ export class SimSite {
     this.#instances = { running: 0, wanted: 0, sinceMs: 0 };
   }
 
-  leader(): readonly [SimNode, Keeper] | undefined {
+  leader(): readonly [SimNode, LinkEndpoint] | undefined {
     return [...this.keepers].find(([, { links }]) => links.facts.leads);
   }
 

@@ -2,7 +2,7 @@ import type { PieceRequest } from '../protocols.ts';
 import { entryBytes, type Outlines, outlinesOf, sizesIn, without } from './outline.ts';
 
 /** Enough for the pieces that are under way. */
-const mostRemembered = 32;
+const maxRemembered = 32;
 
 /** Answers the requests of a node that has parts of a piece. mover/reuse.ts is the other side. */
 export class Excerpts {
@@ -17,7 +17,7 @@ export class Excerpts {
       bytes = await read();
       outlines = outlinesOf(bytes);
       this.#outlines.set(key, outlines);
-      for (const oldest of [...this.#outlines.keys()].slice(0, -mostRemembered)) this.#outlines.delete(oldest);
+      for (const oldest of [...this.#outlines.keys()].slice(0, -maxRemembered)) this.#outlines.delete(oldest);
     }
     const [ofGroups, ofSegments] = found.slice(0, 2).map((bits) => Buffer.from(String(bits), 'base64'));
     if (ofGroups === undefined) return outlines.groups;

@@ -1,6 +1,6 @@
 import { chunkBytes, digestOf } from '../../native/sync.ts';
 
-export const mostEntries = 1_000_000;
+export const maxEntries = 1_000_000;
 
 interface Named {
   /** With a leading slash. Each character is one byte (latin1), because file names need not be UTF-8. */
@@ -65,8 +65,8 @@ export class InvalidIndex extends Error {}
 export function readIndex(text: Buffer): readonly Entry[] {
   if (text.toString('latin1', 0, header.length) !== header) throw new InvalidIndex('the index has an unknown format');
   // One string is much faster to split, and the entries share its memory.
-  const lines = text.toString('latin1', header.length).split('\n', mostEntries + 2);
-  if (lines.length > mostEntries + 1) throw new InvalidIndex(`the image has more than ${mostEntries} entries`);
+  const lines = text.toString('latin1', header.length).split('\n', maxEntries + 2);
+  if (lines.length > maxEntries + 1) throw new InvalidIndex(`the image has more than ${maxEntries} entries`);
   if (lines.pop() !== '' || lines.length === 0) throw new InvalidIndex('the index is incomplete');
   const lastNames = new Map<string, string>();
   const entries = lines.map((line, index) => {
@@ -109,11 +109,11 @@ export function findContents(
 }
 
 /** The files of an accepted index that have at least this size. */
-export function largeFilesIn(text: Buffer, leastBytes: number): readonly FileEntry[] {
+export function largeFilesIn(text: Buffer, minBytes: number): readonly FileEntry[] {
   return text
     .toString('latin1')
     .split('\n')
-    .filter((line) => line[0] === 'f' && Number(line.split(' ', 6)[5]) >= leastBytes)
+    .filter((line) => line[0] === 'f' && Number(line.split(' ', 6)[5]) >= minBytes)
     .map((line) => readEntry(line) as FileEntry);
 }
 

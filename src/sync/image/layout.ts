@@ -3,7 +3,7 @@ import { type Entry, type FileEntry, InvalidIndex } from './index-text.ts';
 
 const pieceBytes = 1024 * 1024;
 /** Limits the size of a request and the time that one piece of tiny files takes. */
-const mostChunksOfPiece = 1_024;
+const maxChunksOfPiece = 1_024;
 
 export interface Place {
   readonly file: FileEntry;
@@ -49,7 +49,7 @@ export function layoutOf(entries: readonly Entry[]): Layout {
       }
       known?.places.push(place);
       if (known !== undefined || isHole(digest)) continue;
-      if (filled >= pieceBytes || pieces.at(-1)?.length === mostChunksOfPiece) {
+      if (filled >= pieceBytes || pieces.at(-1)?.length === maxChunksOfPiece) {
         pieces.push([]);
         filled = 0;
       }

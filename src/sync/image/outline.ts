@@ -9,8 +9,8 @@ import { hasBit } from './bits.ts';
 
 export const entryBytes = 8;
 /** A segment has 384 bytes on average, and a group has 32 segments. */
-const segmentBytes = { least: 128, most: 2_048 };
-const mostGroupBytes = 0xffff - segmentBytes.most;
+const segmentBytes = { min: 128, max: 2_048 };
+const maxGroupBytes = 0xffff - segmentBytes.max;
 
 /** Arbitrary numbers. A node with other ones would find nothing to reuse. */
 const gears = Int32Array.from({ length: 256 }, (_, byte) => mix(mix(byte + 1)));
@@ -26,13 +26,13 @@ function writeEntry(outline: Buffer, at: number, low: number, high: number, size
 }
 
 export function outlinesOf(bytes: Uint8Array): Outlines {
-  const most = entryBytes * Math.ceil(bytes.length / segmentBytes.least);
-  const [segments, groups] = [Buffer.allocUnsafe(most), Buffer.allocUnsafe(most)];
+  const max = entryBytes * Math.ceil(bytes.length / segmentBytes.min);
+  const [segments, groups] = [Buffer.allocUnsafe(max), Buffer.allocUnsafe(max)];
   let [segmentsEnd, groupsEnd, groupStart, groupLow, groupHigh] = [0, 0, 0, 0, 0];
   for (let at = 0; at < bytes.length; ) {
     const start = at;
-    const earliest = start + segmentBytes.least;
-    const latest = Math.min(bytes.length, start + segmentBytes.most);
+    const earliest = start + segmentBytes.min;
+    const latest = Math.min(bytes.length, start + segmentBytes.max);
     let rolling = 0;
     let low = 0;
     let high = 0;
@@ -46,7 +46,7 @@ export function outlinesOf(bytes: Uint8Array): Outlines {
     segmentsEnd = writeEntry(segments, segmentsEnd, low, high, at - start);
     groupLow = mix(groupLow ^ low);
     groupHigh = mix(groupHigh ^ high);
-    if (mix(low) >>> 27 !== 0 && at - groupStart <= mostGroupBytes && at < bytes.length) continue;
+    if (mix(low) >>> 27 !== 0 && at - groupStart <= maxGroupBytes && at < bytes.length) continue;
     groupsEnd = writeEntry(groups, groupsEnd, groupLow, groupHigh, at - groupStart);
     [groupStart, groupLow, groupHigh] = [at, 0, 0];
   }

@@ -5,11 +5,11 @@ import { catalogDigest, halfDigest, heldDigest, placedIn, shortDigest } from './
 import { type Inventory, ticketsDigest } from './inventory.ts';
 import type { Peers } from './peers.ts';
 
-const limits = { mostBytes: 32 * 1024 * 1024, timeoutMs: 60_000 };
+const limits = { maxBytes: 32 * 1024 * 1024, timeoutMs: 60_000 };
 const retryMs = 3_000;
 /** Gossip may deliver older digests for this long after a node has announced a new one. */
 const announcedMs = 3_000;
-const mostRemembered = 16;
+const maxRemembered = 16;
 
 /** A catalog without `held`, and its half of a digest. */
 interface Common {
@@ -104,7 +104,7 @@ export class Catalogs {
     const state = `${catalog.held === undefined ? digest : digest.slice(0, halfDigest)} ${shares}`;
     this.#seen.delete(state);
     this.#seen.set(state, catalog.held === undefined ? catalog : { shares: catalog.shares, ready: catalog.ready });
-    for (const oldest of [...this.#seen.keys()].slice(0, -mostRemembered)) this.#seen.delete(oldest);
+    for (const oldest of [...this.#seen.keys()].slice(0, -maxRemembered)) this.#seen.delete(oldest);
   }
 
   /** Other peers with the same `subject` are not asked meanwhile. */

@@ -8,7 +8,7 @@ import { bitsWhere, hasBit } from '../image/bits.ts';
 import {
   type Counts,
   type ImageRef,
-  mostNetworkBytes,
+  maxNetworkBytes,
   type Needs,
   type Obstacle,
   type PieceRequest,
@@ -193,7 +193,7 @@ export class Fetch {
   /** Asks random peers, so that the index spreads like a rumour and the first node does not send it to all. */
   async #fetchIndex(): Promise<Obstacle | null> {
     const { peers, placer } = this.#context;
-    const limits = { ...pieceLimits, mostBytes: this.#stored.indexBytes + mostNetworkBytes };
+    const limits = { ...pieceLimits, maxBytes: this.#stored.indexBytes + maxNetworkBytes };
     if (this.#context.expectsUploader(this.image)) await this.#awaitUploader([], uploaderMs);
     for (const startMs = performance.now(); !this.#isCancelled; ) {
       const uploaders = this.#uploaders();
@@ -216,8 +216,8 @@ export class Fetch {
     return null;
   }
 
-  #awaitUploader(known: readonly string[], mostMs: number): Promise<void> {
-    return this.#pauses.until(() => this.#uploaders().some((name) => !known.includes(name)), mostMs);
+  #awaitUploader(known: readonly string[], maxMs: number): Promise<void> {
+    return this.#pauses.until(() => this.#uploaders().some((name) => !known.includes(name)), maxMs);
   }
 
   /** Null: the source has failed. */
@@ -289,7 +289,7 @@ export class Fetch {
       const { data, deflated, isExcerpt } = await source.call('piece', request, pieceLimits);
       this.#context.counts.bytes_received += data.length;
       return {
-        data: deflated === true ? inflateSync(data, { maxOutputLength: mostNetworkBytes }) : data,
+        data: deflated === true ? inflateSync(data, { maxOutputLength: maxNetworkBytes }) : data,
         isExcerpt: isExcerpt === true,
       };
     });

@@ -5,7 +5,7 @@ import type { Choice } from './choice.ts';
 import { Fetch, type FetchContext } from './fetch.ts';
 
 /** Further images wait, unless a container or an uploader is waiting for them. */
-const mostAtOnce = 2;
+const maxAtOnce = 2;
 
 export interface FetchesContext extends FetchContext {
   isPlacedAtPeer(path: string): boolean;
@@ -13,7 +13,7 @@ export interface FetchesContext extends FetchContext {
 }
 
 /** A wanted image, by the time of its ticket. */
-interface Wanted extends Prospect {
+interface WantedImage extends Prospect {
   readonly time: number;
   readonly isWithdrawn: boolean;
   /** An uploader has chosen this node, which may be the only source for the others. */
@@ -29,7 +29,7 @@ interface Wanted extends Prospect {
 export class Fetches {
   readonly running = new Map<string, Fetch>();
   readonly #context: FetchesContext;
-  #wanted = new Map<string, Wanted>();
+  #wanted = new Map<string, WantedImage>();
   /** Since when each path has had its state. */
   readonly #since = new Map<string, { readonly state: string; readonly time: number }>();
 
@@ -62,7 +62,7 @@ export class Fetches {
     return wanted?.isWithdrawn === true;
   }
 
-  #judge(image: StoredImage): Wanted {
+  #judge(image: StoredImage): WantedImage {
     const { path, time } = image;
     const before = this.#wanted.get(path);
     const known = before?.time === time ? before : { time, heardMs: Date.now(), wasPlaced: false, isWithdrawn: false };
@@ -88,7 +88,7 @@ export class Fetches {
     // A fetch that is stuck does not hold up the others.
     let active = [...this.running.values()].filter((fetch) => fetch.progress().reason === null).length;
     for (const image of waiting.sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)) || b.time - a.time)) {
-      if (active >= (isUrgent(image) ? 2 : 1) * mostAtOnce) break;
+      if (active >= (isUrgent(image) ? 2 : 1) * maxAtOnce) break;
       this.running.set(image.path, new Fetch(image, this.#context));
       active += 1;
     }

@@ -1,13 +1,13 @@
 import type { Duplex } from 'node:stream';
 import { Channel, type Handlers } from '../channel.ts';
 import { connectMover } from '../connect.ts';
-import { mostLocalBytes, mostNetworkBytes, type Peer, type SourceProtocol, type UploadProtocol } from '../protocols.ts';
+import { maxLocalBytes, maxNetworkBytes, type Peer, type SourceProtocol, type UploadProtocol } from '../protocols.ts';
 import type { Ticket } from '../trust/ticket.ts';
 import type { Peers } from './peers.ts';
 
 type Sender = Omit<SourceProtocol, 'offer'>;
 
-const mostAsked = 3;
+const maxAsked = 3;
 /** The peer may have to start its placer. The uploader gives up after 20 s of silence. */
 const answerMs = 5_000;
 
@@ -23,7 +23,7 @@ export async function forwardUpload(
 ): Promise<boolean> {
   // Until a channel takes the socket, an error would end the thread.
   socket.on('error', () => {});
-  for (const { addr } of candidates.slice(0, mostAsked)) {
+  for (const { addr } of candidates.slice(0, maxAsked)) {
     const invitation = await peers
       .at(addr, 'questions')
       .call('invite', { ticket: ticket.signed }, { timeoutMs: answerMs })
@@ -38,9 +38,9 @@ export async function forwardUpload(
 
 /** If the peer is lost, the uploader connects again. */
 async function relay(fromUploader: Duplex, toPeer: Duplex): Promise<void> {
-  const options = { mostBytes: mostNetworkBytes };
+  const options = { maxBytes: maxNetworkBytes };
   const sender: Handlers<Sender> = {
-    index: (request) => uploader.call('index', request, { mostBytes: mostLocalBytes }),
+    index: (request) => uploader.call('index', request, { maxBytes: maxLocalBytes }),
     piece: (request) => uploader.call('piece', request),
   };
   const peer = new Channel<UploadProtocol, Sender>(toPeer, sender, options);

@@ -10,7 +10,7 @@ import type { PlacerLink } from './placer-link.ts';
 const retryMs = 3_000;
 /** Editors and `rm -r` change a folder in several steps. */
 const settleMs = 300;
-const mostRefused = 1_000;
+const maxRefused = 1_000;
 const never = Number.POSITIVE_INFINITY;
 
 /** Of a survey, in ascending order. `changed` follows a change of a watched file. */
@@ -110,7 +110,7 @@ export class Inventory {
       this.#take(survey.shares);
       for (const [index, [key, entry]] of presented.entries()) {
         entry.refusal = survey.refusals[index] ?? null;
-        if (entry.refusal === null || !this.#isNews(entry.ticket) || index < presented.length - mostRefused)
+        if (entry.refusal === null || !this.#isNews(entry.ticket) || index < presented.length - maxRefused)
           this.unstored.delete(key);
       }
       const isWatched = this.#watch(survey.watch, startMs);

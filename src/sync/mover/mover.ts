@@ -10,7 +10,7 @@ import {
   type Inquiry,
   type MoverProtocol,
   type MoverSettings,
-  mostNetworkBytes,
+  maxNetworkBytes,
   type Nothing,
   noCounts,
   type Peer,
@@ -37,9 +37,9 @@ import { pacer, Supply } from './supply.ts';
 import { Waiters } from './waiters.ts';
 
 const answerMs = 3_000;
-const mostReportWaitMs = 1_000;
+const maxReportWaitMs = 1_000;
 /** In a larger cluster, the transfer takes longer than the start of a placer. */
-const mostWoken = 8;
+const maxWoken = 8;
 const query: Inquiry = { waitMs: 0, isQuery: true };
 
 /** Connects the parts of the mover: it moves tickets and pieces between uploaders, peers and the placer. */
@@ -139,7 +139,7 @@ export class Mover {
       return {};
     },
     wake: () => {
-      for (const { addr } of this.#peers.all.slice(0, mostWoken)) this.#tell(addr, 'wake', {});
+      for (const { addr } of this.#peers.all.slice(0, maxWoken)) this.#tell(addr, 'wake', {});
       return this.#wake();
     },
     submit: (submission) => this.#submit(submission),
@@ -239,13 +239,13 @@ export class Mover {
       report: (request) => {
         const ticket = readTicket(request.ticket);
         if (ticket === null) throw new Error('the ticket is malformed');
-        const waitMs = Math.min(mostReportWaitMs, Number(request.waitMs) || 0);
+        const waitMs = Math.min(maxReportWaitMs, Number(request.waitMs) || 0);
         return this.#report(ticket, { waitMs, isQuery: request.isQuery === true });
       },
     };
     this.#connections += 1;
     this.#keepTicking();
-    await new Channel<Nothing, PeerProtocol>(socket, handlers, { mostBytes: 256 * 1024, pace: this.#pace }).closed;
+    await new Channel<Nothing, PeerProtocol>(socket, handlers, { maxBytes: 256 * 1024, pace: this.#pace }).closed;
     this.#connections -= 1;
   }
 
@@ -272,14 +272,14 @@ export class Mover {
     let firstMs: number | null = null;
     const progress = (): Promise<ClusterImage> => {
       // The first reports decide which pieces the uploader must send, so they do not wait.
-      const waitMs = firstMs === null ? 0 : Math.min(mostReportWaitMs, 200 + (performance.now() - firstMs) / 10);
+      const waitMs = firstMs === null ? 0 : Math.min(maxReportWaitMs, 200 + (performance.now() - firstMs) / 10);
       firstMs ??= performance.now();
       return this.#gather(ticket, { waitMs, isQuery: false });
     };
     const channel = new Channel<SourceProtocol, UploadProtocol>(
       socket,
       { progress },
-      { mostBytes: mostNetworkBytes, stallMs: 20_000 },
+      { maxBytes: maxNetworkBytes, stallMs: 20_000 },
     );
     this.#uploaders.set(name, { ticket, channel });
     this.#fetches.update(this.#inventory.images);

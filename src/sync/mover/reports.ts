@@ -18,7 +18,7 @@ export function viewOfTicket(
 /** Limits a peer's report to the expected types and sizes. Throws if it is not a report at all. */
 export function readReport({ image, pieces, count: pieceCount, isVacant }: Report, path: string): Report {
   if (image === null) return { image, pieces: '', isVacant: isVacant === true };
-  const text = (value: unknown, most: number): string => String(value).slice(0, most);
+  const text = (value: unknown, max: number): string => String(value).slice(0, max);
   const count = (value: unknown): number => (isCount(value, 8e15) ? value : 0);
   return {
     image: {

@@ -1,5 +1,5 @@
 import { merged, sizesIn, sum } from '../image/outline.ts';
-import { type Found, mostNetworkBytes } from '../protocols.ts';
+import { type Found, maxNetworkBytes } from '../protocols.ts';
 
 export interface Exchange {
   /** The source's answer, inflated. Null: the source has failed. */
@@ -41,14 +41,14 @@ export async function assemble(exchange: Exchange, before: readonly string[] = [
 function plausibleSizes(outline: Buffer): readonly number[] | null {
   try {
     const sizes = sizesIn(outline);
-    return sizes.includes(0) || sum(sizes) > mostNetworkBytes ? null : sizes;
+    return sizes.includes(0) || sum(sizes) > maxNetworkBytes ? null : sizes;
   } catch {
     return null;
   }
 }
 
 /** Outlines cost 2 % of the bytes and two round trips. After this many pieces without a gain, only samples are tried. */
-const mostFutile = 8;
+const maxFutile = 8;
 
 /** Notices files that have nothing in common with their predecessors, such as compressed ones. */
 export class Prospects {
@@ -56,7 +56,7 @@ export class Prospects {
   #skipped = 0;
 
   isWorthTrying(): boolean {
-    return this.#futile < mostFutile || ++this.#skipped % mostFutile === 0;
+    return this.#futile < maxFutile || ++this.#skipped % maxFutile === 0;
   }
 
   note({ data, reusedBytes }: Assembled): void {

@@ -2,7 +2,7 @@ import type { Random } from '../../base/random.ts';
 import { hasBit } from '../image/bits.ts';
 
 /** The asker may have requested some of the pieces elsewhere while it waited. */
-const mostOffered = 4;
+const maxOffered = 4;
 /** How long a request for an offer waits for a wanted piece. */
 export const offerWaitMs = 2_000;
 
@@ -20,9 +20,9 @@ export function offerPieces(
   for (let piece = 0; piece < 8 * wanted.length; piece++) {
     if (!hasBit(wanted, piece) || !has(piece)) continue;
     const rank = (passedOn.get(piece) ?? 0) + random();
-    if (rank >= (best[mostOffered - 1]?.rank ?? Number.POSITIVE_INFINITY)) continue;
+    if (rank >= (best[maxOffered - 1]?.rank ?? Number.POSITIVE_INFINITY)) continue;
     best.push({ piece, rank });
-    best.sort((a, b) => a.rank - b.rank).splice(mostOffered);
+    best.sort((a, b) => a.rank - b.rank).splice(maxOffered);
   }
   const [first] = best;
   if (first !== undefined) passedOn.set(first.piece, Math.floor(first.rank) + 1);

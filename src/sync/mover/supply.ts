@@ -6,11 +6,11 @@ import type { Counts, Data, ImageRef, PieceRequest, PlacerProtocol, SourceProtoc
 import { offerPieces, offerWaitMs } from './stock.ts';
 import { Waiters } from './waiters.ts';
 
-const mostAtOnce = 8;
+const maxAtOnce = 8;
 /** Shorter than the time after which an asker considers the connection stalled. */
 const queueMs = 5_000;
-const mostWantedBytes = 128 * 1024;
-const mostImagesCounted = 16;
+const maxWantedBytes = 128 * 1024;
+const maxImagesCounted = 16;
 
 /** Which pieces of an image this node has. Null: it does not even have the index. */
 export type Holdings = (image: ImageRef) => ((piece: number) => boolean) | null;
@@ -79,7 +79,7 @@ export class Supply {
   }
 
   async #offer(request: ImageRef & Data): Promise<{ readonly pieces: readonly number[] }> {
-    const wanted = request.data.subarray(0, mostWantedBytes);
+    const wanted = request.data.subarray(0, maxWantedBytes);
     let pieces: readonly number[] = [];
     await this.#askers.until(() => {
       const has = this.#holdings(request);
@@ -90,14 +90,14 @@ export class Supply {
   }
 
   #countsOf(id: string): Map<number, number> {
-    if (this.#passedOn.size > mostImagesCounted) this.#passedOn.clear();
+    if (this.#passedOn.size > maxImagesCounted) this.#passedOn.clear();
     const counts = this.#passedOn.get(id) ?? new Map<number, number>();
     this.#passedOn.set(id, counts);
     return counts;
   }
 
   async #turn(): Promise<void> {
-    if (this.#sending < mostAtOnce) {
+    if (this.#sending < maxAtOnce) {
       this.#sending += 1;
       return;
     }

@@ -8,7 +8,7 @@ import { bitsWhere, hasBit, noBits, setBit } from '../image/bits.ts';
  * The machine has no I/O. It changes its state in place, because an image may have tens of thousands of pieces.
  */
 
-const mostNeighbours = 8;
+const maxNeighbours = 8;
 const exchangeAfterMs = 10_000;
 /** Enough requests to fill a link with a long delay. */
 const uploaderRequests = 6;
@@ -126,7 +126,7 @@ function updateSources(swarm: Swarm, peers: readonly string[], uploaders: readon
     if (!source.isNeighbour && !isBusy) sources.delete(name);
   }
   const others = peers.filter((name) => sources.get(name)?.isNeighbour !== true);
-  for (const name of [...sample(env, others, mostNeighbours - (peers.length - others.length)), ...uploaders]) {
+  for (const name of [...sample(env, others, maxNeighbours - (peers.length - others.length)), ...uploaders]) {
     const fresh = {
       isUploader: uploaders.includes(name),
       isAsked: false,

@@ -2,9 +2,9 @@
 export class Waiters {
   readonly #checks = new Set<() => void>();
 
-  /** Also resolves after `mostMs`. */
-  until(holds: () => boolean, mostMs: number): Promise<void> {
-    if (mostMs <= 0 || holds()) return Promise.resolve();
+  /** Also resolves after `maxMs`. */
+  until(holds: () => boolean, maxMs: number): Promise<void> {
+    if (maxMs <= 0 || holds()) return Promise.resolve();
     return new Promise((resolve) => {
       const end = (): void => {
         clearTimeout(timer);
@@ -14,7 +14,7 @@ export class Waiters {
       const check = (): void => {
         if (holds()) end();
       };
-      const timer = setTimeout(end, mostMs);
+      const timer = setTimeout(end, maxMs);
       this.#checks.add(check);
     });
   }

@@ -1,7 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { yieldToOthers } from '../../base/nice.ts';
 import { Channel } from '../channel.ts';
-import { type AgentProtocol, type MoverProtocol, type MoverSettings, mostLocalBytes } from '../protocols.ts';
+import { type AgentProtocol, type MoverProtocol, type MoverSettings, maxLocalBytes } from '../protocols.ts';
 import { threadStream } from '../thread-stream.ts';
 import { Mover } from './mover.ts';
 
@@ -9,5 +9,5 @@ import { Mover } from './mover.ts';
 yieldToOthers();
 const mover = new Mover(workerData as MoverSettings, (summary) => void agent.call('summary', summary));
 const agent: Channel<AgentProtocol, MoverProtocol> = new Channel(threadStream(parentPort!), mover.handlers, {
-  mostBytes: mostLocalBytes,
+  maxBytes: maxLocalBytes,
 });

@@ -3,7 +3,7 @@ import { noBits, setBit } from '../image/bits.ts';
 import { closing, openFolder } from '../image/files.ts';
 import { sizeOf } from '../image/layout.ts';
 import { entryBytes, outlinesOf, sizesIn, sum } from '../image/outline.ts';
-import { type Found, mostNetworkBytes } from '../protocols.ts';
+import { type Found, maxNetworkBytes } from '../protocols.ts';
 import { letOthersRun } from './folders.ts';
 
 /** A part of a file of a placed image. */
@@ -12,13 +12,13 @@ export interface Extent extends Span {
 }
 
 /** The table takes a twentieth of this in memory, and about a second of processor time. */
-export const mostBasisBytes = 256 * 1024 * 1024;
+export const maxBasisBytes = 256 * 1024 * 1024;
 const windowBytes = 4 * chunkBytes;
 /** A position has 32 bits. */
-const mostWindows = 2 ** 32 / windowBytes;
+const maxWindows = 2 ** 32 / windowBytes;
 const bytesPerSlot = 256;
 /** Content that was made to collide costs reuse, but no time. */
-const mostProbes = 32;
+const maxProbes = 32;
 
 /** Reads an extent. Null: its image has been removed or damaged, so the bytes must come from a source. */
 export function readExtent({ folder, ...span }: Extent): Buffer | null {
@@ -48,14 +48,14 @@ export class Basis {
       const continues =
         last?.folder === chunk.folder && last.path === chunk.path && last.offset + last.size === chunk.offset;
       if (continues && last.size < windowBytes) this.#windows.splice(-1, 1, { ...last, size: last.size + chunk.size });
-      else if (this.#windows.length < mostWindows) this.#windows.push(chunk);
+      else if (this.#windows.length < maxWindows) this.#windows.push(chunk);
     }
   }
 
   /** The outline may come from another host. */
   async find(outline: Buffer): Promise<Found> {
     const sizes = sizesIn(outline);
-    if (sum(sizes) > mostNetworkBytes) throw new Error('the outline is longer than a piece');
+    if (sum(sizes) > maxNetworkBytes) throw new Error('the outline is longer than a piece');
     this.#table ??= this.#read();
     const table = await this.#table;
     const found = noBits(sizes.length);
@@ -78,7 +78,7 @@ export class Basis {
   }
 
   async #read(): Promise<Uint32Array> {
-    const table = new Uint32Array(3 * (mostProbes + Math.ceil(sizeOf(this.#windows) / bytesPerSlot)));
+    const table = new Uint32Array(3 * (maxProbes + Math.ceil(sizeOf(this.#windows) / bytesPerSlot)));
     for (const [number, window] of this.#windows.entries()) {
       await letOthersRun();
       const { groups, segments } = outlinesOf(readExtent(window) ?? Buffer.alloc(0));
@@ -99,7 +99,7 @@ export class Basis {
 /** The slot that has the entry, or else a free one for it. */
 function slotOf(table: Uint32Array, outline: Buffer, index: number): number | null {
   const [first, second] = [outline.readUInt32LE(index * entryBytes), outline.readUInt32LE(index * entryBytes + 4)];
-  for (let probe = 0; probe < mostProbes; probe++) {
+  for (let probe = 0; probe < maxProbes; probe++) {
     const slot = 3 * ((first + probe) % (table.length / 3));
     if (table[slot + 1] === 0 || (table[slot] === first && table[slot + 1] === second)) return slot;
   }

@@ -9,10 +9,10 @@ import { runCheck } from './check.ts';
 import { hasContent } from './existing-folder.ts';
 import { flushTree, isDiskFull } from './folders.ts';
 import { type Donor, Incoming } from './incoming.ts';
-import type { Judged, Keeper, UsageAge } from './keeper.ts';
+import type { Judged, SharePlacer, UsageAge } from './keeper.ts';
 import { layoutProblem, mayUploadTo } from './rules.ts';
 
-const mostDonors = 32;
+const maxDonors = 32;
 
 /** This node will not place the image unless a newer ticket asks for it. */
 class Refused extends Error {}
@@ -25,11 +25,11 @@ interface Build {
 
 /** Builds, places and reads the images of one share, as far as its keeper wants them. */
 export class Builder {
-  readonly keeper: Keeper;
+  readonly keeper: SharePlacer;
   /** By incoming tree. */
   readonly #builds = new Map<string, Build>();
 
-  constructor(keeper: Keeper) {
+  constructor(keeper: SharePlacer) {
     this.keeper = keeper;
   }
 
@@ -125,7 +125,7 @@ export class Builder {
     const donors = [...judged.values()]
       .filter(({ record, ticket }) => record.placed !== undefined && mayUploadTo(incoming, ticket.path, authority))
       .sort((a, b) => nearness(b) - nearness(a) || b.ticket.time - a.ticket.time)
-      .filter(({ isUrgent }, index) => isUrgent || index < mostDonors)
+      .filter(({ isUrgent }, index) => isUrgent || index < maxDonors)
       .map(
         ({ ticket, record }): Donor => ({
           folder: store.folderOf(ticket.path),

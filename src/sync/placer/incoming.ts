@@ -26,10 +26,10 @@ import { type Entry, type FileEntry, findContents, largeFilesIn } from '../image
 import { type Chunk, chunksOf, isHole, type Layout, type Place, sizeOf } from '../image/layout.ts';
 import { batchesOf, spansOf } from '../image/spans.ts';
 import type { Needs, PieceRef } from '../protocols.ts';
-import { Basis, type Extent, mostBasisBytes, readExtent } from './basis.ts';
+import { Basis, type Extent, maxBasisBytes, readExtent } from './basis.ts';
 import type { Share } from './config.ts';
 import { codeOf, expectSpace, isRoot, letOthersRun } from './folders.ts';
-import { leastSimilarBytes, predecessorsOf } from './predecessors.ts';
+import { minSimilarBytes, predecessorsOf } from './predecessors.ts';
 
 /** A folder whose files may be reused. */
 export interface Donor {
@@ -50,9 +50,9 @@ const blockBytes = 4_096;
 /** For hashing. They inherit the placer's low priority. */
 const threads = Math.min(4, availableParallelism());
 /** Indexes of donors are searched up to this size, plus the size of the files that are still missing. */
-const leastSearchedBytes = 64 * 1024;
+const minSearchedBytes = 64 * 1024;
 /** An app may have several images in each release. */
-const mostRelated = 8;
+const maxRelated = 8;
 
 /**
  * Builds one image in a folder that only the placer can enter. There is no journal: after a restart, the files that
@@ -116,14 +116,14 @@ export class Incoming {
     for (const donor of donors) {
       const missing = [...this.#gaps.keys()].filter(({ size }) => size > 0);
       // A few changed files arrive sooner than the indexes of all other images are read.
-      if (missing.length === 0 || searchedBytes > leastSearchedBytes + sizeOf(missing)) break;
+      if (missing.length === 0 || searchedBytes > minSearchedBytes + sizeOf(missing)) break;
       await letOthersRun();
       const index = existsSync(donor.folder) ? donor.index() : null;
       if (index === null) continue;
       searchedBytes += index.length;
       await this.#reuse(donor, matchesIn(index, missing));
     }
-    await this.#reuseParts(donors.filter(({ isRelated }) => isRelated).slice(0, mostRelated));
+    await this.#reuseParts(donors.filter(({ isRelated }) => isRelated).slice(0, maxRelated));
     for (const chunk of this.layout.pieces.flatMap((chunks) => chunks.filter(({ places }) => places.length > 1))) {
       const present = chunk.places.find((place) => !this.#lacks(place));
       if (present === undefined || !this.#isMissing(chunk)) continue;
@@ -196,7 +196,7 @@ export class Incoming {
 
   /** Copies the unchanged chunks of large files. The other chunks of their predecessors become the basis. */
   async #reuseParts(donors: readonly Donor[]): Promise<void> {
-    let changed = [...this.#gaps.keys()].filter(({ size }) => size >= leastSimilarBytes);
+    let changed = [...this.#gaps.keys()].filter(({ size }) => size >= minSimilarBytes);
     if (changed.length === 0 || donors.length === 0) return;
     const chunks = new Map(this.layout.pieces.flat().map((chunk) => [chunk.digest, chunk]));
     const paths = new Set(this.layout.files.map(({ path }) => path));
@@ -207,14 +207,14 @@ export class Incoming {
       await letOthersRun();
       const text = index() ?? Buffer.alloc(0);
       searchedBytes += text.length;
-      const { files, similar, settled } = predecessorsOf(changed, largeFilesIn(text, leastSimilarBytes), paths);
+      const { files, similar, settled } = predecessorsOf(changed, largeFilesIn(text, minSimilarBytes), paths);
       for (const file of similar) this.#similar.add(file);
       changed = changed.filter((file) => !settled.has(file));
       for (const { file, ...span } of spansOf(files)) {
         const digest = file.digests[span.offset / chunkBytes]!;
         const chunk = chunks.get(digest);
         if (chunk !== undefined) await this.#copyChunk(chunk, { folder, ...span });
-        else if (!isHole(digest) && basis.size < mostBasisBytes / chunkBytes) basis.set(digest, { folder, ...span });
+        else if (!isHole(digest) && basis.size < maxBasisBytes / chunkBytes) basis.set(digest, { folder, ...span });
       }
     }
     if (basis.size === 0) this.#similar.clear();

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { inflateSync } from 'node:zlib';
 import { isIndexOf, readIndex } from '../image/index-text.ts';
 import { type Layout, layoutOf } from '../image/layout.ts';
-import { mostIndexBytes, type Ticket } from '../trust/ticket.ts';
+import { maxIndexBytes, type Ticket } from '../trust/ticket.ts';
 
-const mostLayouts = 4;
+const maxLayouts = 4;
 
 /** The deflated indexes of a share. Each is verified when it is parsed, so a damaged one counts as missing. */
 export class Indexes {
@@ -28,7 +28,7 @@ export class Indexes {
   }
 
   text(id: string): Buffer | null {
-    return verified(() => this.deflated(id), id, mostIndexBytes);
+    return verified(() => this.deflated(id), id, maxIndexBytes);
   }
 
   /** Throws InvalidIndex. */
@@ -41,7 +41,7 @@ export class Indexes {
     }
     this.#layouts.delete(id);
     this.#layouts.set(id, layout);
-    for (const oldest of [...this.#layouts.keys()].slice(0, -mostLayouts)) this.#layouts.delete(oldest);
+    for (const oldest of [...this.#layouts.keys()].slice(0, -maxLayouts)) this.#layouts.delete(oldest);
     return layout;
   }
 

@@ -48,7 +48,7 @@ function lingers({ record: { placed, tickets }, state }: Judged): boolean {
 }
 
 /** Applies the decisions about one share to its files. */
-export class Keeper {
+export class SharePlacer {
   readonly store: Store;
   authority: Authority;
   judged: ReadonlyMap<string, Judged> = new Map();

@@ -17,7 +17,7 @@ import { readTicket, type Ticket } from '../trust/ticket.ts';
 import { Builder } from './builder.ts';
 import { loadShares, type ShareConfig } from './config.ts';
 import { codeOf, freeBytes } from './folders.ts';
-import { Keeper } from './keeper.ts';
+import { SharePlacer } from './keeper.ts';
 import { signersOf, signerText, ticketProblem, uploadRefusal } from './rules.ts';
 
 /** A share may be unusable for reasons outside its config, such as a missing disk. */
@@ -109,7 +109,7 @@ export class Placer {
     for (const { name, share } of this.#configs.values()) {
       if (share === null) continue;
       this.#isolated(name, () => {
-        const builder = this.#builders.get(name) ?? new Builder(new Keeper(share, this.#settings, this.#nowMs));
+        const builder = this.#builders.get(name) ?? new Builder(new SharePlacer(share, this.#settings, this.#nowMs));
         this.#builders.set(name, builder);
         builder.keeper.configure(share, grants);
       });

@@ -2,10 +2,10 @@ import { dirname, extname } from 'node:path/posix';
 import type { FileEntry } from '../image/index-text.ts';
 
 /** For a smaller file, the additional round trips take longer than its transfer. */
-export const leastSimilarBytes = 64 * 1024;
-const mostSizeRatio = 4;
+export const minSimilarBytes = 64 * 1024;
+const maxSizeRatio = 4;
 /** Limits the comparisons for an image with very many large files. */
-const mostRenamed = 1_000;
+const maxRenamed = 1_000;
 
 export interface Predecessors {
   /** Files of the earlier image, the most promising first. */
@@ -29,12 +29,12 @@ export function predecessorsOf(
   const similar = changed.filter(({ path }) => byPath.has(path));
   const files = new Set(similar.map(({ path }) => byPath.get(path)!));
   const settled = new Set(similar);
-  const vanished = earlier.filter(({ path }) => !newPaths.has(path)).slice(0, mostRenamed);
+  const vanished = earlier.filter(({ path }) => !newPaths.has(path)).slice(0, maxRenamed);
   const types = vanished.map(({ path }) => typeOf(path));
-  for (const file of changed.filter((each) => !settled.has(each)).slice(0, mostRenamed)) {
+  for (const file of changed.filter((each) => !settled.has(each)).slice(0, maxRenamed)) {
     const type = typeOf(file.path);
     const alike = vanished.filter(
-      ({ size }, index) => types[index] === type && Math.max(size / file.size, file.size / size) <= mostSizeRatio,
+      ({ size }, index) => types[index] === type && Math.max(size / file.size, file.size / size) <= maxSizeRatio,
     );
     for (const each of alike) files.add(each);
     if (alike.length > 0) similar.push(file);

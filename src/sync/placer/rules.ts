@@ -13,8 +13,8 @@ import type { Share } from './config.ts';
 
 /** Pure rules for tickets and indexes. The functions named …Problem return the reason for a refusal, or null. */
 
-const mostAheadMs = 30_000;
-const mostUploadAgeMs = 3_600_000;
+const maxAheadMs = 30_000;
+const maxUploadAgeMs = 3_600_000;
 
 export interface Authority {
   readonly share: Share;
@@ -53,7 +53,7 @@ export function ticketProblem(ticket: Ticket, authority: Authority, nowMs: numbe
   if (ticket.cluster !== authority.clusterName) {
     return `the ticket is for the cluster ${JSON.stringify(ticket.cluster)}, not for "${authority.clusterName}"`;
   }
-  return configProblem(ticket, authority) ?? (ticket.time > nowMs + mostAheadMs ? clockText(ticket, nowMs) : null);
+  return configProblem(ticket, authority) ?? (ticket.time > nowMs + maxAheadMs ? clockText(ticket, nowMs) : null);
 }
 
 /** These rules apply again before a stored ticket is used, because the config may have changed. */
@@ -90,7 +90,7 @@ export function uploadRefusal(
   const refuse = (error: string): Refusal => ({ kind: 'refused', error });
   // An uploader that has lost its connection presents the same ticket again.
   if (known.some((each) => sameTicket(each, ticket))) return null;
-  if (ticket.time < nowMs - mostUploadAgeMs) return refuse(clockText(ticket, nowMs));
+  if (ticket.time < nowMs - maxUploadAgeMs) return refuse(clockText(ticket, nowMs));
   const newest = known.at(-1);
   if (newest === undefined) return ticket.mode === 'remove' ? refuse(`there is no image ${ticket.path}`) : null;
   if (!isNews(known, ticket)) {

@@ -1,7 +1,7 @@
 import { createServer, Socket } from 'node:net';
 import { yieldToOthers } from '../../base/nice.ts';
 import { Channel } from '../channel.ts';
-import { mostLocalBytes, type Nothing, type PlacerProtocol, type PlacerSettings } from '../protocols.ts';
+import { maxLocalBytes, type Nothing, type PlacerProtocol, type PlacerSettings } from '../protocols.ts';
 import { Placer } from './placer.ts';
 
 /** A listening socket of systemd (sd_listen_fds(3)), or the connection to the agent that has started this process. */
@@ -15,7 +15,7 @@ export function runPlacer(settings: PlacerSettings): void {
   let connections = 0;
   const serve = async (socket: Socket): Promise<void> => {
     connections += 1;
-    await new Channel<Nothing, PlacerProtocol>(socket, placer.handlers, { mostBytes: mostLocalBytes }).closed;
+    await new Channel<Nothing, PlacerProtocol>(socket, placer.handlers, { maxBytes: maxLocalBytes }).closed;
     if (connections === 1) placer.pause();
     await placer.sweep();
     connections -= 1;

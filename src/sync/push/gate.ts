@@ -10,8 +10,8 @@ import { connectMover } from '../connect.ts';
 import {
   type Accepted,
   type Admission,
-  mostLocalBytes,
-  mostNetworkBytes,
+  maxLocalBytes,
+  maxNetworkBytes,
   type Nothing,
   type Refusal,
   type UploadProtocol,
@@ -65,7 +65,7 @@ function directGate(addr: string, sender: Handlers<SenderProtocol>, as: string |
       if (admission?.kind !== 'accepted') return { error: errorOf(reply), ...admission, kind: 'refused' };
       channel?.close();
       const socket = connectMover(joinAddr(hostOf(addr) ?? '', admission.port), Buffer.from(admission.secret, 'hex'));
-      const opened = new Channel<UploadProtocol, SenderProtocol>(socket, sender, { mostBytes: mostNetworkBytes });
+      const opened = new Channel<UploadProtocol, SenderProtocol>(socket, sender, { maxBytes: maxNetworkBytes });
       // A request may wait for minutes behind pieces on a slow link, so only silence in both directions is a failure.
       socket.setTimeout(20_000, () => opened.close(new Error(`no traffic on port ${admission.port} for 20 s`)));
       channel = opened;
@@ -78,7 +78,7 @@ function directGate(addr: string, sender: Handlers<SenderProtocol>, as: string |
 
 /** A gate whose other end is `relay`. */
 export function streamGate(stream: Duplex, sender: Handlers<SenderProtocol>): Gate {
-  const channel = new Channel<GateProtocol, SenderProtocol>(stream, sender, { mostBytes: mostNetworkBytes });
+  const channel = new Channel<GateProtocol, SenderProtocol>(stream, sender, { maxBytes: maxNetworkBytes });
   return {
     cluster: () => channel.call('cluster', {}),
     submit: (request) => channel.call('submit', request),
@@ -90,12 +90,12 @@ export function streamGate(stream: Duplex, sender: Handlers<SenderProtocol>): Ga
 /** The other end of `streamGate`: connects the stream to the agent at `addr` until the stream ends. */
 export async function relay(stream: Duplex, addr: string, as: string | null): Promise<void> {
   const sender: Handlers<SenderProtocol> = {
-    index: (request) => channel.call('index', request, { mostBytes: mostLocalBytes }),
+    index: (request) => channel.call('index', request, { maxBytes: maxLocalBytes }),
     piece: (request) => channel.call('piece', request),
   };
   const { close, ...handlers } = directGate(addr, sender, as);
   const channel: Channel<SenderProtocol, GateProtocol> = new Channel<SenderProtocol, GateProtocol>(stream, handlers, {
-    mostBytes: mostNetworkBytes,
+    maxBytes: maxNetworkBytes,
   });
   await channel.closed;
   close();

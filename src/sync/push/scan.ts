@@ -5,11 +5,11 @@ import { replaceFile } from '../../base/replace-file.ts';
 import { hasAddon } from '../../native/load.ts';
 import { digestOf, digestSpans, haveExtendedAttributes, type Listing, listTree } from '../../native/sync.ts';
 import { closing, openFolder } from '../image/files.ts';
-import { type Entry, mostEntries, writeIndex } from '../image/index-text.ts';
+import { type Entry, maxEntries, writeIndex } from '../image/index-text.ts';
 import { type Chunk, sizeOf } from '../image/layout.ts';
 import { type Listed, listedEntries } from '../image/listing.ts';
 import { batchesOf, spansOf } from '../image/spans.ts';
-import { mostIndexBytes } from '../trust/ticket.ts';
+import { maxIndexBytes } from '../trust/ticket.ts';
 import { listFolder, readSpan } from './portable-files.ts';
 
 export interface ScanOptions {
@@ -110,8 +110,8 @@ function buildIndex(
   };
   const entries = all.flatMap(entryOf);
   const text = writeIndex(entries);
-  if (entries.length > mostEntries || text.length > mostIndexBytes) {
-    throw new Error(`${root} is too large: an image has at most ${mostEntries} entries and an index of 256 MiB`);
+  if (entries.length > maxEntries || text.length > maxIndexBytes) {
+    throw new Error(`${root} is too large: an image has at most ${maxEntries} entries and an index of 256 MiB`);
   }
   return { facts: { ...counts, id: digestOf(text), indexBytes: text.length }, text, contents };
 }

@@ -27,6 +27,6 @@ export function readStatement(
   }
 }
 
-export function isCount(value: unknown, most: number = Number.MAX_SAFE_INTEGER): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= most;
+export function isCount(value: unknown, max: number = Number.MAX_SAFE_INTEGER): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max;
 }

@@ -3,7 +3,7 @@ import { isCount, readStatement, type Statement } from './statement.ts';
 
 const format = 'stellwerk-ticket 1';
 const modes = ['append', 'replace', 'remove'] as const;
-export const mostIndexBytes = 256 * 1024 * 1024;
+export const maxIndexBytes = 256 * 1024 * 1024;
 
 /** A signed statement that an image belongs at a path. */
 export interface Ticket extends Statement {
@@ -28,7 +28,7 @@ export function readTicket(value: unknown): Ticket | null {
   if (read === null) return null;
   const [statement, { path, mode: given, id, bytes, indexBytes }] = read;
   const mode = modes.find((each) => each === given);
-  if (mode === undefined || !isImagePath(path) || !isCount(bytes) || !isCount(indexBytes, mostIndexBytes)) return null;
+  if (mode === undefined || !isImagePath(path) || !isCount(bytes) || !isCount(indexBytes, maxIndexBytes)) return null;
   if (typeof id !== 'string' || !(mode === 'remove' ? /^$/ : /^[0-9a-f]{64}$/).test(id)) return null;
   return { ...statement, path, mode, id, bytes, indexBytes };
 }

@@ -20,7 +20,7 @@ export interface Input {
 }
 
 /** Checking more inputs takes as long as starting Node. */
-const mostInputs = 20_000;
+const maxInputs = 20_000;
 
 /**
  * The inputs on which the result of this process depends. The map is global, like a log: code records a file where it
@@ -30,11 +30,11 @@ const inputs = new Map<string, Input>();
 const obstacles: string[] = [];
 
 export function noteInput(look: Look, path: string, existed = isThere(look, path)): void {
-  if (inputs.size < mostInputs) inputs.set(`${look} ${path}`, { look, path, existed });
-  else if (inputs.size === mostInputs && !obstacles.includes(tooMany)) obstacles.push(tooMany);
+  if (inputs.size < maxInputs) inputs.set(`${look} ${path}`, { look, path, existed });
+  else if (inputs.size === maxInputs && !obstacles.includes(tooMany)) obstacles.push(tooMany);
 }
 
-const tooMany = `it depends on more than ${mostInputs} files`;
+const tooMany = `it depends on more than ${maxInputs} files`;
 
 /** Records a reason why the next run cannot reuse the result of this one. */
 export function noteObstacle(why: string): void {

@@ -24,7 +24,7 @@ interface Builds extends Pick<Containers, 'mapsOf' | 'version'> {
 /** Returns the build folder. `hash` is the version, or null if it is unknown before the build. Throws a Refusal. */
 export type BuildOne = (name: string, container: Container, hash: string | null) => Promise<string>;
 
-const mostChanges = 10;
+const maxChanges = 10;
 
 /** Builds containers whose current version is not built yet. Concurrent builds share a screen. */
 export function buildAnew({ place, how, folders, mapsOf, version, lock }: Builds): BuildOne {
@@ -90,8 +90,8 @@ function tellChanges(name: string, last: string | null, fields: readonly Field[]
   const changes = old === null ? [] : explainDifference(old, fields);
   if (changes.length === 0) return;
   tell(`Container ${name} is built anew:`);
-  for (const change of changes.slice(0, mostChanges)) tell(`  ${change}`);
-  if (changes.length > mostChanges) tell(`  and ${changes.length - mostChanges} changes more`);
+  for (const change of changes.slice(0, maxChanges)) tell(`  ${change}`);
+  if (changes.length > maxChanges) tell(`  and ${changes.length - maxChanges} changes more`);
 }
 
 async function fieldsOf(version: Promise<Version>): Promise<readonly Field[] | null> {

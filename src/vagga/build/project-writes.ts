@@ -8,8 +8,8 @@ import { stepTitle } from './step-title.ts';
 /** Beside the root. */
 const writesFile = 'project-writes.json';
 /** Limits the time for a large project. Upper folders come first. */
-const mostEntries = 20_000;
-const mostPaths = 20;
+const maxEntries = 20_000;
+const maxPaths = 20;
 
 /** Runs a step, and adds the paths that it creates or changes to the state. */
 export async function notingWrites(
@@ -24,7 +24,7 @@ export async function notingWrites(
   const paths = [...after.stamps]
     .filter(([path, stamp]) => before.stamps.get(path) !== stamp && before.listed.has(dirname(path)))
     .map(([path]) => path)
-    .slice(0, mostPaths);
+    .slice(0, maxPaths);
   if (paths.length === 0) return state;
   return { ...state, projectWrites: [...(state.projectWrites ?? []), { step: stepTitle(step), paths }] };
 }
@@ -41,7 +41,7 @@ function stampsOf(project: string, enters: (folder: string) => boolean): Stamps 
   const listed = new Set<string>();
   const folders = ['.'];
   for (const folder of folders) {
-    if (stamps.size > mostEntries) break;
+    if (stamps.size > maxEntries) break;
     try {
       for (const name of readdirSync(join(project, folder)).sort()) {
         if (name === '.git' || name === '.vagga') continue;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 /** Inspects a host path. */
 export type LookUp = (path: string) => { readonly kind: 'link'; readonly to: string } | { readonly kind: 'other' };
 
-const mostLinks = 40; // the kernel's limit
+const maxLinks = 40; // the kernel's limit
 
 /**
  * Returns the host path of `path` inside `root`. Resolves links within the root, in the last component only if
@@ -27,7 +27,7 @@ export function pathInRoot(root: string, path: string, followLast = true, lookUp
       continue;
     }
     links += 1;
-    if (links > mostLinks) throw new Error(`${path}: too many symbolic links`);
+    if (links > maxLinks) throw new Error(`${path}: too many symbolic links`);
     if (found.to.startsWith('/')) done.length = 0;
     pending.unshift(...found.to.split('/').filter((each) => each !== '' && each !== '.'));
   }

@@ -1,7 +1,7 @@
 import { shortened } from '../../base/shortened.ts';
 import type { Step } from '../config/steps.ts';
 
-const mostLetters = 70;
+const maxLetters = 70;
 /** The keys that best identify a step. */
 const tellingKeys = ['container', 'source', 'url', 'codename', 'image', 'path', 'file', 'script', 'outputFile'];
 
@@ -9,7 +9,7 @@ const tellingKeys = ['container', 'source', 'url', 'codename', 'image', 'path', 
 export function stepTitle({ tag, value }: Step): string {
   const text = words(value).replace(/\s+/g, ' ').trim();
   const title = text === '' ? `!${tag}` : `!${tag} ${text}`;
-  return shortened(title, mostLetters);
+  return shortened(title, maxLetters);
 }
 
 function words(value: unknown): string {

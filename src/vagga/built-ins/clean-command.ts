@@ -11,7 +11,7 @@ import type { Command as VaggaCommand } from '../config/command.ts';
 import type { Volume } from '../config/volumes.ts';
 import { removeAsNamespaceRoot } from '../run/namespace-root.ts';
 import { maximumIdMaps } from '../run/own-id-maps.ts';
-import { type Circumstances, survey, toRemove, type Wanted } from '../store/clean.ts';
+import { type Circumstances, type CleanRequest, survey, toRemove } from '../store/clean.ts';
 import type { BuiltIn, BuiltInContext } from './built-in.ts';
 import { everythingGlobal, everythingOf, storesIn } from './clean-global.ts';
 import { bytesOfText, cleanLayers, type LayerFlags } from './clean-layers.ts';
@@ -92,7 +92,7 @@ async function clean({ place, print, options }: BuiltInContext, flags: CleanFlag
     tell('hint: other selections need the configuration of a project');
     return usage;
   }
-  const wanted: Wanted = { unfinished, old, unused: unused ? { atLeastMs: atLeast } : null, transient, volumes };
+  const wanted: CleanRequest = { unfinished, old, unused: unused ? { atLeastMs: atLeast } : null, transient, volumes };
   const now: Circumstances = {
     nowMs: Date.now(),
     current: unused && atLeast === 0 ? await currentVersions(place, options) : new Set(),

@@ -39,7 +39,7 @@ export async function cleanLayers(
 }
 
 function policyOf({ layersOver, atLeast }: LayerFlags): CollectPolicy {
-  if (layersOver !== undefined) return { unusedForMs: atLeast ?? null, mostBytes: layersOver };
+  if (layersOver !== undefined) return { unusedForMs: atLeast ?? null, maxBytes: layersOver };
   return { ...everyLayer, unusedForMs: atLeast ?? 0 };
 }
 

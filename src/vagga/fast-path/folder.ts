@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
 
 /** A few hundred bytes to a few hundred KiB each. */
-const mostPlans = 512;
+const maxPlans = 512;
 
 /** Must match native/vagga/plan_file.cc. It is outside the project, because containers can write to the project. */
 export function plansFolder({ XDG_CACHE_HOME: cache, HOME: home }: NodeJS.ProcessEnv): string | null {
@@ -41,10 +41,9 @@ function ownerOfNearest(folder: string): number {
 
 function removeOldest(folder: string): void {
   const names = readdirSync(folder);
-  if (names.length <= mostPlans) return;
+  if (names.length <= maxPlans) return;
   const byAge = names
     .map((name) => ({ name, time: statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
     .sort((a, b) => a.time - b.time);
-  for (const { name } of byAge.slice(0, names.length - (mostPlans * 3) / 4))
-    rmSync(join(folder, name), { force: true });
+  for (const { name } of byAge.slice(0, names.length - (maxPlans * 3) / 4)) rmSync(join(folder, name), { force: true });
 }

@@ -28,7 +28,7 @@ type KeptIdentity = readonly [dev: string, ino: string, size: string, mtime: str
 type KeptCondition = readonly [kind: 'file' | 'absent', path: string, identity?: KeptIdentity];
 
 const format = 'stellwerk vagga config 1';
-const mostBytes = 8 * 2 ** 20;
+const maxBytes = 8 * 2 ** 20;
 function program(): string {
   return `${packageRoot()}/dist/vagga.cjs`;
 }
@@ -85,7 +85,7 @@ function readOwn(path: string): string | null {
   try {
     const stats = fstatSync(fd);
     const own = stats.isFile() && stats.nlink === 1 && stats.uid === process.geteuid?.() && (stats.mode & 0o077) === 0;
-    return own && stats.size <= mostBytes ? readFileSync(fd, 'utf8') : null;
+    return own && stats.size <= maxBytes ? readFileSync(fd, 'utf8') : null;
   } finally {
     closeSync(fd);
   }

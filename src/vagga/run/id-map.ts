@@ -21,7 +21,7 @@ export type Outcome<T> = { readonly value: T; readonly warnings: readonly string
 
 const greatestId = 2 ** 32 - 2;
 /** Lower ids belong to users and services, whose files would become writable in containers. */
-const leastExpected = 65_536;
+const minExpected = 65_536;
 
 /**
  * Returns the user's ranges in /etc/subuid or /etc/subgid. `text` is the content of `path`. Lines have the form
@@ -43,8 +43,8 @@ export function subordinateIds(text: string, path: string, user: User, own: numb
     if (own !== 0 && own >= span.first && own <= last) {
       return { problem: `${path}:${index + 1}: the range ${span.first}-${last} includes original id ${own}` };
     }
-    if (span.first < leastExpected) {
-      warnings.push(`${path}:${index + 1}: the range starts at ${span.first}; ids below ${leastExpected} are in use`);
+    if (span.first < minExpected) {
+      warnings.push(`${path}:${index + 1}: the range starts at ${span.first}; ids below ${minExpected} are in use`);
     }
     spans.push(span);
   }

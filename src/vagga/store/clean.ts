@@ -20,7 +20,7 @@ export interface Holdings {
   readonly linked: ReadonlySet<string>;
 }
 
-export interface Wanted {
+export interface CleanRequest {
   readonly unfinished: boolean;
   readonly old: boolean;
   /** Selects outdated builds or, if `atLeastMs` is positive, builds unused for that long. */
@@ -74,7 +74,7 @@ export function survey(store: Store): Holdings {
 }
 
 /** Paths to remove. */
-export function toRemove(holdings: Holdings, wanted: Wanted, now: Circumstances): readonly string[] {
+export function toRemove(holdings: Holdings, wanted: CleanRequest, now: Circumstances): readonly string[] {
   const isOld = (path: string): boolean => wanted.old && !holdings.linked.has(path);
   const isUnused = (path: string, lastUseMs: number): boolean => {
     if (wanted.unused === null) return false;

@@ -22,7 +22,7 @@ import { projectStore, type Store } from './layout.ts';
 export const lnk = '.lnk';
 
 /** A hundred projects with the same name are probably a mistake. */
-const mostOfOneName = 100;
+const maxOfOneName = 100;
 
 type StorageSettings = Pick<Settings, 'storageDir' | 'cacheDir' | 'storageSubdirFromEnvVar' | 'versionedBuildDir'>;
 
@@ -96,7 +96,7 @@ function newStorage(project: string, links: string, storageDir: string, subdir: 
 /** Finds an unused folder, or one that links back to this project, as happens after `.vagga` was removed. */
 function ownFolder(project: string, storageDir: string): string {
   const name = basename(project) || 'root';
-  for (let index = 0; index <= mostOfOneName; index++) {
+  for (let index = 0; index <= maxOfOneName; index++) {
     const storage = join(storageDir, index === 0 ? name : `${name}-${index}`);
     if (makeFolder(storage)) {
       symlinkSync(project, join(storage, lnk));
@@ -106,7 +106,7 @@ function ownFolder(project: string, storageDir: string): string {
   }
   throw new Refusal(
     'config',
-    `${storageDir} has ${name} and ${name}-1 to ${name}-${mostOfOneName} already` +
+    `${storageDir} has ${name} and ${name}-1 to ${name}-${maxOfOneName} already` +
       '\nhint: remove those whose .lnk leads to no project any more',
   );
 }

@@ -10,7 +10,7 @@ const sunPathBytes = 108; // unix(7)
  * name is padded to full length, because Node 20 pads it and later versions do not.
  */
 const controlSocket = '\0vagga-network'.padEnd(sunPathBytes, '\0');
-const mostBytes = 1 << 20;
+const maxBytes = 1 << 20;
 
 /** Null: the network of the bridge. */
 export type Apply = (node: Node | null, filter: PacketFilter) => true | NativeFailure;
@@ -75,7 +75,7 @@ export function serveControl(
     socket.on('error', () => socket.destroy());
     socket.on('data', (part) => {
       size += part.length;
-      if (size > mostBytes) socket.destroy();
+      if (size > maxBytes) socket.destroy();
       else parts.push(part);
     });
     socket.on('end', () => {

@@ -8,7 +8,7 @@ export const outsideInterface = 'tap0';
 /** The DNS address of slirp4netns. It forwards to the host's resolvers, including those on loopback. */
 export const outsideResolver = '10.0.2.3';
 
-const mostSaid = 4096;
+const maxSaid = 4096;
 const program = 'slirp4netns';
 const [readyFd, exitFd] = [3, 4];
 
@@ -34,7 +34,7 @@ export async function openOutside(user: number, net: number, env: NodeJS.Process
   );
   let said = '';
   child.stderr?.on('data', (part) => {
-    said = `${said}${part}`.slice(-mostSaid);
+    said = `${said}${part}`.slice(-maxSaid);
   });
   const ended = new Promise<void>((resolve) => {
     child.on('error', (error) => {

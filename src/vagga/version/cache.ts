@@ -20,7 +20,7 @@ export const noCache: HashCache = { find: () => null, keep: () => undefined };
  */
 const youngestMs = 2_000;
 /** A few hundred bytes each. */
-const mostEntries = 512;
+const maxEntries = 512;
 const magic = Buffer.from('stellwerk vagga hash 1\n');
 const checkBytes = 32;
 const isEntry = /^[0-9a-f]{64}$/;
@@ -76,12 +76,11 @@ function checkedState(bytes: Buffer, key: Buffer, stateBytes: number): Buffer | 
 /** Removes the least recently used entries, and files left by killed writers. */
 function removeOldest(folder: string): void {
   const names = readdirSync(folder);
-  if (names.length <= mostEntries) return;
+  if (names.length <= maxEntries) return;
   const used = names.map((name) => {
     const time = statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
     return { name, time: isEntry.test(name) ? time : time - youngestMs };
   });
   used.sort((a, b) => a.time - b.time);
-  for (const { name } of used.slice(0, used.length - (mostEntries * 3) / 4))
-    rmSync(join(folder, name), { force: true });
+  for (const { name } of used.slice(0, used.length - (maxEntries * 3) / 4)) rmSync(join(folder, name), { force: true });
 }

@@ -11,7 +11,7 @@ interface Step {
   readonly fields: readonly Field[];
 }
 
-const mostLines = 10;
+const maxLines = 10;
 
 /** One line per difference, the most informative first within each step; empty if nothing differs. */
 export function explainDifference(before: readonly Field[], after: readonly Field[]): readonly string[] {
@@ -89,8 +89,8 @@ function withinStep(before: Step, after: Step): readonly string[] {
     ...filesOf(before.fields, after.fields).map((line) => `${name}${line}`),
     ...valuesOf(before.fields, after.fields, name),
   ];
-  if (lines.length <= mostLines) return lines;
-  return [...lines.slice(0, mostLines), `${name}and ${lines.length - mostLines} more`];
+  if (lines.length <= maxLines) return lines;
+  return [...lines.slice(0, maxLines), `${name}and ${lines.length - maxLines} more`];
 }
 
 type FileField = Extract<Field, { kind: 'file' | 'content' | 'files' }>;

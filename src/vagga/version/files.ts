@@ -19,7 +19,7 @@ export interface TreeRequest extends Omit<FileRequest, 'below' | 'entries' | 'pr
 }
 
 /** The number of attempts to hash a tree that keeps changing, before an error is reported. */
-const mostTries = 4;
+const maxTries = 4;
 
 export async function hashTree(
   stream: VersionStream,
@@ -37,7 +37,7 @@ export async function hashTree(
     }
     const moved = result.errno === constants.errno.ESTALE || result.errno === constants.errno.ENOENT;
     if (!moved) return failed(`${name}: ${result.message}`);
-    if (tries === mostTries) return failed(`${name}: ${result.message} (it is being written to; tried ${tries} times)`);
+    if (tries === maxTries) return failed(`${name}: ${result.message} (it is being written to; tried ${tries} times)`);
   }
 }
 

@@ -11,8 +11,8 @@ export type RegexNode =
   | { readonly kind: 'assertion'; readonly which: Assertion }
   | { readonly kind: 'sequence'; readonly parts: readonly RegexNode[] }
   | { readonly kind: 'either'; readonly branches: readonly RegexNode[] }
-  /** `most` is null for an unbounded repetition. */
-  | { readonly kind: 'repeat'; readonly item: RegexNode; readonly least: number; readonly most: number | null };
+  /** `max` is null for an unbounded repetition. */
+  | { readonly kind: 'repeat'; readonly item: RegexNode; readonly min: number; readonly max: number | null };
 
 type Instruction =
   | { readonly kind: 'letter'; readonly regex: RegExp; readonly next: number }
@@ -28,8 +28,8 @@ export interface RegexProgram {
 }
 
 /** Nested repetitions multiply the size: `(a{1000}){1000}`. */
-const mostInstructions = 10_000;
-const mostStates = 1_000;
+const maxInstructions = 10_000;
+const maxStates = 1_000;
 const asciiLetters = 128;
 
 /** The kind of character next to a position; `unknown`: any character may follow. */
@@ -58,7 +58,7 @@ export function regexProgram(pattern: RegexNode): RegexProgram | null {
     const id = `${before} ${at.join()}`;
     const known = states.get(id);
     if (known !== undefined) return known;
-    if (states.size >= mostStates) states = new Map();
+    if (states.size >= maxStates) states = new Map();
     const state: State = { before, at, ascii: Array(asciiLetters), next: new Map(), ends: new Map() };
     states.set(id, state);
     return state;
@@ -143,7 +143,7 @@ function holds(which: Assertion, before: Neighbour, after: Neighbour): boolean {
 
 /** Compiles a node that continues at instruction `next`. Returns its first instruction. */
 function assemble(to: Instruction[], node: RegexNode, next: number): number | null {
-  if (to.length > mostInstructions) return null;
+  if (to.length > maxInstructions) return null;
   switch (node.kind) {
     case 'letter':
       return to.push({ kind: 'letter', regex: new RegExp(`^${node.source}$`, node.ignoreCase ? 'vi' : 'v'), next }) - 1;
@@ -168,9 +168,9 @@ function assemble(to: Instruction[], node: RegexNode, next: number): number | nu
 }
 
 function assembleRepeat(to: Instruction[], node: Extract<RegexNode, { kind: 'repeat' }>, next: number): number | null {
-  const { item, least, most } = node;
+  const { item, min, max } = node;
   let at: number | null = next;
-  if (most === null) {
+  if (max === null) {
     const ways = [next];
     const loop = to.push({ kind: 'split', next: ways }) - 1;
     const again = assemble(to, item, loop);
@@ -178,10 +178,10 @@ function assembleRepeat(to: Instruction[], node: Extract<RegexNode, { kind: 'rep
     ways.push(again);
     at = loop;
   }
-  for (let count = least; count < (most ?? least) && at !== null; count++) {
+  for (let count = min; count < (max ?? min) && at !== null; count++) {
     const once = assemble(to, item, at);
     at = once === null ? null : to.push({ kind: 'split', next: [next, once] }) - 1;
   }
-  for (let count = 0; count < least && at !== null; count++) at = assemble(to, item, at);
+  for (let count = 0; count < min && at !== null; count++) at = assemble(to, item, at);
   return at;
 }

@@ -88,21 +88,21 @@ function repeated(parser: Parser, flags: Flags): RegexNode {
     if (quantifier === undefined) break;
     parser.at += quantifier.length;
     if (peek(parser) === '?') parser.at++; // lazy
-    const { least, most } = bounds(quantifier);
-    if (least > 1000 || (most ?? 0) > 1000) throw new Refused('a repetition of more than 1000');
-    if (most !== null && most < least) throw new Refused('a repetition whose minimum exceeds its maximum');
-    atom = { kind: 'repeat', item: atom, least, most };
+    const { min, max } = bounds(quantifier);
+    if (min > 1000 || (max ?? 0) > 1000) throw new Refused('a repetition of more than 1000');
+    if (max !== null && max < min) throw new Refused('a repetition whose minimum exceeds its maximum');
+    atom = { kind: 'repeat', item: atom, min, max };
   }
   if (peek(parser) === '{') throw new Refused('a { that repeats nothing; write \\{');
   return atom;
 }
 
-function bounds(quantifier: string): { readonly least: number; readonly most: number | null } {
-  if (quantifier === '*') return { least: 0, most: null };
-  if (quantifier === '+') return { least: 1, most: null };
-  if (quantifier === '?') return { least: 0, most: 1 };
-  const [least = 0, most = quantifier.includes(',') ? null : least] = quantifier.match(/\d+/g)?.map(Number) ?? [];
-  return { least, most };
+function bounds(quantifier: string): { readonly min: number; readonly max: number | null } {
+  if (quantifier === '*') return { min: 0, max: null };
+  if (quantifier === '+') return { min: 1, max: null };
+  if (quantifier === '?') return { min: 0, max: 1 };
+  const [min = 0, max = quantifier.includes(',') ? null : min] = quantifier.match(/\d+/g)?.map(Number) ?? [];
+  return { min, max };
 }
 
 function oneAtom(parser: Parser, flags: Flags): RegexNode {

@@ -23,7 +23,7 @@ interface Entry {
   readonly folder: Folder | null;
 }
 
-const mostWarnings = 10;
+const maxWarnings = 10;
 
 /**
  * Lists the selected entries below a folder, with their parent folders. Lists symbolic links without following them.
@@ -40,7 +40,7 @@ export async function walk(
   const warnings: string[] = [...judge.warnings];
   const folders: string[] = [];
   const say = (warning: string): void => {
-    if (warnings.length < mostWarnings) warnings.push(warning);
+    if (warnings.length < maxWarnings) warnings.push(warning);
   };
   // Level by level: all folders of one level are listed in parallel.
   for (let level: readonly Folder[] = [top]; level.length > 0; ) {

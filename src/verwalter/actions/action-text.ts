@@ -1,11 +1,11 @@
 import type { Settled } from './action-desk.ts';
 
 /** Keeps the log readable. The recording of the round has the full text. */
-const mostText = 500;
+const maxText = 500;
 
 function short(value: unknown): string {
   const text = JSON.stringify(value) ?? 'null';
-  return text.length <= mostText ? text : `${text.slice(0, mostText)}…`;
+  return text.length <= maxText ? text : `${text.slice(0, maxText)}…`;
 }
 
 /** "action 1000 by alice (10.0.0.7): {"button":…} → 200 {"ok":true}", for the log of changes. */

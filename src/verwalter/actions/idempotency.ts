@@ -26,8 +26,8 @@ export interface IdempotencyOptions<Reply> {
 /** Retries come within minutes, but a daily job that uses the date as its key must not run twice. */
 export const keptMs = 86_400_000;
 /** Above this limit, the oldest keys are evicted. */
-export const mostKeys = 10_000;
-export const mostAnswerBytes = 16 * 1024 * 1024;
+export const maxKeys = 10_000;
+export const maxAnswerBytes = 16 * 1024 * 1024;
 
 interface Known<Reply> {
   attempt: Attempt<Reply>;
@@ -48,7 +48,7 @@ export function idempotency<Reply>({ nowMs, isVain, bytesOf }: IdempotencyOption
   };
   const trim = (): void => {
     for (const [key, entry] of known) {
-      const isOver = known.size > mostKeys || bytes > mostAnswerBytes;
+      const isOver = known.size > maxKeys || bytes > maxAnswerBytes;
       if (!isOver && nowMs() - entry.atMs < keptMs) return;
       forget(key, entry);
     }

@@ -2,7 +2,7 @@ import { json, problem, type Route } from '../../http/route.ts';
 import type { AuditLog } from '../log/audit-log.ts';
 
 const defaultLimit = 200;
-const mostLimit = 10_000;
+const maxLimit = 10_000;
 
 /** Serves the audit log to admins and to local users. */
 export function auditRoute(audit: Pick<AuditLog, 'read' | 'problem'>): Route {
@@ -17,8 +17,8 @@ export function auditRoute(audit: Pick<AuditLog, 'read' | 'problem'>): Route {
       const from = Number(query.get('from') ?? 0);
       const limit = Number(query.get('limit') ?? defaultLimit);
       if (!Number.isFinite(from)) return problem(400, 'from: a time in milliseconds since 1970');
-      if (!Number.isInteger(limit) || limit < 1 || limit > mostLimit) {
-        return problem(400, `limit: a whole number from 1 to ${mostLimit}`);
+      if (!Number.isInteger(limit) || limit < 1 || limit > maxLimit) {
+        return problem(400, `limit: a whole number from 1 to ${maxLimit}`);
       }
       return json({ entries: audit.read(from, limit), problem: audit.problem() });
     },

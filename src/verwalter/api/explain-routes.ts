@@ -30,10 +30,10 @@ export function explainRoutes({ schedule, lastInput, hosts }: ExplainRoutesOptio
   ];
 }
 
-const mostListed = 20;
+const maxListed = 20;
 
 function listed(names: readonly string[]): string {
-  return names.length > mostListed
-    ? `${names.slice(0, mostListed).join(', ')} and ${names.length - mostListed} more`
+  return names.length > maxListed
+    ? `${names.slice(0, maxListed).join(', ')} and ${names.length - maxListed} more`
     : names.join(', ');
 }

@@ -10,17 +10,17 @@ const terminal: Terminal = {
   progress: line.isLive ? line.show : null,
 };
 
-function within(least: number, most: number) {
+function within(min: number, max: number) {
   return (text: string): number => {
     const value = Number(text);
-    if (text !== '' && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`A number from ${least} to ${most}.`);
+    if (text !== '' && value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`A number from ${min} to ${max}.`);
   };
 }
 
-function whole(least: number, most: number) {
+function whole(min: number, max: number) {
   return (text: string): number => {
-    const value = within(least, most)(text);
+    const value = within(min, max)(text);
     if (Number.isInteger(value)) return value;
     throw new InvalidArgumentError('A whole number.');
   };

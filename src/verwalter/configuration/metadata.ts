@@ -6,7 +6,7 @@ import { errorText } from '../../base/error-text.ts';
 import { emptyRecord, isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { decodeText, firstNonUtf8Line } from '../../base/text-file.ts';
 import { decodeYaml } from '../../config/yaml-bytes.ts';
-import { mostNesting } from '../../config/yaml-document.ts';
+import { maxNesting } from '../../config/yaml-document.ts';
 import { FileError, type FileProblem, parseYamlText, plainYaml } from './yaml-text.ts';
 
 // Reads runtime/ and machine/ of the config folder.
@@ -124,7 +124,7 @@ function parse(path: string, name: string, text: string): Json {
   let value: Json;
   if (name.endsWith('.json')) {
     try {
-      value = parseJson(text, mostNesting);
+      value = parseJson(text, maxNesting);
     } catch (error) {
       throw new FileError({ file: path, line: jsonErrorLine(text, error), text: (error as Error).message });
     }

@@ -31,7 +31,7 @@ export interface YamlText {
 }
 
 /** Limit on the nodes of a file after alias expansion, which can make a small file arbitrarily large. */
-const mostNodes = 200_000;
+const maxNodes = 200_000;
 
 /** Parses the first YAML document. Keeps tags, and resolves aliases and merge keys. Throws FileError. */
 export function parseYamlText(file: string, text: string): YamlText {
@@ -80,7 +80,7 @@ function withoutAliases(source: YamlSource, fail: YamlText['fail']): Node | null
         size += 1 + visit(pair.value);
       }
     }
-    if (hasAliases && size > mostNodes) fail(node, 'aliases make this file too large');
+    if (hasAliases && size > maxNodes) fail(node, 'aliases make this file too large');
     open.delete(node);
     sizes.set(node, size);
     return size;

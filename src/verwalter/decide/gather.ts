@@ -5,8 +5,8 @@ import {
   type Effect,
   type Env,
   type Fetch,
-  gatherMostMs,
-  gracefulLeastMs,
+  gatherMaxMs,
+  gracefulMinMs,
   gracefulMs,
   type Phase,
   type State,
@@ -18,11 +18,11 @@ type Gathering = Extract<Phase, { kind: 'gathering' }>;
 type Asking = Extract<Phase, { kind: 'gathering' | 'leading' }>;
 
 /** Range of the random backoff for a failing address. */
-const restLeastMs = 100;
+const restMinMs = 100;
 const restSpanMs = 200;
 
 export function restMs(env: Env): number {
-  return restLeastMs + env.random() * restSpanMs;
+  return restMinMs + env.random() * restSpanMs;
 }
 
 export function startGathering(state: State, epoch: number, env: Env): State {
@@ -78,8 +78,8 @@ export function gatherStep(before: State, phase: Gathering, env: Env): Step & { 
   const allReported = fresh.every(
     (member) => member.lastReportDirect !== null && member.lastReportDirect >= phase.sinceMs + state.membersClockMs,
   );
-  const graceful = allReported ? gracefulLeastMs : gracefulMs;
-  if ((waited >= graceful && missing.length === 0) || waited >= gatherMostMs) {
+  const graceful = allReported ? gracefulMinMs : gracefulMs;
+  if ((waited >= graceful && missing.length === 0) || waited >= gatherMaxMs) {
     return { state: { ...state, phase: { ...phase, found, fetches: [] } }, effects: [], finished: true };
   }
 

@@ -294,7 +294,7 @@ export function dropAction(state: State, id: number): State {
 
 const idsPerSecond = 1000;
 /** A round receives all waiting actions, which is 64 MiB at the maximum body size. */
-const mostWaiting = 1000;
+const maxWaiting = 1000;
 
 export function queueAction(state: State, ticket: number, value: Json, env: Env): Step {
   const refuse = (status: 429 | 503, error: string): Step => ({
@@ -302,7 +302,7 @@ export function queueAction(state: State, ticket: number, value: Json, env: Env)
     effects: [{ kind: 'action-refused', ticket, status, error }],
   });
   if (state.leadership.role !== 'leader') return refuse(503, 'this host does not lead');
-  if (state.actions.length >= mostWaiting) return refuse(429, `${mostWaiting} actions wait for a round already`);
+  if (state.actions.length >= maxWaiting) return refuse(429, `${maxWaiting} actions wait for a round already`);
   const first = Math.floor(env.wallMs / 1000) * idsPerSecond;
   // Never reuse an id, or a client could get the result of another action. If the clock was set back, continue from the
   // last id.

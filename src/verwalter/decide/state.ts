@@ -39,8 +39,8 @@ export function betweenReadyRoundsMs(lastRoundMs: number): number {
 export const afterFailureMs = 1000;
 /** The longest time that a new leader waits for all peers to announce their schedules. */
 export const gracefulMs = 15_000;
-export const gracefulLeastMs = 2000;
-export const gatherMostMs = 75_000;
+export const gracefulMinMs = 2000;
+export const gatherMaxMs = 75_000;
 /** Without an answer for this long, another holder is asked as well. */
 export const askAnotherMs = 1000;
 /** Three heartbeats. This lets a new leader see and merge a follower's schedule before the follower replaces it. */

@@ -39,9 +39,9 @@ export interface AuditLogOptions {
 }
 
 /** Rate limit for unauthenticated requests, so that a flood of them cannot displace other records. */
-const mostUnknownPerMinute = 60;
+const maxUnknownPerMinute = 60;
 /** Longer paths and errors are truncated. */
-const mostText = 500;
+const maxText = 500;
 /** Only this much is read from the end of each daily file. */
 const readBytes = 4 * 1024 * 1024;
 const filePattern = /^audit\.\d{8}\.json$/;
@@ -72,7 +72,7 @@ export function openAuditLog({ dir, keep, nowMs }: AuditLogOptions): AuditLog {
       unknown = 0;
     }
     unknown += 1;
-    return unknown > mostUnknownPerMinute;
+    return unknown > maxUnknownPerMinute;
   };
 
   return {
@@ -85,9 +85,9 @@ export function openAuditLog({ dir, keep, nowMs }: AuditLogOptions): AuditLog {
       const record: AuditRecord = {
         time: new Date(nowMs()).toISOString(),
         ...entry,
-        path: entry.path.slice(0, mostText),
-        error: entry.error?.slice(0, mostText) ?? null,
-        ...(entry.command === undefined ? {} : { command: entry.command.slice(0, mostText) }),
+        path: entry.path.slice(0, maxText),
+        error: entry.error?.slice(0, maxText) ?? null,
+        ...(entry.command === undefined ? {} : { command: entry.command.slice(0, maxText) }),
         ...(leftOut === 0 ? {} : { left_out: leftOut }),
       };
       try {

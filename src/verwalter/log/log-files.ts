@@ -13,10 +13,10 @@ export interface LogFile {
 }
 
 /** Listings include only the newest files, to stay readable. */
-const mostFiles = 1000;
+const maxFiles = 1000;
 /** Maximum search depth in another program's log folder. */
-const mostDepth = 5;
-const mostEntries = 20_000;
+const maxDepth = 5;
+const maxEntries = 20_000;
 
 /** The files of one verwalter log, newest first. Returns null if the log does not exist. */
 export async function logSegments(folder: string): Promise<readonly LogFile[] | null> {
@@ -37,17 +37,17 @@ export async function externalFiles(folder: string): Promise<readonly LogFile[] 
     const entries = await readdir(join(folder, below), { withFileTypes: true }).catch(() => null);
     for (const entry of entries ?? []) {
       seen += 1;
-      if (seen > mostEntries) break;
+      if (seen > maxEntries) break;
       const name = below === '' ? entry.name : `${below}/${entry.name}`;
       if (entry.isFile()) found.push(await fileOf(folder, name, false));
-      else if (entry.isDirectory() && depth < mostDepth) await walk(name, depth + 1);
+      else if (entry.isDirectory() && depth < maxDepth) await walk(name, depth + 1);
     }
     return entries !== null;
   };
   if (!(await walk('', 1))) return null;
   return present(found)
     .sort((a, b) => b.modifiedMs - a.modifiedMs || (a.name < b.name ? -1 : 1))
-    .slice(0, mostFiles);
+    .slice(0, maxFiles);
 }
 
 /** Opens a verwalter log file by name or as `latest`. Returns null if it does not exist. */

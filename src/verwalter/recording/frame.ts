@@ -11,13 +11,13 @@ import type { RoundHead } from './recorded-round.ts';
 export const magic = Buffer.from('SWROUND1');
 export const frameHeaderBytes = 16;
 /** Error texts are truncated to fit. */
-const mostHeadBytes = 64 * 1024;
-const mostErrorLength = 4096;
+const maxHeadBytes = 64 * 1024;
+const maxErrorLength = 4096;
 /**
  * Fits a 10 MiB schedule, several parents and the metrics of a thousand nodes. Also bounds the memory that a damaged
  * file can make us allocate.
  */
-export const mostBodyBytes = 128 * 1024 * 1024;
+export const maxBodyBytes = 128 * 1024 * 1024;
 
 export interface FrameHead {
   readonly head: RoundHead;
@@ -50,7 +50,7 @@ export function encodeFrame(head: RoundHead, rawBytes: number, body: Uint8Array)
   const builder = new Builder(1024);
   const reason = builder.createString(head.reason);
   const hash = builder.createString(head.hash ?? '');
-  const error = builder.createString((head.error ?? '').slice(0, mostErrorLength));
+  const error = builder.createString((head.error ?? '').slice(0, maxErrorLength));
   const schedulerHash = builder.createString(head.schedulerHash);
   WireHead.startHead(builder);
   WireHead.addId(builder, head.id);
@@ -86,7 +86,7 @@ export function decodeFrameHead(bytes: Uint8Array): FrameHead | { readonly probl
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const headBytes = view.getUint32(0, true);
   const bodyBytes = view.getUint32(4, true);
-  if (headBytes > mostHeadBytes || bodyBytes > mostBodyBytes) return broken('a round of an impossible length');
+  if (headBytes > maxHeadBytes || bodyBytes > maxBodyBytes) return broken('a round of an impossible length');
   const end = frameHeaderBytes + headBytes;
   if (bytes.length < end) return broken('ends in the head of a round', true);
   const wire = bytes.subarray(frameHeaderBytes, end);
@@ -95,7 +95,7 @@ export function decodeFrameHead(bytes: Uint8Array): FrameHead | { readonly probl
   try {
     const head = WireHead.getRootAsHead(new BoundedBuffer(wire));
     const rawBytes = head.bodyLength();
-    if (rawBytes > mostBodyBytes) return broken('a round of an impossible length');
+    if (rawBytes > maxBodyBytes) return broken('a round of an impossible length');
     const textOr = (text: string | null): string | null => (text === null || text === '' ? null : text);
     return {
       head: {
@@ -201,12 +201,12 @@ export function decodeBody(bytes: Uint8Array): Body | { readonly problem: string
   }
 }
 
-function inputPart(part: WirePart | null, most: number): InputPart {
+function inputPart(part: WirePart | null, max: number): InputPart {
   const key = part?.key() ?? null;
   if (part === null || key === null) throw new Error('a part of the input without a key');
   const text = part.text();
   if (text !== null) return { key, text };
-  const blobs = items(part.blobsLength(), most, (index) => part.blobs(index) ?? 0);
+  const blobs = items(part.blobsLength(), max, (index) => part.blobs(index) ?? 0);
   if (part.list()) return { key, list: blobs };
   const [blob] = blobs;
   if (blob === undefined) throw new Error(`${key}: no value`);
@@ -214,7 +214,7 @@ function inputPart(part: WirePart | null, most: number): InputPart {
 }
 
 /** A list cannot have more items than its file has bytes. */
-function items<T>(length: number, most: number, item: (index: number) => T): T[] {
-  if (length < 0 || length > most) throw new Error('a list of an impossible length');
+function items<T>(length: number, max: number, item: (index: number) => T): T[] {
+  if (length < 0 || length > max) throw new Error('a list of an impossible length');
   return Array.from({ length }, (_, index) => item(index));
 }

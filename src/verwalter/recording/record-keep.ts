@@ -14,8 +14,8 @@ export const defaultRecordKeep: RecordKeep = { ms: 86_400_000, bytes: 2 ** 30 };
  * Kept regardless of the size limit: faults are investigated within the hour, and recent changes explain the current
  * state.
  */
-const leastMs = 3_600_000;
-const leastChanges = 100;
+const minMs = 3_600_000;
+const minChanges = 100;
 
 /** `24h,1GiB`: a duration, a size, or both. */
 export function parseRecordKeep(text: string): RecordKeep | { readonly problem: string } {
@@ -49,7 +49,7 @@ export function outdatedRecordings(
   let held = 0;
   let changes = 0;
   for (const [index, { file, bytes, newestMs, changes: own }] of [...segments.entries()].reverse()) {
-    const needed = index === segments.length - 1 || nowMs - newestMs < leastMs || (own > 0 && changes < leastChanges);
+    const needed = index === segments.length - 1 || nowMs - newestMs < minMs || (own > 0 && changes < minChanges);
     if (!needed && (nowMs - newestMs > keep.ms || held + bytes > keep.bytes)) gone.push(file);
     else held += bytes;
     changes += own;

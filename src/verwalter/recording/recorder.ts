@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, renameSync, rmSync, statSync, truncateSync } fr
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BlobTable, bodyOfRound, emptyBlobTable, type RoundToRecord } from './body-of-round.ts';
-import { decodeFrameHead, encodeBody, encodeFrame, magic, mostBodyBytes } from './frame.ts';
+import { decodeFrameHead, encodeBody, encodeFrame, magic, maxBodyBytes } from './frame.ts';
 import { outdatedRecordings, type RecordKeep } from './record-keep.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { type SegmentCompressor, segmentCompressor } from './segment.ts';
@@ -11,13 +11,13 @@ import { type FrameAt, readRounds, type SegmentIndex, scanSegment } from './segm
 export const segmentSuffix = '.rounds';
 
 /** Reading a round decompresses all earlier ones in its segment. At these limits, that takes tenths of a second. */
-const mostRounds = 256;
-const mostSegmentBytes = 4 * 1024 * 1024;
-const mostRawBytes = 32 * 1024 * 1024;
+const maxRounds = 256;
+const maxSegmentBytes = 4 * 1024 * 1024;
+const maxRawBytes = 32 * 1024 * 1024;
 /** A compressor uses several MiB. A node that no longer leads frees it after this time. */
 const restMs = 60_000;
 /** Further rounds are dropped, so that a hung disk does not exhaust memory. */
-const mostWaiting = 20;
+const maxWaiting = 20;
 
 export interface RecorderOptions {
   readonly dir: string;
@@ -116,14 +116,14 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
     const id = Math.max(Math.floor(nowMs()), lastId + 1);
     const full =
       writing !== null &&
-      (writing.segment.frames.length >= mostRounds ||
-        writing.segment.bytes >= mostSegmentBytes ||
-        writing.rawBytes >= mostRawBytes);
+      (writing.segment.frames.length >= maxRounds ||
+        writing.segment.bytes >= maxSegmentBytes ||
+        writing.rawBytes >= maxRawBytes);
     if (full) await endSegment();
     writing ??= await beginSegment(id);
     const { segment, handle, compressor, blobs } = writing;
     const raw = encodeBody(bodyOfRound(round, blobs));
-    if (raw.length > mostBodyBytes) throw new Error(`a round of ${raw.length} bytes is too large to be recorded`);
+    if (raw.length > maxBodyBytes) throw new Error(`a round of ${raw.length} bytes is too large to be recorded`);
     const frame = encodeFrame({ ...round, id }, raw.length, await compressor.add(raw));
     await handle.write(frame, 0, frame.length, segment.bytes);
     const head = decodeFrameHead(frame);
@@ -189,7 +189,7 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
 
   return {
     record(round) {
-      if (waiting >= mostWaiting) {
+      if (waiting >= maxWaiting) {
         lost++;
         return;
       }

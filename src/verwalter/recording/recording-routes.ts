@@ -5,9 +5,9 @@ import type { Verwalter } from '../verwalter.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 
 /** Fits a scheduler's source tree, including JSON escapes. */
-const mostBodyBytes = 1024 * 1024;
+const maxBodyBytes = 1024 * 1024;
 /** Enough for one page. Clients can get the rest with `from` and `to`. */
-const mostListed = 20_000;
+const maxListed = 20_000;
 
 /** Routes for recorded rounds, and for trying a scheduler with them. */
 export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'scheduleByHash' | 'schedule'>): Route[] {
@@ -35,7 +35,7 @@ export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'sched
         const heads = (await recorder.heads()).filter(
           (head) => head.timestamp >= span.fromMs && head.timestamp <= span.toMs && (!changed || head.changed),
         );
-        return json({ rounds: heads.slice(-mostListed).map(headJson) });
+        return json({ rounds: heads.slice(-maxListed).map(headJson) });
       },
     },
     {
@@ -75,7 +75,7 @@ export function recordingRoutes(verwalter: Pick<Verwalter, 'timeTravel' | 'sched
       method: 'POST',
       path: '/v1/dry_run',
       access: 'admin',
-      mostBodyBytes,
+      maxBodyBytes,
       summary:
         'run a scheduler over recorded rounds, and apply nothing: {"scheduler": {"main.lua": text, …}, "from", "to"}; ' +
         'or over one: {"id", "patch": changes of its input (RFC 7396), "scheduler"}',

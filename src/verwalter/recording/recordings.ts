@@ -52,7 +52,7 @@ export function openRecordings(paths: readonly string[]): Recordings {
 }
 
 /** Accepts an input from /v1/scheduler_input or a round from /v1/recordings/ID. */
-function inputOf(file: string, leastId: number): RecordedRound {
+function inputOf(file: string, minId: number): RecordedRound {
   const value = parseJson(readFileSync(file, 'utf8'));
   if (!isObject(value)) throw new Error('not an object');
   const input = isObject(value.input) ? value.input : value;
@@ -60,7 +60,7 @@ function inputOf(file: string, leastId: number): RecordedRound {
     throw new Error('not the input of a round: it has no `now` and no `current_host`');
   const output = isObject(value.output) ? value.output : null;
   return {
-    id: Math.max(typeof value.id === 'number' ? value.id : 0, leastId),
+    id: Math.max(typeof value.id === 'number' ? value.id : 0, minId),
     timestamp: input.now,
     epoch: typeof input.epoch === 'number' ? input.epoch : 0,
     reason: typeof input.reason === 'string' ? input.reason : '',

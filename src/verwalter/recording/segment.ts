@@ -68,11 +68,11 @@ export function segmentDecompressor(): SegmentDecompressor {
   const stream = createBrotliDecompress();
   let chunks: Buffer[] = [];
   let size = 0;
-  let most = 0;
+  let max = 0;
   let failed: ((error: Error) => void) | null = null;
   stream.on('data', (chunk: Buffer) => {
     size += chunk.length;
-    if (size > most) {
+    if (size > max) {
       stream.destroy();
       failed?.(new Error('a round is longer than its head says'));
       return;
@@ -85,7 +85,7 @@ export function segmentDecompressor(): SegmentDecompressor {
       new Promise((resolve, reject) => {
         chunks = [];
         size = 0;
-        most = rawBytes;
+        max = rawBytes;
         failed = reject;
         stream.write(chunk, () => {
           setImmediate(() => {

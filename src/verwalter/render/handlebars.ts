@@ -141,7 +141,7 @@ const blocks: Readonly<Record<string, (this: unknown, value: unknown, options: O
 };
 
 /** Deeper than any real nesting of partials, but shallow enough for the stack. */
-const mostPartials = 50;
+const maxPartials = 50;
 const htmlNames: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
 /** Compiles all templates of a role, keyed by relative path. Each is also available as a partial under that path. */
@@ -195,7 +195,7 @@ export function compileTemplates(sources: Readonly<Record<string, string>>): Tem
     },
     [inner.enter]: (path: string) => {
       open.push(path);
-      if (open.length <= mostPartials) return;
+      if (open.length <= maxPartials) return;
       const cycle = [...new Set(open.slice(-10))];
       throw new TemplateError(`${path}: includes itself without end (${[...cycle, cycle[0]].join(' > ')})`);
     },

@@ -16,7 +16,7 @@ export interface RenderStep {
 }
 
 /** Prevents a busy loop on a node with an erratic clock. */
-const leastWaitMs = 100;
+const minWaitMs = 100;
 
 /** Runs one round at a time. Events during a round trigger the next one. */
 export function renderStep(state: RenderState, event: RenderEvent, env: RenderEnv): RenderStep {
@@ -189,7 +189,7 @@ function after(state: RenderState, effects: readonly RenderEffect[], env: Render
   );
   if (state.rolesProblem !== null) waits.push(retryDelayMs(1));
   if (waits.length === 0) return { state, effects };
-  return { state, effects: [...effects, { kind: 'wait', ms: Math.max(leastWaitMs, Math.min(...waits)) }] };
+  return { state, effects: [...effects, { kind: 'wait', ms: Math.max(minWaitMs, Math.min(...waits)) }] };
 }
 
 function isDue(record: RoleRecord | null, fingerprint: string, nowMs: number): boolean {

@@ -96,7 +96,7 @@ export interface Renderer {
 
 type RenderStatus = ReturnType<Renderer['status']>;
 
-const mostTrees = 32;
+const maxTrees = 32;
 const keptLogLines = 1000;
 const idAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 const deploymentIdLength = 24;
@@ -156,7 +156,7 @@ export function startRenderer(options: RendererOptions): Renderer {
   const readTree = (template: string): TemplateTree => {
     const folder = templateFolder(options.configDir, template);
     const read = readTemplateTree(folder, trees.get(folder));
-    if (trees.size >= mostTrees && !trees.has(folder)) trees.clear();
+    if (trees.size >= maxTrees && !trees.has(folder)) trees.clear();
     trees.set(folder, read);
     treesOfRound.set(template, read);
     return read;

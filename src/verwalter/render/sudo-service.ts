@@ -17,7 +17,7 @@ export function needsSudoService(status = readFileSync('/proc/self/status', 'utf
 }
 
 /** Enough to diagnose a failed command. */
-const mostOutputBytes = 64 * 1024;
+const maxOutputBytes = 64 * 1024;
 
 /** Runs the arguments with `sudo -n`. sudo sets the environment. */
 export function runBySudoService(
@@ -39,7 +39,7 @@ export function runBySudoService(
     signal?.addEventListener('abort', onAbort, { once: true });
     socket.on('connect', () => socket.end([cwd, ...words, ''].join('\0')));
     socket.on('data', (chunk) => {
-      said = Buffer.concat([said, chunk]).subarray(-mostOutputBytes);
+      said = Buffer.concat([said, chunk]).subarray(-maxOutputBytes);
     });
     socket.on('error', (error) => {
       ended ||= `cannot start: ${error.message}; sudo is run by stellwerk-sudo.socket (systemctl start stellwerk-sudo.socket)`;

@@ -25,8 +25,8 @@ export interface Terminal {
 }
 
 /** Use --json to get longer lists. */
-const mostLines = 100;
-const mostFailures = 20;
+const maxLines = 100;
+const maxFailures = 20;
 
 /** `stellwerk verwalter replay`; returns the exit code. */
 export async function replayCommand(
@@ -139,13 +139,13 @@ function stretchText({ from, to, rounds, moves }: Stretch): string {
     rounds === 1
       ? `round ${from.id}, ${timeText(from.timestamp)}`
       : `rounds ${from.id} to ${to.id}, ${timeText(from.timestamp)} to ${timeText(to.timestamp)} (${rounds})`;
-  const more = moves.length > mostLines ? `  … and ${moves.length - mostLines} more; --json lists all\n` : '';
-  return `${span}: ${movesSummary(moves)}\n${moveTable(moves.slice(0, mostLines), '  ')}${more}`;
+  const more = moves.length > maxLines ? `  … and ${moves.length - maxLines} more; --json lists all\n` : '';
+  return `${span}: ${movesSummary(moves)}\n${moveTable(moves.slice(0, maxLines), '  ')}${more}`;
 }
 
 function listed(items: readonly string[]): string {
-  const more = items.length > mostFailures ? [`… and ${items.length - mostFailures} more; --json lists all`] : [];
-  return [...items.slice(0, mostFailures), ...more].map((line) => `  ${line}\n`).join('');
+  const more = items.length > maxFailures ? [`… and ${items.length - maxFailures} more; --json lists all`] : [];
+  return [...items.slice(0, maxFailures), ...more].map((line) => `  ${line}\n`).join('');
 }
 
 function summaryText(summary: ReplaySummary, options: ReplayCommandOptions): string {

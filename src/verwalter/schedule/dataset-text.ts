@@ -23,12 +23,12 @@ export function datasetText(dataset: unknown): string {
 }
 
 /** More would be unreadable. */
-const mostSeries = 4;
+const maxSeries = 4;
 
 function many(series: readonly unknown[]): string {
   if (series.length === 0) return 'nothing found';
-  const shown = series.slice(0, mostSeries).map(oneText);
-  return series.length > mostSeries ? `${shown.join(', ')} and ${series.length - mostSeries} more` : shown.join(', ');
+  const shown = series.slice(0, maxSeries).map(oneText);
+  return series.length > maxSeries ? `${shown.join(', ')} and ${series.length - maxSeries} more` : shown.join(', ');
 }
 
 function oneText(series: unknown): string {

@@ -21,7 +21,7 @@ export const plotPeriods = ['second', 'minute', 'hour'] as const;
 export type PlotPeriod = (typeof plotPeriods)[number];
 
 /** Each line asks every node for two sums, and a query has at most 100 rules. */
-export const mostPlotLines = 40;
+export const maxPlotLines = 40;
 
 /** Parses a schedule's `plots`. Skips invalid entries and reports their location and error to `warn`. */
 export function readPlots(value: Json | undefined, warn: (text: string) => void = () => {}): readonly DeclaredPlot[] {
@@ -35,8 +35,8 @@ export function readPlots(value: Json | undefined, warn: (text: string) => void 
     const plot = readPlot(item, `plots.${index}`, warn);
     if (plot === null) return [];
     lines += plot.lines.length;
-    if (lines <= mostPlotLines) return [plot];
-    warn(`plots.${index}: left out, because all plots together may have ${mostPlotLines} lines`);
+    if (lines <= maxPlotLines) return [plot];
+    warn(`plots.${index}: left out, because all plots together may have ${maxPlotLines} lines`);
     return [];
   });
 }

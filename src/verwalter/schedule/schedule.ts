@@ -13,7 +13,7 @@ export const maxScheduleBytes = 10 * 1024 * 1024;
 /** The next round's input embeds the schedule two levels deep, and Lua tables may nest 100 levels. */
 export const maxScheduleNesting = 98;
 /** The limit for existing schedules. */
-const mostNesting = 200;
+const maxNesting = 200;
 
 export function stampOf({ timestamp, hash, origin }: ScheduleStamp): ScheduleStamp {
   return { timestamp, hash, origin };
@@ -28,7 +28,7 @@ export function readSchedule(body: unknown, expected?: string): Schedule | { rea
   if (typeof hash !== 'string' || !/^[0-9a-f]{64}$/.test(hash)) return { error: 'hash: not 64 hex digits' };
   if (typeof origin !== 'string' || !/^[0-9a-f]{32}$/.test(origin)) return { error: 'origin: not 32 hex digits' };
   if (!isObject(data)) return { error: 'data: not an object' };
-  if (isDeeper(data, mostNesting)) return { error: `data: nested too deeply; expected at most ${mostNesting} levels` };
+  if (isDeeper(data, maxNesting)) return { error: `data: nested too deeply; expected at most ${maxNesting} levels` };
   if (expected !== undefined && hash !== expected) return { error: `hash: ${hash} where ${expected} was asked for` };
   try {
     if (hashJson(data) !== hash) return { error: 'data: does not have the hash it claims' };

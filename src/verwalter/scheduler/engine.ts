@@ -4,7 +4,7 @@ import { librarySource } from './library.ts';
 import type { LuaState } from './lua-api.ts';
 import { type PushMarks, pushJson } from './lua-data.ts';
 import { type Reading, type ReadMarks, readJson } from './lua-to-json.ts';
-import { createVm, type LuaVm, leastMemoryBytes, luaErrorMemory, luaType, readText } from './lua-vm.ts';
+import { createVm, type LuaVm, luaErrorMemory, luaType, minMemoryBytes, readText } from './lua-vm.ts';
 import sandboxLua from './sandbox.lua';
 import sandboxModulesLua from './sandbox-modules.lua';
 import { encodingWarnings } from './sources.ts';
@@ -93,7 +93,7 @@ export async function runScheduler(
 
 /** The same result as that of runScheduler(); null unless the round succeeds in time and in the initial memory of a VM. */
 export function runIfSmall(request: SchedulerRequest, timeLimitMs: number): SchedulerRun | null {
-  const run = runOnce(request, { timeLimitMs, memoryLimitBytes: leastMemoryBytes }, () => performance.now(), 'small');
+  const run = runOnce(request, { timeLimitMs, memoryLimitBytes: minMemoryBytes }, () => performance.now(), 'small');
   return run.ok ? run : null;
 }
 
@@ -146,7 +146,7 @@ function runOnce(
   let release = (): void => {};
   try {
     const vm: LuaVm = createVm({
-      memoryBytes: Math.max(limits.memoryLimitBytes, leastMemoryBytes),
+      memoryBytes: Math.max(limits.memoryLimitBytes, minMemoryBytes),
       onRefused() {
         // The scheduler must not notice the lower limit, or its result could depend on it.
         if (purpose === 'small') throw new Error('the round is not small');

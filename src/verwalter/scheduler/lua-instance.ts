@@ -73,10 +73,10 @@ export function instantiate(module: WebAssembly.Module): LuaInstance {
       }
     },
     emscripten_resize_heap: (wanted = 0) => {
-      const least = wanted >>> 0;
+      const min = wanted >>> 0;
       const now = api.memory.buffer.byteLength;
-      const target = Math.min(Math.max(least, now + growByBytes), limits.memoryBytes);
-      if (least > limits.memoryBytes) {
+      const target = Math.min(Math.max(min, now + growByBytes), limits.memoryBytes);
+      if (min > limits.memoryBytes) {
         limits.onRefused();
         return 0;
       }

@@ -57,7 +57,7 @@ function compile(): WebAssembly.Module {
 }
 
 /** The initial memory of the module, and thus the lowest possible limit. */
-export const leastMemoryBytes = 16 * 1024 * 1024;
+export const minMemoryBytes = 16 * 1024 * 1024;
 
 /** Offsets in lua_Debug (lua.h 5.4, 32-bit pointers). */
 const debugBytes = 108;

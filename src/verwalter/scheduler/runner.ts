@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import { failingProgram, threadProgram } from '../../native/thread-program.ts';
 import { defaultLimits, runIfSmall, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
-import { leastMemoryBytes, readLua, useLua } from './lua-vm.ts';
+import { minMemoryBytes, readLua, useLua } from './lua-vm.ts';
 import { changeOf } from './repeated-input.ts';
 import type { WorkerAnswer, WorkerParts, WorkerQuestion } from './worker.ts';
 
@@ -116,7 +116,7 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
     const inline = isSmall ? runIfSmall(request, inlineMs) : null;
     if (inline !== null) return inline;
     const run = await once(request);
-    isSmall = run.ok && run.durationMs < 0.75 * inlineMs && run.memoryBytes === leastMemoryBytes;
+    isSmall = run.ok && run.durationMs < 0.75 * inlineMs && run.memoryBytes === minMemoryBytes;
     return run;
   };
 

@@ -4,7 +4,7 @@ import { datacentersInput } from '../../datacenters/input.ts';
 import type { Output } from '../../datacenters/report.ts';
 import type { OwnFacts } from '../../datacenters/state.ts';
 import { verdictsOf } from '../../datacenters/verdicts.ts';
-import { type Keeper, type Path, VirtualLinks } from '../../datacenters/virtual-links.ts';
+import { type LinkEndpoint, type Path, VirtualLinks } from '../../datacenters/virtual-links.ts';
 import { instancesByRole } from '../decide/guard.ts';
 import { type ClusterView, during } from './cluster.ts';
 import type { Plan } from './plan.ts';
@@ -29,7 +29,7 @@ function pathAt({ events }: Plan, from: string, to: string, atMs: number): Path 
 /** Connects the leaders of the simulated sites with the real state machine of the links. */
 export class SimulatedLinks {
   readonly network: VirtualLinks;
-  readonly #keepers = new Map<SimulatedSite, Keeper>();
+  readonly #keepers = new Map<SimulatedSite, LinkEndpoint>();
 
   constructor(plan: Plan, sites: readonly SimulatedSite[], seed: number) {
     this.network = new VirtualLinks({

@@ -26,7 +26,7 @@ export interface SimulateCommandOptions {
   readonly loadApps?: (() => Promise<AppSimulation>) | undefined;
 }
 
-const mostLines = 40;
+const maxLines = 40;
 
 /** `stellwerk verwalter simulate`; returns the exit code. */
 export async function simulateCommand(
@@ -138,8 +138,8 @@ function happeningText(happening: Happening): string {
       return `${at}  round ${happening.round} failed: ${happening.error}\n`;
     case 'moves': {
       const { moves, round } = happening;
-      const more = moves.length > mostLines ? `    … and ${moves.length - mostLines} more; --json lists all\n` : '';
-      return `${at}  round ${round}: ${movesSummary(moves)}\n${moveTable(moves.slice(0, mostLines), '    ')}${more}`;
+      const more = moves.length > maxLines ? `    … and ${moves.length - maxLines} more; --json lists all\n` : '';
+      return `${at}  round ${round}: ${movesSummary(moves)}\n${moveTable(moves.slice(0, maxLines), '    ')}${more}`;
     }
     default:
       return happening satisfies never;

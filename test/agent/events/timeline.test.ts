@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openTimeline } from '../../../src/agent/events/files.ts';
 import { bytesOf, type EventRecord, recordOf } from '../../../src/agent/events/record.ts';
 import { type Replica, startReplica } from '../../../src/agent/events/replica.ts';
-import { keptDays, mostDayBytes, Timeline } from '../../../src/agent/events/timeline.ts';
+import { keptDays, maxDayBytes, Timeline } from '../../../src/agent/events/timeline.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 
 const dayMs = 86_400_000;
@@ -65,7 +65,7 @@ describe('a timeline', { timeout: 60_000 }, () => {
   it('bounds a day at the cost of its most frequent source, and says so', () => {
     const flood = Array.from({ length: 5_000 }, (_, index) => event(`flood ${index}`, 1 + index, { app: 'loud' }));
     const timeline = timelineOf(event('quiet', 0, { app: 'shop' }), ...flood);
-    expect(bytesOf(timeline.recordsOf('2026-03-01'))).toBeLessThanOrEqual(mostDayBytes + 2);
+    expect(bytesOf(timeline.recordsOf('2026-03-01'))).toBeLessThanOrEqual(maxDayBytes + 2);
     expect(textsIn(timeline, { app: 'shop' }).sort()).toEqual([expect.stringContaining('too many events'), 'quiet']);
     expect(textsIn(timeline, { limit: 1 })).toEqual(['flood 4999']);
     const before = timeline.digests();
@@ -145,13 +145,13 @@ describe('hosts with a timeline', { timeout: 60_000 }, () => {
             return { id: other, addr: other, hostname: other, liveness, schedule };
           }),
       http: {
-        async postJson(addr, _path, body, _timeoutMs, mostBytes) {
+        async postJson(addr, _path, body, _timeoutMs, maxBytes) {
           const route = hosts.get(addr)?.replica.route;
           if (route === undefined) throw Object.assign(new Error('no such route'), { status: 404 });
           expect(bytesOf(body)).toBeLessThan(64 * 1024);
           const reply = await route.handle({ body: structuredClone(body) } as HttpRequest);
           const answer = JSON.stringify('json' in reply && reply.json);
-          if (answer.length > mostBytes) throw new Error('the answer is too large');
+          if (answer.length > maxBytes) throw new Error('the answer is too large');
           return JSON.parse(answer);
         },
       },

@@ -11,7 +11,7 @@ const setUp = (options = {}) => {
     atOnce: 1,
     share: 1,
     elsewhere: 2,
-    most: 2,
+    max: 2,
     longestWaitMs: 100,
     nowMs: () => clock.ms,
     ...options,
@@ -101,7 +101,7 @@ test('an answer is shared until it is old or something changes, and cancelled wh
   const answers = sharedAnswers<string>({
     bytesOf: (text) => text.length,
     longestMs: 100,
-    mostBytes: 10,
+    maxBytes: 10,
     nowMs: () => clock.ms,
   });
   const make = (text: Promise<string>) => () => {

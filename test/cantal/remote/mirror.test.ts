@@ -158,9 +158,9 @@ describe('the data of feeds and mirrors', () => {
     for (let n = 0; n < 600; n++) {
       scan();
       catchUp(source.now());
-      expect(mirrored(mirror).scanTimes.length).toBeLessThanOrEqual(limits.mostSamples);
+      expect(mirrored(mirror).scanTimes.length).toBeLessThanOrEqual(limits.maxSamples);
     }
-    expect(mirror.covers(ruleOf(['HistoryByNum', limits.mostSamples]))).toBe(true);
+    expect(mirror.covers(ruleOf(['HistoryByNum', limits.maxSamples]))).toBe(true);
     expect(mirror.covers(ruleOf(['HistoryByNum', 300]))).toBe(false);
   });
 
@@ -240,7 +240,7 @@ describe('the data of feeds and mirrors', () => {
   test('a filter that selects too much is refused, so that the query is sent instead', () => {
     const scanner = memoryScanner();
     const values: Record<number, number> = {};
-    for (let n = 0; n <= limits.mostSlots; n++) values[scanner.series({ metric: `m${n}` }, SeriesKind.counter)] = n;
+    for (let n = 0; n <= limits.maxSlots; n++) values[scanner.series({ metric: `m${n}` }, SeriesKind.counter)] = n;
     const source = scannerSource(scanner);
     const feed = createFeed(filter, all);
     scanner.scan(start, values);

@@ -167,7 +167,7 @@ describe('connections to peers', () => {
     ['timeout', 750, 2250],
     ['refused', 1000, 2000],
     ['reset', 5, 150],
-  ] as const)('after a %s the next attempt comes after %i to %i ms', (why, least, most) => {
+  ] as const)('after a %s the next attempt comes after %i to %i ms', (why, min, max) => {
     for (let seed = 1; seed <= 20; seed++) {
       const run = machine(seed);
       run.take({ kind: 'members', members: [member(1)] });
@@ -176,8 +176,8 @@ describe('connections to peers', () => {
       run.lose(1, why);
       const link = run.link(1);
       const delay = (link?.kind === 'waiting' ? link.untilMs : 0) - run.nowMs;
-      expect(delay).toBeGreaterThanOrEqual(least);
-      expect(delay).toBeLessThanOrEqual(most);
+      expect(delay).toBeGreaterThanOrEqual(min);
+      expect(delay).toBeLessThanOrEqual(max);
     }
   });
 
@@ -328,7 +328,7 @@ describe('connections to peers', () => {
               act satisfies never;
           }
           const links = [...run.state.peers.values()].map(({ link }) => link);
-          expect(links.filter(({ kind }) => kind === 'connecting').length).toBeLessThanOrEqual(limits.mostConnecting);
+          expect(links.filter(({ kind }) => kind === 'connecting').length).toBeLessThanOrEqual(limits.maxConnecting);
           const held = links.flatMap((link) => (link.kind === 'waiting' ? [] : [link.socket]));
           expect([...run.open.keys()].sort()).toEqual([...held].sort());
           if (!run.state.on) expect([held, run.state.peers.size]).toEqual([[], 0]);
@@ -346,6 +346,6 @@ describe('connections to peers', () => {
     const many = machine();
     many.take({ kind: 'members', members: Array.from({ length: 5000 }, (_, n) => member(n)) });
     many.take({ kind: 'start' });
-    expect(many.state.peers.size).toBe(limits.mostPeers);
+    expect(many.state.peers.size).toBe(limits.maxPeers);
   });
 });

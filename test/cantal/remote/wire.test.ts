@@ -98,7 +98,7 @@ const requests: fc.Arbitrary<Request> = fc.oneof(
     kind: fc.constant('subscribe' as const),
     filter,
     text: fc.string(),
-    samples: fc.integer({ min: 1, max: limits.mostSamples }),
+    samples: fc.integer({ min: 1, max: limits.maxSamples }),
   }),
   fc.record({ kind: fc.constant('unsubscribe' as const), filter }),
 );
@@ -184,7 +184,7 @@ describe('messages between peers', () => {
     const keys = Array.from({ length: 100 }, () => ({ kind: 'Counter' as const, labels: { a: text } }));
     const stats = { filter: '0'.repeat(16), anew: true, times: [], keys, rows: new Uint8Array(), whole: true };
     const bytes = encodeReply({ kind: 'stats', stats: { ...stats, states: null } });
-    expect(bytes.length).toBeLessThan(limits.mostMessageBytes);
+    expect(bytes.length).toBeLessThan(limits.maxMessageBytes);
     expect(decodeReply(bytes)).toEqual({ kind: 'refused', reason: 'more text than a message has' });
   });
 });

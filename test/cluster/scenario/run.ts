@@ -12,7 +12,7 @@ interface Event {
 
 /** For an expectation without a time after the last action. */
 const patienceMs = 60_000;
-const mostShown = 40;
+const maxShown = 40;
 
 /** Runs the state machines of gossip and election in virtual time. Throws a ScenarioError at the first wrong step. */
 export function runScenario(name: string, text: string): void {
@@ -24,8 +24,8 @@ export function runScenario(name: string, text: string): void {
   for (const [index, line] of scenario.lines.entries()) {
     const fail = (reason: string): never => {
       const since = events.slice(position).map(({ atMs, sentence }) => `  ${seconds(atMs)}: ${sentence}`);
-      const left = since.length - mostShown;
-      const shown = left > 0 ? [...since.slice(0, mostShown), `  … and ${left} more`] : since;
+      const left = since.length - maxShown;
+      const shown = left > 0 ? [...since.slice(0, maxShown), `  … and ${left} more`] : since;
       const happened = shown.length === 0 ? 'nothing' : `\n${shown.join('\n')}`;
       throw new ScenarioError(name, line.number, `${reason}\nWhat happened after the previous line: ${happened}`);
     };

@@ -10,7 +10,7 @@ export interface TestPool {
   /** Default: 512 MiB. */
   readonly bytes?: number;
   /** Default: it does not grow. */
-  readonly mostBytes?: number;
+  readonly maxBytes?: number;
 }
 
 /** Why no pool can be made here; null: it can. */
@@ -23,10 +23,10 @@ export function poolsObstacle(): string | null {
 /** Mounts a new pool on a folder of volumes, as `stellwerk setup` does. */
 export async function createTestPool(
   root: string,
-  { bytes = 512 * 2 ** 20, mostBytes = bytes }: TestPool = {},
+  { bytes = 512 * 2 ** 20, maxBytes = bytes }: TestPool = {},
 ): Promise<void> {
   mkdirSync(root, { recursive: true });
-  await createPool(root, { bytes, mostBytes }, () => {});
+  await createPool(root, { bytes, maxBytes }, () => {});
 }
 
 /** The kernel frees the loop device when the last namespace with a copy of the mount has ended. */

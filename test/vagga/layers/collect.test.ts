@@ -15,7 +15,7 @@ const layer = (name: string, below: string | null, lastUseMs: number, bytes = 10
 });
 const none = new Set<string>();
 const remove = (layers: readonly KeptLayer[], policy: Partial<typeof everyLayer>, inUse: ReadonlySet<string> = none) =>
-  [...layersToRemove(layers, inUse, { unusedForMs: null, mostBytes: null, ...policy }, 1000)].sort();
+  [...layersToRemove(layers, inUse, { unusedForMs: null, maxBytes: null, ...policy }, 1000)].sort();
 
 describe('layers that are removed', () => {
   const chain = [layer('a', null, 100), layer('b', 'a', 500), layer('c', 'a', 200)];
@@ -30,9 +30,9 @@ describe('layers that are removed', () => {
   });
 
   it('are the least recently used, until the rest fit', () => {
-    expect(remove(chain, { mostBytes: 20 })).toEqual(['c']);
-    expect(remove(chain, { mostBytes: 19 })).toEqual(['b', 'c']);
-    expect(remove(chain, { mostBytes: 30 })).toEqual([]);
+    expect(remove(chain, { maxBytes: 20 })).toEqual(['c']);
+    expect(remove(chain, { maxBytes: 19 })).toEqual(['b', 'c']);
+    expect(remove(chain, { maxBytes: 30 })).toEqual([]);
   });
 
   it('exclude layers in use and those below them', () => {
@@ -68,7 +68,7 @@ describe('for any layers and policy', () => {
     }));
   const policy = fc.record({
     unusedForMs: fc.option(fc.nat(1000)),
-    mostBytes: fc.option(fc.nat(600)),
+    maxBytes: fc.option(fc.nat(600)),
   });
 
   it('all layers below a kept layer are kept', () => {
@@ -97,12 +97,12 @@ describe('for any layers and policy', () => {
 
   it('the rest fits, unless builds use it', () => {
     fc.assert(
-      fc.property(layers, fc.nat(600), ({ layers: all, inUse }, mostBytes) => {
-        const gone = new Set(layersToRemove(all, inUse, { unusedForMs: null, mostBytes }, 1000));
+      fc.property(layers, fc.nat(600), ({ layers: all, inUse }, maxBytes) => {
+        const gone = new Set(layersToRemove(all, inUse, { unusedForMs: null, maxBytes }, 1000));
         const left = all.filter(({ name }) => !gone.has(name));
         const needed = neededBy(all, inUse);
         const bytes = left.reduce((sum, each) => sum + each.bytes, 0);
-        if (left.some(({ name }) => !needed.has(name))) expect(bytes).toBeLessThanOrEqual(mostBytes);
+        if (left.some(({ name }) => !needed.has(name))) expect(bytes).toBeLessThanOrEqual(maxBytes);
       }),
       { numRuns },
     );
@@ -110,6 +110,6 @@ describe('for any layers and policy', () => {
 });
 
 it('settings say what is removed after a build', () => {
-  expect(collectPolicy({ layersMaxAge: 5, layersMaxSize: 7 })).toEqual({ unusedForMs: 5, mostBytes: 7 });
-  expect(collectPolicy({ layersMaxAge: null, layersMaxSize: null }).mostBytes).toBe(20e9);
+  expect(collectPolicy({ layersMaxAge: 5, layersMaxSize: 7 })).toEqual({ unusedForMs: 5, maxBytes: 7 });
+  expect(collectPolicy({ layersMaxAge: null, layersMaxSize: null }).maxBytes).toBe(20e9);
 });

@@ -13,7 +13,7 @@ import { hostsOf, stateOf, trafficOf } from './words.ts';
 
 const usageEveryMs = 15_000;
 /** With more apps than this, each healthy one gets a single line, and the others come first. */
-const mostDetailed = 5;
+const maxDetailed = 5;
 
 interface Props {
   readonly apps: readonly AppView[];
@@ -28,7 +28,7 @@ export function AppList({ apps, problems, filter, mostHealthy = Number.POSITIVE_
   const shown = apps
     .filter(({ name, urls }) => [name, ...urls].join(' ').includes(filter.trim().toLowerCase()))
     .map((app): EntryProps => ({ app, usage: usage[app.name], problems: problemsOf(app.name, problems) }));
-  const brief = new Set(shown.length > mostDetailed ? shown.filter(isHealthy) : []);
+  const brief = new Set(shown.length > maxDetailed ? shown.filter(isHealthy) : []);
   return (
     <section aria-label="Apps">
       <div class="bar">

@@ -4,7 +4,7 @@ import { secretNamePattern } from '../../../src/apps/model/names.ts';
 import { asText, member } from '../json.ts';
 
 /** As for `stellwerk secret`. */
-const mostValueBytes = 16 * 1024;
+const maxValueBytes = 16 * 1024;
 const timeoutMs = 30_000;
 
 interface Props {
@@ -89,7 +89,7 @@ function mistakeIn(name: string, value: string): string | null {
   if (!secretNamePattern.test(name)) return 'A name has letters, digits and _, and does not begin with a digit.';
   if (value.includes('\0')) return 'A value cannot contain the character NUL.';
   if (withoutLastBreak(value) === '') return 'The value is empty.';
-  return new Blob([value]).size > mostValueBytes ? `A secret has at most ${mostValueBytes / 1024} KiB.` : null;
+  return new Blob([value]).size > maxValueBytes ? `A secret has at most ${maxValueBytes / 1024} KiB.` : null;
 }
 
 /** A copied line often ends with one. `stellwerk secret` removes it too. */

@@ -10,7 +10,7 @@ import { WindowChoice } from '../window-choice.tsx';
 import { OwnMetrics } from './own-metrics.tsx';
 import { Paths } from './paths.tsx';
 
-const mostPoints = 150;
+const maxPoints = 150;
 const everyMs = 10_000;
 const statusColours: Readonly<Record<string, string>> = {
   '2xx': '--line-3',
@@ -104,8 +104,8 @@ export function Traffic({ app }: { app: string }) {
 
 function usagePath(app: string, params: URLSearchParams, nowMs: number): string {
   const { from, to } = rangeOf(params, { oldest: 0, newest: nowMs });
-  const past = pastOf(params, nowMs, mostPoints);
-  const stepSeconds = past === null ? Math.max(4, Math.ceil((to - from) / 1000 / mostPoints)) : past.step / 1000;
+  const past = pastOf(params, nowMs, maxPoints);
+  const stepSeconds = past === null ? Math.max(4, Math.ceil((to - from) / 1000 / maxPoints)) : past.step / 1000;
   const points = Math.ceil((past?.ms ?? to - from) / 1000 / stepSeconds);
   const query = new URLSearchParams({
     seconds: String(Math.min(points * stepSeconds, 30 * 86_400)),

@@ -10,7 +10,7 @@ import { CgroupName, ContainerWords } from './cgroup-words.tsx';
 import { momentOf, nearestOf, neighbourOf, type Resource, resourceOf, resources } from './moment.ts';
 import { usePoll } from './poll.ts';
 import { rangeOf } from './range.ts';
-import { mostAreas, Stack } from './stack.tsx';
+import { maxAreas, Stack } from './stack.tsx';
 import { clockOf, TimeAxis } from './strips.tsx';
 import { bytes, bytesPerSecond, percent, plain, type Unit } from './units.ts';
 
@@ -38,7 +38,7 @@ export function Consumers({ params }: { params: URLSearchParams }) {
   const { times, lines } = history.value ?? { times: [], lines: [] };
   if (history.missing || (times.length === 0 && at === null)) return null;
 
-  const shown = lines.slice(0, mostAreas);
+  const shown = lines.slice(0, maxAreas);
   const unit = units[use];
   const newest = times.at(-1) ?? 0;
   const range = rangeOf(new URLSearchParams(), { oldest: times[0] ?? 0, newest });

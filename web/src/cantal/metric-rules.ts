@@ -33,7 +33,7 @@ function conditionsOf({ name, labels }: Metric, known: LabelsByName): Condition[
 }
 
 /** src/cantal/query/rule.ts allows 200 in a rule. */
-const mostConditions = 180;
+const maxConditions = 180;
 
 /** Builds rules for the latest values of metrics, split to fit the agent's limits. */
 export function tipRules(metrics: readonly Metric[], known: LabelsByName): Record<string, unknown> {
@@ -57,7 +57,7 @@ function bundles(conditions: readonly Condition[]): Condition[][] {
     const size = sizeOf(condition) + 1;
     if (size > room) {
       made.push([]);
-      room = mostConditions;
+      room = maxConditions;
     }
     room -= size;
     made.at(-1)?.push(condition);

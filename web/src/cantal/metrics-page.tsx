@@ -21,7 +21,7 @@ const listEveryMs = 30_000;
 /** Poll faster while a search finds nothing, because the program may have just started. */
 const searchEveryMs = 5_000;
 /** More lines would be hard to distinguish. */
-const mostLines = 12;
+const maxLines = 12;
 const noMetrics: readonly Metric[] = [];
 
 const columns: readonly ListColumn[] = [
@@ -54,7 +54,7 @@ export function MetricsPage({ place: { params } }: PageProps) {
     const there = metrics.filter(({ kind }) => kind !== 'State');
     return picked.size > 0 ? there.filter(({ labels }) => picked.has(lineId(labels))) : there;
   }, [metrics, picked]);
-  const shown = join === 'each' ? numbers.slice(0, mostLines) : numbers;
+  const shown = join === 'each' ? numbers.slice(0, maxLines) : numbers;
   const rate = params.has('rate')
     ? params.get('rate') === 'yes'
     : shown.length > 0 && shown.every(({ kind }) => kind === 'Counter');
@@ -237,10 +237,10 @@ function Drawn({ table, reason, title, range, unit }: DrawnProps) {
     );
   }
   const same = commonLabels(table.lines.map(({ labels }) => labels));
-  const lines = table.lines.slice(0, mostLines);
+  const lines = table.lines.slice(0, maxLines);
   return (
     <Chart
-      title={lines.length < table.lines.length ? `the first ${mostLines} of ${table.lines.length}` : title}
+      title={lines.length < table.lines.length ? `the first ${maxLines} of ${table.lines.length}` : title}
       times={table.times}
       lines={lines.map(({ labels, values }) => ({ label: shortName(labels, same), column: values }))}
       range={range}

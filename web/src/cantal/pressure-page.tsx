@@ -151,9 +151,9 @@ function Groups({ answers }: { answers: Answers }) {
       name,
       shares: ['cpu', 'memory', 'io'].map((kind) => shareOf(answers, 'groups', `psi.${kind}.some.total`, name)),
     }))
-    .map((row) => ({ ...row, most: Math.max(...row.shares.map((share) => share ?? 0)) }))
-    .sort((a, b) => b.most - a.most);
-  const waiting = rows.filter(({ most }) => most >= 0.05);
+    .map((row) => ({ ...row, max: Math.max(...row.shares.map((share) => share ?? 0)) }))
+    .sort((a, b) => b.max - a.max);
+  const waiting = rows.filter(({ max }) => max >= 0.05);
   return (
     <section aria-labelledby="groups-title">
       <h2 id="groups-title">Cgroups that waited, the last minute</h2>

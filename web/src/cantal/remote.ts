@@ -85,9 +85,9 @@ export function lackWords(hosts: readonly RemoteHost[]): string | null {
   return words.length === 0 ? null : words.join('; ');
 }
 
-const mostNames = 4;
+const maxNames = 4;
 function someOf(names: readonly string[]): string {
-  return names.length <= mostNames
+  return names.length <= maxNames
     ? names.join(', ')
-    : `${names.slice(0, mostNames).join(', ')} and ${names.length - mostNames} more`;
+    : `${names.slice(0, maxNames).join(', ')} and ${names.length - maxNames} more`;
 }

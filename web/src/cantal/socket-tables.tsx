@@ -6,7 +6,7 @@ import type { Process } from './process-tree.ts';
 import {
   busiest,
   countOf,
-  mostPorts,
+  maxPorts,
   type Port,
   type PortRow,
   placesOf,
@@ -164,7 +164,7 @@ function Ports({ title, kind, rows, opened }: PortsProps) {
       <div class="bar">
         <h2>{title}</h2>
         <p class="muted">
-          {rows.length > mostPorts ? `the ${mostPorts} busiest of ${formatCount(rows.length)}` : rows.length}
+          {rows.length > maxPorts ? `the ${maxPorts} busiest of ${formatCount(rows.length)}` : rows.length}
         </p>
       </div>
       {rows.length === 0 ? (

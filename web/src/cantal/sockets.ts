@@ -51,12 +51,12 @@ export function portRows(kind: string, users: PortsByUser, uid: string | null): 
 }
 
 /** Limits the table, because every outgoing connection may have its own port. */
-export const mostPorts = 200;
+export const maxPorts = 200;
 
 /** The rows with the most sockets, in their original order. */
-export function busiest(rows: readonly PortRow[], most = mostPorts): readonly PortRow[] {
-  if (rows.length <= most) return rows;
-  const kept = new Set([...rows].sort((a, b) => totalOf(b.held.stats) - totalOf(a.held.stats)).slice(0, most));
+export function busiest(rows: readonly PortRow[], max = maxPorts): readonly PortRow[] {
+  if (rows.length <= max) return rows;
+  const kept = new Set([...rows].sort((a, b) => totalOf(b.held.stats) - totalOf(a.held.stats)).slice(0, max));
   return rows.filter((row) => kept.has(row));
 }
 
@@ -68,7 +68,7 @@ export function totalOf({ by_state }: Stats): number {
 }
 
 /** Formats the first few listening or remote addresses. */
-export function placesOf({ listeners, connections }: Port, most = 4): string {
+export function placesOf({ listeners, connections }: Port, max = 4): string {
   const places = [
     ...new Set(
       (listeners ?? connections ?? []).map((socket) =>
@@ -77,12 +77,12 @@ export function placesOf({ listeners, connections }: Port, most = 4): string {
     ),
   ];
   if (places.length === 0) return listeners ? 'connections that were accepted' : '';
-  const rest = places.length - most;
-  return places.slice(0, most).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
+  const rest = places.length - max;
+  return places.slice(0, max).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
 }
 
 /** A user's summary names the control groups of its processes, or the programs of those without one. */
-const mostNames = 5;
+const maxNames = 5;
 
 /** Most frequent first. Omits kernel threads. */
 export function runsOf(processes: readonly Process[]): string {
@@ -93,6 +93,6 @@ export function runsOf(processes: readonly Process[]): string {
     counts.set(name, (counts.get(name) ?? 0) + 1);
   }
   const names = [...counts].sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1));
-  const words = names.slice(0, mostNames).map(([name, count]) => (count > 1 ? `${name} ×${count}` : name));
-  return words.join(', ') + (names.length > mostNames ? ` and ${names.length - mostNames} more` : '');
+  const words = names.slice(0, maxNames).map(([name, count]) => (count > 1 ? `${name} ×${count}` : name));
+  return words.join(', ') + (names.length > maxNames ? ` and ${names.length - maxNames} more` : '');
 }

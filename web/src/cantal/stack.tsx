@@ -18,7 +18,7 @@ interface Props {
 }
 
 /** One per colour. */
-export const mostAreas = 6;
+export const maxAreas = 6;
 
 /** A stacked area chart. */
 export function Stack({ label, times, columns, range, format, at, onPoint, onPick }: Props) {
@@ -67,7 +67,7 @@ function drawStack(canvas: HTMLCanvasElement, { times, columns, range, top }: Dr
   const { context, width, height } = surface;
   const heights = new Array<number>(width).fill(0);
   for (const [line, column] of columns.entries()) {
-    context.fillStyle = surface.colour(`--line-${(line % mostAreas) + 1}`);
+    context.fillStyle = surface.colour(`--line-${(line % maxAreas) + 1}`);
     for (const [x, value] of columnsOf(times, column, range, width).entries()) {
       const below = heights[x] ?? 0;
       const high = ((value ?? 0) / top) * height;

@@ -4,7 +4,7 @@ import { useAnomalies } from './anomalies.ts';
 import { type Anomaly, exploreHref, scoreWords } from './anomaly.ts';
 import { LabelWords } from './label-words.tsx';
 
-const mostRows = 200;
+const maxRows = 200;
 
 /** Lists the deviations from the last hour that need a look, and on request all others. */
 export function Unusual() {
@@ -25,8 +25,8 @@ export function Unusual() {
       {rest.length > 0 && (
         <details>
           <summary>Other series that deviate from their last hour</summary>
-          <Rows anomalies={rest.slice(0, mostRows)} now={timestamp} />
-          {rest.length > mostRows && <p class="muted">The {mostRows} oddest; all are at /v1/anomalies.</p>}
+          <Rows anomalies={rest.slice(0, maxRows)} now={timestamp} />
+          {rest.length > maxRows && <p class="muted">The {maxRows} oddest; all are at /v1/anomalies.</p>}
         </details>
       )}
     </section>

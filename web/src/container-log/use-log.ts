@@ -20,7 +20,7 @@ export interface AskedLog {
 
 const firstLines = 1_000;
 /** More lines slow the browser down. */
-const mostLines = 5_000;
+const maxLines = 5_000;
 
 /** Holds the newest lines of the containers with this name. */
 export function useLog({ name, host }: AskedLog): LogState {
@@ -52,7 +52,7 @@ export function useLog({ name, host }: AskedLog): LogState {
             lines:
               lines.length === 0 && !isNew
                 ? held.lines
-                : [...(isNew ? [] : (held.lines ?? [])), ...lines].slice(-mostLines),
+                : [...(isNew ? [] : (held.lines ?? [])), ...lines].slice(-maxLines),
             notes: isNew ? notes : [...held.notes, ...notes].slice(-5),
             problem: null,
           };

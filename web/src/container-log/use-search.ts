@@ -15,7 +15,7 @@ export interface Searched {
   readonly problem: string | null;
 }
 
-const mostLines = 1_000;
+const maxLines = 1_000;
 /** Each search reads the logs of all hosts, so it waits for a pause in typing. */
 const typingMs = 350;
 const pending: Searched = { answer: null, problem: null };
@@ -41,7 +41,7 @@ export function useSearch(asked: AskedSearch): Searched | null {
 
 function pathOf({ name, host, text, isRegex, since, until }: AskedSearch): string | null {
   if (text === '' && (since ?? until) === null) return null;
-  const query = new URLSearchParams({ lines: `${mostLines}`, grep: text, 'ignore-case': '1' });
+  const query = new URLSearchParams({ lines: `${maxLines}`, grep: text, 'ignore-case': '1' });
   for (const [key, value] of Object.entries({ host, since, until, fixed: isRegex ? null : 1 }))
     if (value !== null) query.set(key, `${value}`);
   return `/v1/logs/${name.split('/').map(encodeURIComponent).join('/')}?${query}`;

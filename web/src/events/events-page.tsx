@@ -1,4 +1,4 @@
-import { type EventsAnswer, eventsPath, mostEvents, usualEvents } from '../../../src/agent/events/api.ts';
+import { type EventsAnswer, eventsPath, maxEvents, usualEvents } from '../../../src/agent/events/api.ts';
 import type { AppsView } from '../../../src/apps/model/api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
@@ -15,13 +15,13 @@ const namesEveryMs = 60_000;
 export function EventsPage({ place: { params } }: PageProps) {
   const [app, host] = [params.get('app'), params.get('host')];
   const period = periodOf(params);
-  const limit = Math.min(mostEvents, Math.max(1, Math.trunc(Number(params.get('limit'))) || usualEvents));
+  const limit = Math.min(maxEvents, Math.max(1, Math.trunc(Number(params.get('limit'))) || usualEvents));
   const { value, problem } = usePoll<EventsAnswer>(eventsPath({ app, host, ...period, limit }), eventsEveryMs);
   const known = usePoll<AppsView>('/v1/apps?only=', namesEveryMs).value;
   const events = value?.events ?? [];
   const apps = [...(known?.names ?? []), ...events.map((event) => event.app)];
   const hosts = [...Object.keys(known?.architectures ?? {}), ...events.map((event) => event.host)];
-  const older = limit < mostEvents ? { limit: `${2 * limit}` } : { until: `${events[0]?.at}`, limit: null };
+  const older = limit < maxEvents ? { limit: `${2 * limit}` } : { until: `${events[0]?.at}`, limit: null };
   return (
     <Frame title="Events" of={[app, host].filter(Boolean).join(' on ') || 'all apps and hosts'} problem={problem}>
       <section aria-label="Events">

@@ -41,14 +41,14 @@ const marked: readonly EventKind[] = [
   'host-returned',
 ];
 const everyMs = 10_000;
-const mostMarks = 300;
+const maxMarks = 300;
 const hourMs = 3_600_000;
 
 /** The marks since a time, oldest first, and up to an hour of earlier ones. Call it once for all charts of a page. */
 export function useEventMarks({ app, host }: Scope, sinceMs: number): readonly EventMark[] {
   // Rounded, because a period that moves with the clock would restart the polling on each render.
   const since = Math.max(0, Math.floor(sinceMs / hourMs) * hourMs);
-  const { value } = usePoll<EventsAnswer>(eventsPath({ app, host, since, kinds: marked, limit: mostMarks }), everyMs);
+  const { value } = usePoll<EventsAnswer>(eventsPath({ app, host, since, kinds: marked, limit: maxMarks }), everyMs);
   return useMemo(() => (value?.events ?? []).map((event) => markOf(event, { app, host })), [value, app, host]);
 }
 

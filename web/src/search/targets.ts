@@ -24,7 +24,7 @@ export interface Searchable {
 }
 
 /** So that thousands of metrics do not hide a host. */
-const mostOfKind = 6;
+const maxOfKind = 6;
 
 export function targetsOf({ hasScheduler, hosts, overview, processes, metrics }: Searchable): readonly Target[] {
   const cgroups = new Set(processes.flatMap(({ cgroup }) => cgroup ?? []));
@@ -81,6 +81,6 @@ export function bestMatches(targets: readonly Target[], text: string): readonly 
     words.every((word) => `${title} ${detail}`.toLowerCase().includes(word)),
   );
   return [...Map.groupBy(found, ({ kind }) => kind).values()]
-    .flatMap((all) => all.sort(byRank).slice(0, mostOfKind))
+    .flatMap((all) => all.sort(byRank).slice(0, maxOfKind))
     .sort(byRank);
 }

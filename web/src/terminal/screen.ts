@@ -1,5 +1,5 @@
 /** Scrollback limit. More slows the page down. */
-const mostLetters = 200_000;
+const maxLetters = 200_000;
 
 /**
  * Appends output to the terminal text. Handles line feed, carriage return and backspace. Drops other control sequences,
@@ -24,5 +24,5 @@ export function shown(text: string, output: string): string {
       column += letter.length;
     }
   }
-  return (done.join('') + line).slice(-mostLetters);
+  return (done.join('') + line).slice(-maxLetters);
 }

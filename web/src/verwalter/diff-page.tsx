@@ -129,7 +129,7 @@ function headline(moves: readonly Move[]): string {
 const tones: Readonly<Record<Move['kind'], Tone>> = { started: 'good', stopped: 'bad', moved: 'warn', changed: 'idle' };
 
 function Moves({ moves }: { moves: readonly Move[] }) {
-  const [most, setMost] = useState(shownAtFirst);
+  const [max, setMax] = useState(shownAtFirst);
   return (
     <>
       <table class="cards moves">
@@ -144,7 +144,7 @@ function Moves({ moves }: { moves: readonly Move[] }) {
           </tr>
         </thead>
         <tbody>
-          {moves.slice(0, most).map((move) => (
+          {moves.slice(0, max).map((move) => (
             <tr key={`${move.role} ${move.daemon} ${move.node} ${move.kind} ${move.fromNode}`}>
               <th scope="row">{move.role}</th>
               <td data-label="What">
@@ -164,9 +164,9 @@ function Moves({ moves }: { moves: readonly Move[] }) {
           ))}
         </tbody>
       </table>
-      {moves.length > most && (
+      {moves.length > max && (
         <p class="note">
-          <button type="button" class="plain" onClick={() => setMost(most * 10)}>
+          <button type="button" class="plain" onClick={() => setMax(max * 10)}>
             Show more of {formatCount(moves.length)}
           </button>
         </p>

@@ -6,7 +6,7 @@ import { DryRunResult } from './dry-run-result.tsx';
 import { type Answer, ask, type DryRun } from './recordings.ts';
 
 /** The agent's request size limit. */
-const mostBytes = 1024 * 1024;
+const maxBytes = 1024 * 1024;
 
 /** Tests a scheduler on the latest recorded rounds before it goes live. */
 export function DryRunPage() {
@@ -28,7 +28,7 @@ export function DryRunPage() {
   const run = async () => {
     const scheduler = { ...others, 'main.lua': text };
     const body = { scheduler };
-    if (new Blob([JSON.stringify(body)]).size > mostBytes) {
+    if (new Blob([JSON.stringify(body)]).size > maxBytes) {
       setAnswer({ problem: 'The scheduler is larger than 1 MiB; use stellwerk verwalter replay.' });
       return;
     }

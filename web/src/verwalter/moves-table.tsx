@@ -2,7 +2,7 @@ import { Mark } from '../mark.tsx';
 import type { Move } from './recordings.ts';
 
 /** Use `stellwerk verwalter diff` for longer lists. */
-const mostRows = 200;
+const maxRows = 200;
 
 const tones = { started: 'good', stopped: 'bad', moved: 'warn', changed: 'idle' } as const;
 
@@ -23,7 +23,7 @@ export function MovesTable({ moves, caption }: { moves: readonly Move[]; caption
           </tr>
         </thead>
         <tbody>
-          {moves.slice(0, mostRows).map((move) => (
+          {moves.slice(0, maxRows).map((move) => (
             <tr key={`${move.role} ${move.daemon} ${move.node}`}>
               <td>
                 <Mark tone={tones[move.kind]} /> {move.kind}
@@ -36,7 +36,7 @@ export function MovesTable({ moves, caption }: { moves: readonly Move[]; caption
           ))}
         </tbody>
       </table>
-      {moves.length > mostRows && <p class="muted">… and {moves.length - mostRows} more</p>}
+      {moves.length > maxRows && <p class="muted">… and {moves.length - maxRows} more</p>}
     </div>
   );
 }

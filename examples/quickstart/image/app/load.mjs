@@ -17,14 +17,14 @@ function count(index) {
   return set(index, ++counts[index]);
 }
 
-const mostWaiting = 32;
+const maxWaiting = 32;
 const agent = new Agent({ keepAlive: true, maxSockets: 8 });
 let waiting = 0;
 let turn = 0;
 
 function send() {
   // A target that does not keep up loses requests, and the loss is counted.
-  if (waiting >= mostWaiting) return count(failed);
+  if (waiting >= maxWaiting) return count(failed);
   waiting++;
   let open = true;
   const end = (index) => {

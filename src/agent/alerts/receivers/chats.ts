@@ -67,13 +67,13 @@ const ntfyLevels: Readonly<Record<Message['level'], readonly [priority: number, 
   event: [2, 'information_source'],
 };
 /** ntfy takes a message of 4 096 bytes in a request of twice that size, in which JSON may double each character. */
-const mostNtfyBytes = 3_000;
+const maxNtfyBytes = 3_000;
 
 function ntfy(address: string, { level, title, details, output, link }: Message): ChatRequest {
   const { url, topic } = ntfyTarget(address);
   const [priority, emoji] = ntfyLevels[level];
   const text = joined(details, output && `\n${output}`) || title;
-  const { read } = new TextEncoder().encodeInto(text, new Uint8Array(mostNtfyBytes));
+  const { read } = new TextEncoder().encodeInto(text, new Uint8Array(maxNtfyBytes));
   const message = text.slice(0, read);
   return { url, body: { topic, title, message, priority, tags: [emoji], ...(link !== null && { click: link }) } };
 }

@@ -22,7 +22,7 @@ export interface Context {
 }
 
 /** In UTF-16 units. The sum fits each service, also if Discord needs a backslash for each character. */
-export const most = { title: 200, details: 1_200, output: 1_000, footer: 300, link: 400 } as const;
+export const max = { title: 200, details: 1_200, output: 1_000, footer: 300, link: 400 } as const;
 
 export function headline({ status, alert: { severity, host, message } }: Notification): string {
   const tag = status === 'firing' ? severity : status === 'resolved' ? status : null;
@@ -36,11 +36,11 @@ export function messageOf(notifications: readonly Notification[], context: Conte
   const level = status === 'firing' ? alert.severity : status;
   const title = oneLine(headline(first));
   if (others.length > 0) {
-    const each = Math.floor((most.details - most.footer) / others.length) - 1;
+    const each = Math.floor((max.details - max.footer) / others.length) - 1;
     const lines = others.map((other) => cut(oneLine(headline(other)), each));
-    return finish({ level, title: `${cut(title, most.title - 20)} (and ${others.length} more)`, lines }, '/', context);
+    return finish({ level, title: `${cut(title, max.title - 20)} (and ${others.length} more)`, lines }, '/', context);
   }
-  const whole = title.length > most.title ? [alert.message] : [];
+  const whole = title.length > max.title ? [alert.message] : [];
   const since = `${new Date(alert.since).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
   if (status === 'event') return finish({ level, title, lines: [...whole, alert.advice] }, alert.page, context);
   if (status === 'resolved') return finish({ level, title, lines: [`It began at ${since}.`] }, alert.page, context);
@@ -59,16 +59,16 @@ function finish(
   context: Context,
 ): Message {
   const { cluster, links } = context;
-  const shown = (linkTo(links, page)?.length ?? 0) > most.link ? '/' : page;
+  const shown = (linkTo(links, page)?.length ?? 0) > max.link ? '/' : page;
   const command = links.isChosen || links.base === null ? '' : ` Through ssh: ${uiCommandFor(shown)}`;
-  const footer = cut(oneLine(`${cluster === null ? '' : `Cluster ${cluster}.`}${command}`), most.footer);
-  const text = cut(lines.map(oneLine).filter(Boolean).join('\n'), most.details - footer.length - 1);
+  const footer = cut(oneLine(`${cluster === null ? '' : `Cluster ${cluster}.`}${command}`), max.footer);
+  const text = cut(lines.map(oneLine).filter(Boolean).join('\n'), max.details - footer.length - 1);
   const printed = output.map(printable).join('\n').trimEnd();
   return {
     level,
-    title: cut(title, most.title),
+    title: cut(title, max.title),
     details: [text, footer].filter(Boolean).join('\n'),
-    output: printed.length > most.output ? `…${printed.slice(1 - most.output).replace(/^\p{Cs}/u, '')}` : printed,
+    output: printed.length > max.output ? `…${printed.slice(1 - max.output).replace(/^\p{Cs}/u, '')}` : printed,
     link: linkTo(links, shown),
   };
 }

@@ -70,8 +70,8 @@ async function notifyAnswer({ stored, keyFile, links, failures }: NotifyRoutesOp
 }
 
 async function add(options: NotifyRoutesOptions, body: JsonObject, by: string): Promise<HttpReply> {
-  const { name: given = null, kind, sealed, deployments = false, output = true, minSeverity: least = 'warning' } = body;
-  const minSeverity = severities.find((each) => each === least);
+  const { name: given = null, kind, sealed, deployments = false, output = true, minSeverity: min = 'warning' } = body;
+  const minSeverity = severities.find((each) => each === min);
   if (given !== null && (typeof given !== 'string' || !receiverNamePattern.test(given)))
     return problem(400, 'name: expected at most 32 lower-case letters, digits and dashes');
   if (typeof kind !== 'string' || typeof sealed !== 'string') return problem(400, 'expected kind and sealed');

@@ -22,7 +22,7 @@ export interface Outcome {
 /** Each failure is tried again. */
 const protocol = { headers: { 'content-type': 'application/json' }, retries: () => true };
 /** A shorter part of a path, such as "api", is no secret. */
-const leastSecretLength = 8;
+const minSecretLength = 8;
 
 /** Makes one request. A heartbeat ignores the notifications. Never rejects. */
 export async function sendOnce(
@@ -53,7 +53,7 @@ function secretsOf({ kind, url }: Receiver): readonly string[] {
   const { pathname, searchParams } = new URL(url);
   const segments = pathname.split('/').filter(Boolean);
   const parts = [...segments, ...segments.flatMap((each) => each.split(':')), ...searchParams.values()];
-  return parts.filter((each) => each.length >= leastSecretLength || (kind === 'ntfy' && each === segments.at(-1)));
+  return parts.filter((each) => each.length >= minSecretLength || (kind === 'ntfy' && each === segments.at(-1)));
 }
 
 /** Slack and Google Chat take one message per second. */

@@ -5,7 +5,7 @@ import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import { loadMaster } from '../../../lithos/config/master.ts';
 import type { Member, Peers } from '../../../verwalter/ports.ts';
 import { urgentParameter } from '../../http-threads/desk.ts';
-import { type LogAnswer, mostLines } from '../api.ts';
+import { type LogAnswer, maxLines } from '../api.ts';
 import {
   type HostAnswer,
   isOwnAnswer,
@@ -36,7 +36,7 @@ export interface LogSearch {
 
 export const peerSearchPath = '/v1/peer/log-search';
 const peerTimeoutMs = searchTimeoutMs + 2_000;
-const mostAnswerBytes = 64 * 1024 * 1024;
+const maxAnswerBytes = 64 * 1024 * 1024;
 
 /** Each host searches its own files, so that only matches cross the network. */
 export function logSearch({ peers, http, searcher, masterFile, settings }: LogSearchOptions): LogSearch {
@@ -50,7 +50,7 @@ export function logSearch({ peers, http, searcher, masterFile, settings }: LogSe
   }
 
   async function post(addr: string, path: string, body: object): Promise<Found> {
-    const answer = await http.postOnce(addr, `${path}?${urgentParameter}`, body, peerTimeoutMs, mostAnswerBytes);
+    const answer = await http.postOnce(addr, `${path}?${urgentParameter}`, body, peerTimeoutMs, maxAnswerBytes);
     if (!isOwnAnswer({ places: {}, ...(answer as object) })) throw new Error('its answer is not understood');
     return answer as Found;
   }
@@ -64,7 +64,7 @@ export function logSearch({ peers, http, searcher, masterFile, settings }: LogSe
     }
     const question: OwnQuestion = {
       name: search.name,
-      lines: mostLines,
+      lines: maxLines,
       since: search.since,
       after: null,
       follow: false,

@@ -6,7 +6,7 @@ import { formatDuration } from '../../../base/quantities.ts';
 import { instanceLogOf, sharedLogOf } from '../../../lithos/logs/instance-log.ts';
 import { instanceLogs } from '../../../lithos/logs/limit-logs.ts';
 import { inOrder, type OwnLine, parseLine, parseRequest } from '../line.ts';
-import { mostFiles, type OpenLog, openLog } from '../log-file.ts';
+import { maxFiles, type OpenLog, openLog } from '../log-file.ts';
 import { isMeant, type LogName } from '../name.ts';
 import { compiled, type Pattern } from '../pattern.ts';
 
@@ -46,7 +46,7 @@ const blockBytes = 256 * 1024;
 /** A longer line is searched in parts. */
 const longestLineBytes = 1024 * 1024;
 /** Of the lines in the answer of one host. */
-const mostCharacters = 4 * 1024 * 1024;
+const maxCharacters = 4 * 1024 * 1024;
 /** The workers of nginx write their lines with a delay, so times are not strictly in order. */
 const disorderMs = 60_000;
 
@@ -95,7 +95,7 @@ class Matches {
   /** Lines outside of this period cannot be part of the answer. */
   since: number;
   readonly until: number;
-  readonly #most: number;
+  readonly #max: number;
   readonly #pattern: RegExp | null;
   readonly #hasPeriod: boolean;
   /** Of the present source, newest first. */
@@ -106,12 +106,12 @@ class Matches {
     this.since = since ?? Number.NEGATIVE_INFINITY;
     this.until = until ?? Number.POSITIVE_INFINITY;
     this.#hasPeriod = (since ?? until) !== null;
-    this.#most = lines;
+    this.#max = lines;
     this.#pattern = pattern && compiled(pattern);
   }
 
   get isFull(): boolean {
-    return this.#fresh.length > this.#most || this.#characters > mostCharacters;
+    return this.#fresh.length > this.#max || this.#characters > maxCharacters;
   }
 
   fits(text: string): boolean {
@@ -130,7 +130,7 @@ class Matches {
     let characters = 0;
     const cut = all.findLastIndex((line, index) => {
       characters += line.text.length;
-      return all.length - index > this.#most || characters > mostCharacters;
+      return all.length - index > this.#max || characters > maxCharacters;
     });
     [this.lines, this.#fresh, this.#characters] = [all.slice(cut + 1), [], 0];
     if (cut === -1) return;
@@ -142,7 +142,7 @@ class Matches {
 /** Reads a log and its rotated files from the end. */
 function scan({ path, parse, textOf }: Source, matches: Matches): void {
   const seen = new Set<number>();
-  for (let number = 0; number < mostFiles; number++) {
+  for (let number = 0; number < maxFiles; number++) {
     const file = openLog(path, number);
     // After a rotation, the newest file may not exist yet.
     if (file === null && number > 0) return;

@@ -9,16 +9,16 @@ export type Searcher = (job: Omit<SearchJob, 'limitMs'>) => Promise<Found>;
 const limitMs = 10_000;
 /** Includes the wait for a turn and the start of the thread. */
 export const searchTimeoutMs = 20_000;
-const most = { running: 2, waiting: 16 } as const;
+const max = { running: 2, waiting: 16 } as const;
 
 /** Runs each search in a new thread, so that a host that nobody searches pays nothing. */
 export function threadSearcher(url = new URL('./log-search-worker.cjs', import.meta.url)): Searcher {
   const program = threadProgram(url);
-  const inTurn = pLimit(most.running);
+  const inTurn = pLimit(max.running);
   return async (job) => {
     const endMs = performance.now() + searchTimeoutMs;
     const busy = new Error('the host is busy with other searches; try again');
-    if (inTurn.pendingCount >= most.waiting) throw busy;
+    if (inTurn.pendingCount >= max.waiting) throw busy;
     return inTurn(() => {
       const leftMs = Math.floor(endMs - performance.now());
       if (leftMs < limitMs / 2) throw busy;

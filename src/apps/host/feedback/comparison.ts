@@ -21,8 +21,8 @@ export class Comparison {
 
   /** Equally many for each instance. */
   addresses(requestsPerSecond: number): readonly string[] {
-    const most = Math.floor(stickyAddresses.length / this.names.length);
-    const each = Math.min(most, Math.ceil((stickyAddresses.length * samplesPerSecond) / requestsPerSecond));
+    const max = Math.floor(stickyAddresses.length / this.names.length);
+    const each = Math.min(max, Math.ceil((stickyAddresses.length * samplesPerSecond) / requestsPerSecond));
     return stickyAddresses.slice(0, Math.max(1, each) * this.names.length);
   }
 
@@ -39,11 +39,10 @@ export class Comparison {
   facts(): ComparisonFacts | null {
     const entries = [...this.#byInstance].flatMap(([name, all]) => (all[0] ? [[name, summaryOf(all)] as const] : []));
     const all = entries.map(([, each]) => each);
-    const leastShare = Math.min(...all.map(({ failed, requests }) => failed / requests));
-    const leastMs = Math.min(...all.map(({ median_ms }) => median_ms));
+    const minShare = Math.min(...all.map(({ failed, requests }) => failed / requests));
+    const minMs = Math.min(...all.map(({ median_ms }) => median_ms));
     const differs = ({ requests, failed, median_ms }: InstanceAnswers): boolean =>
-      (failed >= 3 && failed / requests >= Math.max(0.15, 2 * leastShare)) ||
-      median_ms >= Math.max(slowMs, 3 * leastMs);
+      (failed >= 3 && failed / requests >= Math.max(0.15, 2 * minShare)) || median_ms >= Math.max(slowMs, 3 * minMs);
     return all.some(differs) ? { since: this.#sinceMs, instances: Object.fromEntries(entries) } : null;
   }
 }

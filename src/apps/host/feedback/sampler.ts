@@ -6,7 +6,7 @@ import { Comparison } from './comparison.ts';
 
 /** Counts fade with this time constant. */
 const fadeMs = 60_000;
-const leastTroubles = { count: 5, share: 0.01 } as const;
+const minTroubles = { count: 5, share: 0.01 } as const;
 const calmMs = 120_000;
 /** The tree gets a new door table in much less time, and the log has whole seconds. */
 const switchMs = 2_000;
@@ -65,8 +65,8 @@ export class Sampler {
       watch.requests = watch.requests * fading + requests;
       watch.troubles = watch.troubles * fading + troubles;
       watch.perSecond = (1000 * requests) / elapsedMs;
-      const least = Math.max(leastTroubles.count, leastTroubles.share * watch.requests);
-      if (troubles > 0 && watch.troubles >= least) watch.troubledMs = nowMs;
+      const min = Math.max(minTroubles.count, minTroubles.share * watch.requests);
+      if (troubles > 0 && watch.troubles >= min) watch.troubledMs = nowMs;
       const isWanted = watch.names.length > 0 && nowMs - watch.troubledMs < calmMs;
       if (isWanted !== (watch.comparison !== null)) {
         watch.comparison = isWanted ? new Comparison(watch.names, nowMs + switchMs) : null;

@@ -31,7 +31,7 @@ export interface BlockedPeer {
 }
 
 /** With this many, a cluster of five tests all pairs, and the work of a host does not grow with the cluster. */
-const mostNeighbours = 4;
+const maxNeighbours = 4;
 
 type RingMember = Pick<Member, 'id' | 'liveness'>;
 
@@ -44,7 +44,7 @@ function ringAfter<M extends RingMember>(ownId: string, members: readonly M[]): 
 export function neighbours<M extends RingMember>(ownId: string, members: readonly M[]): readonly M[] {
   const ring = ringAfter(ownId, members);
   return [
-    ...ring.filter(({ liveness }) => liveness !== 'dead').slice(0, mostNeighbours),
+    ...ring.filter(({ liveness }) => liveness !== 'dead').slice(0, maxNeighbours),
     ...ring.filter(({ liveness }) => liveness === 'dead').slice(0, 1),
   ];
 }
@@ -53,7 +53,7 @@ export function neighbours<M extends RingMember>(ownId: string, members: readonl
 export function testers<M extends RingMember>(ownId: string, members: readonly M[]): readonly M[] {
   return ringAfter(ownId, members)
     .filter(({ liveness }) => liveness !== 'dead')
-    .slice(-mostNeighbours);
+    .slice(-maxNeighbours);
 }
 
 /** The number of pings that had been sent to a host when its last packet was noticed. */

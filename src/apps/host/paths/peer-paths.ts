@@ -171,12 +171,12 @@ export class PeerPaths {
   }
 }
 
-const mostPorts = 8;
+const maxPorts = 8;
 
 function offerIn(value: unknown): Answer {
   if (!isObject(value) || !Array.isArray(value.ports)) return 'declined';
   return {
-    ports: value.ports.filter((port) => Number.isInteger(port) && port > 0 && port < 65_536).slice(0, mostPorts),
+    ports: value.ports.filter((port) => Number.isInteger(port) && port > 0 && port < 65_536).slice(0, maxPorts),
     hasDoor: value.hasDoor === true,
     cause: typeof value.cause === 'string' ? value.cause : null,
   };

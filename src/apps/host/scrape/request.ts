@@ -9,7 +9,7 @@ export interface ScrapeAddress {
   readonly domain: string;
 }
 
-export const mostBytes = 2 * 1024 * 1024;
+export const maxBytes = 2 * 1024 * 1024;
 
 /** Never rejects, and follows no redirect. A problem contains no text of the app. */
 export function requestText(target: ScrapeAddress, timeoutMs: number): Promise<string | { readonly problem: string }> {
@@ -28,7 +28,7 @@ export function requestText(target: ScrapeAddress, timeoutMs: number): Promise<s
       let bytes = 0;
       answer.on('data', (piece: Buffer) => {
         bytes += piece.length;
-        if (bytes > mostBytes) fail(`answers with more than ${formatBytes(mostBytes)}`);
+        if (bytes > maxBytes) fail(`answers with more than ${formatBytes(maxBytes)}`);
         else pieces.push(piece);
       });
       answer.on('end', () => resolve(Buffer.concat(pieces).toString()));

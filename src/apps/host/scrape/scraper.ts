@@ -2,7 +2,7 @@
 import { type Repeater, repeater } from '../../../base/repeater.ts';
 import type { OwnMetric } from '../../../native/scanner.ts';
 import { requestText, type ScrapeAddress } from './request.ts';
-import { mostSeriesOfInstance, SeriesSet } from './series-set.ts';
+import { maxSeriesOfInstance, SeriesSet } from './series-set.ts';
 import { parseSamples } from './text-format.ts';
 
 export interface ScrapeTarget {
@@ -16,7 +16,7 @@ export interface ScrapeTarget {
 export interface ScrapeLimits {
   readonly everyMs: number;
   readonly timeoutMs: number;
-  readonly mostSeriesOfHost: number;
+  readonly maxSeriesOfHost: number;
 }
 
 interface Scrape {
@@ -27,9 +27,9 @@ interface Scrape {
   reason: string | null;
 }
 
-export const usualLimits: ScrapeLimits = { everyMs: 5_000, timeoutMs: 4_000, mostSeriesOfHost: 20_000 };
+export const usualLimits: ScrapeLimits = { everyMs: 5_000, timeoutMs: 4_000, maxSeriesOfHost: 20_000 };
 /** An instance is asked less often if reading its answers would take more than this share of the agent's time. */
-const mostShareOfTime = 0.01;
+const maxShareOfTime = 0.01;
 const longestPauseMs = 60_000;
 
 export class Scraper {
@@ -84,7 +84,7 @@ export class Scraper {
     const subject = 'problem' in at ? '' : `GET ${at.path} on port ${at.port} `;
     if (typeof answer === 'string') this.#read(scrape, answer, subject);
     else this.#note(scrape, [], subject + answer.problem);
-    return Math.max(this.#limits.everyMs, Math.min(longestPauseMs, (performance.now() - startMs) / mostShareOfTime));
+    return Math.max(this.#limits.everyMs, Math.min(longestPauseMs, (performance.now() - startMs) / maxShareOfTime));
   }
 
   #read(scrape: Scrape, text: string, subject: string): void {
@@ -93,10 +93,10 @@ export class Scraper {
       this.#note(scrape, [], `${subject}is not in Prometheus' text format (line ${samples.badLine})`);
       return;
     }
-    const { mostSeriesOfHost } = this.#limits;
-    const room = mostSeriesOfHost - [...this.#scrapes.values()].reduce((sum, { series }) => sum + series.size, 0);
+    const { maxSeriesOfHost } = this.#limits;
+    const room = maxSeriesOfHost - [...this.#scrapes.values()].reduce((sum, { series }) => sum + series.size, 0);
     const { metrics, dropped } = scrape.series.take(samples, performance.now(), room);
-    const limits = `${mostSeriesOfInstance} an hour for an instance, ${mostSeriesOfHost} for a host`;
+    const limits = `${maxSeriesOfInstance} an hour for an instance, ${maxSeriesOfHost} for a host`;
     this.#note(
       scrape,
       metrics,

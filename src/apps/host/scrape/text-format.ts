@@ -16,7 +16,7 @@ const typePattern = /^#[ \t]+TYPE[ \t]+(\S+)[ \t]+(\S+)/;
 const valuePattern =
   /^[ \t]*([+-]?(?:(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?|inf(?:inity)?|nan))(?:[ \t]+[-+.\de]+)?(?:[ \t]+#.*)?$/i;
 /** Bounds the work of the patterns. */
-const mostLineLength = 16_384;
+const maxLineLength = 16_384;
 
 /** Returns the number of the first invalid line if there is one. Values are of the present, so time stamps are ignored. */
 export function parseSamples(text: string): readonly Sample[] | { readonly badLine: number } {
@@ -27,7 +27,7 @@ export function parseSamples(text: string): readonly Sample[] | { readonly badLi
     const [, family, type] = typePattern.exec(line) ?? [];
     if (family !== undefined) types.set(family, type ?? '');
     if (line === '' || line.startsWith('#')) continue;
-    const name = line.length > mostLineLength ? undefined : namePattern.exec(line)?.[0];
+    const name = line.length > maxLineLength ? undefined : namePattern.exec(line)?.[0];
     const end = name === undefined ? null : readLabels(line, name.length, null);
     const value = end === null || end === line.length ? undefined : valuePattern.exec(line.slice(end))?.[1];
     if (name === undefined || end === null || value === undefined) return { badLine: index + 1 };

@@ -7,11 +7,11 @@ import { dirname, join, relative, withSlashes } from '../../../base/local-path.t
 import { isBelow } from '../../../config/paths.ts';
 
 /** The sizes of a pointer file of Git LFS. */
-const pointerBytes = { least: 126, most: 1023 };
+const pointerBytes = { min: 126, max: 1023 };
 const pointerText = /^version https:\/\/git-lfs\.github\.com\/spec\/v1\r?\n(?:.*\r?\n)*?oid sha256:[\da-f]{64}\r?\n/;
 
 const scriptName = /\/(?:[^./]+|[^/]+\.sh|manage\.py)$/;
-const mostScriptBytes = 64 * 1024;
+const maxScriptBytes = 64 * 1024;
 
 /** `a, b, c and 2 more` */
 export function someOf(names: readonly string[]): string {
@@ -34,14 +34,14 @@ export function warnOfIncompleteFiles(folder: string, paths: readonly string[], 
     const place = Buffer.from(toBytes(top) + path, 'latin1');
     const stats = lstatSync(place, { throwIfNoEntry: false });
     const name = fromBytes(path.slice(1));
-    if (stats?.isFile() && stats.size <= mostScriptBytes && scriptName.test(path) && hasCrlfInterpreter(place))
+    if (stats?.isFile() && stats.size <= maxScriptBytes && scriptName.test(path) && hasCrlfInterpreter(place))
       scripts.push(name);
     if (stats?.isDirectory()) {
       if (submodules.has(name) && readdirSync(place).every((each) => each === '.git')) empty.push(name);
     } else if (stats?.isSymbolicLink()) {
       const target = withSlashes(readlinkSync(place));
       if (leadsOutside(top, name, target, paths)) links.push(`${name} -> ${target}`);
-    } else if (stats?.isFile() && stats.size >= pointerBytes.least && stats.size <= pointerBytes.most) {
+    } else if (stats?.isFile() && stats.size >= pointerBytes.min && stats.size <= pointerBytes.max) {
       if (pointerText.test(readFileSync(place, 'latin1'))) pointers.push(name);
     }
   }

@@ -1,7 +1,7 @@
 import { openSync, readSync } from 'node:fs';
 import { digestOf } from '../../../native/sync.ts';
 import { closing } from '../../../sync/image/files.ts';
-import { type Entry, mostEntries, writeIndex } from '../../../sync/image/index-text.ts';
+import { type Entry, maxEntries, writeIndex } from '../../../sync/image/index-text.ts';
 import { type Chunk, sizeOf } from '../../../sync/image/layout.ts';
 import type { Scan } from '../../../sync/push/scan.ts';
 import { appId } from '../../model/app-sandbox.ts';
@@ -22,7 +22,7 @@ export type Kept = 'nothing' | 'hard links' | 'all';
 
 /** Computes the index of a tree for an upload. `title` names the image in messages. */
 export function pack({ items }: Tree, title: string, kept: Kept = 'nothing'): PackedImage {
-  if (items.size > mostEntries) throw new Error(`${title} has more than ${mostEntries} files and folders`);
+  if (items.size > maxEntries) throw new Error(`${title} has more than ${maxEntries} files and folders`);
   const firstNames = new Map<number, string>();
   const entries = [...items.keys()].sort().map((path): Entry => {
     const item = items.get(path) as Item;

@@ -38,7 +38,7 @@ export type Item =
 export type Items = readonly (readonly [path: string, item: Item])[];
 
 /** The limit of Linux (path_resolution(7)). */
-const mostLinks = 40;
+const maxLinks = 40;
 
 /** The content of an image. Files stay where they are, so composing an image copies nothing. */
 export class Tree {
@@ -55,7 +55,7 @@ export class Tree {
     for (let name = todo.shift(); name !== undefined; name = todo.shift()) {
       const next = posix.join(at, name);
       const item = this.items.get(next);
-      if (item?.kind === 'link' && ++links <= mostLinks) {
+      if (item?.kind === 'link' && ++links <= maxLinks) {
         todo.unshift(...item.target.split('/'));
         if (item.target.startsWith('/')) at = '/';
       } else at = next;

@@ -24,8 +24,8 @@ export interface PathCheck {
 
 export type Check = string | PathCheck | CommandCheck;
 
-export const mostRetries = 1_000;
-const mostStatuses = 100;
+export const maxRetries = 1_000;
+const maxStatuses = 100;
 
 const byPort = matching(
   /^(?:tcp|auto|none|\/[!-~]*)$/,
@@ -36,7 +36,7 @@ const byCommand = record('a check', {
   run: required(run),
   every: optional(duration('1s'), 10_000),
   timeout: optional(duration('1s'), 5_000),
-  retries: optional(integer({ min: 1, max: mostRetries }, 'a count'), 3),
+  retries: optional(integer({ min: 1, max: maxRetries }, 'a count'), 3),
 });
 
 const status = scalar(
@@ -46,7 +46,7 @@ const status = scalar(
 );
 
 const statuses = checked(oneOrMore(status), (value) =>
-  value.length > 0 && value.length <= mostStatuses ? { value } : { problem: `expected 1 to ${mostStatuses} statuses` },
+  value.length > 0 && value.length <= maxStatuses ? { value } : { problem: `expected 1 to ${maxStatuses} statuses` },
 );
 
 const byPath = record('a check of a path', {

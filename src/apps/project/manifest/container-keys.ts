@@ -35,7 +35,7 @@ const bothLimits = checked(integer({ min: -1, max: Number.MAX_SAFE_INTEGER }, 'a
   value: { soft: limit, hard: limit } as Rlimit,
 }));
 
-const leastMemory = values.bytes('4Mi');
+const minMemory = values.bytes('4Mi');
 
 export const containerKeys = {
   'work-dir': key({
@@ -77,7 +77,7 @@ export const containerKeys = {
     show: (all) => values.mapped(all, tmpfsText),
   }),
   'memory-limit': key({
-    type: scalar<number | 'none'>(`${leastMemory.expected}, or none`, (value) =>
+    type: scalar<number | 'none'>(`${minMemory.expected}, or none`, (value) =>
       value === 'none' ? value : values.parseBytes(value, '4Mi'),
     ),
     default: null,

@@ -10,8 +10,8 @@ import {
   isHeaderName,
   isHeaderValue,
   isPagePath,
-  mostEntries,
-  mostRequests,
+  maxEntries,
+  maxRequests,
   networkOf,
   userPattern,
 } from '../../router/option-values.ts';
@@ -24,7 +24,7 @@ export type HeaderEntry = string | ReadonlyMap<string, string>;
 function some<T extends readonly unknown[] | ReadonlyMap<string, unknown>>(all: Schema<T>): Schema<T> {
   return checked(all, (value) => {
     const count = [...value].length;
-    return count >= 1 && count <= mostEntries ? { value } : { problem: `expected 1 to ${mostEntries} entries` };
+    return count >= 1 && count <= maxEntries ? { value } : { problem: `expected 1 to ${maxEntries} entries` };
   });
 }
 
@@ -37,9 +37,9 @@ const hash = checked(text, (value) =>
 
 const network = scalar('an address or a network, such as 192.0.2.0/24 or 2001:db8::/32', networkOf);
 
-const rate = scalar<RateLimit>(`1 to ${mostRequests} requests per s or min, such as 20/s or 300/min`, (value) => {
+const rate = scalar<RateLimit>(`1 to ${maxRequests} requests per s or min, such as 20/s or 300/min`, (value) => {
   const [, count, per] = /^([1-9]\d*)\/(s|min)$/.exec(value) ?? [];
-  return Number(count) <= mostRequests ? { requests: Number(count), per: per === 's' ? 's' : 'min' } : null;
+  return Number(count) <= maxRequests ? { requests: Number(count), per: per === 's' ? 's' : 'min' } : null;
 });
 
 const page = scalar('the URL path of an HTML file, such as /index.html', (value) => {

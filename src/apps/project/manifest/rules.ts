@@ -1,6 +1,6 @@
 // The rules that concern several keys.
 import { type Declared, has, type Manifest, routesOf } from './manifest.ts';
-import { mostOf } from './scaling-keys.ts';
+import { maxOf } from './scaling-keys.ts';
 import { routeText } from './values.ts';
 
 export type Mistake = readonly [path: string, message: string];
@@ -26,7 +26,7 @@ function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
       `${image ? 'image' : 'command'} selects another source; remove one of both`,
     ],
     [run && args, 'args', 'run replaces the entry point; add the arguments to run, or remove it'],
-    [volumes?.size && mostOf(instances) > 1, 'instances', 'a process with volumes has at most one instance'],
+    [volumes?.size && maxOf(instances) > 1, 'instances', 'a process with volumes has at most one instance'],
     [volumes?.size && update?.order === 'start-first', 'update.order', 'a process with volumes must stop first'],
     [port === 'none' && http?.length, 'http', 'a process with port: none cannot answer requests'],
     [port === 'none' && checksPort, 'check', 'a process with port: none cannot be checked by port; use {run: COMMAND}'],
@@ -101,17 +101,21 @@ export function rangeMistakes(
   const { instances, once, cpuLimit, cpu: reserved } = process.keys;
   if (typeof instances !== 'object' || instances === null) return [];
   const { min, max, step, requests, cpu, metric, sleepAfter } = instances;
-  const [least, most] = [Math.max(min, 1), mostOf(instances)];
+  const [lowest, highest] = [Math.max(min, 1), maxOf(instances)];
   const target = requests ? 'requests' : cpu ? 'cpu' : metric && 'metric';
   const source = metric?.process ? processes.find(({ name }) => name === metric.process) : process;
   const names = processes.map(({ name }) => name).join(', ');
   const rules = [
     [once, '', 'a one-off has one instance'],
-    [min > most, '.min', `${min} is more than max, which is ${most}`],
+    [min > highest, '.min', `${min} is more than max, which is ${highest}`],
     [target && max === null, `.${target}`, 'a target needs max, the highest number of instances'],
-    [target && max === least, `.${target}`, `the number cannot follow a target, because max is ${max}; raise max`],
+    [target && max === lowest, `.${target}`, `the number cannot follow a target, because max is ${max}; raise max`],
     [step && !target, '.step', 'a step needs a target: requests, cpu or metric'],
-    [step && least < most && step > most - least, '.step', `more than the distance from ${least} to ${most}`],
+    [
+      step && lowest < highest && step > highest - lowest,
+      '.step',
+      `more than the distance from ${lowest} to ${highest}`,
+    ],
     [sleepAfter && min > 0, '.sleep-after', 'only a process with min: 0 sleeps; set min: 0, or remove this key'],
     [min === 0 && !hasRoutes, '.min', 'only a request wakes a process, and this one has no http; set min: 1'],
     [requests && !hasRoutes, '.requests', 'the process has no http, so it gets no requests; use cpu or metric'],

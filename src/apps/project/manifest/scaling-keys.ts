@@ -14,13 +14,13 @@ import {
   text,
   type ValueOf,
 } from '../../../config/schema.ts';
-import { mostPriority } from '../../model/autoscale.ts';
-import { mostInstances } from '../../model/release.ts';
+import { maxPriority } from '../../model/autoscale.ts';
+import { maxInstances } from '../../model/release.ts';
 import { key } from './declaration.ts';
 import { durationText, processName, variablePattern, withoutNulls } from './values.ts';
 
-const count = integer({ min: 0, max: mostInstances }, 'a count');
-const positiveCount = integer({ min: 1, max: mostInstances }, 'a count');
+const count = integer({ min: 0, max: maxInstances }, 'a count');
+const positiveCount = integer({ min: 1, max: maxInstances }, 'a count');
 
 const rate = scalar('a rate such as 50/s or 1000/min', (value) => {
   const [, amount, unit] = /^(\d{1,9}(?:\.\d+)?) ?\/ ?(s|min)$/.exec(value) ?? [];
@@ -72,7 +72,7 @@ function written(value: Instances): unknown {
   const { min, step, requests, cpu, metric, sleepAfter } = value;
   return withoutNulls({
     min,
-    max: mostOf(value),
+    max: maxOf(value),
     step,
     requests: requests && `${requests.amount}/${requests.unit}`,
     cpu: cpu && `${cpu}%`,
@@ -86,12 +86,12 @@ export const scalingKeys = {
     type: instances,
     default: null,
     defaultText: '2 with `http` on several hosts, else 1',
-    description: `The number of instances, at most ${mostInstances}, or a [range that follows the load](deploy-scaling.md) with the keys \`min\`, \`max\`, \`step\`, \`requests\`, \`cpu\`, \`metric\` and \`sleep-after\`.`,
+    description: `The number of instances, at most ${maxInstances}, or a [range that follows the load](deploy-scaling.md) with the keys \`min\`, \`max\`, \`step\`, \`requests\`, \`cpu\`, \`metric\` and \`sleep-after\`.`,
     example: '3',
     show: written,
   }),
   priority: key({
-    type: integer({ min: -mostPriority, max: mostPriority }, 'a priority'),
+    type: integer({ min: -maxPriority, max: maxPriority }, 'a priority'),
     default: null,
     defaultText: '`0`',
     description: 'On full hosts, processes with a lower priority [give way](deploy-scaling.md#giving-way) to it.',
@@ -107,6 +107,6 @@ export const scalingKeys = {
 } as const;
 
 /** The highest number of instances that the key allows. */
-export function mostOf(value: Instances | null | undefined): number {
+export function maxOf(value: Instances | null | undefined): number {
   return typeof value === 'object' && value !== null ? (value.max ?? Math.max(value.min, 1)) : (value ?? 1);
 }

@@ -55,21 +55,21 @@ export function oneOrMore<T>(item: Schema<T>): Schema<readonly T[]> {
   };
 }
 
-export function duration(least: '0s' | '1s'): Schema<number> {
-  return scalar(`a duration from ${least} to 1h with its unit, such as 30s or 5min`, (value) => {
+export function duration(min: '0s' | '1s'): Schema<number> {
+  return scalar(`a duration from ${min} to 1h with its unit, such as 30s or 5min`, (value) => {
     const parsed = value === '0' ? { ms: 0 } : parseHumanDuration(value);
-    return 'ms' in parsed && parsed.ms >= (least === '0s' ? 0 : 1_000) && parsed.ms <= 3_600_000 ? parsed.ms : null;
+    return 'ms' in parsed && parsed.ms >= (min === '0s' ? 0 : 1_000) && parsed.ms <= 3_600_000 ? parsed.ms : null;
   });
 }
 
-export function bytes(least: string): Schema<number> {
-  return scalar(`a size of at least ${least}, such as 256Mi or 2Gi`, (value) => parseBytes(value, least));
+export function bytes(min: string): Schema<number> {
+  return scalar(`a size of at least ${min}, such as 256Mi or 2Gi`, (value) => parseBytes(value, min));
 }
 
-export function parseBytes(value: string, least: string): number | null {
+export function parseBytes(value: string, min: string): number | null {
   const [, count, unit] = /^(\d+(?:\.\d+)?) ?([kKMGT]i?)B?$/.exec(value) ?? [];
   const size = Math.round(Number(count ?? 1) * Number(parseInteger(unit === undefined ? value : `1${unit}`)));
-  return Number.isSafeInteger(size) && size >= Number(parseInteger(least)) ? size : null;
+  return Number.isSafeInteger(size) && size >= Number(parseInteger(min)) ? size : null;
 }
 
 export const fileMode = scalar('an octal mode such as "0640"', (value) =>

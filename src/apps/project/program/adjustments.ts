@@ -35,8 +35,8 @@ export interface Memory {
 }
 
 export function memoryOf({ declared: { keys }, own, choose }: ProgramDraft): Memory {
-  const most = typeof keys.memoryLimit === 'number' ? keys.memoryLimit : Number.POSITIVE_INFINITY;
-  const memory = choose('memory', [[own.memoryLimit, own.file]], Math.min(processKeys.memory.default, most));
+  const max = typeof keys.memoryLimit === 'number' ? keys.memoryLimit : Number.POSITIVE_INFINITY;
+  const memory = choose('memory', [[own.memoryLimit, own.file]], Math.min(processKeys.memory.default, max));
   const limit = (keys.memoryLimit && choose('memory-limit')) || memory;
   return {
     limit: limit === 'none' ? unlimitedMemory : limit,

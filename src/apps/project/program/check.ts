@@ -22,7 +22,7 @@ export interface Checking {
 }
 
 /** The largest `update.ready-within`. */
-const mostReadyMs = 3_600_000;
+const maxReadyMs = 3_600_000;
 
 export function checkOf(input: ProgramDraft, { port, hasRoutes, place }: CheckedProcess): Checking {
   const { declared, source, settings, given } = input;
@@ -35,7 +35,7 @@ export function checkOf(input: ProgramDraft, { port, hasRoutes, place }: Checked
     (it) => (it === 'auto' && !declared.keys.check ? null : checkText(it)),
   );
   const usualMs = processKeys.update.keys['ready-within'].default;
-  const readyMs = ofImage?.startPeriodMs ? Math.min(mostReadyMs, ofImage.startPeriodMs + usualMs) : null;
+  const readyMs = ofImage?.startPeriodMs ? Math.min(maxReadyMs, ofImage.startPeriodMs + usualMs) : null;
   const readyWithin = [readyMs, source.origin] as const;
   if (typeof chosen === 'string' && chosen.startsWith('/'))
     return { fields: pathFields(input, { path: chosen, status: null, timeout: null }, hasRoutes), readyWithin };

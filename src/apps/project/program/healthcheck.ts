@@ -1,6 +1,6 @@
 // Converts the HEALTHCHECK of an image, an extension of Docker, to a check by command.
 import { isObject } from '../../../base/json.ts';
-import { type CommandCheck, mostRetries } from '../manifest/check.ts';
+import { type CommandCheck, maxRetries } from '../manifest/check.ts';
 
 export interface Healthcheck {
   readonly check: CommandCheck;
@@ -12,9 +12,9 @@ export interface Healthcheck {
 /** The defaults of Docker. It also uses them for the value 0. */
 const usual = { intervalMs: 30_000, timeoutMs: 30_000, retries: 3, shell: ['/bin/sh', '-c'] } as const;
 /** The range of durations in stellwerk.yaml, because `deploy --plan` prints the check in that form. */
-const [leastMs, mostMs] = [1_000, 3_600_000];
+const [minMs, maxMs] = [1_000, 3_600_000];
 /** The limit of lists in a release. */
-const mostWords = 100;
+const maxWords = 100;
 
 /** Words that a shell handles without a program of that name. */
 const shellWords = new Set(
@@ -33,14 +33,14 @@ export function readHealthcheck(value: unknown, shell: unknown): Healthcheck | {
   if (kind !== 'CMD' && kind !== 'CMD-SHELL') return { problem: `its type ${JSON.stringify(kind)} is unknown` };
   if (!rest[0]) return { problem: 'it has no command' };
   const words = kind === 'CMD' ? rest : [...(isWords(shell) && shell.length > 0 ? shell : usual.shell), ...rest];
-  if (words.length > mostWords) return { problem: `it has more than ${mostWords} arguments` };
-  const inRange = (ms: number): number => Math.min(mostMs, Math.max(leastMs, ms));
+  if (words.length > maxWords) return { problem: `it has more than ${maxWords} arguments` };
+  const inRange = (ms: number): number => Math.min(maxMs, Math.max(minMs, ms));
   return {
     check: {
       run: { kind: 'words', words },
       every: inRange(millisecondsOf(value.Interval) ?? usual.intervalMs),
       timeout: inRange(millisecondsOf(value.Timeout) ?? usual.timeoutMs),
-      retries: Math.min(mostRetries, Math.ceil(positive(value.Retries) ?? usual.retries)),
+      retries: Math.min(maxRetries, Math.ceil(positive(value.Retries) ?? usual.retries)),
     },
     needs: kind === 'CMD' ? null : neededBy(rest[0]),
     startPeriodMs: millisecondsOf(value.StartPeriod) ?? 0,

@@ -1,7 +1,7 @@
 // The key `image-volumes`.
 import { isBelow, normalPath } from '../../../config/paths.ts';
 import type { Declared } from '../manifest/manifest.ts';
-import { mostOf } from '../manifest/scaling-keys.ts';
+import { maxOf } from '../manifest/scaling-keys.ts';
 import { nameFrom } from '../manifest/values.ts';
 import type { Source } from '../sources/source.ts';
 
@@ -15,7 +15,7 @@ export function isScratch(path: string): boolean {
 /** Adds a volume for each `VOLUME` of the image at or above which nothing is mounted. */
 export function withImageVolumes(declared: Declared, { data = [] }: Source): Declared {
   const { name, keys, pathOf } = declared;
-  if (!keys.imageVolumes || mostOf(keys.instances) > 1 || keys.update?.order === 'start-first') return declared;
+  if (!keys.imageVolumes || maxOf(keys.instances) > 1 || keys.update?.order === 'start-first') return declared;
   const taken = [keys.volumes, keys.mounts, keys.tmpfs].flatMap((points) => [...(points?.keys() ?? [])]);
   const added = new Map(
     data

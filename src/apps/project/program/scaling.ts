@@ -2,7 +2,7 @@
 import { type Autoscale, usualSleepAfterMs } from '../../model/autoscale.ts';
 import type { ReleaseProcess } from '../../model/release.ts';
 import { rangeMistakes } from '../manifest/rules.ts';
-import { type InstanceRange, mostOf } from '../manifest/scaling-keys.ts';
+import { type InstanceRange, maxOf } from '../manifest/scaling-keys.ts';
 import { withoutNulls } from '../manifest/values.ts';
 import { upgradeText } from '../upgrade-text.ts';
 import type { ProgramDraft } from './input.ts';
@@ -37,7 +37,7 @@ export function autoscaleOf(range: InstanceRange, cores: number): Autoscale {
   const { min, step, requests, cpu, metric, sleepAfter } = range;
   return withoutNulls({
     min,
-    max: mostOf(range),
+    max: maxOf(range),
     step,
     requests: requests && requests.amount / (requests.unit === 'min' ? 60 : 1),
     cpu: cpu && (cpu * cores) / 100,

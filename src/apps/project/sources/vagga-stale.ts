@@ -15,7 +15,7 @@ import { type ProjectView, scriptReads } from './script-reads.ts';
 /** They list dependencies, so a version that has only these does not cover the sources. */
 const packageList =
   /(?:^|\/)(?:package(?:-lock)?\.json|requirements.*\.txt|go\.(?:mod|sum)|Gemfile|.*\.(?:lock|toml))$/;
-const mostScriptBytes = 65_536;
+const maxScriptBytes = 65_536;
 
 export function projectView(folder: string): ProjectView {
   const sizeOf = (path: string): number | null => {
@@ -28,7 +28,7 @@ export function projectView(folder: string): ProjectView {
   return {
     exists: (path) => sizeOf(path) !== null,
     scriptAt(path) {
-      const bytes = (sizeOf(path) ?? 0) > mostScriptBytes ? '' : readRegularFile(join(folder, path));
+      const bytes = (sizeOf(path) ?? 0) > maxScriptBytes ? '' : readRegularFile(join(folder, path));
       const text = typeof bytes === 'string' ? '' : Buffer.from(bytes).toString();
       return path.endsWith('.sh') || /^#!.*sh\b/.test(text) ? text : null;
     },

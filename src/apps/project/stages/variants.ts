@@ -20,7 +20,7 @@ export interface Variant {
 /** By `production`, and by the keys of `stages` including `*`. */
 export type Variants = Readonly<Record<string, Variant>>;
 
-const mostBytes = 16 * 1024 * 1024;
+const maxBytes = 16 * 1024 * 1024;
 
 export function variantKey(keys: Iterable<string>, stage: string): string {
   return stage === production ? production : (matchingKeys(keys, stage).at(-1) ?? '');
@@ -36,7 +36,7 @@ export function promotionOf(variants: Variants, own: Built['content']): Promotio
 }
 
 export function variantsOf({ variants }: Promotion): Variants {
-  return JSON.parse(inflateRawSync(Buffer.from(variants, 'base64'), { maxOutputLength: mostBytes }).toString());
+  return JSON.parse(inflateRawSync(Buffer.from(variants, 'base64'), { maxOutputLength: maxBytes }).toString());
 }
 
 export interface Target {

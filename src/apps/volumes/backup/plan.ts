@@ -24,7 +24,7 @@ const retryMs = { failed: 5 * minuteMs, waiting: 10_000 };
 /** A series of deployments causes one backup of the state in this time. */
 const changeMs = minuteMs;
 /** A task is overdue after half a further period, but gets at least this long. */
-const leastGraceMs = 15 * minuteMs;
+const minGraceMs = 15 * minuteMs;
 
 /** The volumes of the serving releases. */
 export function volumesOfCluster(
@@ -60,7 +60,7 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
     return {
       ...{ name, kind, host: null, obstacle: null, last, failure, isRequested, nextMs, ...more },
       isDue: nextMs <= nowMs && more.obstacle == null,
-      isOverdue: waitedMs > everyMs + Math.max(everyMs / 2, leastGraceMs),
+      isOverdue: waitedMs > everyMs + Math.max(everyMs / 2, minGraceMs),
       stamp: { series, ...(request !== undefined && { request }), ...(version !== undefined && { version }) },
     };
   };
@@ -107,7 +107,7 @@ function nextRunMs(
   const { everyMs, isRequested, isChanged, nowMs } = of;
   const { last, failure } = result ?? {};
   // A result from the future was written with a wrong clock.
-  if (((failure ?? last)?.atMs ?? 0) > nowMs + leastGraceMs) return nowMs;
+  if (((failure ?? last)?.atMs ?? 0) > nowMs + minGraceMs) return nowMs;
   if (failure?.isWaiting) return failure.atMs + retryMs.waiting;
   if (isRequested) return nowMs;
   if (failure !== undefined) return failure.atMs + (failure.hasStopped ? everyMs : Math.min(retryMs.failed, everyMs));

@@ -57,10 +57,10 @@ export function readShared(records: Pick<Records, 'all'>): Shared {
 
 /** Throws an Error that names the wrong field. */
 export function changedPolicy(policy: Policy, changes: Readonly<Record<string, unknown>>): Policy {
-  const least: Policy = { everyMs: 60_000, keepLast: 1, keepDaily: 0, keepWeekly: 0, keepMonthly: 0 };
+  const min: Policy = { everyMs: 60_000, keepLast: 1, keepDaily: 0, keepWeekly: 0, keepMonthly: 0 };
   for (const [name, value] of Object.entries(changes)) {
-    if (!Object.hasOwn(least, name)) throw new Error(`${name}: expected one of ${Object.keys(least).join(', ')}`);
-    const limit = least[name as keyof Policy];
+    if (!Object.hasOwn(min, name)) throw new Error(`${name}: expected one of ${Object.keys(min).join(', ')}`);
+    const limit = min[name as keyof Policy];
     if (!Number.isSafeInteger(value) || Number(value) < limit)
       throw new Error(`${name}: expected a whole number of at least ${limit}`);
   }

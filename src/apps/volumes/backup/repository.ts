@@ -17,7 +17,7 @@ import type { Restic } from './restic.ts';
 /** Reading needs no lock, because each part has a digest. So the lock of a lost host cannot delay a restore. */
 const reading = '--no-lock';
 /** Keeps a command line short. */
-const mostForgotten = 500;
+const maxForgotten = 500;
 
 export async function repositoryId(restic: Restic): Promise<string> {
   return JSON.parse(await restic.run(['cat', 'config', reading, '--quiet'])).id;
@@ -96,7 +96,7 @@ export async function forget(
   { receipts, data }: { readonly receipts: readonly string[]; readonly data: readonly string[] },
 ): Promise<void> {
   for (const ids of [receipts, data]) {
-    for (let at = 0; at < ids.length; at += mostForgotten)
-      await restic.run(['forget', '--quiet', ...ids.slice(at, at + mostForgotten)]);
+    for (let at = 0; at < ids.length; at += maxForgotten)
+      await restic.run(['forget', '--quiet', ...ids.slice(at, at + maxForgotten)]);
   }
 }

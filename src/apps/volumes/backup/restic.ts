@@ -60,7 +60,7 @@ function messageOf(line: string): string {
 
 /** Version 0.18 repeats a request for 15 minutes after these answers of S3. */
 const hopeless = /retrying after .*(?:bucket does not exist|signature we calculated|access key id|access denied).*\n/i;
-const mostErrorLetters = 16_384;
+const maxErrorLetters = 16_384;
 /** The time that restic gets to remove its lock. */
 const killAfterMs = 5_000;
 
@@ -154,7 +154,7 @@ async function* follow(
   signal?.addEventListener('abort', abort);
   giveWay(child.pid);
   child.stderr.on('data', (chunk: Buffer) => {
-    errors = (errors + chunk).slice(-mostErrorLetters);
+    errors = (errors + chunk).slice(-maxErrorLetters);
     if (hopeless.test(errors)) end(new ResticError(told()));
   });
   // If restic stops reading, its exit code and its message say why.

@@ -16,7 +16,7 @@ import { saveVolume } from './volumes.ts';
 
 /** Leaders, holders and releases change without notice. Looking costs no traffic. */
 const lookMs = 2_000;
-const mostFailureLetters = 1_000;
+const maxFailureLetters = 1_000;
 
 /** Does the next task that is due. Returns the pause until the next call, or null while backups are off. */
 export async function runNext(context: BackupContext): Promise<number | null> {
@@ -108,7 +108,7 @@ async function attempt(
     return { ...task.stamp, last: { ...last, ...stop() } };
   } catch (error) {
     if (signal.aborted) return null;
-    const text = `on ${host}: ${errorText(error)}`.slice(0, mostFailureLetters);
+    const text = `on ${host}: ${errorText(error)}`.slice(0, maxFailureLetters);
     if (text !== task.failure?.text) log(`backups: ${task.name} ${text}`);
     const before = readShared(records).results.get(task.name);
     const { series, request } = task.stamp;

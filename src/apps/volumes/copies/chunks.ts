@@ -29,8 +29,8 @@ export class ChunkReader {
   }
 
   /** The answer to a `ChunkRequest`. It has no data if the source is slow. */
-  async next(most: number): Promise<Buffer> {
-    if (this.#bytes < most && this.#end === null) {
+  async next(max: number): Promise<Buffer> {
+    if (this.#bytes < max && this.#end === null) {
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, answerMs);
         this.#wake = () => {
@@ -41,7 +41,7 @@ export class ChunkReader {
     }
     if (this.#end?.error) throw this.#end.error;
     const all = Buffer.concat([Buffer.alloc(1), ...this.#pieces]);
-    const [chunk, rest] = [all.subarray(0, most + 1), all.subarray(most + 1)];
+    const [chunk, rest] = [all.subarray(0, max + 1), all.subarray(max + 1)];
     [this.#pieces, this.#bytes] = [[rest], rest.length];
     this.offset += chunk.length - 1;
     chunk[0] = Number(this.#end !== null && rest.length === 0);

@@ -29,7 +29,7 @@ interface Request {
 const paths = { lease: '/v1/peer/lease', vote: '/v1/peer/lease-vote' } as const;
 const voteMs = 2_000;
 const retryMs = 500;
-const mostBytes = 2 ** 20;
+const maxBytes = 2 ** 20;
 
 export class LeaseOffice {
   readonly #options: LeaseOptions;
@@ -92,7 +92,7 @@ export class LeaseOffice {
   async #post(hostId: string, path: string, request: Request, timeoutMs: number): Promise<readonly string[]> {
     const { peers, http } = this.#options;
     const addr = peers.members().find(({ id }) => id === hostId)?.addr;
-    const answer = addr === undefined ? null : await http.postJson(addr, path, request, timeoutMs, mostBytes);
+    const answer = addr === undefined ? null : await http.postJson(addr, path, request, timeoutMs, maxBytes);
     return Array.isArray(answer) ? answer : [];
   }
 

@@ -53,7 +53,7 @@ const behindMs = 60_000;
 /** A move fails if its transfer has not succeeded this long after an error. */
 const giveUpMs = 15_000;
 /** A program is stopped for a move after a pass this short, or after this many. */
-const [shortPassMs, mostPasses] = [2_000, 5];
+const [shortPassMs, maxPasses] = [2_000, 5];
 
 export class Sender {
   readonly #options: SenderOptions;
@@ -146,7 +146,7 @@ export class Sender {
       lane.passes += 1;
       const isShort = !isResumed && performance.now() - startMs < shortPassMs;
       if (move?.phase === 'stop') answer((index) => ({ snapshot: parts[index]?.meta.id, used: uses[index] }));
-      else if (isShort || lane.passes >= mostPasses) answer(() => ({}));
+      else if (isShort || lane.passes >= maxPasses) answer(() => ({}));
       lane.dueAtMs = move?.phase === 'stop' || (move && lane.sent === null) ? 0 : startMs + intervalMs;
     } catch (error) {
       const [failure, nowMs] = [errorText(error), performance.now()];

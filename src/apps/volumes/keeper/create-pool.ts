@@ -40,7 +40,7 @@ export interface PoolWish {
   readonly device?: string | undefined;
   /** Of a pool file, in addition to the files that exist. */
   readonly bytes?: number;
-  readonly mostBytes?: number;
+  readonly maxBytes?: number;
   /** Volumes that stay on the host's own file system, besides those whose record says so. */
   readonly plain?: readonly string[];
 }
@@ -115,7 +115,7 @@ async function format(root: string, wish: PoolWish): Promise<PoolSettings> {
   await run('fallocate', '--length', String(await neededBytes(root, wish)), file);
   // A second copy of the metadata in the same file would cost writes and protect little.
   await run('mkfs.btrfs', '--quiet', '--nodiscard', '--metadata', 'single', '--label', 'stellwerk', file);
-  return { kind: 'file', ...(wish.mostBytes !== undefined && { mostBytes: wish.mostBytes }) };
+  return { kind: 'file', ...(wish.maxBytes !== undefined && { mostBytes: wish.maxBytes }) };
 }
 
 async function copyVolumes(root: string, target: string, plain: readonly string[], say: (text: string) => void) {

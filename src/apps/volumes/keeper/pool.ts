@@ -161,8 +161,8 @@ export async function mountFileSystem(root: string, settings: PoolSettings, poin
 /** Does nothing for other devices, or where sysfs is read-only. */
 export function allowDiscards(device: string, isAllowed: boolean): void {
   try {
-    const most = isAllowed ? readFileSync(discardLimitOf(device, 'discard_max_hw_bytes'), 'utf8') : '0';
-    if (/^\/dev\/loop\d+$/.test(device)) writeFileSync(discardLimitOf(device), most);
+    const max = isAllowed ? readFileSync(discardLimitOf(device, 'discard_max_hw_bytes'), 'utf8') : '0';
+    if (/^\/dev\/loop\d+$/.test(device)) writeFileSync(discardLimitOf(device), max);
   } catch {
     // The keeper fills holes that a discard has left.
   }

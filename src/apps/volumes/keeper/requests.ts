@@ -11,9 +11,9 @@ const text =
   (value) =>
     typeof value === 'string' && pattern.test(value);
 const whole =
-  (least: number, most = Number.MAX_SAFE_INTEGER): Check =>
+  (min: number, max = Number.MAX_SAFE_INTEGER): Check =>
   (value) =>
-    Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most;
+    Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max;
 const oneOf =
   (...values: readonly unknown[]): Check =>
   (value) =>

@@ -28,8 +28,8 @@ export function spareBytes({ bytes, freeBytes }: Space): number {
 const growthUnit = 64 * mebibyte;
 
 /** By how much a pool file grows now. It keeps enough free for fast writes, and never counts as nearly full. */
-export function growthOf(pool: Space, mostBytes: number): number {
+export function growthOf(pool: Space, maxBytes: number): number {
   const wanted = Math.max(0.25 * pool.bytes, 1.5 * gibibyte);
   if (pool.freeBytes >= wanted) return 0;
-  return Math.floor(Math.min(wanted - pool.freeBytes + gibibyte / 2, mostBytes) / growthUnit) * growthUnit;
+  return Math.floor(Math.min(wanted - pool.freeBytes + gibibyte / 2, maxBytes) / growthUnit) * growthUnit;
 }

@@ -48,7 +48,7 @@ export const attributes = {
 } as const;
 
 const headerBytes = 10;
-const mostCommandBytes = 64 * 1024;
+const maxCommandBytes = 64 * 1024;
 
 export interface StreamRules {
   /** The name and the received UUID of the new subvolume. */
@@ -205,7 +205,7 @@ export async function* filterStream(chunks: AsyncIterable<Buffer>, rules: Stream
     }
     while (phase === 'commands' && rest.length >= headerBytes) {
       const bytes = headerBytes + rest.readUInt32LE(0);
-      if (bytes > mostCommandBytes) refuse('a command is too long');
+      if (bytes > maxCommandBytes) refuse('a command is too long');
       if (bytes > rest.length) break;
       const command = filter(rest.subarray(0, bytes));
       if (command !== null) passed.push(command);

@@ -47,7 +47,7 @@ export function metaOf(
 }
 
 /** Labels of a volume that stays idle would pile up on one snapshot. */
-const mostMarks = 200;
+const maxMarks = 200;
 
 /** Returns the same object if the request leaves no trace. */
 export function marked(snapshot: Snapshot, { reason, label, release, hold }: SnapshotRequest, atMs: number): Snapshot {
@@ -62,7 +62,7 @@ export function marked(snapshot: Snapshot, { reason, label, release, hold }: Sna
     ...(release !== undefined && { release }),
   };
   const all = isRoutine || isKnown ? snapshot.marks : [...snapshot.marks, mark];
-  const marks = all.filter((each, index) => each.reason === 'diverged' || index >= all.length - mostMarks);
+  const marks = all.filter((each, index) => each.reason === 'diverged' || index >= all.length - maxMarks);
   return { ...snapshot, marks, holds: isHeld ? snapshot.holds : [...snapshot.holds, hold] };
 }
 

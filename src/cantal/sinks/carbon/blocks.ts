@@ -2,7 +2,7 @@ import type { PathList } from './path-list.ts';
 
 const linesPerBlock = 200;
 /** The longest number that JavaScript writes, such as -0.0000012345678901234567, and the blank before it. */
-const mostNumberBytes = 26;
+const maxNumberBytes = 26;
 const zero = 0x30;
 
 /**
@@ -13,7 +13,7 @@ const zero = 0x30;
  */
 export function blocksOf(paths: PathList, values: Float64Array, seconds: number): readonly Uint8Array[] {
   const ending = ` ${seconds}\n`;
-  const bytes = Buffer.allocUnsafeSlow(paths.starts[paths.count]! + paths.count * (mostNumberBytes + ending.length));
+  const bytes = Buffer.allocUnsafeSlow(paths.starts[paths.count]! + paths.count * (maxNumberBytes + ending.length));
   const blocks: Uint8Array[] = [];
   let size = 0;
   for (let first = 0; first < paths.count; first += linesPerBlock) {

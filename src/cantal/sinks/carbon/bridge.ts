@@ -20,10 +20,10 @@ export interface BridgeOptions extends BridgeNaming {
 }
 
 /** Number of hosts queried at the same time. */
-const mostAtOnce = 32;
+const maxAtOnce = 32;
 /** The longest time for a host's answer; never longer than the interval. */
 const longestAskMs = 5_000;
-const mostReplyBytes = 256 * 1024 * 1024;
+const maxReplyBytes = 256 * 1024 * 1024;
 const graceMs = 5_000;
 
 /**
@@ -59,7 +59,7 @@ async function round(
   failing: Set<string>,
   newest: Map<string, number>,
 ): Promise<void> {
-  await workOn(options.hosts, mostAtOnce, async (host) => {
+  await workOn(options.hosts, maxAtOnce, async (host) => {
     const problem = await scrape(host, options, sender, newest).catch((error: Error) => reasonOf(error));
     if (problem === null) {
       if (failing.delete(host)) options.log(`${host}: answers again`);
@@ -87,8 +87,7 @@ async function scrape(
     headers: token === null ? {} : { authorization: `Bearer ${token}` },
     signal: AbortSignal.any([timeout, stopped]),
   });
-  if (Number(reply.headers.get('content-length') ?? 0) > mostReplyBytes)
-    return 'its answer is too large; use --pattern';
+  if (Number(reply.headers.get('content-length') ?? 0) > maxReplyBytes) return 'its answer is too large; use --pattern';
   const body = (await reply.json()) as { readonly timestamp?: unknown; readonly error?: unknown };
   if (reply.status !== 200) return `answers ${reply.status}: ${String(body.error)}`;
   const lines = bridgeLines(body, options);

@@ -3,7 +3,7 @@ import { retryDelayMs } from '../backoff.ts';
 import { lineQueue } from '../queue.ts';
 
 /** The most lines that wait for a receiver. */
-export const mostQueued = 10_000;
+export const maxQueued = 10_000;
 const writeTimeoutMs = 10_000;
 /**
  * Limits of the bytes being sent. More are written up to the upper limit whenever fewer than the lower limit
@@ -53,7 +53,7 @@ export type MoreLines = () => Promise<readonly Uint8Array[] | null>;
 export function carbonConnection(options: ConnectionOptions): CarbonConnection {
   const { host, port, random = Math.random } = options;
   const patience = options.writeTimeoutMs ?? writeTimeoutMs;
-  const queue = lineQueue(mostQueued);
+  const queue = lineQueue(maxQueued);
   let socket: Socket | null = null;
   let connected = false;
   let inFlight = 0;

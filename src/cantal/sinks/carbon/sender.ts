@@ -5,7 +5,7 @@ import {
   type ConnectionStatus,
   carbonConnection,
   type MoreLines,
-  mostQueued,
+  maxQueued,
 } from './connection.ts';
 
 /** How often names are resolved again, because receivers may move. */
@@ -32,7 +32,7 @@ export interface Sender {
  */
 export function startSender(host: string, port: number, source?: () => MoreLines): Sender {
   const connections = new Map<string, CarbonConnection>();
-  const early = lineQueue(mostQueued);
+  const early = lineQueue(maxQueued);
   let lookupError: string | null = null;
   let stopped = false;
 

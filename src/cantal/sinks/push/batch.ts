@@ -34,7 +34,7 @@ export interface Chosen {
  * Limit of samples in a request, which are read in one turn of the event loop. A series is never split, so a request
  * may have more.
  */
-const mostSamples = 5_000;
+const maxSamples = 5_000;
 
 /** All scans after a time; null: there are none. */
 export function newBatch(scanTimes: readonly number[], afterMs: number): Batch | null {
@@ -51,7 +51,7 @@ export function nextPart(
   source: SeriesSource,
   batch: Batch,
   { passes, processes, ends = false }: Chosen,
-  most = mostSamples,
+  max = maxSamples,
 ): { readonly series: readonly FreshSeries[]; readonly rest: Batch | null } {
   const times = source.scanTimes;
   const from = indexNotAfter(times, batch.untilMs);
@@ -68,7 +68,7 @@ export function nextPart(
     if (samples.length === 0 && !hasEnded) continue;
     series.push(hasEnded ? { labels, kind, samples, endsMs } : { labels, kind, samples });
     count += samples.length + (hasEnded ? endsMs.length : 0);
-    if (count >= most) return { series, rest: { ...batch, lastId: id } };
+    if (count >= max) return { series, rest: { ...batch, lastId: id } };
   }
   return { series, rest: null };
 }

@@ -18,7 +18,7 @@ export type Outcome =
   | { readonly kind: 'later'; readonly reason: string; readonly afterMs: number | null };
 
 const usualTimeoutMs = 10_000;
-const mostReplyBytes = 64 * 1024;
+const maxReplyBytes = 64 * 1024;
 
 /**
  * Sends one request to a receiver, with GET if there is no body. Never rejects. A reason has no credentials, even if the
@@ -59,7 +59,7 @@ async function read(reply: Response): Promise<Uint8Array> {
   for await (const chunk of (reply.body ?? []) as AsyncIterable<Uint8Array>) {
     chunks.push(chunk);
     length += chunk.length;
-    if (length > mostReplyBytes) break;
+    if (length > maxReplyBytes) break;
   }
   return Buffer.concat(chunks);
 }

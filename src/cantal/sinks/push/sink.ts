@@ -12,7 +12,7 @@ export interface PushConfig extends Endpoint {
 
 /** Without `replay`, a receiver still gets the data of a few lost intervals, and of at least a minute. */
 const lagPeriods = 3;
-const leastLagMs = 60_000;
+const minLagMs = 60_000;
 
 export function pushSink(
   target: PushTarget & { readonly config: PushConfig },
@@ -25,7 +25,7 @@ export function pushSink(
     protocol: protocolOf(target),
     source: () => moment().source,
     part: (batch) => jobs().pushPart({ target, batch }),
-    longestLagMs: config.replay ? null : Math.max(leastLagMs, lagPeriods * config.interval * 1000),
+    longestLagMs: config.replay ? null : Math.max(minLagMs, lagPeriods * config.interval * 1000),
     userAgent: `cantal/${version}`,
   });
   return { idle: false, push: pusher.poke, status: pusher.status, backlog: pusher.status, stop: pusher.stop };

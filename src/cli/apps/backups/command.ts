@@ -137,11 +137,11 @@ function withAccess(command: Command): Command {
 
 function withPolicy(command: Command): Command {
   const { everyMs, keepLast, keepDaily, keepWeekly, keepMonthly } = usualPolicy;
-  const most = 10_000;
+  const max = 10_000;
   return command
     .option('--every <duration>', `time between two backups; at first ${formatDuration(everyMs)}`, duration)
-    .option('--keep-last <count>', `keep the newest backups; at first ${keepLast}`, whole(1, most))
-    .option('--keep-daily <count>', `keep the last one of so many days; at first ${keepDaily}`, whole(0, most))
-    .option('--keep-weekly <count>', `the same for weeks; at first ${keepWeekly}`, whole(0, most))
-    .option('--keep-monthly <count>', `the same for months; at first ${keepMonthly}`, whole(0, most));
+    .option('--keep-last <count>', `keep the newest backups; at first ${keepLast}`, whole(1, max))
+    .option('--keep-daily <count>', `keep the last one of so many days; at first ${keepDaily}`, whole(0, max))
+    .option('--keep-weekly <count>', `the same for weeks; at first ${keepWeekly}`, whole(0, max))
+    .option('--keep-monthly <count>', `the same for months; at first ${keepMonthly}`, whole(0, max));
 }

@@ -136,7 +136,7 @@ function expiresOption(): Option {
     if (text === 'never') return text;
     const parsed = parseHumanDuration(text);
     // A number without a unit may be meant as days.
-    if ('ms' in parsed && /[a-z]/.test(text) && parsed.ms >= expiryRangeMs.least && parsed.ms <= expiryRangeMs.most)
+    if ('ms' in parsed && /[a-z]/.test(text) && parsed.ms >= expiryRangeMs.min && parsed.ms <= expiryRangeMs.max)
       return Math.round(parsed.ms);
     throw new InvalidArgumentError('Expected a duration from 1s to 365d, such as 12h or 3d, or never.');
   });

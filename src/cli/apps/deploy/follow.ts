@@ -34,13 +34,13 @@ const pollMs = 25;
 const doubtMs = 5_000;
 /** More than the scheduler allows for `prepare` by default. */
 const stalledMs = 12 * 60_000;
-const mostAttempts = 5;
+const maxAttempts = 5;
 
 /** Starts an update, prints its steps and its result, and returns the exit code. */
 export async function rollOut(wish: RollOut): Promise<number> {
   const { app, report } = wish;
   let { action } = wish;
-  for (let attempts = 0; attempts < mostAttempts; attempts++) {
+  for (let attempts = 0; attempts < maxAttempts; attempts++) {
     const { revision, release, update, note, unused = [] } = await sendConfirmed({ ...wish, action });
     for (const text of unused) report.warn(text);
     if (release === undefined || update === undefined) throw new Error(note ?? 'the scheduler has started no update');
@@ -64,7 +64,7 @@ export async function rollOut(wish: RollOut): Promise<number> {
     // A second rollback without a target could go back two releases.
     if (action.action === 'rollback') action = { ...action, to: release, careful: false };
   }
-  throw new AgentUnreachable(`the cluster has lost the request ${mostAttempts} times; see: stellwerk status`);
+  throw new AgentUnreachable(`the cluster has lost the request ${maxAttempts} times; see: stellwerk status`);
 }
 
 /** Asks if the scheduler refuses a careful rollback, and then repeats it. */

@@ -9,17 +9,17 @@ import { askPassphrase } from '../../host/backup/passphrase.ts';
 import { parseDotenv } from './dotenv.ts';
 
 /** Every node holds the sealed values of all apps in its schedule. */
-const mostValueBytes = 16 * 1024;
-const tooLong = `a secret has at most ${mostValueBytes / 1024} KiB`;
+const maxValueBytes = 16 * 1024;
+const tooLong = `a secret has at most ${maxValueBytes / 1024} KiB`;
 /** Leaves room for comments. */
-const mostFileBytes = 256 * 1024;
+const maxFileBytes = 256 * 1024;
 /** ssh and build servers keep standard input open although nothing will come. */
 const silenceMs = 2_000;
 
 /** One value, from the terminal or from standard input. */
 export async function readValue(name: string): Promise<string> {
   if (process.stdin.isTTY) return askPassphrase(`${name}: `, false);
-  const bytes = await readAll(process.stdin, mostValueBytes, tooLong);
+  const bytes = await readAll(process.stdin, maxValueBytes, tooLong);
   if (!isUtf8(bytes) || bytes.includes(0))
     throw new UsageError('the value is not UTF-8 text; encode it, for example with base64');
   const value = bytes.toString().replace(/^\ufeff|\r?\n$/g, '');
@@ -38,8 +38,8 @@ export async function readAssignments(
   if (file === undefined && !(await hasInput())) return null;
   const isStdin = file === undefined || file === '-';
   const source = isStdin ? 'standard input' : file;
-  const tooMuch = `${source} has more than ${mostFileBytes / 1024} KiB`;
-  const bytes = await readAll(isStdin ? process.stdin : createReadStream(file), mostFileBytes, tooMuch);
+  const tooMuch = `${source} has more than ${maxFileBytes / 1024} KiB`;
+  const bytes = await readAll(isStdin ? process.stdin : createReadStream(file), maxFileBytes, tooMuch);
   if (file === undefined && bytes.length === 0) return null;
   const values = assignmentsIn(bytes);
   if (typeof values !== 'string') return values;
@@ -57,16 +57,16 @@ export function assignmentsIn(bytes: Buffer): ReadonlyMap<string, string> | stri
   if (parsed.values.size === 0) return ' has no NAME=VALUE line';
   for (const [name, value] of parsed.values) {
     if (!secretNamePattern.test(name)) return ' has a name with more than 90 characters';
-    if (Buffer.byteLength(value) > mostValueBytes) return `, ${name}: ${tooLong}`;
+    if (Buffer.byteLength(value) > maxValueBytes) return `, ${name}: ${tooLong}`;
   }
   return parsed.values;
 }
 
-async function readAll(stream: Readable, mostBytes: number, tooMuch: string): Promise<Buffer> {
+async function readAll(stream: Readable, maxBytes: number, tooMuch: string): Promise<Buffer> {
   let bytes = Buffer.alloc(0);
   for await (const chunk of stream) {
     bytes = Buffer.concat([bytes, chunk as Buffer]);
-    if (bytes.length > mostBytes) throw new UsageError(tooMuch);
+    if (bytes.length > maxBytes) throw new UsageError(tooMuch);
   }
   return bytes;
 }

@@ -26,7 +26,7 @@ export interface SecretOptions extends ReleaseOptions, StageOptions {
 /** Sealed values by name; null removes a secret. */
 type Changes = ReadonlyMap<string, string | null>;
 
-const mostNamed = 3;
+const maxNamed = 3;
 
 export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
   return onRelease('secret', options, async (connect) => {
@@ -140,7 +140,7 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
   const sign = await signerOf(session);
   // The note is part of the schedule, so a long list of names is left out.
   const subject =
-    names.length > mostNamed ? `${names.length} secrets` : `secret${names.length > 1 ? 's' : ''} ${names.join(', ')}`;
+    names.length > maxNamed ? `${names.length} secrets` : `secret${names.length > 1 ? 's' : ''} ${names.join(', ')}`;
   const note = `${subject}${isRemoval ? ' removed' : ''}`;
   const secrets = [...new Map([...Object.entries(old.secrets), ...changes])].flatMap(([name, sealed]) =>
     sealed === null ? [] : [[name, sealed] as const],

@@ -1,4 +1,4 @@
-import { type LogAnswer, type LogLine, mostLines } from '../../../agent/logs/api.ts';
+import { type LogAnswer, type LogLine, maxLines } from '../../../agent/logs/api.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../../apps/model/api.ts';
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { parseInstance } from '../../../apps/model/names.ts';
@@ -54,7 +54,7 @@ export class UpdatePrinter {
   async #printPrepare({ to }: UpdateStep): Promise<void> {
     if (this.#prepare === undefined || (to === undefined && performance.now() - this.#prepareLog.readMs < logEveryMs))
       return;
-    const fresh = (await this.#logOf(this.#prepare, mostLines, to === undefined ? 0 : logPatienceMs)).lines.slice(
+    const fresh = (await this.#logOf(this.#prepare, maxLines, to === undefined ? 0 : logPatienceMs)).lines.slice(
       this.#prepareLog.lines.length,
     );
     this.#report.log(fresh);

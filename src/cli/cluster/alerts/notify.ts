@@ -27,7 +27,7 @@ interface AddOptions extends RemoteOptions {
 
 /** A mail server may take 10 s for each of several steps. */
 const timeoutMs = 60_000;
-const mostRootsLength = 12 * 1024;
+const maxRootsLength = 12 * 1024;
 const failures = [
   ['2', 'wrong options'],
   ['3', 'no agent answered'],
@@ -181,7 +181,7 @@ function readRoots(file: string, kind: ReceiverKind): string {
     .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)
     ?.join('\n');
   if (roots === undefined) throw new UsageError(`${file}: expected a certificate in PEM format`);
-  if (roots.length > mostRootsLength)
+  if (roots.length > maxRootsLength)
     throw new UsageError(`${file}: too many certificates; give only that of the server's authority`);
   return roots;
 }

@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { type LogAnswer, type LogLine, mostLines } from '../../../agent/logs/api.ts';
+import { type LogAnswer, type LogLine, maxLines } from '../../../agent/logs/api.ts';
 import { appInstanceOf } from '../../../agent/logs/name.ts';
 import { compiled, type Pattern, patternProblem } from '../../../agent/logs/pattern.ts';
 import { appOfSandbox, sandboxOf } from '../../../apps/model/names.ts';
@@ -33,7 +33,7 @@ export function logsCommand(): Command {
     .description('Print the output of containers on all hosts, with host and instance in front of each line')
     .argument('[name]', 'APP[/PROCESS[.N]] or SANDBOX[/PROCESS[.N]] (default: the app of the project folder)')
     .option('-f, --follow', 'continue with new lines until interrupted', false)
-    .option('-n, --lines <number>', `number of lines to begin with, at most ${mostLines}`, count, 100)
+    .option('-n, --lines <number>', `number of lines to begin with, at most ${maxLines}`, count, 100)
     .option('--since <time>', `only lines from this time on: ${timeForms}`, sinceTime)
     .addOption(new Option('--until <time>', 'only lines up to this time').argParser(untilTime).conflicts('follow'))
     .option('--grep <pattern>', 'only lines that match this regular expression, from all files that the hosts keep')
@@ -74,8 +74,8 @@ export function logsCommand(): Command {
 
 function count(text: string): number {
   const number = Number(text);
-  if (/^\d+$/.test(text) && number <= mostLines) return number;
-  throw new InvalidArgumentError(`Expected a number up to ${mostLines}.`);
+  if (/^\d+$/.test(text) && number <= maxLines) return number;
+  throw new InvalidArgumentError(`Expected a number up to ${maxLines}.`);
 }
 
 function patternOf({ grep, fixedStrings, ignoreCase }: LogsOptions): Pattern | null {
@@ -126,7 +126,7 @@ async function lastLines(cluster: Cluster, name: string, options: LogsOptions): 
   if (answer.more !== undefined || !isSelective) return answer;
 
   // Version 0.2.0 ignores the search.
-  const all = accepted(await cluster.get(`${path}?${queryOf({ ...options, lines: mostLines }, null)}`)) as LogAnswer;
+  const all = accepted(await cluster.get(`${path}?${queryOf({ ...options, lines: maxLines }, null)}`)) as LogAnswer;
   const text = `it runs an older version, so only the last ${all.lines.length} lines were searched; choose another host with --to`;
   const found = matching(all, options).lines.filter(
     ({ time }) => until === undefined || (time !== null && time <= until),
@@ -146,7 +146,7 @@ function matching(answer: LogAnswer, options: LogsOptions): LogAnswer {
 
 /** `resumeAt`: the time at which an interrupted stream continues. */
 function queryOf({ lines, since, release, requests }: LogsOptions, resumeAt: number | null): URLSearchParams {
-  const query = new URLSearchParams({ lines: `${resumeAt === null ? lines : mostLines}` });
+  const query = new URLSearchParams({ lines: `${resumeAt === null ? lines : maxLines}` });
   const from = resumeAt ?? since;
   if (from !== undefined) query.set('since', `${from}`);
   if (release !== undefined) query.set('release', `${release}`);

@@ -20,7 +20,7 @@ interface Target {
 
 const lookMs = 250;
 /** An agent that restarts, or a lost packet, must not end the command. */
-const mostUnanswered = 20;
+const maxUnanswered = 20;
 
 /** Restarts containers, except `jobs`, which must run only once. Returns the exit code. */
 export async function restart(
@@ -82,7 +82,7 @@ async function restartOne(client: AgentClient, target: Target): Promise<boolean>
     const reply = await client.get(path).catch((error: Error) => error);
     if (reply instanceof Error || reply.status !== 200) {
       unanswered += 1;
-      if (unanswered < mostUnanswered) continue;
+      if (unanswered < maxUnanswered) continue;
       say(target, `unknown whether it runs: ${reply instanceof Error ? reply.message : errorOf(reply)}`);
       return false;
     }

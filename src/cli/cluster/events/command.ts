@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { type EventsAnswer, eventKinds, eventsPath, mostEvents, usualEvents } from '../../../agent/events/api.ts';
+import { type EventsAnswer, eventKinds, eventsPath, maxEvents, usualEvents } from '../../../agent/events/api.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
@@ -28,7 +28,7 @@ export function eventsCommand(): Command {
     .option('--since <time>', `only events from this time on: ${timeForms}`, sinceTime)
     .option('--until <time>', 'only events up to this time', untilTime)
     .option('--kind <kinds>', 'only these kinds, such as deploy,rollback', kinds)
-    .option('-n, --limit <number>', `number of the newest events to print, at most ${mostEvents}`, count, usualEvents)
+    .option('-n, --limit <number>', `number of the newest events to print, at most ${maxEvents}`, count, usualEvents)
     .action((app: string | undefined, options: EventsOptions) =>
       onCluster('events', options, (session) => list(session, app, options)),
     );
@@ -48,8 +48,8 @@ export function eventsCommand(): Command {
 }
 
 function count(text: string): number {
-  if (/^[1-9]\d*$/.test(text) && Number(text) <= mostEvents) return Number(text);
-  throw new InvalidArgumentError(`Expected a number from 1 to ${mostEvents}.`);
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= maxEvents) return Number(text);
+  throw new InvalidArgumentError(`Expected a number from 1 to ${maxEvents}.`);
 }
 
 function kinds(text: string): readonly string[] {

@@ -6,7 +6,7 @@ import { groupBy } from '../../../base/group-by.ts';
 import { plain } from '../../../terminal/plain.ts';
 
 /** With more apps than this, each healthy one gets a single line. */
-export const mostDetailed = 5;
+export const maxDetailed = 5;
 
 /** What `stellwerk status` prints: a summary of the cluster, then its problems. */
 export function clusterText(
@@ -38,7 +38,7 @@ function summary({ clusterName, nodes, version, leaderId }: Overview): readonly 
   const running = [
     ...groupBy(containers, ({ sandbox, process }) => {
       const app = appOfSandbox(sandbox);
-      return app === null ? `${sandbox}/${process}` : apps > mostDetailed ? `instances of ${apps} apps:` : app;
+      return app === null ? `${sandbox}/${process}` : apps > maxDetailed ? `instances of ${apps} apps:` : app;
     }),
   ]
     .sort(([a], [b]) => (a < b ? -1 : 1))

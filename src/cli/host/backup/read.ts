@@ -10,7 +10,7 @@ import { decrypting, isEncrypted } from './cipher.ts';
 import type { Names } from './host.ts';
 import { type Entry, isBelow, type Manifest, manifestName, readManifest } from './manifest.ts';
 
-const mostManifestBytes = 256 * 1024 * 1024;
+const maxManifestBytes = 256 * 1024 * 1024;
 
 export async function needsPassphrase(file: string): Promise<boolean> {
   const handle = await open(file, 'r');
@@ -67,7 +67,7 @@ export async function checkBackup(file: string, passphrase: string | null): Prom
       let size = 0;
       for await (const chunk of content) {
         size += (chunk as Buffer).length;
-        if (size > mostManifestBytes) throw new Error('its manifest is too large');
+        if (size > maxManifestBytes) throw new Error('its manifest is too large');
         chunks.push(chunk as Buffer);
       }
       found.text = Buffer.concat(chunks).toString();

@@ -48,14 +48,14 @@ function node(): Finding {
   const { engines } = JSON.parse(readFileSync(join(packageRoot(), 'package.json'), 'utf8')) as {
     readonly engines: { readonly node: string };
   };
-  const least = /\d+\.\d+/.exec(engines.node)?.[0] ?? '0.0';
+  const min = /\d+\.\d+/.exec(engines.node)?.[0] ?? '0.0';
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  const [leastMajor = 0, leastMinor = 0] = least.split('.').map(Number);
-  const available = major > leastMajor || (major === leastMajor && minor >= leastMinor);
+  const [minMajor = 0, minMinor = 0] = min.split('.').map(Number);
+  const available = major > minMajor || (major === minMajor && minor >= minMinor);
   const detail = `${process.version}, ${process.execPath}`;
   if (available) return { feature: 'node', available, detail, required: true };
-  const fix = `install Node.js ${least} or newer, or the Debian package, which contains it`;
-  return { feature: 'node', available, detail: `${detail}; ${least} or newer is needed`, fix, required: true };
+  const fix = `install Node.js ${min} or newer, or the Debian package, which contains it`;
+  return { feature: 'node', available, detail: `${detail}; ${min} or newer is needed`, fix, required: true };
 }
 
 /** Only for information, because the addons report whether the version is sufficient. */

@@ -27,7 +27,7 @@ export interface CandidateAddress {
   readonly interface: string;
 }
 
-const most = 16;
+const max = 16;
 const containerBridge = /^(docker|br-|virbr|veth|cni|cali|flannel|lxc|podman)/;
 
 /**
@@ -38,7 +38,7 @@ export function candidates(interfaces: readonly InterfaceAddress[]): readonly Ca
   const { addr, otherAddrs } = ownAddresses(
     '[::]:1',
     interfaces.filter((each) => !each.interface.startsWith('lithos')),
-    most,
+    max,
   );
   const all = [addr, ...otherAddrs]
     .map((each) => each.replace(/:1$/, '').replace(/^\[(.*)\]$/, '$1'))

@@ -9,7 +9,7 @@ export async function askSecret(question: string): Promise<string> {
 }
 
 const damaged = 'this is not a complete invitation: it has six groups of five letters and digits';
-const mostTries = 3;
+const maxTries = 3;
 
 /** Asks for the invitation, or reads it from standard input if that is not a terminal. */
 export async function askInvitation(): Promise<Invitation> {
@@ -25,7 +25,7 @@ export async function askInvitation(): Promise<Invitation> {
   for (let tries = 1; ; tries++) {
     const invitation = parseInvitation(await askLine('Invitation: ', false));
     if (invitation !== null) return invitation;
-    if (tries === mostTries) throw new Error(damaged);
+    if (tries === maxTries) throw new Error(damaged);
     process.stderr.write(`${damaged[0]?.toUpperCase()}${damaged.slice(1)}.\n`);
   }
 }

@@ -7,7 +7,7 @@ import type { OptionValue } from './options-text.ts';
 import type { Placement } from './placement.ts';
 import { writtenOptions } from './written-options.ts';
 
-export interface Wanted {
+export interface AgentSetup {
   /** The address on which the agent listens. */
   readonly address: string;
   /** The outside address of a NAT. Default: there is none. */
@@ -22,7 +22,7 @@ export interface Wanted {
  */
 export function missingOptions(
   { options, sourceOf }: Pick<AgentConfig, 'options' | 'sourceOf'>,
-  { address, advertise = null, welcome }: Wanted,
+  { address, advertise = null, welcome }: AgentSetup,
 ): Readonly<Record<string, OptionValue>> {
   const missing: Record<string, OptionValue> = {};
   const want = (name: string, value: OptionValue): void => {

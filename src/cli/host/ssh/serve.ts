@@ -16,7 +16,7 @@ export interface Login {
 }
 
 /** `stellwerk forward` needs one for each connection. */
-const mostStreams = 512;
+const maxStreams = 512;
 
 /** The other end of `openTunnel`. Resolves when the stream ends. */
 export function serveTunnel(stream: Duplex, login: Login): Promise<void> {
@@ -30,7 +30,7 @@ export function serveTunnel(stream: Duplex, login: Login): Promise<void> {
   const proxy = createServer(pass).on('upgrade', upgrade);
   const session = performServerHandshake(stream, {
     ...sessionOptions,
-    settings: { ...sessionOptions.settings, maxConcurrentStreams: mostStreams },
+    settings: { ...sessionOptions.settings, maxConcurrentStreams: maxStreams },
   });
   session.once('remoteSettings', () => session.setLocalWindowSize(2 * windowBytes));
   session.on('stream', (opened, headers) => {

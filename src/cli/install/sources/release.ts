@@ -11,7 +11,7 @@ import type { ReleaseSite } from './release-site.ts';
 import type { PackageSource } from './source.ts';
 
 /** Ten times the usual sizes or more. Without limits, a server could fill the memory before anything is verified. */
-const mostBytes = { text: 2 ** 20, package: 512 * 2 ** 20 };
+const maxBytes = { text: 2 ** 20, package: 512 * 2 ** 20 };
 
 export interface Versions {
   /** The default. */
@@ -62,8 +62,8 @@ function packagesIn(checksums: Checksums): readonly PackageFile[] {
 }
 
 async function checksumsAt(folder: string, key: string): Promise<Checksums> {
-  const text = `${await download(`${folder}/SHA256SUMS`, mostBytes.text)}`;
-  const signature = `${await download(`${folder}/SHA256SUMS.sig`, mostBytes.text)}`;
+  const text = `${await download(`${folder}/SHA256SUMS`, maxBytes.text)}`;
+  const signature = `${await download(`${folder}/SHA256SUMS.sig`, maxBytes.text)}`;
   const checksums = verifiedChecksums({ text, signature }, key);
   if ('problem' in checksums) throw new Error(`the release at ${folder} is refused: ${checksums.problem}`);
   return checksums;
@@ -81,7 +81,7 @@ async function downloadPackage({ path: url }: PackageFile, checksums: Checksums,
     );
   }
   say(`Downloading ${url}`);
-  const content = await download(url, mostBytes.package);
+  const content = await download(url, maxBytes.package);
   const found = createHash('sha256').update(content).digest('hex');
   if (found === expected) return content;
   throw new Error(

@@ -24,7 +24,7 @@ type NewHeader = Partial<Header> & Pick<Header, 'name'>;
 /** Files up to this size are read at once. Larger ones are streamed. */
 const wholeBytes = 1024 ** 2;
 /** The largest id that fits a tar header (POSIX.1-2017, ustar). Larger ids need a PAX record. */
-const mostUstarId = 0o7777777;
+const maxUstarId = 0o7777777;
 
 /**
  * Writes a reproducible tar archive of the folder: names in byte order, no access times, no account names. Owners are
@@ -93,8 +93,8 @@ async function fill(archive: Pack, root: string): Promise<void> {
 
 function bigIds({ uid, gid }: { uid: number; gid: number }): { pax?: Record<string, string> } {
   const pax = {
-    ...(uid > mostUstarId ? { uid: String(uid) } : {}),
-    ...(gid > mostUstarId ? { gid: String(gid) } : {}),
+    ...(uid > maxUstarId ? { uid: String(uid) } : {}),
+    ...(gid > maxUstarId ? { gid: String(gid) } : {}),
   };
   return Object.keys(pax).length === 0 ? {} : { pax };
 }

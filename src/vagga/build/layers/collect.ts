@@ -8,13 +8,13 @@ export interface CollectPolicy {
   /** Removes layers unused for this long; null: no age limit. */
   readonly unusedForMs: number | null;
   /** Removes the least recently used layers until the rest fit this size; null: no size limit. */
-  readonly mostBytes: number | null;
+  readonly maxBytes: number | null;
 }
 
 /** The default policy. Roots work without their layers, so a removal only slows down one later build. */
 const automatic: CollectPolicy = {
   unusedForMs: 30 * 24 * 3_600_000,
-  mostBytes: 20 * 1000 ** 3,
+  maxBytes: 20 * 1000 ** 3,
 };
 
 /** The policy applied after every build. */
@@ -22,11 +22,11 @@ export function collectPolicy(settings: Pick<Settings, 'layersMaxAge' | 'layersM
   const { layersMaxAge, layersMaxSize } = settings;
   return {
     unusedForMs: layersMaxAge ?? automatic.unusedForMs,
-    mostBytes: layersMaxSize ?? automatic.mostBytes,
+    maxBytes: layersMaxSize ?? automatic.maxBytes,
   };
 }
 
-export const everyLayer: CollectPolicy = { unusedForMs: 0, mostBytes: null };
+export const everyLayer: CollectPolicy = { unusedForMs: 0, maxBytes: null };
 
 /** The depth assigned to a layer whose base is missing. */
 const broken = Number.MAX_SAFE_INTEGER;
@@ -64,7 +64,7 @@ export function layersToRemove(
     if (usedAt(layer) === Number.POSITIVE_INFINITY) continue;
     const useless = deep(layer) === broken;
     const old = policy.unusedForMs !== null && nowMs - usedAt(layer) >= policy.unusedForMs;
-    const tooMuch = policy.mostBytes !== null && bytes > policy.mostBytes;
+    const tooMuch = policy.maxBytes !== null && bytes > policy.maxBytes;
     if (!useless && !old && !tooMuch) continue;
     removed.add(layer.name);
     bytes -= layer.bytes;

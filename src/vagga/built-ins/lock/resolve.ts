@@ -111,13 +111,13 @@ export async function sumOfAddress(places: SourcePlaces, url: string): Promise<E
 }
 
 const gitProgram = promisify(execFile);
-const mostOutputBytes = 64 * 1024 ** 2;
+const maxOutputBytes = 64 * 1024 ** 2;
 
 async function resolveGit(places: SourcePlaces, url: string, reference: string): Promise<Entry | null> {
   const from = url.startsWith('.') ? join(places.project, url) : url;
   const listing = await gitProgram('git', ['ls-remote', '--', from], {
     env: { ...process.env, ...Object.fromEntries(places.environment), GIT_TERMINAL_PROMPT: '0' },
-    maxBuffer: mostOutputBytes,
+    maxBuffer: maxOutputBytes,
   }).catch((error: NodeJS.ErrnoException & { readonly stderr?: string }) => {
     if (error.code === 'ENOENT') throw new Error('git is not installed on this host');
     throw new Error(`${url}: ${error.stderr?.trim() || error.message}`);

@@ -6,7 +6,7 @@ import type { Copy, CopySource, Origin, Root, RunMount, Step } from '../plan.ts'
 import type { BuildRequest } from '../request.ts';
 import { digestOfMatches } from './digests.ts';
 import type { Layers, Top } from './layers.ts';
-import { select, type Wanted } from './select.ts';
+import { type PathSelector, select } from './select.ts';
 import type { Input } from './tasks.ts';
 
 export interface Surroundings {
@@ -62,7 +62,7 @@ async function ofSource({ from, excludes }: Copy, source: CopySource, around: Su
 
 async function ofFiles(
   from: Origin,
-  files: Omit<Wanted, 'ignore'>,
+  files: Omit<PathSelector, 'ignore'>,
   { request, layers, rootOf }: Surroundings,
 ): Promise<StepInput> {
   const memory = layers.memoryOf([request.context, request.file, from.kind === 'image' ? from.name : from, files]);

@@ -27,7 +27,7 @@ export type Top = string | null;
 /** Increases when a step gives another result, so that the layers of earlier versions are not used. */
 const format = 1;
 /** The options of an overlay have room for 150. Docker allows 127. */
-const mostLayers = 148;
+const maxLayers = 148;
 
 export class Layers {
   readonly session: LayerSession;
@@ -96,7 +96,7 @@ export class Layers {
     write: (place: { readonly folder: string; readonly lowers: Lowers }) => Promise<Size>,
   ): Promise<string> {
     const lowers = this.lowersOf(below);
-    if (lowers.length >= mostLayers) throw new Error(`the image has more than ${mostLayers} layers; join some steps`);
+    if (lowers.length >= maxLayers) throw new Error(`the image has more than ${maxLayers} layers; join some steps`);
     const folder = join(this.session.folder, `layer-${this.#count++}`);
     const { entries, bytes, fingerprint } = await write({ folder, lowers });
     const layer = {

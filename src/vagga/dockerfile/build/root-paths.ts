@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 
 /** The limit of Linux (path_resolution(7)). */
-const mostLinks = 40;
+const maxLinks = 40;
 
 /** The host path of `path`, which must have no links before its last name. */
 export function hostPath(root: string, path: string): Buffer {
@@ -27,7 +27,7 @@ export function resolveIn(root: string, path: string): string {
   for (let name = todo.shift(); name !== undefined; name = todo.shift()) {
     const next = posix.join(at, name);
     if (next !== at && statIn(root, next)?.isSymbolicLink()) {
-      if (++links > mostLinks) throw new Error(`${fromBytes(path)}: too many symbolic links`);
+      if (++links > maxLinks) throw new Error(`${fromBytes(path)}: too many symbolic links`);
       const target = readlinkSync(hostPath(root, next), 'latin1');
       todo.unshift(...target.split('/'));
       if (target.startsWith('/')) at = '/';

@@ -6,7 +6,7 @@ import { type Ignore, readIgnore } from '../language/ignore.ts';
 import { matchesName } from '../language/wildcard.ts';
 import { hostPath, resolveIn, statIn } from './root-paths.ts';
 
-export interface Wanted {
+export interface PathSelector {
   /** `FOLDER/./PATTERN` selects the folder with only the paths that match, as `COPY --parents` needs it. */
   readonly pattern: string;
   /** The text of `.dockerignore`. */
@@ -46,7 +46,7 @@ export function stampOf({ ino, size, mtimeMs, ctimeMs }: Stats): string {
 }
 
 /** Throws if a name without wildcards, or the target of a link, is missing. Devices, pipes and sockets are left out. */
-export function select(root: string, { pattern, ignore, excludes }: Wanted): readonly Match[] {
+export function select(root: string, { pattern, ignore, excludes }: PathSelector): readonly Match[] {
   const [start = '', kept = ''] = pattern.split('/./');
   const [path, only] = [posix.resolve('/', start), posix.resolve('/', kept).slice(1)];
   const ignored = readIgnore(ignore);

@@ -1,7 +1,7 @@
 // What the build asks of its worker, which is root of a user namespace. Each message is a line of JSON.
 import type { Layer } from '../../../oci/layout.ts';
 import type { Access, Copy, MakeFolder, Run } from '../plan.ts';
-import type { Match, Wanted } from './select.ts';
+import type { Match, PathSelector } from './select.ts';
 
 /** The `fs` folders of a root, the uppermost first. */
 export type Lowers = readonly string[];
@@ -9,7 +9,7 @@ export type Lowers = readonly string[];
 /** Files that a step reads. The build selects those of the context itself, because it can read them. */
 export type Input =
   | { readonly kind: 'context'; readonly root: string; readonly matches: readonly Match[] }
-  | { readonly kind: 'root'; readonly lowers: Lowers; readonly wanted: Wanted }
+  | { readonly kind: 'root'; readonly lowers: Lowers; readonly wanted: PathSelector }
   /** A download, or the folder of a cache mount. */
   | { readonly kind: 'host'; readonly path: string }
   /** In base64. */
@@ -36,10 +36,10 @@ export interface Tasks {
   makeCache(
     task: Access & {
       readonly folder: string;
-      readonly first: { readonly lowers: Lowers; readonly wanted: Wanted } | null;
+      readonly first: { readonly lowers: Lowers; readonly wanted: PathSelector } | null;
     },
   ): Size;
-  digest(task: { readonly lowers: Lowers; readonly wanted: Wanted; readonly memory: string }): string;
+  digest(task: { readonly lowers: Lowers; readonly wanted: PathSelector; readonly memory: string }): string;
   measure(task: { readonly folder: string }): Size;
   list(task: { readonly folder: string }): null;
   /** Ends the running programs, waits for all tasks, and removes these folders. */

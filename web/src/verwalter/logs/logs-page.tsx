@@ -86,7 +86,7 @@ interface ShownProps {
 }
 
 function Shown({ entries, role, isRaw }: ShownProps) {
-  const [most, setMost] = useState(shownAtFirst);
+  const [max, setMax] = useState(shownAtFirst);
   const marks = isRaw ? entries.filter(({ place }) => role === null || place.log === `role/${role}`).toReversed() : [];
   const deployments = isRaw ? [] : ofRole(groupDeployments(entries), role);
   const count = isRaw ? marks.length : deployments.length;
@@ -99,10 +99,10 @@ function Shown({ entries, role, isRaw }: ShownProps) {
   }
   return (
     <>
-      {isRaw ? <Marks marks={marks.slice(0, most)} /> : <Deployments all={deployments.slice(0, most)} />}
-      {count > most && (
+      {isRaw ? <Marks marks={marks.slice(0, max)} /> : <Deployments all={deployments.slice(0, max)} />}
+      {count > max && (
         <p class="note">
-          <button type="button" class="plain" onClick={() => setMost(most * 4)}>
+          <button type="button" class="plain" onClick={() => setMax(max * 4)}>
             Show more of {formatCount(count)}
           </button>
         </p>

@@ -28,9 +28,9 @@ export function spanBefore({ first }: Tail): Span | null {
  * The range after the loaded part. It includes the last loaded byte, because a range that starts beyond the end of the
  * file is an error.
  */
-export function spanAfter(tail: Tail, most = pieceBytes): Span {
+export function spanAfter(tail: Tail, max = pieceBytes): Span {
   const end = endOf(tail);
-  return { first: Math.max(0, end - 1), last: end + most - 1 };
+  return { first: Math.max(0, end - 1), last: end + max - 1 };
 }
 
 /** The result of `join`. `cut` means that the file is shorter than the loaded part, so it was replaced. */

@@ -6,9 +6,9 @@ import type { Service } from './conversion.ts';
 
 /** Compose reserves nothing. With this little, a stack still spreads over the hosts, and fits on a small one. */
 const usualReservation = 128 * 1024 ** 2;
-const leastMemory = 4 * 1024 ** 2;
+const minMemory = 4 * 1024 ** 2;
 /** The limit of a sandbox that version 0.2.0 has set up. It refuses a container that asks for more. */
-const mostPids = 512;
+const maxPids = 512;
 /** The kernel's default for `cpu_period`, in microseconds. */
 const usualPeriod = 100_000;
 
@@ -39,7 +39,7 @@ export function convertLimits(service: Service, isMemoryGiven: boolean): void {
   );
   if (limit) service.set('memory-limit', sizeText(limit[0]), limit[1]);
   else if (!isMemoryGiven) service.set('memory-limit', 'none', [], 'the service has no limit');
-  if (reserved) service.set('memory', sizeText(Math.max(leastMemory, reserved[0])), reserved[1]);
+  if (reserved) service.set('memory', sizeText(Math.max(minMemory, reserved[0])), reserved[1]);
   else
     service.set(
       'memory',
@@ -59,7 +59,7 @@ export function convertLimits(service: Service, isMemoryGiven: boolean): void {
   for (const [key, found] of amounts) if (found) service.set(key, Math.max(0.01, found[0]), found[1]);
 
   const pids = firstOf([limits?.pids, limitAt('pids')], [model.pids_limit, ['pids_limit']]);
-  if (pids && pids[0] > mostPids) service.noEffect(`a limit of more than ${mostPids} processes`, pids[1]);
+  if (pids && pids[0] > maxPids) service.noEffect(`a limit of more than ${maxPids} processes`, pids[1]);
   else if (pids) service.set('pids-limit', pids[0], pids[1]);
 
   const shm = firstOf([bytes(model.shm_size), ['shm_size']]);

@@ -9,7 +9,7 @@ import { webPortOf } from './web.ts';
 
 /** Compose has no limit, and many images install themselves at their first start. */
 const usualReadyMs = 120_000;
-const leastReadyMs = 60_000;
+const minReadyMs = 60_000;
 
 function dependants(service: Service): readonly Service[] {
   return service.conversion.services.filter(({ model }) => model.depends_on?.[service.name]);
@@ -62,7 +62,7 @@ export function convertCheck(service: Service, hasHttp: boolean): void {
     const check = { run: run.words, every: boundedDuration(every), timeout: boundedDuration(timeout), retries };
     service.set('check', check, ['healthcheck']);
     const unhealthyMs = found.startPeriodMs + retries * every + timeout;
-    const limit = boundedDuration(Math.max(leastReadyMs, unhealthyMs));
+    const limit = boundedDuration(Math.max(minReadyMs, unhealthyMs));
     service.set(['update', 'ready-within'], limit, ['healthcheck'], 'until Docker would call it unhealthy');
   } else {
     if (disable || test?.[0] === 'NONE') service.set('check', hasHttp ? '/' : 'auto', ['healthcheck']);

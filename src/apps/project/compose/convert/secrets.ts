@@ -6,7 +6,7 @@ import type { ComposeFileReference, ComposePath } from '../load/model.ts';
 import type { Service } from './conversion.ts';
 
 /** Encoded twice, such a file still fits the limit for a sealed value in a release. */
-const mostBytes = 32 * 1024;
+const maxBytes = 32 * 1024;
 
 function secretNameOf(name: string): string {
   return name
@@ -25,8 +25,8 @@ export function addSecretFile(
   const bytes = typeof content === 'string' ? readRegularFile(content) : content;
   const name = typeof content === 'string' ? relative(service.conversion.loaded.folder, content) : source;
   if (typeof bytes === 'string') service.refuse(from, `${name}: ${bytes}`, 'missing-file');
-  else if (bytes !== null && bytes.length > mostBytes)
-    service.refuse(from, `${name} is too large to be sealed: it has more than ${mostBytes / 1024} KiB`);
+  else if (bytes !== null && bytes.length > maxBytes)
+    service.refuse(from, `${name} is too large to be sealed: it has more than ${maxBytes / 1024} KiB`);
   else if (bytes !== null) service.sealed.files.set(target, bytes);
   const access = {
     ...(mode && { mode: mode.padStart(4, '0') }),

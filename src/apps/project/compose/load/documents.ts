@@ -1,13 +1,13 @@
 import { type Alias, type Document, isAlias, isMap, isScalar, isSeq, type Node, visit, type YAMLMap } from 'yaml';
 import { decodeYaml } from '../../../../config/yaml-bytes.ts';
-import { mostNesting } from '../../../../config/yaml-document.ts';
+import { maxNesting } from '../../../../config/yaml-document.ts';
 import type { Report } from './report.ts';
 import { plainScalar } from './scalars.ts';
 import { parseSyntax, type Syntax } from './syntax.ts';
 import { itemsOf, list, type Mapping, mapping, type Origin, type Scalar, scalar, type Tree } from './tree.ts';
 
 /** Aliases can multiply a small file. The largest real projects have a few thousand values. */
-const mostValues = 100_000;
+const maxValues = 100_000;
 
 /** Reads the YAML documents of a Compose file, with aliases and merge keys resolved. Returns null if it is unreadable. */
 export function readDocuments(file: string, bytes: Uint8Array, report: Report): readonly Mapping[] | null {
@@ -64,8 +64,8 @@ function treeOf(document: Document, file: string, syntax: Syntax, report: Report
   /** A collection or an empty value is located at its key, where a reader looks for it. */
   function convert(node: Node | null, key: string, name?: Scalar): Tree {
     const origin = originOf(node, key);
-    if (++values > mostValues) return giveUp(origin, `too large; expected at most ${mostValues} values`);
-    if (open.size > mostNesting) return giveUp(origin, `nested too deeply; expected at most ${mostNesting} levels`);
+    if (++values > maxValues) return giveUp(origin, `too large; expected at most ${maxValues} values`);
+    if (open.size > maxNesting) return giveUp(origin, `nested too deeply; expected at most ${maxNesting} levels`);
     if (isAlias(node)) {
       const target = targets.get(node);
       if (target === undefined) return giveUp(origin, `no anchor &${node.source}; define it above this line`);

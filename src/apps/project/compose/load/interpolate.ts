@@ -6,7 +6,7 @@ import { mapEntries, mapItems, type Origin, type Tree } from './tree.ts';
 export type Lookup = (name: string) => Text | undefined;
 
 /** Limits the recursion for defaults within defaults. */
-const mostDepth = 64;
+const maxDepth = 64;
 const reference = /\$(?:(\$)|([a-z_]\w*)|\{(?:([a-z_]\w*)(?:\}|(:?[-+?])))?)/gi;
 
 /**
@@ -51,7 +51,7 @@ export function substitute(
       const name = bare ?? braced;
       const end = operator === undefined ? at : closingBrace(text, at);
       if (dollar !== undefined) parts.push(literal('$'));
-      else if (name === undefined || end === -1 || depth > mostDepth) {
+      else if (name === undefined || end === -1 || depth > maxDepth) {
         report.problem(
           { origin },
           `invalid variable reference; write \${NAME} or \${NAME:-default}, or $$ for a dollar sign`,

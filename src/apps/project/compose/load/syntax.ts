@@ -9,7 +9,7 @@ export interface Syntax {
 }
 
 /** Each repair parses the file again. */
-const mostRepairs = 100;
+const maxRepairs = 100;
 const quoted = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'`;
 
 /**
@@ -24,7 +24,7 @@ export function parseSyntax(original: string): Syntax {
     const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter: counter } as const;
     const documents = [...parseAllDocuments(text, options)];
     const error = documents.flatMap(({ errors }) => errors).find(matters);
-    const repaired = error === undefined || repairs === mostRepairs ? null : indentContinuation(text, documents, error);
+    const repaired = error === undefined || repairs === maxRepairs ? null : indentContinuation(text, documents, error);
     if (repaired !== null) {
       text = repaired;
       continue;

@@ -7,7 +7,7 @@ import { extract } from 'tar-stream';
 // archive. The first holds the signature of the second, which holds the metadata. Packages have a third with the files.
 
 /** Limits the size of metadata, to stop decompression bombs. */
-const mostInflatedBytes = 256 * 1024 * 1024;
+const maxInflatedBytes = 256 * 1024 * 1024;
 
 /** Returns the lengths of up to `count` leading gzip members (RFC 1952). Throws on invalid data. */
 export function gzipMembers(bytes: Buffer, count: number): readonly number[] {
@@ -16,7 +16,7 @@ export function gzipMembers(bytes: Buffer, count: number): readonly number[] {
     const start = at + gzipHeader(bytes, at);
     let used: number;
     try {
-      const inflated = inflateRawSync(bytes.subarray(start), { maxOutputLength: mostInflatedBytes, info: true });
+      const inflated = inflateRawSync(bytes.subarray(start), { maxOutputLength: maxInflatedBytes, info: true });
       used = (inflated as unknown as { readonly engine: { readonly bytesWritten: number } }).engine.bytesWritten;
     } catch (error) {
       throw new Error(`broken gzip data at byte ${at}: ${(error as Error).message}`);
