@@ -15,7 +15,6 @@ import { datacenterRoutes } from './datacenters/routes.ts';
 import { startDatacenters } from './datacenters/start.ts';
 import { startEvents } from './events/start.ts';
 import type { AgentOptions } from './options/agent.ts';
-import { startBackups } from './parts/backups.ts';
 import { serveClients } from './parts/clients.ts';
 import { serveContainers } from './parts/containers.ts';
 import { serveMembers } from './parts/members.ts';
@@ -24,7 +23,6 @@ import { startOverview } from './parts/overview.ts';
 import { servedTogether } from './parts/served.ts';
 import { serveSync, startSync } from './parts/sync.ts';
 import { serveScheduling, startScheduling } from './parts/verwalter.ts';
-import { serveVolumes } from './parts/volumes.ts';
 
 // biome-ignore lint/performance/noBarrelFile: the command line takes it from this bundle, so that the YAML parser is loaded once
 export { applyOptionsFile } from './options/file.ts';
@@ -52,10 +50,9 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const sync = startSync(node, ends);
   const datacenters = startDatacenters(node, ends);
   const verwalter = startScheduling(node, { sync, datacenters, apps: () => apps }, ends);
-  const apps: Apps = startApps({ ...options, ...node, verwalter, sync }, ends);
-  const backups = startBackups(node, { verwalter, sync, apps }, ends);
-  const scheduling = serveScheduling(node, verwalter, apps.routes, ends);
   const audit = openAuditLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
+  const apps: Apps = startApps({ ...options, ...node, verwalter, sync, audit }, ends);
+  const scheduling = serveScheduling(node, verwalter, apps.routes, ends);
   const alerting = startAlerting(
     {
       id,
@@ -66,7 +63,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       treeStatus: node.tree.recentStatus,
       sync: () => sync.summary,
       apps: apps.facts,
-      backups: backups.facts,
+      backups: apps.storage.backups,
       datacenters: datacenters.ownView,
       clusterName: options.clusterName,
       storageDir: options.storageDir,
@@ -84,7 +81,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     ...servedTogether([
       scheduling,
       alerting,
-      backups,
+      apps.storage,
       serveSync(sync, node),
       { metrics: apps.metrics },
       {
@@ -94,7 +91,6 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       },
       serveMembers(node, verwalter, overview),
       serveContainers(node, overview, apps, audit),
-      serveVolumes(node, verwalter, apps, audit),
       serveClients(verwalter, apps, audit),
       { routes: [auditRoute(audit)] },
       overview,

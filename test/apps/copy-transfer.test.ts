@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { PassThrough, Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { ChunkReader } from '../../src/apps/volumes/copies/chunks.ts';
-import { leaseStopMs } from '../../src/apps/volumes/copies/lease.ts';
-import { encryptedChannel, encryptedRoute } from '../../src/apps/volumes/copies/wire.ts';
+import { ChunkReader } from '../../src/apps/storage/replication/chunks.ts';
+import { leaseStopMs } from '../../src/apps/storage/replication/lease.ts';
+import { encryptedChannel, encryptedRoute } from '../../src/apps/storage/replication/wire.ts';
 import { type HttpRequest, json } from '../../src/http/route.ts';
 
 describe('the chunks of a copy', () => {

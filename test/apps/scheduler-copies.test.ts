@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { storageViews, storageWarnings } from '../../src/apps/model/storage-view.ts';
+import { storageViews, storageWarnings } from '../../src/apps/storage/model/copy-view.ts';
 import { programOf } from '../support/model-cluster.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 import { releaseFrom } from './data-model/sequence.ts';

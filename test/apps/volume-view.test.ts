@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { AppsState } from '../../src/apps/model/state.ts';
-import { choose, keptSince } from '../../src/apps/volumes/choose.ts';
-import type { KeeperList, Snapshot } from '../../src/apps/volumes/keeper/api.ts';
-import { operationObstacle } from '../../src/apps/volumes/routes.ts';
-import { summaryOf } from '../../src/apps/volumes/summary.ts';
-import { volumesView } from '../../src/apps/volumes/view.ts';
+import { choose, keptSince } from '../../src/apps/storage/model/choose.ts';
+import { summaryOf } from '../../src/apps/storage/model/summary.ts';
+import { volumesView } from '../../src/apps/storage/model/view.ts';
+import type { KeeperList, Snapshot } from '../../src/apps/storage/pool/api.ts';
+import { operationObstacle } from '../../src/apps/storage/routes.ts';
 import { listLines } from '../../src/cli/apps/volume/list.ts';
 import { shopWith, withDb } from './scheduled.ts';
 

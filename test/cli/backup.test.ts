@@ -18,13 +18,13 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { machineIdOf, rootsOf } from '../../src/cli/host/backup/host.ts';
-import { readManifest } from '../../src/cli/host/backup/manifest.ts';
-import { checkBackup, needsPassphrase } from '../../src/cli/host/backup/read.ts';
-import { restoreBackup } from '../../src/cli/host/backup/restore.ts';
-import { noServices, type Services } from '../../src/cli/host/backup/services.ts';
-import { type Swap, undoInterrupted } from '../../src/cli/host/backup/swap.ts';
-import { writeBackup } from '../../src/cli/host/backup/write.ts';
+import { machineIdOf, rootsOf } from '../../src/apps/storage/backup/state/host.ts';
+import { readManifest } from '../../src/apps/storage/backup/state/manifest.ts';
+import { checkBackup, needsPassphrase } from '../../src/apps/storage/backup/state/read.ts';
+import { restoreBackup } from '../../src/apps/storage/backup/state/restore.ts';
+import { noServices, type Services } from '../../src/apps/storage/backup/state/services.ts';
+import { type Swap, undoInterrupted } from '../../src/apps/storage/backup/state/swap.ts';
+import { writeBackup } from '../../src/apps/storage/backup/state/write.ts';
 import { skipped } from '../support/skipped.ts';
 
 const own = 'a'.repeat(32);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { SnapshotView } from '../../src/apps/volumes/view.ts';
+import type { SnapshotView } from '../../src/apps/storage/model/view.ts';
 import { hostsOfLastRemoval } from '../../src/cli/apps/volume/naming.ts';
 
 function hostsOf(...snapshots: readonly (readonly [host: string, atMs: number, removedAtMs: number | null])[]) {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ensureText } from '../../src/apps/setup/files.ts';
-import { poolFileOf } from '../../src/apps/volumes/keeper/pool.ts';
+import { poolFileOf } from '../../src/apps/storage/pool/pool.ts';
 import { kernelAlerts } from '../support/cluster/host.ts';
 import { missingPrograms } from '../support/skipped.ts';
 import { until } from '../support/until.ts';

@@ -11,7 +11,7 @@ import { parse } from 'yaml';
 import { keptImagesOf } from '../../src/apps/changes/contents.ts';
 import type { Release } from '../../src/apps/model/release.ts';
 import { ensureText } from '../../src/apps/setup/files.ts';
-import type { VolumesView } from '../../src/apps/volumes/view.ts';
+import type { VolumesView } from '../../src/apps/storage/model/view.ts';
 import { folderNames } from '../../src/lithos/volumes/folders.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { postgresVersion } from '../soak/apps/project.ts';

@@ -6,15 +6,15 @@ import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { type Header, pack } from 'tar-stream';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { Snapshot, SnapshotMeta } from '../../src/apps/volumes/keeper/api.ts';
-import { describeSubvolume } from '../../src/apps/volumes/keeper/btrfs.ts';
+import type { Snapshot, SnapshotMeta } from '../../src/apps/storage/pool/api.ts';
+import { describeSubvolume } from '../../src/apps/storage/pool/btrfs.ts';
 import {
   attributes,
   commands,
   encodeCommand,
   encodeNumber,
   streamHeader,
-} from '../../src/apps/volumes/keeper/stream-filter.ts';
+} from '../../src/apps/storage/pool/stream-filter.ts';
 import { LocalHost } from '../apps/keeper/local-host.ts';
 import { poolsObstacle } from '../support/cluster/pool.ts';
 import { skipped } from '../support/skipped.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { EventsAnswer } from '../../src/agent/events/api.ts';
-import { type BackupsView, backupsPath } from '../../src/apps/volumes/backup/api.ts';
+import { type BackupsView, backupsPath } from '../../src/apps/storage/backup/api.ts';
 import type { DoorTable } from '../../src/lithos/doors/api.ts';
 import type { AppHost } from '../support/cluster/app-host.ts';
 import { type DeployCluster, tunnelObstacle } from '../support/cluster/deploy-cluster.ts';

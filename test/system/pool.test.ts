@@ -11,16 +11,16 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Context } from '../../src/apps/volumes/keeper/context.ts';
-import { completeSwitch, createPool, formerFolderOf } from '../../src/apps/volumes/keeper/create-pool.ts';
+import { Context } from '../../src/apps/storage/pool/context.ts';
+import { completeSwitch, createPool, formerFolderOf } from '../../src/apps/storage/pool/create-pool.ts';
 import {
   growIfNeeded,
   mountPool,
   poolFileOf,
   unmountPool,
   writePoolSettings,
-} from '../../src/apps/volumes/keeper/pool.ts';
-import { convertFolder } from '../../src/apps/volumes/keeper/promote.ts';
+} from '../../src/apps/storage/pool/pool.ts';
+import { convertFolder } from '../../src/apps/storage/pool/promote.ts';
 import { findingOf } from '../../src/cli/host/doctor/pool.ts';
 import { ensurePool } from '../../src/cli/host/setup/pool.ts';
 import { isOnBtrfs, isSubvolume } from '../../src/lithos/volumes/pool.ts';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { VolumeSummary } from '../../src/apps/volumes/summary.ts';
+import type { VolumeSummary } from '../../src/apps/storage/model/summary.ts';
 import type { AppHost } from '../support/cluster/app-host.ts';
 import { clusterObstacle, DeployCluster } from '../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../support/cluster/host.ts';

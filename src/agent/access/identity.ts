@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { hostname as hostnameOfSystem } from 'node:os';
+import { shortHostname } from '../../base/short-hostname.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { readTokens, type Token } from '../../http/access/token.ts';
 import { isWeakKey, isWeakSecret, openToAll } from './secret-files.ts';
@@ -57,10 +57,6 @@ export function readIdentity(options: IdentityOptions): Identity {
       ...(open ? ['--open-cluster: no cluster key, whoever reaches this host may join and lead the cluster'] : []),
     ],
   };
-}
-
-export function shortHostname(): string {
-  return hostnameOfSystem().split('.')[0] ?? 'localhost';
 }
 
 export function isLoopback(host: string): boolean {

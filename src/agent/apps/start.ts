@@ -13,7 +13,8 @@ import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
 import { startRouter } from '../../apps/router/start.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
-import type { Keeper, KeeperList } from '../../apps/volumes/keeper/api.ts';
+import type { StorageOptions } from '../../apps/storage/context.ts';
+import { type Storage, startStorage } from '../../apps/storage/start.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { onNews } from '../../base/on-news.ts';
 import { repeater } from '../../base/repeater.ts';
@@ -27,6 +28,7 @@ import type { Sync } from '../../sync/shell.ts';
 import { nameInSchedule, rolesOfNode } from '../../verwalter/render/variables.ts';
 import { hasDamagedSchedule } from '../../verwalter/schedule/storage.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
+import type { TreeAccess } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
 import type { AppsFacts } from '../problems/facts.ts';
@@ -39,25 +41,18 @@ import { keptReleases, type Releases } from './releases.ts';
 import { betterLeaders, hurryRounds } from './rounds.ts';
 import { type AppRoutesOptions, appRoutes } from './routes.ts';
 import { secretRoutes } from './secrets.ts';
-import { type StorageOptions, startStorage } from './storage.ts';
 
 export interface AppsOptions extends StorageOptions, AgentPorts {
-  readonly sync: Sync;
+  readonly tree: TreeAccess;
   readonly records: RecordStore;
   readonly remote: Remote;
   readonly monitoring: { readonly cantal: Pick<Cantal, 'moment'> };
-  readonly configDir: string;
   readonly neverLeader: boolean;
-  readonly dryRun: boolean;
 }
 
 export interface Apps {
   settings(): HostSettings | null;
-  /** Its calls reject with the code `absent` on a host without one. */
-  readonly keeper: Keeper;
-  /** The keeper's last answer to `list`, about 2 s old at most if there are volumes. Null: it does not answer. */
-  kept(): KeeperList | null;
-  readonly images: Pick<HostImages, 'borrow' | 'isSelective'>;
+  readonly storage: Pick<Storage, 'backups' | 'routes' | 'streams' | 'peerStreams'>;
   /** `input.hosts` of the scheduler. */
   hosts(): JsonObject;
   /** Additional fields of `machine` for the templates of a role. */
@@ -114,7 +109,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   let folders: AppFacts['volumes'];
   const storage = startStorage(
     options,
-    { isSetUp: () => settings() !== null, folders: () => folders, onChange: () => loop.wake() },
+    { settings, state, images, folders: () => folders, onChange: () => loop.wake() },
     { stops, warn },
   );
   const notes = clusterNotes({
@@ -183,9 +178,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
 
   return {
     settings,
-    keeper: storage.keeper,
-    kept: storage.list,
-    images,
+    storage,
     compare: releases.compare,
     showChanges(given) {
       changesOf = given;
@@ -212,7 +205,6 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       exchange.route,
       notes.route,
       paths.route,
-      ...storage.routes,
     ],
     metrics: () => [...router.metrics(), ...host.metrics()],
     facts: () => ({

@@ -3,7 +3,7 @@
 // The agent sends `ready` when it is connected to the process. Each side then sends `data` and finally `end`, and confirms
 // with `taken`, as for a tar stream. The client closes the WebSocket after both ends, or after `failed`.
 import type { Socket } from 'node:net';
-import { TarFlow, type TarMessage } from '../../apps/volumes/tar-messages.ts';
+import { TarFlow, type TarMessage } from '../../apps/storage/tar/messages.ts';
 
 /** With `?check`, the agent answers `ready` or `failed` without connecting. */
 export const forwardPath = '/v1/forward/';

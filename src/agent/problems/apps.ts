@@ -1,6 +1,6 @@
 import { type AppState, type AppsState, appsOf, identityOf, volumesOf } from '../../apps/model/state.ts';
-import { storageWarnings } from '../../apps/model/storage-view.ts';
 import { appWarnings, reasonsText } from '../../apps/model/view.ts';
+import { storageWarnings } from '../../apps/storage/model/copy-view.ts';
 import type { NodeFacts } from './facts.ts';
 import { killedJobFindings } from './out-of-memory.ts';
 import type { Finding } from './problem.ts';

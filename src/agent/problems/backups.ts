@@ -1,4 +1,4 @@
-import type { TaskView } from '../../apps/volumes/backup/api.ts';
+import type { TaskView } from '../../apps/storage/backup/api.ts';
 import { formatDuration } from '../../base/quantities.ts';
 import type { NodeFacts } from './facts.ts';
 import type { Finding } from './problem.ts';

@@ -1,7 +1,7 @@
 import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
-import type { BackupsView } from '../../apps/volumes/backup/api.ts';
+import type { BackupsView } from '../../apps/storage/backup/api.ts';
 import type { KeptFile } from '../../base/stored-file.ts';
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';

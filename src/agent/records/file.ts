@@ -1,13 +1,10 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { recordsFileName, unverifiedFileName } from '../../apps/model/records-files.ts';
 import { replaceFile, writeDurably } from '../../base/replace-file.ts';
 import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
 import type { SharedRecord } from './merge.ts';
 import { entriesOfText, keysInDoubt, sortOut, storedText, textOfEntries } from './stored.ts';
-
-export const recordsFileName = 'records.json';
-/** Entries that no cluster key of this host verifies. Each start tries them again. */
-export const unverifiedFileName = 'records-unverified.json';
 
 export interface RecordFiles {
   /** The verified records at the start. */

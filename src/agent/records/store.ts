@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import pLimit from 'p-limit';
+import { recordsFileName, unverifiedFileName } from '../../apps/model/records-files.ts';
 import { hashText } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import type { Member, Peers } from '../../verwalter/ports.ts';
-import { openRecordFiles, recordsFileName, unverifiedFileName } from './file.ts';
+import { openRecordFiles } from './file.ts';
 import { answersUntil, minorityFailure, type Shortfall, unconfirmedFailure } from './majority.ts';
 import { newerThan, newestOf, newRecord, readRecords, type SharedRecord } from './merge.ts';
 

@@ -14,6 +14,7 @@ import type { HostSettings } from '../model/host-settings.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
 import { type AppsState, appsOf, appsStateOf } from '../model/state.ts';
 import type { Router } from '../router/start.ts';
+import { HostVolumes } from '../storage/claims.ts';
 import { hostArchitectures } from './architecture.ts';
 import { Checker } from './checker.ts';
 import { checkMetrics, containerFacts, type LocalInstance, localInstances, tendDoors } from './containers.ts';
@@ -32,7 +33,6 @@ import { routineProbe } from './routine-probe.ts';
 import { Scraper } from './scrape/scraper.ts';
 import { scrapeTargets } from './scrape/targets.ts';
 import { tunnelFacts } from './tunnel.ts';
-import { HostVolumes } from './volumes.ts';
 
 export interface AppHostOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;

@@ -9,7 +9,7 @@ import type { Peers } from '../../verwalter/ports.ts';
 import { describeKill } from '../model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../model/names.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
-import type { CopyNotes } from './storage.ts';
+import type { CopyNotes } from '../storage/host-storage.ts';
 
 /** Figures of a host that only people need. They would change the schedule too often. */
 export interface HostNotes {

@@ -1,4 +1,6 @@
 // Derives the answers of /v1/apps from the scheduler's state.
+
+import { lostVolumes } from '../storage/model/volume-view.ts';
 import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView } from './api.ts';
 import { jobTimesOf } from './job-times.ts';
 import { addressOf } from './moved.ts';
@@ -13,7 +15,6 @@ import {
   type KeptRelease,
   specOf,
 } from './state.ts';
-import { lostVolumes } from './volume-view.ts';
 
 /** What the state does not contain, because it changes too often. */
 export interface AppDetails {

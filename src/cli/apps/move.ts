@@ -1,5 +1,5 @@
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
-import { presenceText } from '../../apps/model/storage-view.ts';
+import { presenceText } from '../../apps/storage/model/copy-view.ts';
 import { exits } from '../../client/exits.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';

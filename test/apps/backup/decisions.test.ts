@@ -2,19 +2,19 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { backupFindings } from '../../../src/agent/problems/backups.ts';
 import type { AppState, AppsState } from '../../../src/apps/model/state.ts';
-import { checkedAccess, locationOf } from '../../../src/apps/volumes/backup/access.ts';
-import { usualPolicy } from '../../../src/apps/volumes/backup/api.ts';
+import { checkedAccess, locationOf } from '../../../src/apps/storage/backup/access.ts';
+import { usualPolicy } from '../../../src/apps/storage/backup/api.ts';
 import {
   type Backup,
   type Catalog,
   newestOf,
   readCatalog,
   receiptTags,
-} from '../../../src/apps/volumes/backup/catalog.ts';
-import { isTaskOf, planTasks, type Task } from '../../../src/apps/volumes/backup/plan.ts';
-import { changedPolicy, type Result, type Shared } from '../../../src/apps/volumes/backup/records.ts';
-import { expiredBackups, snapshotsToForget } from '../../../src/apps/volumes/backup/retention.ts';
-import { MustWait, usersOf } from '../../../src/apps/volumes/backup/sources.ts';
+} from '../../../src/apps/storage/backup/catalog.ts';
+import { isTaskOf, planTasks, type Task } from '../../../src/apps/storage/backup/plan.ts';
+import { changedPolicy, type Result, type Shared } from '../../../src/apps/storage/backup/records.ts';
+import { expiredBackups, snapshotsToForget } from '../../../src/apps/storage/backup/retention.ts';
+import { MustWait, usersOf } from '../../../src/apps/storage/backup/sources.ts';
 import { chooseState } from '../../../src/cli/host/backup/recover.ts';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];

@@ -2,7 +2,7 @@
 
 import type { Release } from '../../../src/apps/model/release.ts';
 import { type AppState, type AppsState, appsStateOf } from '../../../src/apps/model/state.ts';
-import { idleVolumes, lostVolumes } from '../../../src/apps/model/volume-view.ts';
+import { idleVolumes, lostVolumes } from '../../../src/apps/storage/model/volume-view.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import { type Random, seeded } from '../../../src/base/random.ts';
 import { mayShare } from '../../../src/lithos/supervise/holders.ts';

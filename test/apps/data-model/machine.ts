@@ -1,8 +1,8 @@
 // A host with a disk in memory. It uses the product's decisions about records, claims and names.
 import type { AppFacts } from '../../../src/apps/host/facts.ts';
-import { dueClaims, duePromotions } from '../../../src/apps/host/volumes.ts';
 import { appsStateOf, specOf, volumesOf } from '../../../src/apps/model/state.ts';
-import { leaseStopMs, type Vote } from '../../../src/apps/volumes/copies/lease.ts';
+import { dueClaims, duePromotions } from '../../../src/apps/storage/claims.ts';
+import { leaseStopMs, type Vote } from '../../../src/apps/storage/replication/lease.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import type { VolumeSharing } from '../../../src/lithos/instance/desired.ts';
 import { decideClaim, identityProblem } from '../../../src/lithos/volumes/identity.ts';

@@ -1,8 +1,15 @@
 // Simulated hosts with pools. Their agents send copies and vote on leases by the product's decisions.
-import { dueSnapshots } from '../../../src/apps/host/volumes.ts';
+
 import { appsStateOf, storageOf } from '../../../src/apps/model/state.ts';
-import { approved, granted, leaseMs, leasesOf, votersOf } from '../../../src/apps/volumes/copies/lease.ts';
-import { awaitedIdentity, cleanupOf, dueOrders, holds, type Order } from '../../../src/apps/volumes/copies/plan.ts';
+import { dueSnapshots } from '../../../src/apps/storage/claims.ts';
+import { approved, granted, leaseMs, leasesOf, votersOf } from '../../../src/apps/storage/replication/lease.ts';
+import {
+  awaitedIdentity,
+  cleanupOf,
+  dueOrders,
+  holds,
+  type Order,
+} from '../../../src/apps/storage/replication/plan.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import { type Answer, DataCluster, type Defects, Violation } from './cluster.ts';
 import type { Machine, Mounted } from './machine.ts';

@@ -1,8 +1,8 @@
 // The snapshots of a simulated host, with the keeper's own rules for thinning.
 import type { KeeperFacts, StoredFacts } from '../../../src/apps/host/facts.ts';
-import { replicasOf } from '../../../src/apps/volumes/copies/plan.ts';
-import type { KeptVolume, PromoteRequest, Snapshot, SnapshotReason } from '../../../src/apps/volumes/keeper/api.ts';
-import { expired } from '../../../src/apps/volumes/keeper/retention.ts';
+import type { KeptVolume, PromoteRequest, Snapshot, SnapshotReason } from '../../../src/apps/storage/pool/api.ts';
+import { expired } from '../../../src/apps/storage/pool/retention.ts';
+import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
 import type { Disk, Folder } from './disk.ts';
 
 interface Machine {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Snapshot, SnapshotReason } from '../../../src/apps/volumes/keeper/api.ts';
-import { expendable, expired, type History, weekMs } from '../../../src/apps/volumes/keeper/retention.ts';
-import { growthOf, spareBytes } from '../../../src/apps/volumes/keeper/space.ts';
+import type { Snapshot, SnapshotReason } from '../../../src/apps/storage/pool/api.ts';
+import { expendable, expired, type History, weekMs } from '../../../src/apps/storage/pool/retention.ts';
+import { growthOf, spareBytes } from '../../../src/apps/storage/pool/space.ts';
 
 const [minute, hour, gibibyte] = [60_000, 3_600_000, 2 ** 30];
 

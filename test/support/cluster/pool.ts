@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
-import { mountOf } from '../../../src/apps/volumes/keeper/btrfs.ts';
-import { createPool } from '../../../src/apps/volumes/keeper/create-pool.ts';
-import { allowDiscards, missingPrograms } from '../../../src/apps/volumes/keeper/pool.ts';
+import { mountOf } from '../../../src/apps/storage/pool/btrfs.ts';
+import { createPool } from '../../../src/apps/storage/pool/create-pool.ts';
+import { allowDiscards, missingPrograms } from '../../../src/apps/storage/pool/pool.ts';
 import { mountsBelowFolder } from '../../../src/lithos/volumes/folders.ts';
 import { hasProgram } from '../../../src/lithos/volumes/pool.ts';
 

@@ -1,6 +1,6 @@
-import { takenWith } from '../../../src/apps/volumes/choose.ts';
-import { reasonText, type VolumeSummary } from '../../../src/apps/volumes/summary.ts';
-import type { SnapshotView } from '../../../src/apps/volumes/view.ts';
+import { takenWith } from '../../../src/apps/storage/model/choose.ts';
+import { reasonText, type VolumeSummary } from '../../../src/apps/storage/model/summary.ts';
+import type { SnapshotView } from '../../../src/apps/storage/model/view.ts';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { AppButton } from './app-button.tsx';
 import { Table } from './table.tsx';

@@ -1,7 +1,7 @@
 import { type AppView, type CopyView, idleVolumeLabels } from '../../../src/apps/model/api.ts';
-import { type BackupsView, backupsPath } from '../../../src/apps/volumes/backup/api.ts';
-import { stateText, summaryOf, type VolumeSummary, volumeNotes } from '../../../src/apps/volumes/summary.ts';
-import { type VolumesView, volumesPath } from '../../../src/apps/volumes/view.ts';
+import { type BackupsView, backupsPath } from '../../../src/apps/storage/backup/api.ts';
+import { stateText, summaryOf, type VolumeSummary, volumeNotes } from '../../../src/apps/storage/model/summary.ts';
+import { type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { Foldable } from '../foldable.tsx';
 import { formatAge, formatBytes, unknown } from '../format.ts';

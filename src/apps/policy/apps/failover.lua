@@ -1,5 +1,5 @@
 --- `failover: auto`: a copy takes over when the host of its volume is lost. A container with such a volume runs only
--- while its host has a lease, and a failover begins a new one. src/apps/volumes/copies/lease.ts ensures that two leases
+-- while its host has a lease, and a failover begins a new one. src/apps/storage/replication/lease.ts ensures that two leases
 -- never overlap, so safety does not depend on the times in this module.
 local copies = require 'stellwerk/apps/copies'
 local func = require 'stellwerk/func'

@@ -1,6 +1,6 @@
 // The commands that configure backups, or start their tasks.
 import { randomBytes } from 'node:crypto';
-import { type Access, sealAccess } from '../../../apps/volumes/backup/access.ts';
+import { type Access, sealAccess } from '../../../apps/storage/backup/access.ts';
 import {
   type BackupsView,
   type BackupView,
@@ -9,7 +9,7 @@ import {
   type RequestKind,
   type SetupAnswer,
   type SetupRequest,
-} from '../../../apps/volumes/backup/api.ts';
+} from '../../../apps/storage/backup/api.ts';
 import { type AgentClient, accepted, type ClientReply } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { Command } from 'commander';
-import { type RequestKind, usualPolicy } from '../../../apps/volumes/backup/api.ts';
+import { type RequestKind, usualPolicy } from '../../../apps/storage/backup/api.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import { whole } from '../../../base/whole-option.ts';
@@ -108,7 +108,7 @@ export function backupsCommand(): Command {
     .argument('<id>', 'the digest of its index')
     .action((directory: string, path: string, id: string) =>
       attempt('backups export-image', async () => {
-        const { imageStream } = await import('../../../apps/volumes/backup/image.ts');
+        const { imageStream } = await import('../../../apps/storage/backup/image.ts');
         await pipeline(Readable.from(imageStream(directory, path, id), { highWaterMark: 1 }), process.stdout);
         return exits.fine;
       }),

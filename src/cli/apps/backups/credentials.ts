@@ -1,5 +1,5 @@
 // Collects the credentials of a repository. None is an argument, which other users could see in the process list.
-import { type Access, checkedAccess, locationOf } from '../../../apps/volumes/backup/access.ts';
+import { type Access, checkedAccess, locationOf } from '../../../apps/storage/backup/access.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';

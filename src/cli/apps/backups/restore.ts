@@ -1,6 +1,6 @@
 // Restores volumes from their backups into a running cluster.
 import { type AppsState, appsStateOf, identityOf } from '../../../apps/model/state.ts';
-import type { FetchAnswer } from '../../../apps/volumes/backup/api.ts';
+import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';

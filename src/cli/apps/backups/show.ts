@@ -4,7 +4,7 @@ import {
   backupsPath,
   type Policy,
   type TaskView,
-} from '../../../apps/volumes/backup/api.ts';
+} from '../../../apps/storage/backup/api.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';

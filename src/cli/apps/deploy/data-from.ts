@@ -2,7 +2,7 @@
 import type { PlanAnswer } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { StageWishes } from '../../../apps/model/stages.ts';
-import type { VolumeView } from '../../../apps/volumes/view.ts';
+import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
 import { UsageError } from '../../../client/exits.ts';

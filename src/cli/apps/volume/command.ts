@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import type { Moment } from '../../../apps/volumes/choose.ts';
+import type { Moment } from '../../../apps/storage/model/choose.ts';
 import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
 import { type RemoteOptions, withRemoteOptions, withWaiting } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';

@@ -1,9 +1,15 @@
 // The subcommands that list volumes and snapshots, and take snapshots.
 import { randomUUID } from 'node:crypto';
 import type { CopyView } from '../../../apps/model/api.ts';
-import { type BackupsView, backupsPath } from '../../../apps/volumes/backup/api.ts';
-import { reasonText, stateText, summaryOf, type VolumeSummary, volumeNotes } from '../../../apps/volumes/summary.ts';
-import type { VolumesView } from '../../../apps/volumes/view.ts';
+import { type BackupsView, backupsPath } from '../../../apps/storage/backup/api.ts';
+import {
+  reasonText,
+  stateText,
+  summaryOf,
+  type VolumeSummary,
+  volumeNotes,
+} from '../../../apps/storage/model/summary.ts';
+import type { VolumesView } from '../../../apps/storage/model/view.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { exits } from '../../../client/exits.ts';

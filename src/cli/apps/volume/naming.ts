@@ -1,6 +1,6 @@
 // Renames and removes volumes. The scheduler agrees first, then the keepers follow. Each step can be repeated.
-import { keptMs, reasonText } from '../../../apps/volumes/summary.ts';
-import type { VolumeView } from '../../../apps/volumes/view.ts';
+import { keptMs, reasonText } from '../../../apps/storage/model/summary.ts';
+import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { WaitOptions } from '../../remote/options.ts';

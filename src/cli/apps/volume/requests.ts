@@ -1,14 +1,14 @@
 // What the subcommands of `stellwerk volume` ask an agent, and how they find the volumes that the user names.
 import { randomUUID } from 'node:crypto';
 import { appNamePattern } from '../../../apps/model/names.ts';
-import { type Choice, choose, type Moment } from '../../../apps/volumes/choose.ts';
+import { type Choice, choose, type Moment } from '../../../apps/storage/model/choose.ts';
 import {
   type OperationAnswer,
   type OperationName,
   type OperationRequest,
   operationMs,
-} from '../../../apps/volumes/operations.ts';
-import { type VolumesView, type VolumeView, volumesPath } from '../../../apps/volumes/view.ts';
+} from '../../../apps/storage/model/operations.ts';
+import { type VolumesView, type VolumeView, volumesPath } from '../../../apps/storage/model/view.ts';
 import { accepted, type ClientReply } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';

@@ -1,8 +1,8 @@
 // Makes snapshots the content of their volumes, and tells the user how to undo that.
 import type { AppView } from '../../../apps/model/api.ts';
-import { keptSince, type Moment, takenWith } from '../../../apps/volumes/choose.ts';
-import { reasonText } from '../../../apps/volumes/summary.ts';
-import type { VolumesView, VolumeView } from '../../../apps/volumes/view.ts';
+import { keptSince, type Moment, takenWith } from '../../../apps/storage/model/choose.ts';
+import { reasonText } from '../../../apps/storage/model/summary.ts';
+import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';

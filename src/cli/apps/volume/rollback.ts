@@ -1,6 +1,6 @@
 // `stellwerk rollback`, with or without the data.
 import { randomUUID } from 'node:crypto';
-import { type Landmark, type VolumesView, volumesPath } from '../../../apps/volumes/view.ts';
+import { type Landmark, type VolumesView, volumesPath } from '../../../apps/storage/model/view.ts';
 import { exits } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { RemoteOptions } from '../../remote/options.ts';

@@ -1,6 +1,6 @@
 // Reads and prints points in time, in the time zone of the user.
 import { InvalidArgumentError } from 'commander';
-import type { Moment } from '../../../apps/volumes/choose.ts';
+import type { Moment } from '../../../apps/storage/model/choose.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import { parseHumanDuration } from '../../../config/duration.ts';
 

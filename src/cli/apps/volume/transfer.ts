@@ -10,7 +10,7 @@ import {
   type TarQuery,
   type TarResult,
   tarPath,
-} from '../../../apps/volumes/tar-messages.ts';
+} from '../../../apps/storage/tar/messages.ts';
 import { errorOf } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 

@@ -2,14 +2,14 @@ import { existsSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
+import { hostnameOf, machineIdOf, rootsOf } from '../../../apps/storage/backup/state/host.ts';
+import { volumeNotes } from '../../../apps/storage/backup/state/left-out.ts';
+import { isBelow } from '../../../apps/storage/backup/state/manifest.ts';
+import { withRecords } from '../../../apps/storage/backup/state/volumes.ts';
+import { writeBackup } from '../../../apps/storage/backup/state/write.ts';
 import { version } from '../../../base/version.ts';
 import { attempt, exits, UsageError } from '../../../client/exits.ts';
-import { hostnameOf, machineIdOf, rootsOf } from './host.ts';
-import { volumeNotes } from './left-out.ts';
-import { isBelow } from './manifest.ts';
 import { askPassphrase } from './passphrase.ts';
-import { withRecords } from './volumes.ts';
-import { writeBackup } from './write.ts';
 
 interface Options {
   readonly include: readonly string[];

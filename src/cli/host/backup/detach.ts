@@ -2,12 +2,12 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isMap, isScalar, parseDocument } from 'yaml';
-import { recordsFileName } from '../../../agent/records/file.ts';
 import { entriesOfText, textOfEntries } from '../../../agent/records/stored.ts';
 import { removedKind } from '../../../agent/removal/follow.ts';
+import { recordsFileName } from '../../../apps/model/records-files.ts';
+import { agentConfigFile, storageDirOf } from '../../../apps/storage/backup/state/host.ts';
 import { isObject } from '../../../base/json.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { agentConfigFile, storageDirOf } from './host.ts';
 
 /** These describe the lost host, or make the agent look and wait for the others. */
 const lostOptions = ['host', 'hostname', 'name', 'machine-id', 'join', 'expected-peers', 'min-cluster'];

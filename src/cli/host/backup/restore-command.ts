@@ -1,15 +1,15 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
+import { agentConfigFile, agentOptions, hostnameOf, isOtherMember } from '../../../apps/storage/backup/state/host.ts';
+import { isBelow, type Manifest } from '../../../apps/storage/backup/state/manifest.ts';
+import type { Plan, Skipped } from '../../../apps/storage/backup/state/plan.ts';
+import { checkBackup, needsPassphrase } from '../../../apps/storage/backup/state/read.ts';
+import { planFor, type Restored, restoreBackup, volumesInUse } from '../../../apps/storage/backup/state/restore.ts';
+import { hostServices, noServices } from '../../../apps/storage/backup/state/services.ts';
+import { isThere } from '../../../apps/storage/backup/state/swap.ts';
+import { usualVolumesDir } from '../../../apps/storage/backup/state/volumes.ts';
 import { attempt, exits } from '../../../client/exits.ts';
-import { agentConfigFile, agentOptions, hostnameOf, isOtherMember } from './host.ts';
-import { isBelow, type Manifest } from './manifest.ts';
 import { askPassphrase } from './passphrase.ts';
-import type { Plan, Skipped } from './plan.ts';
-import { checkBackup, needsPassphrase } from './read.ts';
-import { planFor, type Restored, restoreBackup, volumesInUse } from './restore.ts';
-import { hostServices, noServices } from './services.ts';
-import { isThere } from './swap.ts';
-import { usualVolumesDir } from './volumes.ts';
 
 interface Options {
   readonly only: readonly string[];

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { masterOf } from '../../../apps/setup/host-files.ts';
-import { type KeeperList, keeperSocketOf } from '../../../apps/volumes/keeper/api.ts';
-import { keeperClient } from '../../../apps/volumes/keeper/client.ts';
+import { type KeeperList, keeperSocketOf } from '../../../apps/storage/pool/api.ts';
+import { keeperClient } from '../../../apps/storage/pool/client.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import type { Finding } from './finding.ts';

@@ -1,18 +1,18 @@
 import { closeSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Context } from '../../../apps/volumes/keeper/context.ts';
+import { Context } from '../../../apps/storage/pool/context.ts';
 import {
   completeSwitch,
   createPool,
   creationObstacle,
   formerFolderOf,
-} from '../../../apps/volumes/keeper/create-pool.ts';
-import { installedHost } from '../../../apps/volumes/keeper/installed.ts';
-import { missingPrograms, mountPool } from '../../../apps/volumes/keeper/pool.ts';
-import { convertFolder } from '../../../apps/volumes/keeper/promote.ts';
-import { volumesBelow } from '../../../apps/volumes/keeper/store.ts';
-import { Upkeep } from '../../../apps/volumes/keeper/upkeep.ts';
+} from '../../../apps/storage/pool/create-pool.ts';
+import { installedHost } from '../../../apps/storage/pool/installed.ts';
+import { missingPrograms, mountPool } from '../../../apps/storage/pool/pool.ts';
+import { convertFolder } from '../../../apps/storage/pool/promote.ts';
+import { volumesBelow } from '../../../apps/storage/pool/store.ts';
+import { Upkeep } from '../../../apps/storage/pool/upkeep.ts';
 import { exits } from '../../../client/exits.ts';
 import type { MasterConfig } from '../../../lithos/config/master.ts';
 import { findKnots } from '../../../lithos/instance/state-dirs.ts';

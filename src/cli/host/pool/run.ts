@@ -1,10 +1,10 @@
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { masterOf } from '../../../apps/setup/host-files.ts';
-import { keeperSocketOf } from '../../../apps/volumes/keeper/api.ts';
-import { completeSwitch } from '../../../apps/volumes/keeper/create-pool.ts';
-import { installedHost, volumesRootOf } from '../../../apps/volumes/keeper/installed.ts';
-import { localKeeper } from '../../../apps/volumes/keeper/keeper.ts';
+import { keeperSocketOf } from '../../../apps/storage/pool/api.ts';
+import { completeSwitch } from '../../../apps/storage/pool/create-pool.ts';
+import { installedHost, volumesRootOf } from '../../../apps/storage/pool/installed.ts';
+import { localKeeper } from '../../../apps/storage/pool/keeper.ts';
 import {
   growPool,
   isPoolMounted,
@@ -12,9 +12,9 @@ import {
   readPoolSettings,
   spaceOf,
   unmountPool,
-} from '../../../apps/volumes/keeper/pool.ts';
-import { run } from '../../../apps/volumes/keeper/programs.ts';
-import { serveKeeper } from '../../../apps/volumes/keeper/serve.ts';
+} from '../../../apps/storage/pool/pool.ts';
+import { run } from '../../../apps/storage/pool/programs.ts';
+import { serveKeeper } from '../../../apps/storage/pool/serve.ts';
 import { nameProcess } from '../../../base/process-name.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { keepHeapSmall } from '../../../base/small-heap.ts';

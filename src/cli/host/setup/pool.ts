@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { installedDataDir, masterOf } from '../../../apps/setup/host-files.ts';
-import { completeSwitch, createPool } from '../../../apps/volumes/keeper/create-pool.ts';
-import { volumesRootOf } from '../../../apps/volumes/keeper/installed.ts';
-import { mountPool, readPoolSettings, writePoolSettings } from '../../../apps/volumes/keeper/pool.ts';
-import { volumesBelow } from '../../../apps/volumes/keeper/store.ts';
+import { completeSwitch, createPool } from '../../../apps/storage/pool/create-pool.ts';
+import { volumesRootOf } from '../../../apps/storage/pool/installed.ts';
+import { mountPool, readPoolSettings, writePoolSettings } from '../../../apps/storage/pool/pool.ts';
+import { volumesBelow } from '../../../apps/storage/pool/store.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { isOnBtrfs, snapshotsName } from '../../../lithos/volumes/pool.ts';

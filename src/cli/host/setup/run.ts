@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readKeys, readMachineId, shortHostname } from '../../../agent/access/identity.ts';
+import { readKeys, readMachineId } from '../../../agent/access/identity.ts';
 import { hasOwnScheduler } from '../../../agent/apps/first-scheduler.ts';
 import type { Joining } from '../../../agent/invitations/exchange.ts';
 import { memberInvitation } from '../../../agent/invitations/text.ts';
@@ -9,6 +9,7 @@ import type { Welcome } from '../../../agent/invitations/welcome.ts';
 import { type Choices, choicesIn, readChoices } from '../../../apps/setup/choices.ts';
 import { readHostSettings } from '../../../apps/setup/host-files.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
+import { shortHostname } from '../../../base/short-hostname.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { type AgentClient, accepted, agentClient } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';

@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import type { Overview } from '../../../agent/overview/api.ts';
 import type { AppsView } from '../../../apps/model/api.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
-import type { VolumesView } from '../../../apps/volumes/view.ts';
+import type { VolumesView } from '../../../apps/storage/model/view.ts';
 import { localAgent, urlOf } from '../../../client/target.ts';
 import type { Asked } from './complete.ts';
 

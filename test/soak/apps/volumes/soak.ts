@@ -1,5 +1,5 @@
 // Moves, restores and destroys the volumes of two databases under writes, and checks their copies after each step.
-import { KeeperError } from '../../../../src/apps/volumes/keeper/api.ts';
+import { KeeperError } from '../../../../src/apps/storage/pool/api.ts';
 import type { Random } from '../../../../src/base/random.ts';
 import type { AppHost } from '../../../support/cluster/app-host.ts';
 import type { DeployCluster } from '../../../support/cluster/deploy-cluster.ts';

@@ -1,0 +1,5 @@
+// The files of the shared records in the agent's state folder. Backups read them too.
+
+export const recordsFileName = 'records.json';
+/** Entries that no cluster key of this host verifies. Each start tries them again. */
+export const unverifiedFileName = 'records-unverified.json';

@@ -1,0 +1,134 @@
+// The format of backups in a repository, which docs/backups.md describes.
+//
+// restic takes the end of its input for the end of the data, even if the writer has crashed. So a snapshot with data is
+// no backup by itself. A second snapshot, the receipt, names the complete ones with their digests.
+import { isObject, type JsonObject } from '../../../base/json.ts';
+import type { SnapshotMeta } from '../pool/api.ts';
+import type { BackupView } from './api.ts';
+
+/** A stream in the repository. */
+export interface Part {
+  /** The name of the only file in its snapshot. */
+  readonly file: string;
+  readonly snapshot: string;
+  readonly bytes: number;
+  readonly sha256: string;
+  /** A later backup uses the part again if its source is the same: the id of an image or of a volume's snapshot. */
+  readonly source?: string;
+  /** The path of an image in its share. */
+  readonly image?: string;
+}
+
+export interface Receipt {
+  readonly cluster: string;
+  /** `APP/VOLUME` or `state`. */
+  readonly subject: string;
+  readonly atMs: number;
+  readonly host: string;
+  /** The tar stream of a volume, or the state followed by images. */
+  readonly parts: readonly [Part, ...Part[]];
+  /** Of a volume. */
+  readonly meta?: SnapshotMeta;
+  /** Of the state: the addresses of the cluster's agents, by host name. */
+  readonly agents?: Readonly<Record<string, string>>;
+}
+
+export interface Backup extends Receipt {
+  /** Of the receipt's snapshot. */
+  readonly id: string;
+}
+
+export interface Catalog {
+  /** Newest first. */
+  readonly backups: readonly Backup[];
+  /** The snapshots with data, including incomplete ones. */
+  readonly data: readonly { readonly id: string; readonly cluster: string; readonly atMs: number }[];
+  /** Receipts that this version cannot read. They may name any data. */
+  readonly unreadable: number;
+}
+
+export const stateSubject = 'state';
+export const commonTag = 'stellwerk';
+const shortIdLetters = 8;
+
+export function dataTags(cluster: string): readonly string[] {
+  return [commonTag, `data=${cluster}`];
+}
+
+/** Tags come with the list of snapshots, so one call reads all receipts. */
+export function receiptTags({ parts, ...head }: Receipt): readonly string[] {
+  const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+  return [
+    commonTag,
+    `receipt=${encoded({ format: 1, ...head, count: parts.length })}`,
+    ...parts.map((part, index) => `part=${encoded({ index, ...part })}`),
+  ];
+}
+
+/** Reads the output of `restic snapshots --json`. */
+export function readCatalog(text: string): Catalog {
+  const listed = (JSON.parse(text) ?? []) as readonly { id: string; time: string; tags?: readonly string[] }[];
+  const snapshots = listed.map(({ id, time, tags = [] }) => ({
+    id,
+    atMs: Date.parse(time),
+    values: (name: string) => tags.flatMap((tag) => (tag.startsWith(`${name}=`) ? tag.slice(name.length + 1) : [])),
+  }));
+  const receipts = snapshots.flatMap(({ id, values }) =>
+    values('receipt').map((head) => readReceipt(id, head, values('part'))),
+  );
+  const backups = receipts.filter((each) => each !== null).sort((a, b) => b.atMs - a.atMs);
+  return {
+    backups,
+    data: snapshots.flatMap(({ id, atMs, values }) => values('data').map((cluster) => ({ id, cluster, atMs }))),
+    unreadable: receipts.length - backups.length,
+  };
+}
+
+function readReceipt(id: string, head: string, tags: readonly string[]): Backup | null {
+  const { format, count, ...receipt } = decoded(head);
+  const parts = tags
+    .map(decoded)
+    .sort((a, b) => Number(a.index) - Number(b.index))
+    .map(({ index: _, ...part }) => part);
+  const isPart = ({ file, snapshot, bytes, sha256 }: JsonObject): boolean =>
+    /^\w[\w.-]* [\da-f]{8,64} \d+ [\da-f]{64}$/.test([file, snapshot, bytes, sha256].join(' '));
+  const hasHead =
+    [receipt.cluster, receipt.subject, receipt.host].every((each) => typeof each === 'string') &&
+    typeof receipt.atMs === 'number';
+  const isValid = format === 1 && hasHead && parts.length > 0 && parts.length === count && parts.every(isPart);
+  return isValid ? ({ ...receipt, parts, id } as unknown as Backup) : null;
+}
+
+function decoded(text: string): JsonObject {
+  try {
+    const value: unknown = JSON.parse(Buffer.from(text, 'base64url').toString());
+    return isObject(value) ? value : {};
+  } catch {
+    return {};
+  }
+}
+
+export function shortId(id: string): string {
+  return id.slice(0, shortIdLetters);
+}
+
+export function viewOf({ id, cluster, subject, host, atMs, parts }: Backup): BackupView {
+  const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
+  return { id: shortId(id), cluster, subject, host, atMs, bytes };
+}
+
+/** A former holder that is cut off may still write backups, so a later generation of a volume takes precedence. */
+export function newestOf(backups: readonly Backup[], cluster: string, subject: string): Backup | undefined {
+  const own = backups.filter((each) => each.cluster === cluster && each.subject === subject);
+  const generationOf = ({ meta }: Backup): number => meta?.volume?.generation ?? 0;
+  return own
+    .filter(({ meta }) => meta?.volume?.id === own[0]?.meta?.volume?.id)
+    .sort((a, b) => generationOf(b) - generationOf(a))[0];
+}
+
+export function backupNamed(backups: readonly Backup[], id: string): Backup {
+  const [found, other] = id.length < shortIdLetters ? [] : backups.filter((each) => each.id.startsWith(id));
+  if (found === undefined) throw new Error(`the repository has no backup ${id}; see: stellwerk backups list --all`);
+  if (other !== undefined) throw new Error(`several backups begin with ${id}: ${found.id}, ${other.id}`);
+  return found;
+}

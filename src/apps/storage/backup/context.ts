@@ -1,0 +1,47 @@
+// What the tasks and the routes of backups need from the agent.
+import { join } from 'node:path';
+import type { PeerClient } from '../../../http/peers/peer-http.ts';
+import type { TreeClient } from '../../../lithos/tree/client.ts';
+import type { Peers } from '../../../verwalter/ports.ts';
+import type { Records } from '../../certificates/catalog.ts';
+import type { HostSettings } from '../../model/host-settings.ts';
+import type { Keeper } from '../pool/api.ts';
+import { openAccess } from './access.ts';
+import { readShared, type Target } from './records.ts';
+import { type Restic, type ResticOptions, withRestic } from './restic.ts';
+import type { StateSources } from './save-state.ts';
+
+export interface BackupContext extends Omit<StateSources, 'agents'> {
+  readonly settings: () => HostSettings | null;
+  readonly records: Records;
+  readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
+  readonly http: Pick<PeerClient, 'postOnce'>;
+  readonly keeper: Keeper;
+  readonly tree: () => Pick<TreeClient, 'status' | 'restart'>;
+  readonly secretsKeyFile: string;
+  /** Aborts when the agent stops. */
+  readonly signal: AbortSignal;
+  readonly log: (line: string) => void;
+}
+
+/** How long restic may be silent: while a person waits, at the first contact of a task, during a transfer, and while it prunes. */
+export const patienceMs = { request: 25_000, contact: 60_000, transfer: 30 * 60_000, prune: 6 * 3_600_000 } as const;
+
+export function resticOptions({ settings, signal }: BackupContext, stalledMs: number): ResticOptions {
+  const state = settings()?.state;
+  if (state === undefined) throw new Error('this host is not set up for apps (stellwerk setup)');
+  return { workDir: join(state, 'backups'), signal, stalledMs };
+}
+
+/** Runs `use` with the repository of the cluster. */
+export async function inRepository<T>(
+  context: BackupContext,
+  stalledMs: number,
+  use: (restic: Restic, target: Target) => Promise<T>,
+): Promise<T> {
+  const { target } = readShared(context.records);
+  if (target?.sealed == null)
+    throw new Error('backups are off; configure them with: stellwerk backups setup REPOSITORY');
+  const access = openAccess(target.sealed, context.secretsKeyFile);
+  return withRestic(access, resticOptions(context, stalledMs), (restic) => use(restic, target));
+}

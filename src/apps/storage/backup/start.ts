@@ -1,0 +1,50 @@
+import { rmSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { repeater } from '../../../base/repeater.ts';
+import type { Route } from '../../../http/route.ts';
+import { withBorrowedImage } from '../../host/borrowed-image.ts';
+import { routerPath } from '../../router/layout.ts';
+import { keyFileOf } from '../../setup/keys.ts';
+import type { StorageContext } from '../context.ts';
+import type { BackupsView } from './api.ts';
+import type { BackupContext } from './context.ts';
+import { backupRoutes, backupsView } from './routes.ts';
+import { runNext } from './runner.ts';
+
+export interface Backups {
+  readonly routes: readonly Route[];
+  /** Null unless this node leads, so that one node reports the problems. */
+  readonly view: () => BackupsView | null;
+}
+
+/** Starts the backups to a restic repository. Nothing runs until one is configured. */
+export function startBackups(storage: StorageContext): Backups {
+  const { records, cluster, http, tree, keeper, sync, images, settings, state, stops, warn } = storage;
+  const { configDir, syncDir, storageDir, lithosMaster } = storage;
+  const stopped = new AbortController();
+  const context: BackupContext = {
+    ...{ records, http, peers: cluster, settings, state, keeper, signal: stopped.signal, log: warn },
+    sync: () => sync.summary,
+    withImage: (path, use) => withBorrowedImage({ images, sync, signal: stopped.signal }, path, use),
+    tree: tree.client,
+    secretsKeyFile: keyFileOf(configDir, 'secrets'),
+    folders() {
+      const current = settings();
+      const certificates = current === null ? [] : [routerPath(current, 'certificates')];
+      return [configDir, syncDir, storageDir, dirname(lithosMaster), ...certificates].map((path) => resolve(path));
+    },
+  };
+  // An agent that was killed may have left files with credentials.
+  const folder = settings()?.state;
+  if (folder !== undefined) rmSync(join(folder, 'backups', 'tmp'), { recursive: true, force: true });
+  const loop = repeater(
+    async () => (storage.dryRun ? null : runNext(context)),
+    (problem) => warn(`backups: ${problem}`),
+  );
+  loop.wake();
+  stops.push(loop.stop, () => stopped.abort(), records.onChange(loop.wake));
+  return {
+    routes: backupRoutes(context),
+    view: () => (cluster.leadership().role === 'leader' ? backupsView(context, Date.now()) : null),
+  };
+}

@@ -1,0 +1,69 @@
+// The way of a volume from the keeper to the repository, and back.
+import { Readable } from 'node:stream';
+import type { Keeper } from '../pool/api.ts';
+import { type Backup, newestOf } from './catalog.ts';
+import type { Task } from './plan.ts';
+import { listBackups, readPart, reusablePart, savePart, saveReceipt } from './repository.ts';
+import type { Restic } from './restic.ts';
+import type { Writer } from './save-state.ts';
+import type { Source } from './sources.ts';
+
+export async function saveVolume(
+  { restic, cluster, host }: Writer,
+  keeper: Keeper,
+  { name, volume }: Task,
+  source: Source,
+): Promise<Backup> {
+  const head = { cluster, subject: name, atMs: source.atMs, host };
+  // A restore or a move changes the generation, but may keep the snapshot.
+  const identity = { volume: volume === undefined ? null : { id: volume.id, generation: volume.generation } };
+  if ('snapshot' in source) {
+    const catalog = await listBackups(restic);
+    const earlier = newestOf(catalog.backups, cluster, name);
+    const part = reusablePart(catalog, earlier, source.snapshot);
+    if (part !== undefined && earlier?.meta !== undefined)
+      return saveReceipt(restic, { ...head, parts: [part], meta: { ...earlier.meta, ...identity } });
+  }
+  const { meta, stream } =
+    'snapshot' in source ? await keeper.export(name, { snapshot: source.snapshot }) : source.exported;
+  // The stream may fail before restic has started. Reading it then throws the error.
+  stream.on('error', () => {});
+  const part = await savePart(restic, cluster, `${name.replace('/', '.')}.tar`, stream).finally(() => stream.destroy());
+  const parts = [{ ...part, ...('snapshot' in source && { source: source.snapshot }) }] as const;
+  return saveReceipt(restic, { ...head, parts, meta: { ...meta, ...identity } });
+}
+
+/** Makes a snapshot of `volume` from a backup, and returns its id. The live folder stays as it is. */
+export async function fetchBackup(
+  restic: Restic,
+  keeper: Keeper,
+  volume: string,
+  { id, subject, meta, atMs, parts: [part] }: Backup,
+  onProgress: (bytes: number) => void,
+): Promise<string> {
+  if (meta === undefined) throw new Error(`${id.slice(0, 8)} is a backup of the ${subject}, not of a volume`);
+  let failure: unknown = null;
+  async function* counted(): AsyncGenerator<Buffer> {
+    let bytes = 0;
+    try {
+      for await (const chunk of readPart(restic, part)) {
+        bytes += chunk.length;
+        onProgress(bytes);
+        yield chunk;
+      }
+    } catch (error) {
+      failure = error;
+      throw error;
+    }
+  }
+  // The id makes a repeated call find the snapshot. It differs from that of the original, which btrfs cannot relate to it.
+  const request = { meta: { ...meta, id: `backup-${id.slice(0, 16)}`, reason: 'import', atMs } } as const;
+  const stream = Readable.from(counted(), { objectMode: false });
+  try {
+    return (await keeper.import(volume, request, stream)).id;
+  } catch (error) {
+    throw failure ?? error;
+  } finally {
+    stream.destroy();
+  }
+}

@@ -1,0 +1,146 @@
+// Passes the schedule's wishes on to the keeper, and tells the scheduler what the keeper has.
+import { errorText } from '../../base/error-text.ts';
+import type { KeeperFacts, StoredFacts } from '../host/facts.ts';
+import { type AppsState, appsOf, storageOf } from '../model/state.ts';
+import { duePromotions, dueSnapshots, ownIdentities } from './claims.ts';
+import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './pool/api.ts';
+import { cleanupOf, dueOrders, replicasOf } from './replication/plan.ts';
+import type { CopyProgress, Sender } from './replication/sender.ts';
+
+export interface HostStorageOptions {
+  readonly keeper: Keeper;
+  readonly sender: Sender;
+  readonly hostId: string;
+  readonly state: () => AppsState | null;
+  /** Whether a leader has confirmed the state. A stored one may be out of date, and is good only for sending copies. */
+  readonly isConfirmed: () => boolean;
+  /** The facts or the folders have changed. */
+  readonly onChange: () => void;
+}
+
+/** By `APP/VOLUME`: what the holder knows about each copy by host, and the time of this host's own copy. */
+export type CopyNotes = Readonly<
+  Record<string, { readonly sent: Readonly<Record<string, CopyProgress>>; readonly upTo: number | null }>
+>;
+
+const pauses = { waiting: 200, usual: 2_000, absent: 5_000, unused: 10_000 } as const;
+
+/** It has its own loop, because the keeper may take long and must not delay the checks of instances. */
+export class HostStorage {
+  readonly #options: HostStorageOptions;
+  #saved = new Map<string, NonNullable<StoredFacts['saved']>>();
+  #refused = new Map<string, NonNullable<StoredFacts['refused']>>();
+  /** Null: no keeper answers. */
+  list: KeeperList | null = null;
+  facts: KeeperFacts | undefined;
+  problems: readonly string[] = [];
+
+  constructor(options: HostStorageOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the time until the next pass. Passes must not overlap. */
+  async pass(): Promise<number> {
+    const { keeper, sender, hostId, state, isConfirmed, onChange } = this.#options;
+    const confirmed = (): AppsState | null => (isConfirmed() ? state() : null);
+    const problems: string[] = [];
+    const promotions = await this.#promote(confirmed());
+    await this.#save(confirmed());
+    const list = await keeper.list().catch((error) => {
+      if (!(error instanceof KeeperError && error.code === 'absent')) problems.push(`keeper: ${errorText(error)}`);
+      return null;
+    });
+    const orders = dueOrders(state(), hostId);
+    if (list !== null) sender.follow(orders, list);
+    const before = JSON.stringify(this.facts);
+    [this.list, this.facts] = [list, list === null ? undefined : this.#factsOf(list)];
+    if (promotions > 0 || JSON.stringify(this.facts) !== before) onChange();
+
+    for (const [volume, kept] of Object.entries(list?.volumes ?? {})) {
+      await this.#tend(confirmed(), volume, kept).catch((error) => {
+        if (!isBusy(error)) problems.push(`the volume ${volume}: ${errorText(error)}`);
+      });
+    }
+    this.problems = [...problems, ...[...this.#refused].map(([volume, { text }]) => `the volume ${volume}: ${text}`)];
+    if (list === null) return pauses.absent;
+    const hasVolumes = appsOf(state()).some(({ volumes }) => Object.keys(volumes).length > 0);
+    if (!hasVolumes && Object.keys(list.volumes).length === 0) return pauses.unused;
+    const isWaiting = promotions > this.#refused.size || orders.some(({ move }) => move?.phase === 'stop');
+    return isWaiting ? pauses.waiting : pauses.usual;
+  }
+
+  notes(): CopyNotes {
+    const entries = Object.entries(this.list?.volumes ?? {}).map(([volume, { snapshots }]) => {
+      const times = replicasOf(snapshots).map(({ at }) => at);
+      const all = [...this.#options.sender.progress(volume)];
+      const sent = all.map(([host, { upTo, problem, bytes }]) => [host, { upTo, problem, bytes }]);
+      return [volume, { sent: Object.fromEntries(sent), upTo: times.length === 0 ? null : Math.min(...times) }];
+    });
+    return Object.fromEntries(entries);
+  }
+
+  /** Returns the number of open claims. */
+  async #promote(state: AppsState | null): Promise<number> {
+    const { keeper, hostId } = this.#options;
+    const [due, refused] = [duePromotions(state, hostId), new Map()];
+    for (const { volume, ...request } of due) {
+      await keeper.promote(volume, request).catch((error) => {
+        if (!isBusy(error)) refused.set(volume, { generation: request.generation, text: errorText(error) });
+      });
+    }
+    this.#refused = refused;
+    return due.length;
+  }
+
+  async #save(state: AppsState | null): Promise<void> {
+    const { keeper, hostId } = this.#options;
+    const saved = new Map<string, NonNullable<StoredFacts['saved']>>();
+    // All at once, so that the snapshots are from nearly the same moment.
+    const all = dueSnapshots(state, hostId).map(async ({ volume, label, release }) => {
+      const known = this.#saved.get(volume);
+      if (known?.label === label) return saved.set(volume, known);
+      const outcome = await keeper.snapshot([volume], { reason: 'release', label, release }).then(
+        ([taken]) => ({ snapshot: taken?.id ?? '' }),
+        (error) => ({ failure: errorText(error) }),
+      );
+      return saved.set(volume, { label, ...outcome });
+    });
+    await Promise.all(all);
+    this.#saved = saved;
+  }
+
+  async #tend(state: AppsState | null, volume: string, kept: KeptVolume): Promise<void> {
+    const { keeper, hostId } = this.#options;
+    const { retire, release, discard } = cleanupOf(state, hostId, volume, kept);
+    for (const owner of release) await keeper.release(volume, owner);
+    for (const snapshot of discard) await keeper.discard(volume, snapshot);
+    const own = ownIdentities(state, hostId).find((each) => `${each.app.name}/${each.volume}` === volume);
+    const storage = own && storageOf(own.app, own.volume);
+    if (storage && kept.limitBytes !== (storage.limitBytes ?? null))
+      await keeper.limit(volume, storage.limitBytes ?? null);
+    if (retire) await keeper.retire(volume, retire);
+  }
+
+  #factsOf({ pool, volumes }: KeeperList): KeeperFacts {
+    const { sender } = this.#options;
+    const entries = Object.entries(volumes).map(([volume, { live, snapshots }]) => {
+      const [replicas, behind] = [replicasOf(snapshots), sender.behind(volume)];
+      const facts: StoredFacts = {
+        obstacle: live?.obstacle ?? undefined,
+        snapshots: snapshots.flatMap(({ id, removedAtMs }) => (removedAtMs === undefined ? id : [])).join(' '),
+        replicas: replicas.length === 0 ? undefined : replicas,
+        behind: behind.length === 0 ? undefined : Object.fromEntries(behind.map((host) => [host, true])),
+        saved: this.#saved.get(volume),
+        sent: sender.sent(volume),
+        refused: this.#refused.get(volume),
+      };
+      return [volume, facts];
+    });
+    return { obstacle: pool.obstacle ?? undefined, volumes: Object.fromEntries(entries) };
+  }
+}
+
+/** A container that is still ending has the volume. */
+function isBusy(error: unknown): boolean {
+  return error instanceof KeeperError && error.code === 'busy';
+}

@@ -1,0 +1,119 @@
+// What people are told about the copies of volumes.
+import type { HostNotes } from '../../host/notes.ts';
+import type { CopyView, StorageView } from '../../model/api.ts';
+import { type AppState, type AppsState, identityOf, storageOf, type VolumeState } from '../../model/state.ts';
+
+export interface StorageWarning {
+  readonly kind: 'copy-behind' | 'copy-missing';
+  /** `APP/VOLUME` */
+  readonly subject: string;
+  readonly text: string;
+  readonly lostHost?: string;
+}
+
+/** `notes` is by host. */
+export function storageViews(
+  state: AppsState,
+  app: AppState,
+  notes: ReadonlyMap<string, HostNotes>,
+): readonly StorageView[] {
+  return Object.entries(app.volumes).map(([name, host]) => {
+    const identity = identityOf(app, name);
+    const { copies = {}, moving, stayed = null, recovered, away } = identity ?? {};
+    const notesOn = (each: string) => notes.get(each)?.copying?.[`${app.name}/${name}`];
+    // The notes of a lost holder are its last ones, and the copy may be newer.
+    const sent = notesOn(host)?.sent ?? {};
+    const copyOn = ([each, copyState]: readonly [string, CopyView['state']]): CopyView => ({
+      host: each,
+      state: state.hosts[each]?.lost === undefined ? copyState : 'lost',
+      upTo: Math.max(sent[each]?.upTo ?? 0, notesOn(each)?.upTo ?? 0) || null,
+      problem: (!away && sent[each]?.problem) || null,
+    });
+    return {
+      name,
+      host,
+      failover: storageOf(app, name)?.failover ?? 'manual',
+      copies: Object.entries(copies).map(copyOn),
+      hint: identity === undefined ? null : shortfall(state, app, name, identity),
+      moving: moving === undefined ? null : { to: moving.to, phase: moving.phase, bytes: sent[moving.to]?.bytes ?? 0 },
+      stayed,
+      recovered: recovered === undefined ? null : { from: recovered.from, upTo: recovered.up_to, at: recovered.at },
+    };
+  });
+}
+
+function shortfall(state: AppsState, app: AppState, name: string, identity: VolumeState): string | null {
+  const { plain, copies: wanted = 1 } = storageOf(app, name) ?? {};
+  const { host, copies = {}, obstacle, lost, away, claim } = identity;
+  const count = Object.keys(copies).length;
+  if (plain || count >= wanted || lost || away || claim) return null;
+  const subject = `The volume "${name}" has`;
+  if (obstacle !== undefined) return `${subject} no snapshots and no copy on ${host}: ${obstacle}.`;
+  if (!state.hosts[host]?.pool)
+    return `${subject} no snapshots and no copy: ${host} has no pool. Run stellwerk setup there.`;
+  const others = Object.keys(state.hosts).filter((each) => each !== host && !(each in copies));
+  const fix =
+    others.length === 0 ? 'Add a host' : `It needs a living host with a pool: see stellwerk doctor on ${others[0]}`;
+  return `${subject} ${count === 0 ? 'no copy on another host' : `${count} of ${wanted} copies`}. ${fix}.`;
+}
+
+function isAsked(app: AppState, name: string): boolean {
+  const { copies, failover } = storageOf(app, name) ?? {};
+  return copies !== undefined || failover !== undefined;
+}
+
+/** A cluster that has never had room for the default copy gets only the hint of the view. */
+export function storageWarnings(state: AppsState, app: AppState): readonly StorageWarning[] {
+  return Object.keys(app.volumes).flatMap((name) => {
+    const [identity, subject] = [identityOf(app, name), `${app.name}/${name}`];
+    if (identity === undefined || identity.away || identity.lost) return [];
+    const missing = isAsked(app, name) ? shortfall(state, app, name, identity) : null;
+    const late = Object.entries(identity.copies ?? {}).flatMap(([host, copyState]): readonly StorageWarning[] => {
+      const isLost = state.hosts[host]?.lost !== undefined;
+      if (isLost)
+        return [
+          {
+            kind: 'copy-missing',
+            subject,
+            text: `The copy of ${subject} is on ${host}, which is lost.`,
+            lostHost: host,
+          },
+        ];
+      const text = `The copy of ${subject} on ${host} is more than a minute behind.`;
+      return copyState === 'behind' ? [{ kind: 'copy-behind', subject, text }] : [];
+    });
+    return missing === null ? late : [...late, { kind: 'copy-missing', subject, text: `${app.name}: ${missing}` }];
+  });
+}
+
+const recentMs = 24 * 3_600_000;
+
+/** Why copies are behind. Only the holder knows it. */
+export function transferWarnings(views: readonly StorageView[]): readonly string[] {
+  return views.flatMap(({ name, copies }) =>
+    copies.flatMap(({ host, state, problem }) =>
+      state === 'behind' && problem ? `The volume "${name}" does not reach ${host}: ${problem}` : [],
+    ),
+  );
+}
+
+/** What the operator should know, although nothing waits for a repair. */
+export function storageHints(app: AppState, views: readonly StorageView[], nowMs: number): readonly string[] {
+  const [update] = app.updates;
+  return [
+    ...(update?.unsaved === undefined ? [] : [`The update to r${update.release} has taken ${update.unsaved}`]),
+    ...views.flatMap(({ name, host, hint, recovered, moving }) => [
+      ...(hint === null || isAsked(app, name) ? [] : [hint]),
+      ...(moving === null ? [] : [`The volume "${name}" is moving to ${moving.to}.`]),
+      ...(recovered !== null && nowMs - recovered.at < recentMs
+        ? [
+            `The volume "${name}" of ${recovered.from} continues from its copy on ${host}. ${presenceText(recovered.upTo)}`,
+          ]
+        : []),
+    ]),
+  ];
+}
+
+export function presenceText(upToMs: number): string {
+  return `Its data is present up to ${new Date(upToMs).toISOString().replace(/T(.*)\..*/, ' $1 UTC')}.`;
+}

@@ -1,0 +1,174 @@
+// What people are told about the volumes of all hosts: the state of the scheduler, joined with the lists of the keepers.
+import type { AppState, AppsState } from '../../model/state.ts';
+import { identityOf } from '../../model/state.ts';
+import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason } from '../pool/api.ts';
+
+export const volumesPath = '/v1/volumes';
+
+/** GET /v1/volumes[?app=APP]. The figures are about 2 s old, unless the query has `fresh`. 404 in version 0.2.0. */
+export interface VolumesView {
+  readonly volumes: readonly VolumeView[];
+  readonly landmarks: readonly Landmark[];
+  /** `APP/VOLUME` that renamed volumes had. */
+  readonly formerNames: readonly string[];
+  /** Why the snapshots of a host are not listed, by its name. */
+  readonly silent: Readonly<Record<string, string>>;
+}
+
+export interface VolumeView {
+  readonly app: string;
+  readonly name: string;
+  /**
+   * - `changing`: it is being created, or gets another folder.
+   * - `unlisted`: a folder that the scheduler does not know.
+   * - `snapshots`: there is no folder.
+   */
+  readonly state: 'ready' | 'changing' | 'lost' | 'unlisted' | 'removed' | 'snapshots';
+  /** Null: there is no folder. */
+  readonly host: string | null;
+  /** The hosts with a folder or a snapshot of it. */
+  readonly hosts: readonly string[];
+  readonly generation: number | null;
+  readonly bytes: number | null;
+  readonly limitBytes: number | null;
+  /** Why it gets no snapshots, as a clause with the fix. */
+  readonly obstacle: string | null;
+  /** The last failure of its keeper. */
+  readonly problem: string | null;
+  /** Oldest first. */
+  readonly snapshots: readonly SnapshotView[];
+}
+
+export interface SnapshotView {
+  readonly id: string;
+  readonly atMs: number;
+  readonly reason: SnapshotReason;
+  readonly marks: readonly SnapshotMark[];
+  readonly hosts: readonly string[];
+  /** The volume had these files at `atMs`. That is not so for an import, diverged data, or another volume of its name. */
+  readonly isHistory: boolean;
+  /** Set if all its hosts have marked it as removed. */
+  readonly removedAtMs: number | null;
+}
+
+/** The snapshots to which `rollback --with-data` returns. */
+export interface Landmark {
+  readonly app: string;
+  readonly release: number;
+  readonly atMs: number;
+  readonly volumes: readonly string[];
+  /** A later release has `prepare`. */
+  readonly isMigrated: boolean;
+  /** A rollback without a number returns to it. */
+  readonly isDefault: boolean;
+}
+
+/** `answers` has the list of each host, or the reason why there is none. */
+export function volumesView(
+  state: AppsState | null,
+  answers: ReadonlyMap<string, KeeperList | string>,
+  only: string | null,
+): VolumesView {
+  const lists = new Map<string, KeeperList>();
+  const silent: Record<string, string> = {};
+  for (const [host, answer] of answers) {
+    if (typeof answer === 'string') silent[host] = answer;
+    else lists.set(host, answer);
+  }
+  const apps = Object.values(state?.apps ?? {}).filter(({ name }) => name === (only ?? name));
+  const known = apps.flatMap((app) => Object.keys(app.volumes).map((name) => `${app.name}/${name}`));
+  const kept = [...lists.values()].flatMap(({ volumes }) =>
+    Object.entries(volumes).flatMap(([volume, { live, snapshots }]) => (live || snapshots.length > 0 ? volume : [])),
+  );
+  const names = [...new Set([...known, ...kept])].filter((volume) => only === null || volume.startsWith(`${only}/`));
+  return {
+    volumes: names.sort().map((volume) => volumeView(volume, apps, lists, silent)),
+    landmarks: apps.flatMap(landmarksOf),
+    formerNames: apps.flatMap(({ name, renamed = {} }) => Object.keys(renamed).map((old) => `${name}/${old}`)),
+    silent,
+  };
+}
+
+function volumeView(
+  volume: string,
+  apps: readonly AppState[],
+  lists: ReadonlyMap<string, KeeperList>,
+  silent: VolumesView['silent'],
+): VolumeView {
+  const [appName = '', name = ''] = volume.split('/');
+  const app = apps.find((each) => each.name === appName);
+  const home = app && Object.hasOwn(app.volumes, name) ? app.volumes[name] : undefined;
+  const identity = app && home !== undefined ? identityOf(app, name) : undefined;
+  const places = [...lists].flatMap(([host, { volumes }]) => {
+    const kept = volumes[volume];
+    return kept && (kept.live || kept.snapshots.length > 0) ? [{ host, ...kept }] : [];
+  });
+  const [newest] = places
+    .filter(({ live }) => live !== null)
+    .sort((a, b) => (b.live?.identity?.generation ?? 0) - (a.live?.identity?.generation ?? 0));
+  const host = home ?? newest?.host ?? null;
+  const kept = lists.get(host ?? '')?.volumes[volume];
+  const snapshots = mergedSnapshots(places, identity?.id ?? newest?.live?.identity?.id ?? null);
+
+  function stateOf(): VolumeView['state'] {
+    if (identity?.lost || identity?.away) return 'lost';
+    if (home !== undefined) return identity?.claim && identity.claim !== 'adopt' ? 'changing' : 'ready';
+    if (host !== null) return 'unlisted';
+    return snapshots.some(({ removedAtMs }) => removedAtMs !== null) ? 'removed' : 'snapshots';
+  }
+
+  return {
+    app: appName,
+    name,
+    state: stateOf(),
+    host,
+    hosts: places.map((place) => place.host),
+    generation: identity?.generation ?? null,
+    bytes: kept?.live?.bytes ?? null,
+    limitBytes: kept?.limitBytes ?? null,
+    obstacle: kept?.live?.obstacle ?? silent[host ?? ''] ?? null,
+    problem: kept?.problem ?? null,
+    snapshots,
+  };
+}
+
+/** `id` is that of the present volume, if there is one. */
+function mergedSnapshots(
+  places: readonly { readonly host: string; readonly snapshots: readonly Snapshot[] }[],
+  id: string | null,
+): readonly SnapshotView[] {
+  const byId = new Map<string, (Snapshot & { readonly host: string })[]>();
+  for (const { host, snapshots } of places) {
+    for (const snapshot of snapshots) byId.set(snapshot.id, [...(byId.get(snapshot.id) ?? []), { ...snapshot, host }]);
+  }
+  const views = [...byId.values()].flatMap((all): readonly SnapshotView[] => {
+    const present = all.filter(({ removedAtMs }) => removedAtMs === undefined);
+    const shown = present.length > 0 ? present : all;
+    const [first] = shown;
+    if (first === undefined) return [];
+    const { atMs, reason, volume, removedAtMs = null } = first;
+    const marks = shown.flatMap((each) => each.marks).sort((a, b) => a.atMs - b.atMs);
+    const isHistory = volume !== null && volume.id === (id ?? volume.id) && reason !== 'diverged';
+    return [{ id: first.id, atMs, reason, marks, hosts: shown.map(({ host }) => host), isHistory, removedAtMs }];
+  });
+  return views.sort((a, b) => a.atMs - b.atMs);
+}
+
+function landmarksOf(app: AppState): readonly Landmark[] {
+  const [update] = app.updates;
+  const serving = app.releases.find(({ number }) => number === app.release);
+  // A deployment that fails may have changed the data of the release that still serves.
+  const isHarmed = update?.outcome !== 'done' && serving?.left !== undefined && serving.left.to === update?.release;
+  return app.releases.flatMap(({ number, left }) =>
+    left === undefined || Object.keys(left.snapshots).length === 0
+      ? []
+      : {
+          app: app.name,
+          release: number,
+          atMs: left.at,
+          volumes: Object.keys(left.snapshots),
+          isMigrated: app.releases.some((other) => other.prepare && other.number > number),
+          isDefault: number === (isHarmed ? app.release : app.previous),
+        },
+  );
+}

@@ -1,0 +1,105 @@
+// What people are told about volumes: those that wait for the operator, and folders that no process uses.
+
+import type { HostNotes } from '../../host/notes.ts';
+import type { IdleVolumeView } from '../../model/api.ts';
+import { appOfSandbox, sandboxOf } from '../../model/names.ts';
+import { type AppState, type AppsState, identityOf, specOf, type VolumeState, volumesOf } from '../../model/state.ts';
+
+export interface LostVolume {
+  readonly process: string;
+  readonly volume: string;
+  readonly text: string;
+}
+
+/** For each process, the first of its volumes that it waits for. */
+export function lostVolumes(app: AppState): readonly LostVolume[] {
+  return Object.entries(app.processes).flatMap(([process, { release }]) => {
+    const found = volumesOf(app, { process, release }).flatMap((volume) => {
+      const text = lossText(app, `${app.name}/${process}`, volume);
+      return text === null ? [] : [{ process, volume, text }];
+    });
+    return found.slice(0, 1);
+  });
+}
+
+function lossText(app: AppState, subject: string, volume: string): string | null {
+  const [host, identity] = [app.volumes[volume], identityOf(app, volume)];
+  const isAway = Object.values(app.instances).some(
+    (each) => each.lost && each.host === host && volumesOf(app, each).includes(volume),
+  );
+  const hasCopy = Object.values(identity?.copies ?? {}).some((state) => state !== 'new');
+  const fromCopy = `continue from its copy: stellwerk move ${subject}`;
+  if (isAway || identity?.away) {
+    const fromBackup = `continue from a backup: stellwerk backups restore ${app.name}/${volume} --host HOST. Or restore its folder on another host and run: stellwerk move ${subject} HOST`;
+    const advice = `If that host does not return, ${hasCopy ? fromCopy : fromBackup}`;
+    return `${subject} waits for ${host}, which is lost and has its volume "${volume}". ${advice}`;
+  }
+  if (identity?.lost === 'missing' && hasCopy)
+    return `${subject}: the volume "${volume}" is missing on ${host}. Mount its disk, or ${fromCopy}`;
+  return identity?.lost ? `${subject}: the volume "${volume}" ${reasonOf(identity.lost, identity, subject)}` : null;
+}
+
+function reasonOf(loss: NonNullable<VolumeState['lost']>, { host, rival }: VolumeState, subject: string): string {
+  const move = `stellwerk move ${subject} ${host}`;
+  const choice = `Mount its disk or restore it. To continue with these files: ${move} --use-copy`;
+  switch (loss) {
+    case 'missing':
+      return `is missing on ${host}. Mount its disk or restore it. To start without its data: ${move} --empty`;
+    case 'copy':
+      return `has been replaced by a copy on ${host}. If that copy is complete, run: ${move}`;
+    case 'outdated':
+      return `has been replaced by an outdated copy on ${host}. ${choice}`;
+    case 'other':
+      return `has been replaced on ${host} by another volume of that name. ${choice}`;
+    case 'newer':
+      return `is older on ${host} than on ${rival}. To continue there: stellwerk move ${subject} ${rival}`;
+    default:
+      return loss satisfies never;
+  }
+}
+
+/** Includes those of removed and unknown apps. `notes` is by host. */
+export function idleVolumes(state: AppsState, notes: ReadonlyMap<string, HostNotes>): readonly IdleVolumeView[] {
+  const found = new Map<string, IdleVolumeView>();
+  const add = (appName: string, name: string, host: string): void => {
+    const app = state.apps[appName];
+    if (app?.volumes[name] === host && isUsed(app, name)) return;
+    const kind = kindOf(app, name, host);
+    const bytes = notes.get(host)?.volumes[sandboxOf(appName)]?.[name] ?? null;
+    found.set(`${appName} ${name} ${host}`, { app: appName, name, host, kind, bytes });
+  };
+  // The state also knows the volumes of hosts that cannot be asked.
+  for (const app of Object.values(state.apps)) {
+    for (const [name, host] of Object.entries(app.volumes)) if (!notes.get(host)?.copies) add(app.name, name, host);
+  }
+  for (const [host, { copies = {} }] of notes) {
+    for (const [sandbox, byName] of Object.entries(copies)) {
+      const app = appOfSandbox(sandbox);
+      for (const [name, { state: folder }] of Object.entries(byName)) {
+        if (app !== null && folder !== 'missing' && folder !== 'empty') add(app, name, host);
+      }
+    }
+  }
+  return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, view]) => view);
+}
+
+function kindOf(app: AppState | undefined, name: string, host: string): IdleVolumeView['kind'] {
+  const home = app?.volumes[name];
+  // `@` and `.` mark folders that were set aside by a move or a restore.
+  if (app === undefined || home === undefined) return /[@.]/.test(name) ? 'old-copy' : 'unused';
+  if (home === host) return 'unused';
+  const identity = identityOf(app, name);
+  return identity?.lost || identity?.away ? 'copy-of-lost' : 'old-copy';
+}
+
+/** An old release stays in `specs` while any of its processes runs, so its volumes alone prove nothing. */
+function isUsed(app: AppState, volume: string): boolean {
+  const [update] = app.updates;
+  const releases = [app.release, update?.outcome === 'running' ? update.release : undefined];
+  const programs = releases.flatMap((release) => {
+    const { processes = {}, jobs = {} } = specOf(app, release) ?? {};
+    return [...Object.values(processes), ...Object.values(jobs)];
+  });
+  const held = Object.values(app.instances).flatMap((instance) => volumesOf(app, instance));
+  return held.includes(volume) || programs.some(({ volumes }) => volumes?.includes(volume));
+}

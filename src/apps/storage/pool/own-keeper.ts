@@ -1,0 +1,24 @@
+import { join } from 'node:path';
+import { loadMaster } from '../../../lithos/config/master.ts';
+import { type Keeper, KeeperError, keeperSocketOf } from './api.ts';
+import { keeperClient } from './client.ts';
+
+type Calls = Record<string, (...values: readonly unknown[]) => Promise<unknown>>;
+
+/** The keeper of this host. The master config is read until it can be used, so an agent may start before `setup`. */
+export function keeperOf(masterFile: string): Keeper {
+  let client: Keeper | null = null;
+  function connected(): Calls {
+    if (client === null) {
+      const loaded = loadMaster(masterFile);
+      if (loaded.kind === 'refused') throw new KeeperError('absent', `no keeper runs: ${masterFile} cannot be used`);
+      client = keeperClient(keeperSocketOf(join(loaded.master.runtimeDir, 'tree.sock')));
+    }
+    return client as unknown as Calls;
+  }
+  const calls = Object.keys(keeperClient('')).map((name) => [
+    name,
+    async (...values: readonly unknown[]) => connected()[name]?.(...values),
+  ]);
+  return Object.fromEntries(calls);
+}

@@ -1,0 +1,129 @@
+// Decides what a host sends, accepts and drops. `volume` is `APP/VOLUME` throughout.
+import { groupBy } from '../../../base/group-by.ts';
+import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
+import type { Replica } from '../../host/facts.ts';
+import { type AppsState, identityOf, storageOf, type VolumeState } from '../../model/state.ts';
+import { isHeld, ownIdentities } from '../claims.ts';
+import type { KeptVolume, Snapshot } from '../pool/api.ts';
+
+export interface OrderedVolume extends VolumeIdentity {
+  readonly volume: string;
+  /** The schedule has no current copy of it on the target. */
+  readonly isMissing: boolean;
+}
+
+/** Volumes of one app that go to another host together. */
+export interface Order {
+  /** Changes if a running transfer is of no use any more. */
+  readonly key: string;
+  readonly target: string;
+  readonly volumes: readonly OrderedVolume[];
+  readonly move?: { readonly token: string; readonly phase: 'copy' | 'stop' } | undefined;
+}
+
+function isSteady({ lost, away, claim }: VolumeState): boolean {
+  return !lost && !away && !claim;
+}
+
+export function dueOrders(state: AppsState | null, hostId: string): readonly Order[] {
+  const parts = ownIdentities(state, hostId).flatMap(({ app, volume: name, identity }) => {
+    const { id, generation, copies = {}, moving, host, lost, claim } = identity;
+    if (lost || claim || app.wipe) return [];
+    const part = (target: string, move?: Order['move']) => ({
+      lane: [app.name, target, move?.token, move?.phase].join(' '),
+      target,
+      move,
+      volume: { volume: `${app.name}/${name}`, id, generation, isMissing: copies[target] !== 'current' },
+    });
+    const others = Object.keys(copies).flatMap((target) => (target === moving?.to ? [] : part(target)));
+    if (moving === undefined || moving.phase === 'promote') return others;
+    const { token, phase, to } = moving;
+    const group = Object.keys(app.volumes).filter((each) => identityOf(app, each)?.moving?.token === token);
+    const isRunning = phase === 'stop' && group.some((each) => isHeld(app, each, host));
+    return isRunning ? others : [...others, part(to, { token, phase })];
+  });
+  return [...groupBy(parts, ({ lane }) => lane)].flatMap(([lane, [first, ...rest]]) => {
+    if (first === undefined) return [];
+    const volumes = [first, ...rest].map(({ volume }) => volume);
+    const key = [lane, ...volumes.map(({ volume, id, generation }) => `${volume} ${id} ${generation}`)].join(' ');
+    return [{ key, target: first.target, volumes, move: first.move }];
+  });
+}
+
+function identityAt(state: AppsState | null, volume: string): VolumeState | undefined {
+  const [app = '', name = ''] = volume.split('/');
+  const found = state !== null && Object.hasOwn(state.apps, app) ? state.apps[app] : undefined;
+  return found && !found.wipe && Object.hasOwn(found.volumes, name) ? identityOf(found, name) : undefined;
+}
+
+function isTarget(state: AppsState | null, { copies = {}, moving }: VolumeState, hostId: string): boolean {
+  return [...Object.keys(copies), moving?.to ?? ''].some((name) => state?.hosts[name]?.id === hostId);
+}
+
+/** The identity of a volume that this host is to receive. Its `host_id` is the only host that may send it. */
+export function awaitedIdentity(state: AppsState | null, hostId: string, volume: string): VolumeState | undefined {
+  const identity = identityAt(state, volume);
+  return identity && identity.host_id !== hostId && isTarget(state, identity, hostId) ? identity : undefined;
+}
+
+/** The owners of holds. A copy is complete when all its volumes are held under the same time. */
+export const holds = {
+  copy: (atMs: number) => `copy ${atMs}`,
+  arriving: 'arriving',
+  /** On the sender: what the target has, and what is on its way there. */
+  parent: (target: string) => `parent ${target}`,
+  sending: (target: string) => `sending ${target}`,
+} as const;
+
+export function replicasOf(snapshots: readonly Pick<Snapshot, 'id' | 'volume' | 'holds'>[]): readonly Replica[] {
+  return snapshots.flatMap(({ id: snapshot, volume, holds: owners }) =>
+    owners.flatMap((owner) => {
+      const at = /^copy (\d+)$/.exec(owner)?.[1];
+      return at === undefined || volume === null ? [] : [{ snapshot, ...volume, at: Number(at) }];
+    }),
+  );
+}
+
+export interface Cleanup {
+  /** The folder of a former holder becomes a snapshot. */
+  readonly retire?: { readonly generation: number; readonly keepAs: 'move' | 'diverged' } | undefined;
+  /** Owners of holds. */
+  readonly release: readonly string[];
+  /** Ids of snapshots. */
+  readonly discard: readonly string[];
+}
+
+/** What a host no longer needs of a volume. It keeps everything while the volume is lost, moving or unknown. */
+export function cleanupOf(state: AppsState | null, hostId: string, volume: string, kept: KeptVolume): Cleanup {
+  const identity = identityAt(state, volume);
+  if (identity === undefined || !isSteady(identity) || identity.moving) return { release: [], discard: [] };
+  const { id, generation, copies = {}, formers = {} } = identity;
+  const [app = '', name = ''] = volume.split('/');
+  const isHolder = identity.host_id === hostId;
+  const states = Object.values(copies);
+  const settings = state?.apps[app] && storageOf(state.apps[app], name);
+  const isReplaced = states.length > 0 ? states.every((each) => each === 'current') : settings?.copies === 0;
+  const isSpare = !isHolder && !isTarget(state, identity, hostId) && isReplaced;
+
+  const targets = isHolder ? Object.keys(copies) : [];
+  const needed = targets.flatMap((target) => [holds.parent(target), holds.sending(target)]);
+  const isStale = (owner: string): boolean =>
+    /^(?:copy \d+|arriving)$/.test(owner)
+      ? isHolder || isSpare
+      : /^(?:parent|sending) /.test(owner) && !needed.includes(owner);
+  // Earlier generations may have writes that the volume lacks, so they are left to the keeper's rules.
+  const isRedundant = (each: Snapshot): boolean =>
+    each.receivedAtMs !== undefined &&
+    each.volume?.id === id &&
+    each.volume.generation === generation &&
+    each.holds.every(isStale) &&
+    each.marks.every(({ reason }) => reason === 'copy' || reason === 'timer');
+  const { live, snapshots } = kept;
+  const isFormer = live?.obstacle === null && live.identity?.id === id && live.identity.generation < generation;
+  const keepAs = formers[hostId] && (live?.changed ? 'diverged' : formers[hostId]);
+  return {
+    retire: isFormer && keepAs && !isHolder ? { generation: generation - 1, keepAs } : undefined,
+    release: [...new Set(snapshots.flatMap((each) => each.holds))].filter(isStale),
+    discard: isSpare ? snapshots.filter(isRedundant).map((each) => each.id) : [],
+  };
+}

@@ -1,0 +1,177 @@
+// Collects the volumes of all hosts, and passes operations on to the keeper of the host that has the data.
+
+import { errorText } from '../../base/error-text.ts';
+import { isObject } from '../../base/json.ts';
+import { refusalFor } from '../../http/access/token.ts';
+import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
+import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import { appNamePattern } from '../model/names.ts';
+import { type AppsState, volumesOf } from '../model/state.ts';
+import {
+  type OperationAnswer,
+  type OperationName,
+  type OperationRequest,
+  operationMs,
+  operationNames,
+} from './model/operations.ts';
+import { volumesPath, volumesView } from './model/view.ts';
+import { type Keeper, KeeperError, type KeeperList } from './pool/api.ts';
+
+export interface VolumeRoutesOptions {
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly http: Pick<PeerClient, 'getJson' | 'postOnce'>;
+  readonly state: () => AppsState | null;
+  readonly keeper: Keeper;
+  /** The keeper's last list. */
+  readonly kept: () => KeeperList | null;
+}
+
+interface Operation extends Omit<OperationRequest, 'host'> {
+  readonly name: OperationName;
+  readonly app: string;
+  readonly volume: string;
+}
+
+const peerPath = '/v1/peer/volumes';
+const listMs = 5_000;
+const maxBytes = 64 * 1024 * 1024;
+const noKeeper = 'no keeper runs there; see stellwerk doctor on that host';
+const tooOld = 'its agent is too old for this; upgrade it';
+
+export function hostNamed(peers: VolumeRoutesOptions['peers'], name: unknown): Peers['self'] | undefined {
+  return [peers.self, ...peers.members().filter(({ liveness }) => liveness !== 'dead')].find(
+    ({ hostname }) => hostname === name,
+  );
+}
+
+function reasonOf(error: unknown): string {
+  if (error instanceof KeeperError && error.code === 'absent') return noKeeper;
+  return error instanceof PeerError && error.status === 404 ? tooOld : errorText(error);
+}
+
+/** Why the schedule does not allow the operation yet. The scheduler's action comes first, so no process is surprised. */
+export function operationObstacle(
+  state: AppsState | null,
+  { name, app, volume, to, snapshot }: Operation,
+): string | null {
+  if (name === 'snapshot' || name === 'unremove') return null;
+  if (state === null) return 'this host has no schedule';
+  const known = state.apps[app];
+  if (name === 'discard')
+    return known?.identities?.[volume]?.snapshot === snapshot ? 'that snapshot is being restored' : null;
+  if (known !== undefined && Object.hasOwn(known.volumes, volume)) return `the scheduler still uses ${app}/${volume}`;
+  if (name === 'rename' && known?.renamed?.[volume] !== to) return `the scheduler has not renamed ${app}/${volume}`;
+  const holder = known && Object.values(known.instances).find((each) => volumesOf(known, each).includes(volume));
+  return holder ? `${holder.process} has not stopped yet` : null;
+}
+
+export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesOptions): readonly Route[] {
+  async function ownList(query: URLSearchParams): Promise<KeeperList | string> {
+    const list = (query.has('fresh') ? null : kept()) ?? (await keeper.list().catch(reasonOf));
+    const app = query.get('app');
+    if (typeof list === 'string' || app === null) return list;
+    const volumes = Object.entries(list.volumes).filter(([volume]) => volume.startsWith(`${app}/`));
+    return { ...list, volumes: Object.fromEntries(volumes) };
+  }
+
+  async function listOf(host: string, query: URLSearchParams): Promise<KeeperList | string> {
+    const node = hostNamed(peers, host);
+    if (node === undefined) return 'it is lost';
+    if (node.id === peers.self.id) return ownList(query);
+    return http
+      .getJson(node.addr, `${peerPath}?${query}`, listMs, maxBytes)
+      .then((answer) => (answer as { readonly list: KeeperList | string }).list, reasonOf);
+  }
+
+  async function list({ query }: HttpRequest): Promise<HttpReply> {
+    const app = query.get('app');
+    const asked = new URLSearchParams({ ...(app !== null && { app }), ...(query.has('fresh') && { fresh: '' }) });
+    const hosts = Object.keys(state()?.hosts ?? {});
+    const answers = await Promise.all(hosts.map(async (host) => [host, await listOf(host, asked)] as const));
+    return json(volumesView(state(), new Map(answers), app));
+  }
+
+  async function perform(operation: Operation): Promise<OperationAnswer> {
+    const { name, app, volume, to, label, snapshot = '' } = operation;
+    const obstacle = operationObstacle(state(), operation);
+    if (obstacle !== null) return { error: obstacle, retry: true };
+    try {
+      if (name === 'snapshot') {
+        const volumes = volume.split(',').map((each) => `${app}/${each}`);
+        const taken = await keeper.snapshot(volumes, { reason: 'manual', ...(label !== undefined && { label }) });
+        return { snapshots: taken.map(({ id, atMs }) => ({ id, atMs })) };
+      }
+      const title = `${app}/${volume}`;
+      if (name === 'rename') await keeper.rename(title, `${app}/${to}`);
+      else if (name === 'discard') await keeper.discard(title, snapshot);
+      else await keeper[name](title);
+      return {};
+    } catch (error) {
+      return { error: reasonOf(error), ...(error instanceof KeeperError && error.code === 'busy' && { retry: true }) };
+    }
+  }
+
+  async function operate({ params, body, grant }: HttpRequest): Promise<HttpReply> {
+    const { app = '', volume = '' } = params;
+    const refusal = refusalFor(grant, app);
+    if (refusal !== null) return problem(403, refusal);
+    const name = operationNames.find((each) => each === params.operation);
+    if (name === undefined) return problem(404, `the operations are ${operationNames.join(', ')}`);
+    const { host, to, label, snapshot } = isObject(body) ? body : {};
+    const needed = name === 'rename' ? to : name === 'discard' ? snapshot : '';
+    if (!appNamePattern.test(app) || typeof host !== 'string' || typeof needed !== 'string')
+      return problem(400, 'the body is {"host": NAME}, and also has "to" for rename and "snapshot" for discard');
+    const node = hostNamed(peers, host);
+    if (node === undefined) return problem(404, `${host} is unknown or lost`);
+    const operation: Operation = {
+      ...{ name, app, volume },
+      ...(typeof to === 'string' && { to }),
+      ...(typeof snapshot === 'string' && { snapshot }),
+      // The prefix keeps people from using the labels of releases and backups.
+      ...(typeof label === 'string' && { label: `manual ${label}` }),
+    };
+    const answer = (await (node.id === peers.self.id
+      ? perform(operation)
+      : http
+          .postOnce(node.addr, peerPath, operation, operationMs, maxBytes)
+          .catch((error) => ({ error: reasonOf(error) })))) as OperationAnswer;
+    return answer.error === undefined ? json(answer) : json({ ...answer, error: `${host}: ${answer.error}` }, 409);
+  }
+
+  return [
+    {
+      method: 'GET',
+      path: volumesPath,
+      access: 'read',
+      summary: 'the volumes and snapshots of all hosts; ?app=APP',
+      handle: list,
+    },
+    {
+      method: 'POST',
+      path: `${volumesPath}/:app/:volume/:operation`,
+      access: 'act',
+      byRole: true,
+      summary: '{host} → the keeper of that host does the operation: snapshot, rename, remove, unremove, discard',
+      handle: operate,
+    },
+    {
+      method: 'GET',
+      path: peerPath,
+      access: 'cluster',
+      summary: 'the volumes and snapshots of this host, for other agents',
+      handle: async ({ query }) => json({ list: await ownList(query) }),
+    },
+    {
+      method: 'POST',
+      path: peerPath,
+      access: 'cluster',
+      summary: 'another agent passes on an operation on a volume of this host',
+      // On a machine without a key anybody could claim to be an agent.
+      handle: async ({ principal, body }) =>
+        principal === 'cluster'
+          ? json(await perform(body as Operation))
+          : problem(403, 'agents without a cluster key pass on no operations: ask the agent of that host itself'),
+    },
+  ];
+}

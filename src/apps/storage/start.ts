@@ -1,0 +1,31 @@
+import { startBackups } from './backup/start.ts';
+import type { Lifetime, StorageContext, StorageHost, StorageOptions } from './context.ts';
+import { keeperOf } from './pool/own-keeper.ts';
+import { startReplication } from './replication/start.ts';
+import { volumeRoutes } from './routes.ts';
+import { tarStreams } from './tar/streams.ts';
+
+export type Storage = ReturnType<typeof startStorage>;
+
+/** Starts all work of the agent on volumes: promotions, snapshots, copies, leases, backups and tar streams. */
+export function startStorage(options: StorageOptions, host: StorageHost, { stops, warn }: Lifetime) {
+  const { cluster: peers, http, keys, connector, audit } = options;
+  const keeper = keeperOf(options.lithosMaster);
+  const context: StorageContext = { ...options, ...host, keeper, stops, warn };
+  const replication = startReplication(context);
+  const backups = startBackups(context);
+  const tar = tarStreams({ peers, keys, connector, keeper, audit: (entry) => audit.note(entry) });
+  return {
+    notes: replication.notes,
+    facts: replication.facts,
+    problems: replication.problems,
+    backups: backups.view,
+    routes: [
+      ...replication.routes,
+      ...backups.routes,
+      ...volumeRoutes({ peers, http, state: host.state, keeper, kept: replication.list }),
+    ],
+    streams: [tar.stream],
+    peerStreams: [tar.peerStream],
+  };
+}

@@ -1,0 +1,218 @@
+// Carries tar streams between a client and the keeper of any host, and only over encrypted connections.
+
+import { TLSSocket } from 'node:tls';
+import { errorText } from '../../../base/error-text.ts';
+import { isOwnAddress } from '../../../base/own-address.ts';
+import type { Audit } from '../../../http/access/audit.ts';
+import { refusalFor } from '../../../http/access/token.ts';
+import { subjectOf } from '../../../http/answers/streams.ts';
+import type { PeerConnector } from '../../../http/peers/peer-connector.ts';
+import { openPeerSocket } from '../../../http/peers/peer-socket.ts';
+import type { PeerStream } from '../../../http/peers/peer-streams.ts';
+import type { Stream, StreamClient, StreamSocket } from '../../../http/route.ts';
+import type { Peers } from '../../../verwalter/ports.ts';
+import { appNamePattern } from '../../model/names.ts';
+import { type Keeper, KeeperError } from '../pool/api.ts';
+import { isVolumeName } from '../pool/store.ts';
+import { hostNamed } from '../routes.ts';
+import { copyTransfer } from './copy.ts';
+import { blockBytes, TarFlow, type TarMessage, type TarQuery, type TarResult, tarPath } from './messages.ts';
+
+export interface TarStreamOptions {
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly keys: readonly Uint8Array[];
+  readonly connector: PeerConnector | undefined;
+  readonly keeper: Keeper;
+  readonly audit: Audit;
+}
+
+/** The first message to another agent. */
+interface TarRequest extends TarQuery {
+  /** APP/VOLUME */
+  readonly volume: string;
+  /** Reading the folder itself would keep its process from starting. */
+  readonly needsSnapshot?: true;
+}
+
+type Post = (text: string) => void;
+
+const peerPath = '/v1/peer/volume-tar';
+
+function failed(post: Post, reason: string): StreamClient {
+  post(JSON.stringify({ failed: reason } satisfies TarMessage));
+  return { receive() {}, leave() {} };
+}
+
+async function exportTar(keeper: Keeper, { volume, snapshot: named, path, needsSnapshot }: TarRequest, flow: TarFlow) {
+  // A snapshot for a copy is thinned like a timed one.
+  const [taken] = await (named !== undefined
+    ? [{ id: named }]
+    : keeper
+        .snapshot([volume], { reason: 'copy' })
+        .catch((error) =>
+          error instanceof KeeperError && error.code === 'unsupported' && !needsSnapshot ? [] : Promise.reject(error),
+        ));
+  const { meta, stream } = await keeper
+    .export(volume, { ...(taken && { snapshot: taken.id }), ...(path !== undefined && { path }) })
+    .catch((error) => {
+      if (taken !== undefined || !(error instanceof KeeperError && error.code === 'busy')) throw error;
+      throw new Error(`${error.message}, which can have no snapshots; stop its processes with stellwerk scale first`);
+    });
+  await flow.send(stream, blockBytes.export);
+  return { snapshot: taken?.id ?? null, atMs: meta.atMs };
+}
+
+/** A transfer from or to the keeper of this host. */
+function localTransfer(keeper: Keeper, request: TarRequest, postText: Post): StreamClient {
+  let isOver = false;
+  const post = (message: TarMessage): void => void (isOver || postText(JSON.stringify(message)));
+  const flow = new TarFlow(post);
+  const leave = (): void => {
+    isOver = true;
+    flow.stop();
+  };
+  const end = (message: TarMessage): void => {
+    post(message);
+    leave();
+  };
+  const fail = (error: unknown): void => end({ failed: `${request.host}: ${errorText(error)}` });
+  async function transfer(): Promise<TarResult> {
+    if (request.direction === 'export') return exportTar(keeper, request, flow);
+    post({ ready: true });
+    const { id, atMs } = await keeper.import(request.volume, {}, flow.input);
+    return { snapshot: id, atMs };
+  }
+  transfer().then((done) => end({ done }), fail);
+  return {
+    receive(text) {
+      try {
+        flow.receive(JSON.parse(text));
+      } catch (error) {
+        fail(error);
+      }
+    },
+    leave,
+  };
+}
+
+/** Refuses the connection to an agent that would be asked without TLS. */
+function onlyTls(connector: PeerConnector, refusal: string): PeerConnector {
+  return {
+    ...connector,
+    async connect(addr) {
+      const socket = await connector.connect(addr, false);
+      if (socket instanceof TLSSocket) return socket;
+      socket.destroy();
+      throw new Error(refusal);
+    },
+  };
+}
+
+function remoteTransfer({ keys, connector }: TarStreamOptions, addr: string, request: TarRequest, post: Post) {
+  const { host } = request;
+  const unencrypted = `the connection to its agent is not encrypted; see stellwerk doctor, or use --to ssh://USER@${host}`;
+  if (connector === undefined) return failed(post, `${host}: ${unencrypted}`);
+  const peer = openPeerSocket(
+    {
+      addr,
+      path: peerPath,
+      keys,
+      connector: onlyTls(connector, unencrypted),
+      maxMessageBytes: 2 * blockBytes.export,
+      compress: false,
+    },
+    {
+      opened: () => peer.send(Buffer.from(JSON.stringify(request))),
+      message: (body) => post(Buffer.from(body).toString()),
+      lost: (_why, reason) =>
+        void failed(post, `${host}: ${/^404/.test(reason) ? 'its agent is too old for this; upgrade it' : reason}`),
+    },
+  );
+  return { receive: (text: string) => peer.send(Buffer.from(text)), leave: () => peer.close() };
+}
+
+/** Returns the reason if the query is refused. */
+function requestOf(query: URLSearchParams, { path: asked, remoteAddress, grant }: StreamSocket): TarRequest | string {
+  const names = ['direction', 'host', 'snapshot', 'path', 'from', 'fromHost'];
+  const [direction, host, snapshot, path, from, fromHost] = names.map((name) => query.get(name));
+  // With ssh, `stellwerk receive` connects from the host itself. A copy sends no files to the client.
+  if (!isOwnAddress(remoteAddress) && !(from && direction === 'import'))
+    return 'the files of a volume are not sent over an unencrypted connection; use --to ssh://USER@HOST, or run this on a host';
+  if ((direction !== 'export' && direction !== 'import') || !host)
+    return 'the query needs direction=export or direction=import, and host=NAME';
+  const volume = subjectOf(`${tarPath}*`, asked, query);
+  if (!from) return { volume, direction, host, ...(snapshot && { snapshot }), ...(path && { path }) };
+  if (direction !== 'import' || !fromHost || !appNamePattern.test(from) || !isVolumeName(volume))
+    return 'from=APP needs direction=import and fromHost=NAME';
+  if (grant === undefined) return `a copy needs a token that may act on ${from}`;
+  return refusalFor(grant, from) ?? { volume, direction, host, from, fromHost };
+}
+
+function transferOn(options: TarStreamOptions, request: TarRequest, post: Post): StreamClient {
+  const { peers, keeper } = options;
+  const node = hostNamed(peers, request.host);
+  if (node === undefined) return failed(post, `${request.host} is unknown or lost`);
+  return node.id === peers.self.id
+    ? localTransfer(keeper, request, post)
+    : remoteTransfer(options, node.addr, request, post);
+}
+
+function clientTransfer(options: TarStreamOptions, query: URLSearchParams, socket: StreamSocket): StreamClient {
+  const { peers, audit } = options;
+  const startMs = performance.now();
+  const command = ['direction', 'snapshot', 'path', 'from'].flatMap((name) => query.get(name) ?? []).join(' ');
+  const note = (status: number, error: string | null): void => {
+    const { principal, remoteAddress: address, path } = socket;
+    const tookMs = Math.round(performance.now() - startMs);
+    audit({ principal, address, method: 'GET', path, status, error, action: null, tookMs, command });
+  };
+  const post: Post = (text) => {
+    if (text.startsWith('{"failed"')) note(409, (JSON.parse(text) as { readonly failed: string }).failed);
+    socket.post(text);
+  };
+  const request = requestOf(query, socket);
+  if (typeof request === 'string') return failed(post, request);
+  if (hostNamed(peers, request.host) !== undefined) note(101, null);
+  const { from, fromHost = '', ...target } = request;
+  if (from === undefined) return transferOn(options, target, post);
+  const volume = target.volume.replace(/^[^/]*/, from);
+  return copyTransfer(
+    (its) => transferOn(options, { volume, direction: 'export', host: fromHost, needsSnapshot: true }, its),
+    (its) => transferOn(options, target, its),
+    (message) => post(JSON.stringify(message)),
+  );
+}
+
+export function tarStreams(options: TarStreamOptions): { readonly stream: Stream; readonly peerStream: PeerStream } {
+  return {
+    stream: {
+      path: `${tarPath}*`,
+      access: 'admin',
+      rolePrefix: '',
+      summary:
+        'WebSocket: a tar stream of APP/VOLUME; ?direction=export|import&host=HOST[&snapshot=ID][&path=PATH][&from=APP&fromHost=HOST]',
+      open: (query, _send, socket) => clientTransfer(options, query, socket),
+    },
+    peerStream: {
+      path: peerPath,
+      summary: 'another agent exports or imports a volume of this host',
+      open(peer) {
+        let transfer: StreamClient | null = null;
+        const post: Post = (text) => peer.send(Buffer.from(text));
+        return {
+          receive(bytes) {
+            const text = Buffer.from(bytes).toString();
+            if (transfer !== null) return transfer.receive(text);
+            // On a machine without a key anybody could claim to be an agent.
+            transfer =
+              options.keys.length === 0
+                ? failed(post, 'a transfer for another agent requires a cluster key')
+                : localTransfer(options.keeper, JSON.parse(text), post);
+          },
+          drained() {},
+          leave: () => transfer?.leave(),
+        };
+      },
+    },
+  };
+}

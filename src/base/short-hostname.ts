@@ -1,0 +1,5 @@
+import { hostname } from 'node:os';
+
+export function shortHostname(): string {
+  return hostname().split('.')[0] ?? 'localhost';
+}
