@@ -23,9 +23,9 @@ const maxWorkers = Math.min(12, Math.max(4, availableParallelism() + 2));
 const expect = { poll: { timeout: 60_000, interval: 20 } };
 
 /** The programs that these files run judge a cluster by time limits, or the files themselves saturate the machine. */
-const timed = ['soak', 'readers', 'sync-gossip'].map((name) => `test/system/${name}.test.ts`);
-const demo = 'test/system/quickstart.test.ts';
-const vagga = 'test/system/vagga-*.test.ts';
+const timed = ['cluster/soak', 'cluster/readers', 'sync/gossip'].map((name) => `test/system/${name}.test.ts`);
+const demo = 'test/system/cli/quickstart.test.ts';
+const vagga = 'test/system/vagga/*.test.ts';
 const integration = integrationFiles();
 const isolated = isolatedFiles();
 // Node.js 20 needs 90 ms at each start to read further authorities. Programs that download get them from `downloadEnv`.

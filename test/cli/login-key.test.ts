@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { acceptedKeys, settingsOf } from '../../src/sync/push/login-key.ts';
 
-// test/system/laptop.test.ts uses the real programs.
+// test/system/cli/laptop.test.ts uses the real programs.
 describe('the output of ssh', () => {
   const env = { SSH_AUTH_SOCK: '/usual', OTHER: '/other' };
 

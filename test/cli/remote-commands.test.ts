@@ -11,7 +11,7 @@ const rawStreams = ['exec', 'run'];
 const signedUploads = ['sync push', 'sync remove'];
 const page = readFileSync(join(packageRoot(), 'docs/commands.md'), 'utf8');
 
-// test/system/remote-commands.test.ts runs each of them.
+// test/system/cli/remote-commands.test.ts runs each of them.
 describe('the definition of a remote command', () => {
   it('is found at every level', () => {
     expect(remoteCommands.map(({ name }) => name)).toEqual(

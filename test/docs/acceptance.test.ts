@@ -15,6 +15,6 @@ it.each(readdirSync(tables))('the tests that the table %s names are there', (tab
   const isThere = (name: string): boolean =>
     name.endsWith('.cc')
       ? native.has(basename(name))
-      : existsSync(join(repository, 'test', name.replace(/^S\//, 'system/vagga-')));
+      : existsSync(join(repository, 'test', name.replace(/^S\//, 'system/vagga/')));
   expect(files.filter((name) => !isThere(name))).toEqual([]);
 });

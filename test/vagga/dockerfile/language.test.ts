@@ -1,4 +1,4 @@
-// test/system/dockerfile.test.ts compares the results of whole builds with those of Docker.
+// test/system/dockerfile/dockerfile.test.ts compares the results of whole builds with those of Docker.
 import { describe, expect, it } from 'vitest';
 import { expand } from '../../../src/vagga/dockerfile/language/expand.ts';
 import { planDockerfile } from '../../../src/vagga/dockerfile/language/plan-dockerfile.ts';

@@ -1,0 +1,194 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { entriesOfText, sortOut } from '../../../src/agent/records/stored.ts';
+import { authorizedKeys } from '../../../src/cli/host/setup/ssh-keys.ts';
+import type { AuditEntry } from '../../../src/http/access/audit.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { stellwerk } from '../../support/cluster/host.ts';
+import { type Running, succeed } from '../../support/running.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { sshdSettings } from '../../support/sshd.ts';
+import { until } from '../../support/until.ts';
+
+const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen', 'curl');
+const manifest = 'memory: 32Mi\nhttp: none\nport: 8080\nupdate: {watch: 0s, drain: 0s}\n';
+
+describe.skipIf(skipped(obstacle === null, 'a laptop with OpenSSH', obstacle ?? ''))('a laptop with OpenSSH', () => {
+  let cluster: DeployCluster;
+  const at = (name: string): string => join(cluster.home, name);
+  const keygen = (name: string, type: string, passphrase = '') =>
+    execFileSync('ssh-keygen', ['-q', '-t', type, '-a', '1', '-N', passphrase, '-f', at(name)]);
+
+  function onLaptop(words: readonly string[], env: NodeJS.ProcessEnv = {}): Running {
+    return cluster.exec(words, { cwd: at('shop'), env: { PATH: `${at('bin')}:${process.env.PATH}`, ...env } });
+  }
+
+  const run = (host: string, words: readonly string[], env?: NodeJS.ProcessEnv): Running =>
+    onLaptop([...stellwerk, ...words, '--to', `ssh://${host}`], env);
+
+  async function signer(host: string, env?: NodeJS.ProcessEnv): Promise<string> {
+    const name = `/apps/shop/${host}`;
+    const { stdout } = await succeed(run(host, ['sync', 'push', `${at('small')}:${name}`, '--json'], env));
+    return /"signer":"([\w-]+)"/.exec(stdout)?.[1] ?? stdout;
+  }
+
+  /** Resolves with the first line of a command that keeps running. */
+  async function started(host: string, ...words: readonly string[]) {
+    const command = run(host, [...words, '--json']);
+    const line = await until(() => /^\{.*\n/m.exec(command.output())?.[0], command.output);
+    return { command, ...(JSON.parse(line) as { readonly port: number; readonly url: string }) };
+  }
+
+  const curl = async (...words: readonly string[]) => (await onLaptop(['curl', '-sS', '-m', '60', ...words])).output;
+  const audited = async (path: string) =>
+    (await cluster.entry.get<{ readonly entries: readonly AuditEntry[] }>('/v1/audit')).entries
+      .filter((entry) => entry.path === path)
+      .map(({ principal, status, command }) => [principal, status, command ?? ''].join(' ').trim());
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(1);
+    await cluster.start({ router: null, domain: null, agent: { 'bind-localhost': true } });
+    const host = cluster.host(1);
+    cluster.sample('shop', { manifest });
+    for (const folder of ['bin', 'small']) mkdirSync(at(folder));
+    writeFileSync(at('small/file'), 'text');
+    for (const name of ['host', 'gate', 'stranger', 'vera']) keygen(name, 'ed25519');
+    keygen('anna', 'rsa');
+    keygen('bert', 'ecdsa');
+    keygen('cara', 'ed25519', 'sesame');
+    for (const name of ['anna', 'bert', 'cara'])
+      await succeed(cluster.run(['allow', name, at(`${name}.pub`), '--apps', 'shop']));
+    await succeed(cluster.run(['allow', 'vera', '--role', 'view']));
+
+    const receive = [...stellwerk, 'receive', '--to', host.addr, '--key-file', host.path('config/receive.key')].join(
+      ' ',
+    );
+    const stored = entriesOfText(readFileSync(host.path('storage/records.json'), 'utf8'));
+    const people = authorizedKeys(sortOut([Buffer.from(cluster.clusterKey, 'hex')], stored).records, receive);
+    const line = (options: string, name: string) => `${options} ${readFileSync(at(`${name}.pub`))}`;
+    const viewer = line(`restrict,command="${receive} vera"`, 'vera');
+    writeFileSync(at('authorized-22'), people + viewer + line('restrict,port-forwarding', 'gate'));
+    // These logins name no person, as an ordinary one.
+    writeFileSync(at('authorized-23'), ['bert', 'gate'].map((name) => line(`command="${receive}"`, name)).join(''));
+    writeFileSync(at('known'), line('*', 'host'));
+    writeFileSync(
+      at('sshd_config'),
+      `Port 22\nPort 23\nHostKey ${at('host')}\n${sshdSettings}
+${[22, 23].map((port) => `Match LocalPort ${port}\nAuthorizedKeysFile ${at(`authorized-${port}`)}\n`).join('')}`,
+    );
+    const keys = (...names: readonly string[]) => names.map((name) => `IdentityFile ${at(name)}\n`).join('');
+    writeFileSync(
+      at('ssh_config'),
+      `Host anna\n${keys('stranger', 'anna')}IdentitiesOnly yes\nRemoteCommand tmux
+Host jump\n${keys('anna')}ProxyJump gate\nControlMaster auto\nControlPath ${at('shared')}\nControlPersist 60
+Host agent\n${keys('stranger')}IdentityAgent ${at('agent')}
+Host ordinary\n${keys('stranger', 'bert')}Port 23
+Host unknown\n${keys('gate')}Port 23
+${['gate', 'cara', 'vera'].map((name) => `Host ${name}\n${keys(name)}`).join('')}
+Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
+    );
+    // ssh ignores HOME, so a wrapper gives it the files of this test.
+    writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${at('ssh_config')} "$@"\n`, { mode: 0o755 });
+    mkdirSync('/run/sshd', { recursive: true });
+    host.spawn('sshd', ['/usr/sbin/sshd', '-D', '-e', '-f', at('sshd_config')]);
+    await until(
+      () => host.log('sshd').includes('listening'),
+      () => host.log('sshd'),
+    );
+    // ~/.ssh/id_ed25519 is another key, which this login refuses.
+    await succeed(run('anna', ['deploy']));
+  }, 240_000);
+  afterAll(() => cluster?.stop());
+
+  it('signs a release with the RSA key of IdentityFile', async () => {
+    expect(JSON.stringify(await cluster.entry.get('/v1/sync'))).toMatch(/\/releases\/shop\/.*"signer":"anna"/);
+  });
+
+  it('signs with the second key of an agent', async () => {
+    const env = { SSH_AUTH_SOCK: at('agent') };
+    const agent = onLaptop(['ssh-agent', '-D', '-a', at('agent')]);
+    await until(() => existsSync(at('agent')));
+    await succeed(onLaptop(['ssh-add', at('stranger'), at('bert')], env));
+    expect(await signer('agent')).toBe('bert');
+    agent.child.kill();
+  });
+
+  it('finds the key of an ordinary login', async () => {
+    expect(await signer('ordinary')).toBe('bert');
+  });
+
+  it('signs with the usual key if that of an ordinary login may not upload', async () => {
+    expect(await signer('unknown')).toBe('stellwerk-hosts');
+  });
+
+  it('works through ProxyJump and a shared connection', async () => {
+    expect(await signer('jump')).toBe('anna');
+    await succeed(onLaptop(['ssh', '-O', 'exit', 'jump']));
+  });
+
+  it('asks for a passphrase once to log in and once for all signatures', async () => {
+    writeFileSync(at('bin/ask'), `#!/bin/sh\necho >> ${at('asked')}; echo sesame\n`, { mode: 0o755 });
+    cluster.sample('shop', { version: 'v2' });
+    await succeed(run('cara', ['deploy'], { SSH_ASKPASS: at('bin/ask'), SSH_ASKPASS_REQUIRE: 'force' }));
+    expect(readFileSync(at('asked'), 'utf8')).toBe('\n\n');
+  });
+
+  it('forwards many connections, and follows the process to its new instance', async () => {
+    const { command, port } = await started('anna', 'forward', 'shop/web');
+    expect(port).toBe(8080);
+    const url = `http://127.0.0.1:${port}/`;
+    const all = await curl('--parallel', '--parallel-immediate', '--parallel-max', '80', `${url}?ms=500&n=[1-80]`);
+    expect(all.match(/v2/g), all).toHaveLength(80);
+    cluster.sample('shop', { version: 'v3' });
+    await succeed(cluster.run(['deploy'], { cwd: at('shop') }));
+    expect(await curl(url)).toContain('v3');
+    command.child.kill('SIGINT');
+    expect((await command).code).toBe(0);
+    expect(await audited('/v1/forward/shop/web')).toEqual(
+      expect.arrayContaining(['anna 101 listen', 'anna 101 connect']),
+    );
+  });
+
+  it('forwards only to a process of the own app, and only through ssh', async () => {
+    const refusals = await Promise.all([
+      run('vera', ['forward', 'shop/web']),
+      run('anna', ['forward', 'blog/db']),
+      run('anna', ['forward', 'db']),
+      cluster.run(['forward', 'shop/web']),
+    ]);
+    expect(refusals.map(({ code, output }) => `${code} ${output}`)).toEqual([
+      expect.stringMatching(/^1 .*role act or admin/),
+      expect.stringMatching(/^1 .*may act on shop only/),
+      expect.stringMatching(/^1 .*shop has no process "db"; it has: web/),
+      expect.stringMatching(/^1 .*not forwarded over an unencrypted connection/),
+    ]);
+    expect(await audited('/v1/forward/shop/web')).toContain('vera 403');
+  });
+
+  it('opens the web UI with the role of the key, and for nobody else', async () => {
+    const { command, url } = await started('vera', 'ui', 'shop');
+    const { origin } = new URL(url);
+    const browse = (...words: readonly string[]) => curl('-b', at('cookies'), '-c', at('cookies'), ...words);
+    rmSync(at('cookies'), { force: true });
+    expect(await browse(`${origin}/v1/session`)).toContain('Open the address');
+    const page = await browse('-iL', '-H', 'accept: text/html', url);
+    expect(page).toMatch(/^location: \/app\?name=shop\r\n.*<script/ms);
+    expect(JSON.parse(await browse(`${origin}/v1/session`))).toMatchObject({ name: 'vera', role: 'view' });
+    const own = ['-H', `origin: ${origin}`];
+    expect(await browse(...own, '--json', '{}', `${origin}/v1/action`)).toContain('role act or admin');
+    const upgrade = ['connection: upgrade', 'upgrade: websocket', 'sec-websocket-version: 13'];
+    const socket = [...upgrade, `sec-websocket-key: ${'A'.repeat(22)}==`].flatMap((header) => ['-H', header]);
+    const follower = onLaptop(['curl', '-sN', '-b', at('cookies'), ...own, ...socket, `${origin}/v1/sync/follow`]);
+    await until(() => follower.output().includes('"shares"'), follower.output);
+    expect(await browse('-i', '-H', 'origin: http://other.test', ...socket, `${origin}/v1/sync/follow`)).toContain(
+      ' 403 ',
+    );
+    const other = await cluster.exec(['setpriv', '--reuid=65534', 'curl', '-qs', url], { cwd: '/' });
+    expect(other.output).toContain('belongs to another user');
+    await browse(...own, '--json', '{}', `${origin}/v1/logout`);
+    expect(await command).toMatchObject({ code: 0, stderr: expect.stringContaining('No browser could be started') });
+    expect(await audited('/v1/ui')).toEqual(['vera 200']);
+  });
+});

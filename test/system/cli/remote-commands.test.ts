@@ -1,0 +1,151 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { AlertsAnswer } from '../../../src/agent/alerts/api.ts';
+import { remoteCommands } from '../../cli/remote-samples.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { stellwerk } from '../../support/cluster/host.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { sshdSettings } from '../../support/sshd.ts';
+import { until } from '../../support/until.ts';
+
+const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
+
+describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstacle ?? ''))('remote commands', () => {
+  let cluster: DeployCluster;
+  let login: string;
+  let closedPort: string;
+  const at = (name: string): string => join(cluster.home, name);
+
+  function project(name: string, manifest: string): string {
+    mkdirSync(at(name), { recursive: true });
+    writeFileSync(at(`${name}/stellwerk.yaml`), manifest);
+    writeFileSync(at(`${name}/index.html`), 'hello');
+    return at(name);
+  }
+
+  /** On the user's computer, which has no agent. */
+  function run(words: readonly string[], cwd = cluster.home) {
+    return cluster.exec([...stellwerk, ...words], { cwd, env: { PATH: `${at('bin')}:${process.env.PATH}` } });
+  }
+
+  async function json(cwd: string, ...words: readonly string[]) {
+    const { code, stdout, output } = await run([...words, '--json'], cwd);
+    expect(code, output).toBe(0);
+    return JSON.parse(stdout);
+  }
+
+  /** Lets anna log in to the first host, with the forced command that `stellwerk setup` installs. */
+  async function startSshd(): Promise<void> {
+    const host = cluster.host(1);
+    for (const key of ['host', 'anna']) execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at(key)]);
+    const receive = [...stellwerk, 'receive', 'anna', '--to', host.addr, '--key-file', host.path('config/receive.key')];
+    writeFileSync(at('authorized'), `restrict,command="${receive.join(' ')}" ${readFileSync(at('anna.pub'))}`);
+    writeFileSync(at('known'), `* ${readFileSync(at('host.pub'))}`);
+    writeFileSync(at('sshd_config'), `HostKey ${at('host')}\nAuthorizedKeysFile ${at('authorized')}\n${sshdSettings}`);
+    // ssh ignores HOME, so a wrapper gives it the files of this test.
+    mkdirSync(at('bin'));
+    writeFileSync(
+      at('bin/ssh'),
+      `#!/bin/sh\nexec /usr/bin/ssh -F none -o BatchMode=yes -i ${at('anna')} -o UserKnownHostsFile=${at('known')} "$@"\n`,
+      { mode: 0o755 },
+    );
+    mkdirSync('/run/sshd', { recursive: true });
+    host.spawn('sshd', ['/usr/sbin/sshd', '-D', '-e', '-f', at('sshd_config')]);
+    await until(
+      () => host.log('sshd').includes('listening'),
+      () => host.log('sshd'),
+    );
+    const allowed = await cluster.run(['allow', 'anna', at('anna.pub'), '--admin']);
+    expect(allowed.code, allowed.output).toBe(0);
+  }
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(1);
+    await cluster.start({ router: null, agent: { 'bind-localhost': true } });
+    login = `ssh://root@${cluster.host(1).ip}`;
+    closedPort = `${cluster.host(1).ip}:9`;
+    await startSshd();
+  });
+  afterAll(() => cluster.stop());
+
+  it.each(remoteCommands)('$name reads the project and explains a refused connection', async (each) => {
+    const folder = project('closed', `cluster: ${closedPort}\n`);
+    const { code, output } = await run([...each.name.split(' '), ...each.args], folder);
+    expect(output).toContain(`ECONNREFUSED ${closedPort}\nNo agent listens at that address`);
+    expect(code).toBe(each.unreachable);
+  });
+
+  it.each(remoteCommands)('$name prefers --to to the project, and explains a failed login', async (each) => {
+    const folder = project('closed', `cluster: ${closedPort}\n`);
+    const { code, output } = await run([...each.name.split(' '), '--to', `${login}:9`, ...each.args], folder);
+    expect(output).toContain(`${login}:9: ssh has ended with status 255\nssh could not log in`);
+    expect(code).toBe(each.unreachable);
+  });
+
+  it('print JSON through the ssh login that the project names', async () => {
+    const shop = project('shop', `cluster: [${closedPort}, ${login}]\n`);
+    expect(await json(shop, 'silence', 'disk-full')).toMatchObject({ silence: { kind: 'disk-full', by: 'anna' } });
+    expect(await json(shop, 'alerts')).toMatchObject({ silences: [{ kind: 'disk-full' }] });
+    expect(await json(shop, 'silence', 'disk-full', '--undo')).toMatchObject({ silence: null });
+    expect(await json(shop, 'allow', 'bert')).toMatchObject({ name: 'bert', token: expect.any(String) });
+    expect(await json(shop, 'allow', 'bert', '--remove')).toMatchObject({ removed: true });
+    expect(await json(shop, 'allow')).toMatchObject({ people: [{ name: 'anna', role: 'admin' }] });
+    expect(await json(shop, 'invite')).toMatchObject({ invitation: expect.any(String), hosts: 1 });
+    expect(await json(shop, 'link')).toMatchObject({ name: null, keyCount: 0 });
+    expect(await json(shop, 'sync', 'status', '/apps')).toMatchObject({ shares: [{ name: 'apps' }] });
+    expect(await json(shop, 'sync', 'clean', '--plan')).toMatchObject({ plan: true, lines: [] });
+    expect(await json(shop, 'verwalter', 'action', '{}')).toEqual({ registered: expect.any(Number) });
+    expect((await json(shop, 'verwalter', 'pull', 'pulled')).written).toContain('pulled/input.json');
+    const { hash } = JSON.parse(readFileSync(join(shop, 'pulled/schedule.json'), 'utf8'));
+    expect(await json(shop, 'verwalter', 'diff', hash, 'pulled/schedule.json')).toEqual([]);
+    expect(JSON.parse((await run(['verwalter', 'status', '--json'], shop)).stdout).hostname).toBe('web1');
+    expect((await run(['verwalter', 'explain', 'none'], shop)).output).toContain('the schedule has no role "none"');
+    await until(async () => (await cluster.host(1).api.get('/v1/top')).status === 200);
+    expect(await json(shop, 'cantal', 'top')).toHaveProperty('processes');
+  });
+
+  it('say on standard error that they use the cluster of the project', async () => {
+    const { stdout, output } = await run(['alerts'], project('shop', `cluster: ${login}\n`));
+    expect(output.replace(stdout, '')).toBe(`Using the cluster of stellwerk.yaml: ${login}\n`);
+    expect(stdout).toMatch(/^Alerts:/);
+  });
+
+  it('show the key of a link in JSON only when the text shows it', async () => {
+    const link = (...words: readonly string[]) => json(cluster.home, 'link', '--to', login, ...words);
+    const { key } = await link('fra');
+    expect(key).toMatch(/^\w{32,}$/);
+    expect(JSON.stringify(await link())).not.toContain(key);
+    await link('--off');
+  });
+
+  it.each([
+    ['names another cluster', () => `cluster: ${closedPort}\n`],
+    ['has a mistake', () => 'clustre: web1\n'],
+  ])('change the cluster of a host with an agent, even if the project %s', async (reason, manifest) => {
+    const host = cluster.host(1);
+    const inProject = ['env', `--chdir=${project('other', manifest())}`, `HOME=${cluster.home}`];
+    const { code, output } = await host.exec([...inProject, ...stellwerk, 'silence', 'disk-full', '--reason', reason]);
+    expect([code, output]).toEqual([0, expect.stringMatching(/^Using the agent of this host/)]);
+    expect((await host.get<AlertsAnswer>('/v1/alerts')).silences).toMatchObject([{ reason }]);
+  });
+
+  it('say how to authenticate if the agent requires a token', async () => {
+    const { code, output } = await cluster.run(['alerts'], { env: { HOME: at('nobody') } });
+    expect([code, output]).toEqual([1, expect.stringContaining('(HTTP 401); name a token with --token-file')]);
+  });
+
+  it('explain that this host has no agent', async () => {
+    const { code, output } = await run(['alerts']);
+    expect([code, output]).toEqual([3, expect.stringContaining('No agent runs on this host')]);
+  });
+
+  it('explain that the login works but the agent is stopped', async () => {
+    await cluster.host(1).kill('agent', 'SIGTERM');
+    for (const words of [['alerts'], ['sync', 'remove', '/apps/a']]) {
+      const { code, output } = await run([...words, '--to', login]);
+      expect([code, output]).toEqual([3, expect.stringContaining('The login works, but the agent does not answer')]);
+    }
+  });
+});

@@ -1,0 +1,156 @@
+import { describe, expect, it } from 'vitest';
+import type { InstanceView } from '../../../src/apps/model/api.ts';
+import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
+import { succeed } from '../../support/running.ts';
+import { skipped } from '../../support/skipped.ts';
+import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
+
+const obstacle = clusterObstacle();
+
+describe.skipIf(skipped(obstacle === null, 'apps under faults', obstacle ?? ''))(
+  'an app under faults',
+  { timeout: 300_000 },
+  () => {
+    const shop = deployedShop();
+    const logs = async (name: string) => (await shop.cluster.run(['logs', name, '-n', '5000'])).stdout;
+    const first = async () => {
+      await shop.ready();
+      const { host, container } = (await shop.instances())[0] as InstanceView;
+      const door = async () =>
+        (await shop.cluster.host(host).tree.status()).containers.find(({ name }) => name === container)?.network?.door;
+      return { host: shop.cluster.host(host), container, door };
+    };
+
+    it('starts jobs, which the later tests count', async () => {
+      const manifest = `http: none
+instances: 0
+memory: 32Mi
+jobs:
+  tick: { run: echo tick $(date +%s), at: "* * * * *" }
+  slow: { run: echo begin; sleep 65; echo end, at: "* * * * *" }
+`;
+      await shop.deploy({ manifest }, 0, 'clock');
+      expect((await shop.cluster.app('clock')).jobs.map(({ next }) => (next ?? 1) % 60_000)).toEqual([0, 0]);
+    });
+
+    it('repeats the GET requests of a killed instance, but no POST', async () => {
+      const { host, container } = await first();
+      const send = (method: string) =>
+        Promise.all(Array.from({ length: 12 }, (_, id) => host.http(`${url}?ms=6000&id=kill${id}`, { method })));
+      const [gets, posts] = [send('GET'), send('POST')];
+      const taken = async (method: string) => (await logs('shop')).split(`${method} kill`).length - 1;
+      await expect.poll(() => taken('POST'), patiently).toBe(12);
+      process.kill(await host.pidOf(container), 'SIGKILL');
+      expect(new Set((await gets).map(({ status }) => status))).toEqual(new Set([200]));
+      expect(new Set((await posts).map(({ status }) => status))).toEqual(new Set([200, 502]));
+      expect(await taken('POST')).toBe(12);
+    });
+
+    it('shuts the door of the one instance that fails its check', async () => {
+      const { container, door } = await first();
+      expect(await shop.cluster.run(['exec', container, 'touch', '/tmp/down'])).toMatchObject({ code: 0 });
+      await expect.poll(door, patiently).toBe('shut');
+      await shop.cluster.run(['exec', container, 'rm', '/tmp/down']);
+      await expect.poll(door, patiently).toBe('open');
+    });
+
+    it('serves without agents and through a killed tree', async () => {
+      const { host, container, door } = await first();
+      await shop.underLoad(async () => {
+        await Promise.all(shop.cluster.hosts.map((each) => each.kill('agent')));
+        await host.kill('tree');
+        await host.start('tree');
+      });
+      const pid = await host.pidOf(container);
+      process.kill(pid, 'SIGKILL');
+      await expect.poll(() => host.pidOf(container), patiently).not.toBe(pid);
+      await expect.poll(door, patiently).toBe('open');
+      await shop.underLoad(async () => {
+        await Promise.all(shop.cluster.hosts.map((each) => each.start('agent')));
+        await shop.cluster.leader();
+      });
+    });
+
+    it('completes a deployment although the leader is killed in each step', async () => {
+      await shop.underLoad(async () => {
+        const before = (await shop.cluster.app('shop')).release ?? 0;
+        const deployed = shop.deploy({
+          version: 'v2',
+          delay: 2_000,
+          manifest: manifestOf('watch: 3s', 'prepare: echo prepared; sleep 2'),
+        });
+        const steps = async () =>
+          (await shop.cluster.app('shop')).updates.find(({ release }) => release > before)?.steps.length ?? 0;
+        for (const step of [1, 2, 3, 4]) {
+          await expect.poll(steps, patiently).toBeGreaterThanOrEqual(step);
+          const leader = await shop.cluster.leader();
+          await leader.kill('agent');
+          await shop.cluster.leader();
+          await leader.start('agent');
+        }
+        await deployed;
+      });
+      for (const host of shop.cluster.hosts) expect(await shop.version(host)).toBe('v2');
+      expect((await logs('shop/prepare')).match(/prepared/g)).toHaveLength(1);
+    });
+
+    it('moves a domain to another app and back without a failed request', async () => {
+      const manifest = 'http: shop.apps.test\ninstances: 1\nmemory: 32Mi\ntls: off';
+      const cwd = shop.cluster.sample('next', { version: 'next', manifest });
+      const { release } = await shop.cluster.app('shop');
+      const { versions } = await shop.underLoad(async () => {
+        await succeed(shop.cluster.run(['deploy', '--take-from', 'shop'], { cwd }));
+        expect(await shop.version()).toContain('next');
+        await succeed(shop.cluster.run(['deploy', 'shop', '--release', `r${release}`, '--take-from', 'next']));
+      });
+      expect(versions).toHaveProperty('next');
+      expect(await shop.version()).not.toContain('next');
+      await succeed(shop.cluster.run(['remove', 'next']));
+    });
+
+    it('takes back a release that answers with errors', async () => {
+      const before = await shop.version();
+      const load = shop.cluster.load(url, 90);
+      const output = await shop
+        .deploy({ version: 'bad', status: 500, manifest: manifestOf('watch: 30s') }, 1)
+        .finally(() => load.stop());
+      expect(output).toMatch(/% of the requests end in errors, 0.0 % before.*error: cannot answer/s);
+      expect(new Set(load.report.failures.map(({ result }) => result))).toEqual(new Set([500]));
+      expect(await shop.version()).toBe(before);
+      await shop.drained();
+    });
+
+    it('has neither lost, doubled nor overlapped a job', async () => {
+      await expect
+        .poll(async () => (await logs('clock/slow')).match(/(begin|end)$/gm)?.join(' '), {
+          timeout: 150_000,
+          interval: 2_000,
+        })
+        .toMatch(/begin.*begin/);
+      expect((await logs('clock/slow')).match(/(begin|end)$/gm)?.join(' ')).toMatch(/^begin( end begin)+( end)?$/);
+      const minutes = Array.from((await logs('clock/tick')).matchAll(/tick (\d+)$/gm), ([, seconds]) =>
+        Math.floor(Number(seconds) / 60),
+      );
+      expect(minutes.length).toBeGreaterThan(1);
+      expect(minutes).toEqual(minutes.map((_, index) => (minutes[0] ?? 0) + index));
+    });
+
+    it('replaces the instances of a host that is switched off', async () => {
+      const { host } = await first();
+      const load = shop.cluster.load(
+        url,
+        60,
+        shop.cluster.hosts.filter((each) => each !== host),
+      );
+      await expect.poll(() => load.report.sent, patiently).toBeGreaterThan(30);
+      await host.switchOff();
+      const offMs = Date.now();
+      await expect
+        .poll(async () => (await shop.instances()).map((each) => each.host), patiently)
+        .not.toContain(host.name);
+      await shop.ready();
+      // A POST that the host had taken cannot be repeated.
+      expect((await load.stop()).failures.filter(({ method, at }) => method === 'GET' || at > offMs)).toEqual([]);
+    });
+  },
+);

@@ -1,0 +1,44 @@
+import { describe, expect, it } from 'vitest';
+import { tunnelObstacle } from '../../support/cluster/deploy-cluster.ts';
+import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { succeed } from '../../support/running.ts';
+import { skipped } from '../../support/skipped.ts';
+import { deployedShop, manifestOf, patiently, rarely, url } from './deployed-shop.ts';
+
+const obstacle = tunnelObstacle() ?? poolsObstacle();
+const manifest = manifestOf('watch: 0s, rollback: auto');
+
+describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedback', { timeout: 400_000 }, () => {
+  const shop = deployedShop({ hosts: 2, pool: {}, tunnel: true, first: { manifest } });
+  const output = async (...words: readonly string[]) => (await succeed(shop.cluster.run(words))).output;
+  const events = () => output('events', 'shop', '--kind', 'replace,regression');
+  const touch = (name: string, path: string) => output('exec', `shop/${name}`, 'sh', '-c', `: > ${path}`);
+
+  it('replaces the instance whose requests fail although its check passes', async () => {
+    const all = await shop.instances();
+    // The source port selects an instance that shares its host.
+    const { name, host } = all.findLast((one) => all.some((other) => other !== one && other.host === one.host))!;
+    await touch(name, '/tmp/broken');
+    const load = shop.cluster.load(url, 90);
+    await expect.poll(events, rarely).toContain(`${name} on ${host} is replaced: 100 % of its requests fail, and 0 %`);
+    await shop.drained();
+    await shop.ready();
+    const failed = load.report.failures.length;
+    const sent = load.report.sent;
+    await expect.poll(() => load.report.sent, patiently).toBeGreaterThan(sent + 200);
+    const { failures } = await load.stop();
+    expect([failures.length, new Set(failures.map(({ result }) => result))]).toEqual([failed, new Set([500])]);
+  });
+
+  it('goes back if all instances of a new release begin to fail', async () => {
+    await shop.deploy({ manifest, version: 'v2' });
+    await shop.drained();
+    // Under load, the first broken instance would differ from its siblings until they are broken too.
+    for (const { name } of await shop.instances()) await touch(name, '/tmp/broken');
+    const load = shop.cluster.load(url, 30);
+    await expect.poll(events, rarely).toMatch(/Since r2 serves.*goes back to r1/);
+    await expect.poll(async () => (await shop.cluster.app('shop')).release, patiently).toBe(1);
+    await load.stop();
+    expect((await events()).match(/is replaced/g)).toHaveLength(1);
+  });
+});

@@ -1,0 +1,226 @@
+import { join } from 'node:path';
+import type { Browser, Locator, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { UsageView } from '../../../src/apps/model/api.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import type { SampleOptions } from '../../support/sample.ts';
+import { skipped } from '../../support/skipped.ts';
+import { checkLayout, launch, noBrowser, openPage, results, type Watched } from '../../web/browser.ts';
+
+const what = 'the pages of apps';
+const obstacle = clusterObstacle();
+const url = 'http://shop.apps.test/';
+const patience = { timeout: 90_000, interval: 200 };
+const manifest = `
+processes:
+  web: { instances: 2, memory: 64Mi, metrics: /metrics, update: { watch: 1s, drain: 1s } }
+  db: { run: [/bin/server], memory: 64Mi, volumes: { /data: data }, update: { watch: 1s, drain: 1s } }
+  search: { run: [/bin/server], instances: 0, place: { labels: { disk: ssd } } }
+jobs:
+  report: { run: [/bin/echo, reported], at: "* * * * *" }
+`;
+
+// Each test continues with the app that the one before has left.
+describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? ''))(what, { timeout: 240_000 }, () => {
+  let cluster: DeployCluster;
+  let browser: Browser;
+  let watched: Watched;
+  let page: Page;
+
+  function section(name: string): Locator {
+    return page.getByRole('region', { name, exact: true });
+  }
+
+  function row(table: string, name: string): Locator {
+    return section(table)
+      .getByRole('row')
+      .filter({ has: page.getByRole('rowheader', { name, exact: true }) });
+  }
+
+  function shows(place: Locator, text: string | RegExp): Promise<void> {
+    return expect.poll(async () => (await place.allInnerTexts()).join('\n'), patience).toMatch(text);
+  }
+
+  async function confirm(place: Locator, name: string): Promise<void> {
+    await place.getByRole('button', { name }).click();
+    await page.getByRole('dialog').getByRole('button', { name }).click();
+  }
+
+  async function scale(process: string, count: string): Promise<void> {
+    await page.getByLabel(`Instances of ${process}`).fill(count);
+    await row('Processes', process).getByRole('button', { name: 'Scale' }).click();
+  }
+
+  async function deploy(options: SampleOptions, exitCode = 0): Promise<void> {
+    const { code, output } = await cluster.run(['deploy'], { cwd: cluster.sample('shop', options) });
+    expect(code, output).toBe(exitCode);
+  }
+
+  function serves(text: string): Promise<void> {
+    return expect.poll(async () => (await cluster.host(2).http(url)).body, patience).toContain(text);
+  }
+
+  async function inspect(name: string): Promise<void> {
+    for (const width of process.env.PAGE_SHOTS ? [1280, 390] : []) {
+      await page.setViewportSize({ width, height: 900 });
+      await page.screenshot({ path: join(results, `apps-${name}-${width}.png`), fullPage: true });
+    }
+    await checkLayout(page, name);
+    expect(await page.locator('html').evaluate((html) => html.scrollWidth - html.clientWidth)).toBe(0);
+    await page.setViewportSize({ width: 1280, height: 900 });
+  }
+
+  async function visit(path: string): Promise<void> {
+    await page.goto(`http://${cluster.entry.addr}${path}`);
+  }
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(2);
+    browser = await launch();
+    await cluster.start();
+    watched = await openPage(browser, `http://${cluster.entry.addr}/apps`);
+    page = watched.page;
+    await page.locator('input[type=password]').fill(cluster.token);
+    await page.keyboard.press('Enter');
+  }, 240_000);
+
+  afterAll(async () => {
+    await browser?.close();
+    await cluster?.stop();
+  }, 120_000);
+
+  it('says how to deploy, and lists the first app', async () => {
+    await shows(page.locator('main'), 'stellwerk deploy');
+    await inspect('empty');
+    await deploy({ manifest });
+    cluster.load(url, 10);
+    await shows(page.getByRole('article', { name: 'shop' }), /web\s+2 of 2\s+web1, web2/);
+  });
+
+  it('finds the app and shows its instances, volumes, jobs, certificates and log', async () => {
+    await page.getByRole('combobox', { name: 'Find anything' }).fill('shop');
+    await page.getByRole('option', { name: 'app shop' }).click();
+    const { processes } = await cluster.app('shop');
+    for (const { name, reason } of processes.flatMap(({ instances }) => instances))
+      await shows(row('Instances', name), reason);
+    await shows(row('Volumes', 'data'), /db\s+web[12]/);
+    await shows(row('Jobs', 'report'), '* * * * *');
+    await shows(row('Certificates', 'shop.apps.test'), 'none yet');
+    await cluster.host(2).http(`${url}?id=order-17`);
+    await shows(section('Log'), /web\.\d r1\s+GET order-17/);
+  });
+
+  it('drops old rows of a full log instead of rewriting all rows', async () => {
+    const oldest = await section('Lines').locator('tbody tr').first().elementHandle();
+    for (let line = 0; line < 100; line++) await cluster.host(2).http(`${url}?id=${line}`);
+    await expect.poll(() => oldest?.isVisible(), patience).toBe(false);
+  });
+
+  it('follows an update, rolls back and deploys again', async () => {
+    await Promise.all([deploy({ version: 'v2' }), shows(section('Update'), 'r2 is under way')]);
+    await shows(section('Update'), /r2 is complete.*start.*watch/s);
+    await confirm(row('Releases', 'r1'), 'Roll back');
+    await shows(section('Update'), 'r1 is complete');
+    await serves('v1');
+    await confirm(row('Releases', 'r2'), 'Deploy');
+    await shows(section('Update'), 'r2 is complete');
+    await serves('v2');
+  });
+
+  it('scales, and shows why a number is refused', async () => {
+    await page.getByLabel('Instances of web').fill('');
+    await row('Processes', 'web').getByRole('button', { name: 'Scale', disabled: true }).waitFor();
+    await page.getByLabel('Instances of web').fill('3');
+    await page.keyboard.press('Enter');
+    await shows(row('Processes', 'web'), /3 of 3\s+scaled by (?!unknown)\w+; manifest: 2/);
+    await scale('db', '2');
+    await shows(page.getByLabel('Pressed buttons'), 'refused: db has a volume');
+    await page.getByLabel('Put away: Scale shop/db').click();
+  });
+
+  it('restarts one process', async () => {
+    async function instances(): Promise<readonly string[]> {
+      const { processes } = await cluster.app('shop');
+      return processes.flatMap((process) => process.instances.map(({ name, since }) => `${name} ${since}`));
+    }
+    const before = await instances();
+    await confirm(row('Processes', 'web'), 'Restart');
+    await expect
+      .poll(async () => (await instances()).filter((each) => before.includes(each)), patience)
+      .toEqual([expect.stringMatching(/^db/)]);
+    await shows(row('Processes', 'web'), '3 of 3');
+  });
+
+  it('pauses with a message and resumes', async () => {
+    await page.getByLabel('Message for visitors').fill('Back at noon');
+    await confirm(section('State'), 'Pause');
+    await serves('Back at noon');
+    await page.getByRole('button', { name: 'Resume' }).click();
+    await serves('v2');
+  });
+
+  it('shows the requests of all routers and the memory of the containers', async () => {
+    const usage = async () => (await cluster.entry.get<UsageView>('/v1/apps/shop/usage?seconds=10')).processes.web;
+    await expect.poll(async () => (await usage())?.requestsPerSecond[0], patience).toBeCloseTo(10, 0);
+    expect((await usage())?.peakMemoryBytes).toBeGreaterThan(0);
+    await shows(row('Processes', 'web'), /\d [KM]iB\s+limit 64.0 MiB each\s+[\d.]+ %\s+[\d.]+ requests\/s/);
+    await page.getByRole('button', { name: '10 min' }).click();
+    await page.getByRole('img', { name: /^Requests: .*web now [1-9]/ }).waitFor();
+    await page.getByRole('img', { name: /^Response time: median now \d.*events: .*r2/ }).waitFor();
+    await page.getByRole('img', { name: /^Memory .*limit of web now 64.0 MiB/ }).waitFor();
+    await page.getByRole('img', { name: /^orders_open, highest instance: web shop=<b>north now 21,/ }).waitFor();
+    await page
+      .getByRole('table', { name: 'Slowest paths' })
+      .getByRole('rowheader', { name: 'GET /', exact: true })
+      .waitFor();
+    await inspect('app');
+    const month = page.waitForResponse((response) => response.url().includes('seconds=2592000'));
+    await page.getByRole('button', { name: '30 days' }).click();
+    expect((await month).status()).toBe(200);
+    await page.getByRole('button', { name: '10 min' }).click();
+  });
+
+  it('answers PromQL for both hosts', async () => {
+    const query = encodeURIComponent('sum(orders_open{app="shop"}) + sum(up) / 10');
+    const answer = await cluster.entry.get(`/v1/cluster/api/v1/query?query=${query}`);
+    expect(answer).toMatchObject({ data: { result: [{ value: [expect.any(Number), '63.2'] }] } });
+  });
+
+  it('counts the instances on the pages about the whole cluster', async () => {
+    const pages = {
+      '': /web\s+3 of 3/,
+      cluster: /shop\/web\s+3\s+running of 3 wanted/,
+      apps: /3 of 3.*requests\/s/s,
+      services: /shop\/web×2/,
+      images: /shop/,
+      roles: /shop\s+app\s+4 \/ 4\s+2\s+fine/,
+    };
+    for (const [name, text] of Object.entries(pages)) {
+      await visit(`/${name}`);
+      await shows(page.locator('main'), text);
+      await inspect(name || 'home');
+    }
+    await page.getByRole('link', { name: 'shop', exact: true }).click();
+    await page.waitForURL(/\/app\?name=shop/);
+  });
+
+  it('explains a failed release and an instance without a place', async () => {
+    await deploy({ version: 'v3', exit: 7 }, 1);
+    await shows(section('Update'), /r3 has failed.*code 7/s);
+    await scale('search', '1');
+    await shows(section('No place for search'), /web1: .*ssd.*web2: .*ssd/s);
+    await inspect('failed');
+    await page.getByRole('link', { name: 'Show its output' }).click();
+    await shows(section('Lines'), /-r3-/);
+    // Chromium ignores this header without TLS. The 401 is that of the login page.
+    const complaints = watched.complaints.filter((text) => !text.includes('Cross-Origin-Opener-Policy'));
+    expect(complaints).toEqual([expect.stringContaining('401')]);
+  });
+
+  it('says so if there is no such app', async () => {
+    for (const name of ['blog', '../status']) {
+      await visit(`/app?name=${name}`);
+      await shows(page.locator('main'), `There is no app “${name}”`);
+    }
+  });
+});

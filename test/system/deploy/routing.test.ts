@@ -1,0 +1,136 @@
+import { appendFileSync, cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { CertificateView, UsageView } from '../../../src/apps/model/api.ts';
+import { packageRoot } from '../../../src/native/load.ts';
+import { selfSigned } from '../../apps/self-signed.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import type { Host } from '../../support/cluster/host.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { type Pebble, startPebble } from '../router/pebble.ts';
+
+const obstacle = clusterObstacle() ?? missingPrograms('openssl', 'pebble');
+const nginx = 'stellwerk-router/nginx.0';
+/** It never gets a certificate, because DNS points to another server. */
+const plain = 'http://elsewhere.test/';
+const manifestOf = (domains: string) => `http: [${domains}, "*.own.test"]\nmemory: 32Mi\nupdate: { watch: 0s }\n`;
+
+let cluster: DeployCluster;
+let pebble: Pebble;
+
+async function succeed(...words: string[]): Promise<void> {
+  const { code, output } = await cluster.run(words, { cwd: join(cluster.home, 'shop') });
+  expect(code, output).toBe(0);
+}
+
+async function onAllHosts(what: string, holds: (host: Host) => Promise<unknown>): Promise<void> {
+  for (const host of cluster.hosts) await cluster.until(`${what} on ${host.name}`, () => holds(host));
+}
+
+async function certificateOf(host: Host, name: string): Promise<CertificateView | undefined> {
+  return (await host.get<CertificateView[]>('/v1/certificates')).find(({ domain }) => domain === name);
+}
+
+describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ?? ''))('routing on three hosts', () => {
+  beforeAll(async () => {
+    cluster = new DeployCluster(3);
+    const { dir, network } = cluster;
+    const ip = network.ipOf(0);
+    const target = { ip: cluster.host(3).ip, port: 80 };
+    pebble = await startPebble({ dir, ip, within: network.within(0), target, lifeSeconds: 120 });
+    // The leader does not trust a private address, and orders after a while. That validation must fail.
+    await pebble.resolve('elsewhere.test', ip);
+    void cluster.exec(['busybox', 'httpd', '-f', '-p', `${ip}:80`, '-h', mkdtempSync(join(dir, 'empty-'))], {
+      cwd: dir,
+    });
+    const names = `${cluster.host(2).ip} shop.test\n${ip} elsewhere.test\n`;
+    await cluster.start({ acme: pebble.acme, prepare: (host) => writeFileSync(host.path('hosts'), names) });
+    cluster.sample('shop', { manifest: manifestOf('shop.test') });
+    await succeed('deploy');
+  }, 300_000);
+  afterAll(async () => {
+    pebble?.stop();
+    await cluster.stop();
+  });
+
+  it('orders one certificate, serves it on all hosts and then redirects', async () => {
+    await onAllHosts(
+      'https',
+      async (host) => (await host.http('https://shop.test/', { ca: pebble.root })).status === 200,
+    );
+    await onAllHosts('the redirect', async (host) => {
+      const { status, headers } = await host.http('http://shop.test/a?b');
+      return status === 308 && headers.location === 'https://shop.test/a?b';
+    });
+    expect(pebble.counts()).toEqual({ accounts: 1, orders: 1, certificates: 1 });
+  });
+
+  it('orders nothing for a name that leads elsewhere, and names both addresses', async () => {
+    cluster.sample('shop', { manifest: manifestOf('shop.test, elsewhere.test') });
+    const reason = async () => {
+      const { problem } = (await certificateOf(cluster.entry, 'elsewhere.test')) ?? {};
+      return problem && { text: problem, orders: pebble.counts().orders };
+    };
+    // The count is taken as soon as there is a reason, because the deployment may outlast the wait for the order.
+    const [{ text, orders }] = await Promise.all([cluster.until('the reason', reason), succeed('deploy')]);
+    expect(text).toContain(`leads to ${cluster.network.ipOf(0)}, where another server answers`);
+    expect(text).toContain(cluster.host(1).ip);
+    expect(orders).toBe(1);
+  });
+
+  it('pauses and resumes under load without a reload, and counts no errors', async () => {
+    const before = await cluster.routerWorkers();
+    const load = cluster.load(plain, 60);
+    await succeed('pause', 'shop', '--message', 'Back soon');
+    await onAllHosts('the page', async (host) => (await host.http(plain)).body.includes('Back soon'));
+    await succeed('resume', 'shop');
+    await onAllHosts('the app', async (host) => (await host.http(plain)).status === 200);
+    const usage = await cluster.until('metrics', async () => {
+      const { web } = (await cluster.entry.get<UsageView>('/v1/apps/shop/usage?seconds=60&points=1')).processes;
+      return Boolean(web?.requestsPerSecond[0]) && web;
+    });
+    expect(usage.errorsPerSecond).toEqual([0]);
+    expect((await load.stop()).failures.filter(({ result }) => result !== 503)).toEqual([]);
+    expect(before).toEqual(expect.arrayContaining([...(await cluster.routerWorkers())]));
+  });
+
+  it('serves an own certificate on all hosts, and refuses one with another key', async () => {
+    const own = selfSigned('DNS:*.own.test');
+    const files = { ...own, other: selfSigned('DNS:*.own.test').key };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(cluster.home, name), text);
+    expect(await cluster.run(['certificate', '*.own.test', 'certificate', 'other'])).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('the key does not belong'),
+    });
+    await succeed('certificate', '*.own.test', '../certificate', '../key');
+    await onAllHosts('https', (host) => host.http('https://a.own.test/', { ca: own.certificate }));
+    expect(readFileSync(cluster.host(2).path('storage/records.json'), 'utf8')).not.toContain(own.key.split('\n')[1]);
+  });
+
+  it('renews a certificate of two minutes while the app is paused', async () => {
+    await succeed('pause', 'shop');
+    const end = (await certificateOf(cluster.entry, 'shop.test'))?.notAfter ?? Number.NaN;
+    await cluster.until('the end of the certificate', async () => Date.now() > end + 1_000);
+    await onAllHosts('https', (host) => host.http('https://shop.test/', { ca: pebble.root }));
+    await succeed('resume', 'shop');
+    await onAllHosts('the app', async (host) => (await host.http(plain)).status === 200);
+  });
+
+  it('keeps serving with a broken template, and refuses no connection when nginx is killed under load', async () => {
+    const host = cluster.host(1);
+    const folder = 'templates/stellwerk/router';
+    cpSync(join(packageRoot(), folder), host.path('config', folder), { recursive: true });
+    appendFileSync(host.path('config', folder, 'nginx.conf.hbs'), 'nonsense on;\n');
+    await cluster.until('the error', async () => (await cluster.run(['status'])).output.includes('"nonsense"'), {
+      intervalMs: 1_000,
+    });
+    const load = cluster.load(plain, 100, [host]);
+    await cluster.until('load', async () => load.report.sent > 20);
+    const pid = await host.pidOf(nginx);
+    process.kill(pid, 'SIGKILL');
+    await cluster.until('another nginx', async () => (await host.pidOf(nginx)) !== pid);
+    expect((await host.http(plain)).status).toBe(200);
+    // Only the connections that the killed process had are lost.
+    expect((await load.stop()).failures.filter(({ result }) => !/^(ECONNRESET|EPIPE)$/.test(`${result}`))).toEqual([]);
+  });
+});

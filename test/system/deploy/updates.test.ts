@@ -1,0 +1,160 @@
+import { once } from 'node:events';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { describe, expect, it } from 'vitest';
+import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
+import { skipped } from '../../support/skipped.ts';
+import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
+
+const obstacle = clusterObstacle();
+
+describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
+  'updates of an app',
+  { timeout: 240_000 },
+  () => {
+    // One host is enough, because deploy-faults and deploy-commands update an app on three.
+    // The first release uses the port of the next ones, which would otherwise get 90 s to open PORT.
+    const shop = deployedShop({ hosts: 1, first: { ports: [3000] } });
+
+    it('loses no request and reloads no nginx in deployments, a rollback and scaling', async () => {
+      const workers = async () =>
+        (await shop.cluster.entry.exec(['sh', '-c', 'grep -l "^nginx: worker" /proc/[0-9]*/cmdline'])).stdout;
+      const before = await workers();
+      expect(before).toContain('/proc/');
+      const { versions } = await shop.underLoad(async () => {
+        for (const version of ['v2', 'v3', 'v4', 'v5', 'v6']) {
+          expect(await shop.deploy({ version, ports: [3000] })).toContain('it listens on port 3000');
+          expect(await shop.version()).toBe(version);
+        }
+        expect(await shop.cluster.run(['rollback', 'shop'])).toMatchObject({
+          code: 0,
+          output: expect.not.stringContaining('watch'),
+        });
+        expect(await shop.version()).toBe('v5');
+        for (const count of [10, 1, 3]) {
+          expect(await shop.cluster.run(['scale', 'shop', `web=${count}`])).toMatchObject({ code: 0 });
+          await shop.ready(count);
+        }
+      });
+      expect(Object.keys(versions)).toHaveLength(6);
+      expect(await workers()).toBe(before);
+    });
+
+    it('keeps five images, and can go back to the oldest', async () => {
+      const { entry } = shop.cluster;
+      const config = entry.path('sync/configs/apps.yaml');
+      const text = readFileSync(config, 'utf8');
+      writeFileSync(config, text.replace(/keep-recent:.*/, 'keep-recent: 1s'));
+      const images = async () => {
+        await shop.cluster.run(['sync', 'clean']);
+        return readdirSync(entry.path('data/apps/shop'));
+      };
+      await expect
+        .poll(images, { timeout: 30_000, interval: 1_000 })
+        .toHaveLength(5)
+        .finally(() => writeFileSync(config, text));
+      expect(await shop.cluster.run(['rollback', 'shop', 'r2'])).toMatchObject({ code: 0 });
+      expect(await shop.version()).toBe('v2');
+    });
+
+    it.each([
+      ['ends at its start', { exit: 7 }, /has ended \d+ times with code 7.*sample bad exits with 7/s],
+      [
+        'listens on two ports',
+        { ports: [3000, 3001], manifest: manifestOf('ready-within: 8s') },
+        /ports 3000 and 3001/,
+      ],
+      [
+        'refuses its check',
+        { status: 400, manifest: manifestOf().replace('/health', '/') },
+        /GET \/ answers 400 for shop.apps.test, but r\d+ answered 200.*status: 400/,
+      ],
+      [
+        'listens on loopback',
+        { address: '127.0.0.1', manifest: manifestOf('ready-within: 8s') },
+        /only on 127.0.0.1:8080/,
+      ],
+      ['cannot prepare', { manifest: manifestOf('watch: 0s', 'prepare: echo no table; exit 3') }, /no table/],
+    ])('takes back a release that %s', async (_, sample, text) => {
+      const before = await shop.instances();
+      const { versions } = await shop.underLoad(async () =>
+        expect(await shop.deploy({ version: 'bad', ...sample }, 1)).toMatch(text),
+      );
+      expect(versions).not.toHaveProperty('bad');
+      expect(await shop.instances()).toEqual(before);
+    });
+
+    it('takes back a release that refuses visitors although it passes its check', async () => {
+      const load = shop.cluster.load(url, 90);
+      const output = await shop
+        .deploy({ version: 'bad', status: 404, manifest: manifestOf('watch: 30s') }, 1)
+        .finally(() => load.stop());
+      expect(output).toMatch(/% of the requests that used to succeed get a status of 4xx/);
+      await shop.drained();
+    });
+
+    it('leads the door to the port in PORT among several', async () => {
+      await shop.underLoad(() => shop.deploy({ version: 'ports', ports: [2000, 8080] }));
+      expect((await shop.instances()).map(({ port }) => port)).toEqual([8080, 8080, 8080]);
+    });
+
+    it('lets the later of two deployments win', async () => {
+      const earlier = shop.start({ version: 'earlier', manifest: manifestOf('watch: 100s') });
+      await shop.ready(4);
+      await shop.deploy({ version: 'later' });
+      const { release } = await shop.cluster.app('shop');
+      expect(await earlier).toMatchObject({ code: 1, output: expect.stringContaining(`r${release}`) });
+      expect(await shop.version()).toBe('later');
+    });
+
+    it('completes a long POST on a draining instance, and keeps a WebSocket until the limit', async () => {
+      await shop.deploy({ version: 'old', manifest: manifestOf('watch: 0s, drain: 10s') });
+      const { entry } = shop.cluster;
+      const socket = connect(80, entry.ip).on('error', () => {});
+      const say = async (text: string) => {
+        socket.write(text);
+        return String(await once(socket, 'data'));
+      };
+      const closed = new Promise((resolve) => socket.on('close', resolve));
+      expect(
+        await say('GET / HTTP/1.1\r\nHost: shop.apps.test\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n'),
+      ).toContain(' 101 ');
+      const post = entry.http(`${url}?ms=8000`, { method: 'POST', body: 'order' });
+      await shop.deploy({ version: 'new' });
+      expect([await say('still there'), await shop.version()]).toEqual(['still there', 'new']);
+      expect(await post).toMatchObject({ status: 200, body: 'old' });
+      await closed;
+    });
+
+    it('reports refused connections to another app, and allows them with reaches', async () => {
+      await shop.deploy({ manifest: 'http: none\nmemory: 32Mi\n' }, 0, 'billing');
+      const door = (await shop.cluster.app('billing')).processes[0]?.door;
+      const attempt = async () =>
+        (await shop.cluster.entry.http(`${url}connect?to=10.82.0.1:${door}`, { method: 'POST' })).body;
+      expect(await attempt()).toBe('Connection refused');
+      await expect
+        .poll(async () => (await shop.cluster.app('shop')).warnings.join(), patiently)
+        .toContain('reaches: [billing/web]');
+      await shop.deploy({ manifest: manifestOf('watch: 0s', 'reaches: [billing/web]') });
+      expect(await attempt()).toBe('connected');
+    });
+
+    it('shuts no door and restarts nothing while the database is away', async () => {
+      const manifest = (within: string) => `tls: off
+processes:
+  web: { instances: 3, memory: 32Mi, environ: { NEEDS: DB }, update: { watch: 0s, ready-within: ${within} } }
+  db: { run: [/bin/server], memory: 32Mi, update: { watch: 0s } }
+`;
+      await shop.deploy({ version: 'with-db', manifest: manifest('60s') });
+      const names = async () => (await shop.instances()).map(({ container, since }) => [container, since]);
+      const before = await names();
+      await shop.cluster.run(['scale', 'shop', 'db=0']);
+      expect(await shop.deploy({ version: 'next', manifest: manifest('8s') }, 1)).toContain('GET / answers 500');
+      await expect.poll(shop.states, patiently).toEqual(['failing', 'failing', 'failing']);
+      expect(await shop.cluster.entry.http(url, { method: 'POST' })).toMatchObject({ status: 500, body: 'with-db' });
+      await shop.cluster.run(['scale', 'shop', 'db=1']);
+      await shop.ready();
+      expect(await names()).toEqual(before);
+    });
+  },
+);

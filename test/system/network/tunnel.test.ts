@@ -1,0 +1,142 @@
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { DoorTable } from '../../../src/lithos/doors/api.ts';
+import type { AppHost } from '../../support/cluster/app-host.ts';
+import { hostsObstacle } from '../../support/cluster/cluster.ts';
+import { DeployCluster, tunnelObstacle } from '../../support/cluster/deploy-cluster.ts';
+import { endProgram } from '../../support/cluster/machine.ts';
+import { succeed } from '../../support/running.ts';
+import { skipped } from '../../support/skipped.ts';
+
+const obstacle = tunnelObstacle() ?? hostsObstacle('tcpdump');
+const secret = 'a-secret-of-the-app';
+const manifest = 'http: shop.test\ninstances: 3\ntls: off\nmemory: 32Mi\nupdate: {watch: 0s}\n';
+
+let cluster: DeployCluster;
+let captures = 0;
+
+const run = (...words: string[]) => succeed(cluster.run(words, { cwd: join(cluster.home, 'shop') }));
+const tableOf = (host: AppHost): DoorTable => JSON.parse(readFileSync(host.path('run/doors.json'), 'utf8')).table;
+
+async function untilAllAnswer(host: AppHost, count = 3, headers = {}): Promise<void> {
+  const found = new Set<unknown>();
+  await cluster.until(`${count} instances through ${host.name}`, async () => {
+    // A POST has a connection of its own.
+    const answer = await host.http(`http://shop.test/headers?${secret}`, { method: 'POST', headers });
+    return answer.status === 200 && found.add(answer.headers['x-instance']).size === count;
+  });
+}
+
+/** What the host sends and receives while `work` runs, apart from the traffic of the test itself. */
+async function captured(host: AppHost, work: () => Promise<unknown>): Promise<Buffer> {
+  const [name, filter] = [`capture-${captures++}`, `not host ${cluster.network.prefix}.254`];
+  const file = host.path(`${name}.pcap`);
+  const tcpdump = host.spawn(name, ['tcpdump', '-Z', 'root', '--immediate-mode', '-Ui', 'eth0', '-w', file, filter]);
+  await cluster.until('tcpdump', () => host.log(name).includes('listening on'));
+  await work();
+  const { size } = statSync(file);
+  await cluster.until('a later packet', () => statSync(file).size > size);
+  await endProgram(tcpdump, 'SIGTERM');
+  return readFileSync(file);
+}
+
+async function untilClosed(hosts: readonly AppHost[]): Promise<void> {
+  await cluster.until('closed doors', () =>
+    hosts.map(tableOf).every(({ closed = [], tunnel }) => tunnel && closed.length === hosts.length - 1),
+  );
+}
+
+async function reachesDoor(from: AppHost, to: AppHost): Promise<boolean> {
+  const port = tableOf(from).doors[0]?.port;
+  return (await from.exec(['busybox', 'wget', '-qO-', `http://${to.ip}:${port}/`])).code === 0;
+}
+
+const peersOf = async (host: AppHost) => (await host.exec(['wg', 'show', 'stellwerk0', 'peers'])).stdout;
+
+describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the tunnel between hosts', () => {
+  beforeAll(async () => {
+    cluster = new DeployCluster(3);
+    for (const { number } of cluster.hosts)
+      cluster.network.ip(number, `route add default via ${cluster.network.ipOf(0)}`);
+    await cluster.start();
+    cluster.sample('shop', { manifest });
+    await run('deploy');
+  }, 300_000);
+  afterAll(() => cluster.stop());
+
+  it('replaces clear text host by host without a failed request, and closes the doors', async () => {
+    const [first, second] = [cluster.host(1), cluster.host(2)];
+    expect((await captured(first, () => untilAllAnswer(first))).includes(secret)).toBe(true);
+    expect(await reachesDoor(first, second)).toBe(true);
+    const load = cluster.load('http://shop.test/?ms=100', 60);
+    for (const host of cluster.hosts) {
+      await host.addTunnel();
+      await untilClosed(cluster.hosts.slice(0, host.number));
+    }
+    const { sent } = load.report;
+    await cluster.until('more load', () => load.report.sent > sent + 60);
+    expect((await load.stop()).failures).toEqual([]);
+    expect((await captured(first, () => untilAllAnswer(first))).includes(secret)).toBe(false);
+    expect(await reachesDoor(first, second)).toBe(false);
+  });
+
+  it('leads to nothing but doors', async () => {
+    const address = tableOf(cluster.host(2)).tunnel?.address;
+    const { code, output } = await cluster.host(1).exec(['busybox', 'wget', '-O-', `http://${address}:80/`]);
+    expect([code, output]).toEqual([1, expect.stringContaining('refused')]);
+  });
+
+  it('carries large requests and downloads of a host with an MTU of 1400', async () => {
+    const host = cluster.host(1);
+    cluster.network.setMtu(1, 1400);
+    const pid = await host.pidOf([...(await host.running()).keys()].find((name) => name.startsWith('app@shop'))!);
+    const inside = (...words: string[]) => cluster.exec(['nsenter', `--target=${pid}`, '--net', ...words]);
+    await cluster.untilPasses('the new MTU', async () => {
+      expect((await inside('ip', 'link', 'show', 'eth0')).stdout).toContain('mtu 1400');
+      expect((await inside('ip', 'route', 'show', 'default')).stdout).toContain('mtu 1328');
+    });
+    for (const each of cluster.hosts) await untilAllAnswer(each, 3, { 'x-large': 'x'.repeat(7_000) });
+
+    cluster.network.ip(0, 'address add 203.0.113.9/32 dev eth0');
+    const serve = "require('http').createServer((_, to) => to.end(Buffer.alloc(2e6))).listen(80, '203.0.113.9')";
+    void cluster.exec([process.execPath, '-e', serve], { input: null });
+    // Without its own limits, only the clamp of the host keeps the segments small enough.
+    await succeed(inside('ip', 'link', 'set', 'eth0', 'mtu', '1500'));
+    await succeed(inside('ip', 'route', 'replace', 'default', 'via', '10.82.0.1'));
+    const download = 'timeout 20 busybox wget -qO- http://203.0.113.9/ | wc -c';
+    await cluster.until('a download', async () => Number((await inside('sh', '-c', download)).stdout) === 2e6);
+  });
+
+  it('sends nothing in clear text while its interface is missing, and configures the next one', async () => {
+    const host = cluster.host(1);
+    const during = await captured(host, async () => {
+      await host.killWireGuard();
+      await host.exec(['ip', 'link', 'delete', 'stellwerk0']);
+      await host.exec(['timeout', '2', 'busybox', 'wget', '-O-', 'http://10.83.0.1:20000/']);
+      await host.startWireGuard();
+      await untilAllAnswer(host);
+    });
+    expect([during.includes(secret), during.includes(Buffer.of(10, 83, 0, 1))]).toEqual([false, false]);
+  });
+
+  it('keeps working without agents and trees, and when they return', async () => {
+    await Promise.all(cluster.hosts.map((host) => host.kill('agent')));
+    await Promise.all(cluster.hosts.map((host) => host.kill('tree')));
+    await untilAllAnswer(cluster.host(2));
+    const load = cluster.load('http://shop.test/', 30);
+    await Promise.all(cluster.hosts.map((host) => host.startDaemons()));
+    await cluster.leader();
+    expect((await load.stop()).failures).toEqual([]);
+  });
+
+  it('revokes the key of a forgotten host', async () => {
+    const [host, leaving] = [cluster.host(1), cluster.host(3)];
+    const key = (await leaving.tree.status()).tunnel?.key ?? 'no key';
+    expect(await peersOf(host)).toContain(key);
+    await leaving.kill('agent', 'SIGTERM');
+    await cluster.untilPasses('the removal', () => run('forget', leaving.name));
+    await cluster.until('the revocation', async () => !(await peersOf(host)).includes(key));
+    expect((await peersOf(host)).trim()).toBe((await cluster.host(2).tree.status()).tunnel?.key);
+  });
+});

@@ -1,0 +1,256 @@
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { chmodSync, createWriteStream, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { Problem } from '../../../src/agent/problems/problem.ts';
+import { findProgram } from '../../../src/apps/setup/find-program.ts';
+import type { Access } from '../../../src/apps/storage/backup/access.ts';
+import type { BackupsView } from '../../../src/apps/storage/backup/api.ts';
+import { newestOf } from '../../../src/apps/storage/backup/catalog.ts';
+import { listBackups, readPart, savePart } from '../../../src/apps/storage/backup/repository.ts';
+import { type Restic, withRestic } from '../../../src/apps/storage/backup/restic.ts';
+import { checkBackup } from '../../../src/apps/storage/backup/state/read.ts';
+import { restoreBackup } from '../../../src/apps/storage/backup/state/restore.ts';
+import { noServices } from '../../../src/apps/storage/backup/state/services.ts';
+import { chooseState } from '../../../src/cli/host/backup/recover.ts';
+import { awaitApps, restoreData } from '../../../src/cli/host/backup/recover-apps.ts';
+import { connectCluster } from '../../../src/client/cluster.ts';
+import { findSigner } from '../../../src/sync/push/signer.ts';
+import type { AppHost } from '../../support/cluster/app-host.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { stellwerk } from '../../support/cluster/host.ts';
+import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { succeed } from '../../support/running.ts';
+import { skipped } from '../../support/skipped.ts';
+import { isThorough } from '../../support/thorough.ts';
+import { patiently } from '../deploy/deployed-shop.ts';
+
+const obstacle =
+  clusterObstacle() ?? poolsObstacle() ?? (findProgram('restic') ? null : 'it is missing (apt-get install restic)');
+const weed = findProgram('weed');
+skipped(weed !== null, 'backups to S3', 'the program weed of SeaweedFS is missing');
+const manifest = `config: /config/web.yaml\nmemory: 32Mi\nupdate: {watch: 0s, drain: 0s}
+volumes: {/data: data, /cache: cache}\nstorage: {data: {copies: 0}, cache: {backup: false, copies: 0}}`;
+const kinds = ['a folder', ...(weed ? ['S3'] : [])];
+const keys = { user: 'made-up-user', secret: 'made-up-secret' };
+
+describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kinds)('backups to %s', (kind) => {
+  let cluster: DeployCluster;
+  let host: AppHost;
+  let cwd = '';
+  let access: Access;
+  let stopServer = async (): Promise<unknown> => null;
+
+  const run = (...words: readonly string[]) => cluster.run(words, { cwd });
+  const inApp = async (script: string) => (await succeed(run('exec', '--', 'sh', '-c', script))).output;
+  const backups = (name: string, ...words: readonly string[]) =>
+    cluster.exec([...stellwerk, 'backups', name, '--to', host.addr, ...words], {
+      env: { AWS_ACCESS_KEY_ID: keys.user, AWS_SECRET_ACCESS_KEY: keys.secret },
+    });
+  const view = () => host.get<BackupsView>('/v1/cluster-backups');
+  const inRepository = <T>(use: (restic: Restic) => Promise<T>) =>
+    withRestic(access, { workDir: join(cluster.home, 'restic'), stalledMs: 60_000 }, use);
+  const problems = async () =>
+    (await host.get<{ readonly problems: readonly Problem[] }>('/v1/problems')).problems
+      .filter((each) => each.kind.startsWith('backup'))
+      .map(({ message }) => message);
+
+  async function startS3(): Promise<string> {
+    const [dir, ip] = [join(cluster.home, 's3'), `${cluster.network.prefix}.254`];
+    mkdirSync(dir);
+    const credentials = [{ accessKey: keys.user, secretKey: keys.secret }];
+    const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
+    writeFileSync(join(dir, 's3.json'), JSON.stringify({ identities }));
+    const words = [
+      `-dir=${dir}`,
+      `-ip=${ip}`,
+      `-ip.bind=${ip}`,
+      `-s3.ip.bind=${ip}`,
+      '-master.volumeSizeLimitMB=64',
+      '-master.telemetry=false',
+    ];
+    const server = spawn(weed ?? '', ['server', ...words, '-s3', '-s3.config=s3.json'], {
+      cwd: dir,
+      stdio: 'ignore',
+    });
+    stopServer = async () => server.kill('SIGKILL') && once(server, 'exit');
+    await cluster.until('the S3 server', () => fetch(`http://${ip}:8333/`));
+    return `s3:http://${ip}:8333/backups`;
+  }
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(1);
+    await cluster.start({ pool: {} });
+    host = cluster.entry;
+    cwd = cluster.sample('notes', { manifest });
+    await succeed(run('deploy'));
+    await inApp('echo first > /data/note; echo cached > /cache/page');
+    mkdirSync(join(cluster.dir, 'shared'));
+    chmodSync(join(cluster.dir, 'shared'), 0o777);
+    const repository = kind === 'S3' ? await startS3() : join(cluster.dir, 'shared/repository');
+    const { output } = await succeed(backups('setup', repository, '--keep-last', '2', '--keep-daily', '0'));
+    access = { repository, password: /password: {2}(\S+)/.exec(output)?.[1] ?? '', ...keys };
+  }, 240_000);
+  afterAll(async () => {
+    await stopServer();
+    await cluster?.stop();
+  }, 60_000);
+
+  it('start by themselves, leave out what is excluded, and are tested and pruned', async () => {
+    await cluster.until('all tasks', async () => {
+      const tasks = Object.values((await view()).tasks);
+      return tasks.every(({ last }) => last !== null) || tasks.some(({ failure }) => failure !== null);
+    });
+    const { tasks, excluded } = await view();
+    expect(Object.entries(tasks).map(([name, { failure }]) => [name, failure])).toEqual(
+      ['notes/data', 'state', 'verify', 'prune'].map((name) => [name, null]),
+    );
+    expect(excluded).toEqual(['notes/cache']);
+    expect(tasks.verify?.last?.bytes).toBe(Number(tasks.state?.last?.bytes) + Number(tasks['notes/data']?.last?.bytes));
+  }, 120_000);
+
+  it('show their credentials nowhere', async () => {
+    const files = ['storage/records.json', 'storage/schedule/schedule.json'].map((name) => host.path(name));
+    const logs = readdirSync(host.path('log/verwalter'), { withFileTypes: true, recursive: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name));
+    const texts = [...files, ...logs].map((file) => readFileSync(file, 'utf8'));
+    const all = [...texts, host.log('agent'), JSON.stringify(await view())].join();
+    expect(access.password).toHaveLength(32);
+    expect(all).not.toContain(access.password);
+    expect(all).not.toContain(keys.secret);
+  });
+
+  it('take a volume back, and keep its present files', async () => {
+    await inApp('echo second > /data/note');
+    await succeed(backups('restore', 'notes/data'));
+    expect(await inApp('cat /data/note; echo third > /data/note')).toBe('first\n');
+    const { snapshots = [] } = (await host.keeper.list()).volumes['notes/data'] ?? {};
+    const kept = snapshots.find(({ marks }) => marks.some(({ reason }) => reason === 'restore'));
+    const { stream } = await host.keeper.export('notes/data', { snapshot: kept?.id ?? '' });
+    expect(String(await buffer(stream))).toContain('second');
+  }, 120_000);
+
+  if (kind === 'a folder')
+    it('are a problem while the repository is away', async () => {
+      renameSync(access.repository, `${access.repository}.away`);
+      const { code, output } = await backups('run');
+      renameSync(`${access.repository}.away`, access.repository);
+      expect([code, output]).toEqual([1, expect.stringMatching(/notes\/data.*failed on web1: restic: /)]);
+      await expect.poll(problems, patiently).toHaveLength(2);
+    });
+
+  it('save images only once', async () => {
+    await succeed(backups('run'));
+    await expect.poll(problems, patiently).toEqual([]);
+    const states = (await inRepository(listBackups)).backups.filter(({ subject }) => subject === 'state');
+    expect(states).toHaveLength(2);
+    expect(states[0]?.parts[1]).toMatchObject({
+      ...states[1]?.parts[1],
+      image: expect.stringMatching(/^.apps.notes/),
+    });
+  }, 120_000);
+
+  it('store nothing of a broken stream, and hold back the end of a wrong one', async () => {
+    async function* broken(): AsyncGenerator<Buffer> {
+      yield randomBytes(2 ** 20);
+      throw new Error('the disk has failed');
+    }
+    await inRepository(async (restic) => {
+      await expect(savePart(restic, 'broken', 'data.tar', broken())).rejects.toThrow('the disk has failed');
+      const { backups, data } = await listBackups(restic);
+      expect(data.filter((each) => each.cluster === 'broken')).toEqual([]);
+      const [part] = newestOf(backups, backups[0]?.cluster ?? '', 'notes/data')!.parts;
+      let read = 0;
+      const reading = async () => {
+        for await (const chunk of readPart(restic, { ...part, sha256: '0'.repeat(64) })) read += chunk.length;
+      };
+      await expect(reading()).rejects.toThrow('differs from what was saved');
+      expect(read).toBeLessThan(part.bytes);
+    });
+  }, 60_000);
+
+  // `backups recover` also runs `setup`, which needs systemd. One kind of repository is enough for it.
+  if (kind === kinds.at(-1) || isThorough)
+    it('bring the apps back on a new host, and a repetition replaces nothing', async () => {
+      await succeed(backups('off'));
+      await host.reinstall();
+      const workDir = join(cluster.home, 'restic');
+      await inRepository(async (restic) => {
+        const { backups } = await listBackups(restic);
+        const state = chooseState(backups, undefined);
+        const file = join(workDir, 'state.backup');
+        await pipeline(readPart(restic, state.parts[0]), createWriteStream(file));
+        const manifest = await checkBackup(file, null);
+        expect(manifest.entries.map(({ path }) => path)).toContain(host.path('config/secrets.key'));
+        const only = [host.path('storage'), host.path('config/runtime')];
+        await restoreBackup({ file, passphrase: null, manifest, base: '/', only, services: noServices, nowMs: 0 });
+        writeFileSync(host.path('data/recovery.json'), JSON.stringify({ backup: state.id, step: 'data' }));
+        await host.switchOn();
+        await cluster.leader();
+        const client = await connectCluster({ to: host.addr, tokenFile: host.path('config/tokens') }, []);
+        const lines: string[] = [];
+        const say = (line: string) => void lines.push(line);
+        const sign = findSigner(host.path('config/deploy.key'), {});
+        const recovering = {
+          restic,
+          backups,
+          state,
+          cluster: client,
+          host: host.name,
+          keeper: host.keeper,
+          sign,
+          workDir,
+          say,
+        };
+        await restoreData(recovering);
+        expect(await awaitApps(client, 60_000, say), lines.join('\n')).toBe(true);
+        expect(await inApp('cat /data/note; ls /cache; echo later > /data/note; echo new > /cache/page')).toBe(
+          'third\n',
+        );
+        await restoreData(recovering);
+        expect(await inApp('cat /data/note /cache/page')).toBe('later\nnew\n');
+      });
+    }, 180_000);
+});
+
+it.skipIf(obstacle !== null)(
+  'a backup without snapshots stops the program, and has what it wrote at its end',
+  async () => {
+    const cluster = new DeployCluster(1);
+    onTestFinished(() => cluster.stop());
+    await cluster.start({ pool: 'none' });
+    const script = 'trap "echo ended >> /data/log; exit" TERM; echo started >> /data/log; while :; do sleep 0.1; done';
+    const cwd = cluster.sample('diary', {
+      manifest: 'config: /config/web.yaml\nport: none\nhttp: none\nupdate: {watch: 0s}\nvolumes: {/data: data}',
+    });
+    writeFileSync(
+      join(cwd, 'config/web.yaml'),
+      JSON.stringify({ executable: '/bin/sh', arguments: ['-c', script], environ: { PATH: '/bin' } }),
+    );
+    await succeed(cluster.run(['deploy'], { cwd }));
+    const repository = join(cluster.dir, 'shared');
+    mkdirSync(repository);
+    chmodSync(repository, 0o777);
+    const backups = (name: string, ...words: readonly string[]) =>
+      succeed(cluster.exec([...stellwerk, 'backups', name, '--to', cluster.entry.addr, ...words]));
+    const log = () => readFileSync(cluster.entry.path('data/volumes/diary/data/log'), 'utf8');
+    const task = async () => (await cluster.entry.get<BackupsView>('/v1/cluster-backups')).tasks['diary/data'];
+
+    await backups('setup', repository);
+    await cluster.until('the backup', async () => {
+      const { last, failure } = (await task()) ?? {};
+      return last ?? failure;
+    });
+    expect(await task()).toMatchObject({ last: { hasStopped: true }, failure: null });
+    await expect.poll(log, patiently).toBe('started\nended\nstarted\n');
+    await succeed(cluster.run(['exec', '--', 'sh', '-c', 'echo later >> /data/log'], { cwd }));
+    await backups('restore', 'diary/data');
+    await expect.poll(log, patiently).toBe('started\nended\nstarted\n');
+  },
+  240_000,
+);

@@ -1,0 +1,233 @@
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { VolumeSummary } from '../../../src/apps/storage/model/summary.ts';
+import type { AppHost } from '../../support/cluster/app-host.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { stellwerk } from '../../support/cluster/host.ts';
+import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { succeed } from '../../support/running.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { sshdSettings } from '../../support/sshd.ts';
+import { until } from '../../support/until.ts';
+import { checkLayout, launch, noBrowser, openPage, results } from '../../web/browser.ts';
+
+const what = 'stellwerk volume';
+const obstacle = clusterObstacle() ?? poolsObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
+
+// Each test continues with the app that the one before has left.
+describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeout: 240_000 }, () => {
+  let cluster: DeployCluster;
+  let home: AppHost;
+  /** The commands log in here, so each operation is passed on to `home`. */
+  let other: AppHost;
+  const at = (name: string): string => join(cluster.home, name);
+  const live = (name: string): string => home.path(`data/volumes/shop/${name}`);
+  const note = (volume = 'data'): string => readFileSync(live(`${volume}/note`), 'utf8').trim();
+
+  /** In the project folder on the user's computer. */
+  function run(...words: readonly string[]) {
+    const env = { PATH: `${at('bin')}:${process.env.PATH}`, TZ: 'Asia/Kolkata' };
+    return cluster.exec([...stellwerk, ...words, '--to', `ssh://root@${other.ip}`], { cwd: at('shop'), env });
+  }
+
+  async function output(...words: readonly string[]): Promise<string> {
+    return (await succeed(run(...words))).output;
+  }
+
+  async function refusal(...words: readonly string[]): Promise<string> {
+    const { code, output: text } = await run(...words);
+    expect(code, text).toBe(1);
+    return text;
+  }
+
+  /** Runs the command that ends a line of the text. */
+  const follow = (text: string): Promise<string> => output(...(/: {2}stellwerk (.*)/.exec(text)?.[1] ?? '').split(' '));
+
+  function deploy(volumes: string, more = '') {
+    const manifest = `memory: 32Mi\nvolumes: {${volumes}}\nupdate: {watch: 0s, drain: 0s}\n${more}`;
+    return cluster.run(['deploy'], { cwd: cluster.sample('shop', { manifest }) });
+  }
+
+  const write = (text: string) =>
+    succeed(cluster.run(['exec', 'shop', '--', 'sh', '-c', `echo ${text} > /tmp/note; echo ${text} > /files/note`]));
+
+  /** Anna may act on shop only. */
+  async function startSshd(): Promise<void> {
+    for (const key of ['host', 'anna']) execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at(key)]);
+    const receive = [
+      ...stellwerk,
+      'receive',
+      'anna',
+      '--to',
+      other.addr,
+      '--key-file',
+      other.path('config/receive.key'),
+    ];
+    writeFileSync(at('authorized'), `restrict,command="${receive.join(' ')}" ${readFileSync(at('anna.pub'))}`);
+    writeFileSync(at('known'), `* ${readFileSync(at('host.pub'))}`);
+    writeFileSync(at('sshd'), `HostKey ${at('host')}\nAuthorizedKeysFile ${at('authorized')}\n${sshdSettings}`);
+    for (const folder of [at('bin'), '/run/sshd']) mkdirSync(folder, { recursive: true });
+    const ssh = `/usr/bin/ssh -F none -o BatchMode=yes -i ${at('anna')} -o UserKnownHostsFile=${at('known')}`;
+    writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec ${ssh} "$@"\n`, { mode: 0o755 });
+    other.spawn('sshd', ['/usr/sbin/sshd', '-D', '-e', '-f', at('sshd')]);
+    await until(() => other.log('sshd').includes('listening'));
+    await succeed(cluster.run(['allow', 'anna', at('anna.pub'), '--apps', 'shop']));
+  }
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(2);
+    await cluster.start({ pool: {} });
+    mkdirSync(at('shop/files'), { recursive: true });
+    await succeed(deploy('/tmp: data, /files: files', 'storage: {data: {limit: 200Mi}}\n'));
+    const host = (await cluster.app('shop')).processes[0]?.volumes[0]?.host;
+    [home, other] = host === 'web1' ? [cluster.host(1), cluster.host(2)] : [cluster.host(2), cluster.host(1)];
+    await startSshd();
+  }, 240_000);
+  afterAll(() => cluster?.stop());
+
+  let first: { readonly snapshot: string; readonly atMs: number };
+
+  it('restores volumes together, and undoes that', async () => {
+    await write('first');
+    first = JSON.parse((await output('volume', 'snapshot', '--json')).split('\n')[0] ?? '');
+    await write('second');
+    const restored = await output('volume', 'restore', 'shop', '--at', first.snapshot);
+    expect(restored).toContain('This stops web for a moment.');
+    expect([note(), note('files')]).toEqual(['first', 'first']);
+    await follow(restored);
+    expect([note(), note('files')]).toEqual(['second', 'second']);
+  });
+
+  it('lists volumes and snapshots, in the time zone of the user', async () => {
+    const [data] = JSON.parse(await output('volume', 'list', '--json')).volumes as readonly VolumeSummary[];
+    expect(data).toMatchObject({ name: 'data', host: home.name, users: ['web'], limitBytes: 200 * 2 ** 20 });
+    expect(data?.storage?.copies).toMatchObject([{ host: other.name }]);
+    const time = new Date(first.atMs).toLocaleString('sv', { timeZone: 'Asia/Kolkata' });
+    expect(await output('volume', 'snapshots', 'data')).toMatch(new RegExp(`${first.snapshot} +${time} .*manual`));
+    const { atMs } = JSON.parse(await output('volume', 'export', 'data', at('old.tar'), '--at', time, '--json'));
+    expect(Math.floor(atMs / 1000)).toBe(Math.floor(first.atMs / 1000));
+  });
+
+  it('fetches a file from a snapshot, and overwrites nothing', async () => {
+    await output('volume', 'fetch', 'data', 'note', cluster.home, '--at', first.snapshot);
+    expect(readFileSync(at('note'), 'utf8')).toBe('first\n');
+    expect((await run('volume', 'fetch', 'data', 'note', '-')).stdout).toBe('second\n');
+    expect(await refusal('volume', 'fetch', 'data', 'note', cluster.home)).toContain('note exists');
+    expect(await refusal('volume', 'fetch', 'data', 'none', cluster.home)).toContain('the volume has no none');
+    expect(readdirSync(cluster.home).filter((name) => name.startsWith('.stellwerk-'))).toEqual([]);
+  });
+
+  it('exports and imports a tar archive, but no incomplete one', async () => {
+    const large = randomBytes(3 * 2 ** 20);
+    writeFileSync(live('data/large'), large);
+    await output('volume', 'export', 'data', at('data.tar'));
+    await write('third');
+    writeFileSync(at('cut.tar'), readFileSync(at('data.tar')).subarray(0, 2 ** 21));
+    await refusal('volume', 'import', 'data', at('cut.tar'));
+    expect(note()).toBe('third');
+    execFileSync('gzip', ['-1', at('data.tar')]);
+    expect(await output('volume', 'import', 'data', at('data.tar.gz'))).toContain('To undo it');
+    expect([note(), readFileSync(live('data/large')).equals(large)]).toEqual(['second', true]);
+  });
+
+  it('gives no files to an unencrypted connection, or for another app', async () => {
+    const clear = await cluster.exec([...stellwerk, 'volume', 'export', 'shop/data', '--to', home.addr]);
+    expect(clear).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('unencrypted connection') });
+    const foreign = await refusal('volume', 'import', 'wiki/data', at('data.tar.gz'), '--host', home.name);
+    expect(foreign).toContain('HTTP 403');
+  });
+
+  it('starts a stage with the data of its app, for somebody who may act on that app only', async () => {
+    const preview = ['deploy', '-i', at('anna'), '--stage', 'pr-1', '--data-from', 'shop', '--expires', '1h'];
+    expect(await output(...preview)).toContain('http://shop--pr-1.apps.test');
+    const exec = async (...words: readonly string[]) =>
+      (await succeed(cluster.run(['exec', ...words], { cwd: at('shop') }))).stdout;
+    const swap = 'cat /tmp/note /files/note; echo preview > /tmp/note';
+    expect(await exec('--stage', 'pr-1', 'sh', '-c', swap)).toBe('second\nthird\n');
+    expect(await output(...preview)).toContain('shop_pr-1 keeps the data that it has in: data, files.');
+    expect([note(), await exec('shop_pr-1', 'cat', '/tmp/note')]).toEqual(['second', 'preview\n']);
+
+    await output('promote', '-i', at('anna'), 'pr-1', 'qa', '--expires', '1s', '--no-wait');
+    await output('remove', '--stage', 'pr-1', '--volumes');
+    await until(async () => (await output('events', '--stage', 'qa')).includes('The stage has expired'));
+    await until(async () => JSON.parse((await run('status', '--all', '--json')).stdout).apps.length === 1);
+    expect(await refusal('deploy', '-i', at('anna'), 'shop-admin', '--stage', 'qa')).toContain('may act on shop only');
+  });
+
+  it('undoes a migration with rollback --with-data', async () => {
+    await succeed(deploy('/tmp: data, /files: files', 'prepare: [/bin/sh, -c, "echo migrated > /tmp/note"]\n'));
+    const hinted = await output('rollback');
+    expect([note(), hinted]).toEqual(['migrated', expect.stringContaining('stellwerk rollback shop r1 --with-data')]);
+    expect(await follow(hinted)).toContain('To get the later data back');
+    expect(note()).toBe('second');
+  });
+
+  it('names the way back to the data after a migration has failed', async () => {
+    const failed = await deploy(
+      '/tmp: data, /files: files',
+      'prepare: [/bin/sh, -c, "echo half > /tmp/note; exit 1"]\n',
+    );
+    expect([failed.code, note()]).toEqual([1, 'half']);
+    await follow(/To return the volumes.*/.exec(failed.output)?.[0] ?? failed.output);
+    expect(note()).toBe('second');
+  });
+
+  it.skipIf(noBrowser('the volumes on the page of an app'))('restores a snapshot on the page of the app', async () => {
+    const browser = await launch();
+    try {
+      const { page, complaints } = await openPage(browser, `http://${other.addr}/app?name=shop`);
+      await page.locator('input[type=password]').fill(cluster.token);
+      await page.keyboard.press('Enter');
+      const section = page.getByRole('region', { name: 'Volumes', exact: true });
+      await section.getByRole('button', { name: 'Take snapshot' }).first().click();
+      await page.getByLabel('Pressed buttons').getByText('taken').waitFor();
+      await section.getByText('Snapshots of data').click();
+      const row = section.getByRole('row').filter({ hasText: first.snapshot });
+      for (const width of process.env.PAGE_SHOTS ? [1280, 390] : []) {
+        await page.setViewportSize({ width, height: 900 });
+        await section.screenshot({ path: join(results, `apps-volumes-${width}.png`) });
+      }
+      await checkLayout(page, 'volumes');
+      await row.getByRole('button', { name: 'Restore', exact: true }).click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Restore' }).click();
+      await cluster.until('the restore', async () => {
+        const { settled, processes } = await cluster.app('shop');
+        return settled && processes[0]?.ready === 1 && note() === 'first';
+      });
+      expect(complaints.filter((text) => !/401|Cross-Origin-Opener/.test(text))).toEqual([]);
+    } finally {
+      await browser.close();
+    }
+  });
+
+  it('renames a volume with its snapshots, and refuses releases with the old name', async () => {
+    const before = note();
+    expect(await output('volume', 'rename', 'data', 'store')).toContain('Stopped: web.');
+    expect((await deploy('/tmp: data, /files: files')).output).toContain('which is now called "store"');
+    await succeed(deploy('/tmp: store, /files: files'));
+    expect((await succeed(cluster.run(['exec', 'shop', '--', 'cat', '/tmp/note']))).stdout).toBe(`${before}\n`);
+    expect(await output('volume', 'snapshots', 'store')).toContain(first.snapshot);
+    expect(await output('volume', 'list')).not.toContain('shop/data');
+  });
+
+  it('deletes a single snapshot', async () => {
+    await output('volume', 'remove', 'store', '--snapshot', first.snapshot);
+    expect(await output('volume', 'snapshots', 'store')).not.toContain(first.snapshot);
+  });
+
+  it('removes a volume that is not in use, and undoes that', async () => {
+    const before = note('files');
+    expect(await refusal('volume', 'remove', 'files')).toContain('Deploy a release without it first');
+    await succeed(deploy('/tmp: store'));
+    const removed = await output('volume', 'remove', 'files');
+    expect(readdirSync(live(''))).not.toContain('files');
+    expect(await output('volume', 'list')).toContain('shop/files (removed)');
+    expect(await refusal('rollback')).toContain('which was removed');
+    await follow(removed);
+    await output('rollback');
+    expect((await succeed(cluster.run(['exec', 'shop', '--', 'cat', '/files/note']))).stdout).toBe(`${before}\n`);
+  });
+});

@@ -1,0 +1,244 @@
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { stringify } from 'yaml';
+import { ensureText } from '../../../src/apps/setup/files.ts';
+import { bootClockMs } from '../../../src/lithos/tree/leases.ts';
+import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
+import type { AppHost } from '../../support/cluster/app-host.ts';
+import { DeployCluster, tunnelObstacle } from '../../support/cluster/deploy-cluster.ts';
+import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { skipped } from '../../support/skipped.ts';
+import { patiently } from '../deploy/deployed-shop.ts';
+
+const version = postgresVersion();
+const reason = tunnelObstacle() ?? poolsObstacle() ?? (version === null ? 'needs the package postgresql' : null);
+
+describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
+  'PostgreSQL on hosts with pools and a tunnel',
+  { timeout: 300_000 },
+  () => {
+    let cluster: DeployCluster;
+    /** When each write was acknowledged. */
+    const acknowledged = new Map<number, number>();
+    let count = 0;
+
+    async function run(line: string, code = 0) {
+      const ended = await cluster.run(line.split(' '), {
+        cwd: join(cluster.home, 'ledger'),
+        to: [cluster.host('web3').addr],
+      });
+      expect(ended.code, ended.output).toBe(code);
+      return ended.output;
+    }
+    function deploy(more: object = {}) {
+      const common = {
+        files: [],
+        update: { watch: '0s', drain: '1s' },
+        environ: { PGPASSWORD: 'test', DATABASE: 'DB', FOLDER: '/data' },
+      };
+      const processes = {
+        web: { ...common, config: '/config/web.yaml', port: 8080, memory: '64Mi', instances: 3 },
+        db: {
+          ...common,
+          config: '/config/database.yaml',
+          port: 5432,
+          memory: '256Mi',
+          'stop-signal': 'SIGINT',
+          volumes: { '/data': 'data' },
+        },
+      };
+      const text = stringify({ tls: 'off', processes, ...more }, { aliasDuplicateObjects: false });
+      ensureText(join(cluster.home, 'ledger/stellwerk.yaml'), text);
+      return run('deploy');
+    }
+    const volume = async () =>
+      (await cluster.host('web3').get<Awaited<ReturnType<DeployCluster['app']>>>('/v1/apps/ledger')).storage![0]!;
+    const home = async () => cluster.host((await volume()).host);
+    const otherPool = (host: AppHost) => cluster.host(host.name === 'web1' ? 'web2' : 'web1');
+    async function sql(query: string | number): Promise<string | null> {
+      const answer = await cluster
+        .host('web3')
+        .http(`http://ledger.apps.test/cgi-bin/sql?${query}`)
+        .catch(() => null);
+      return answer?.status === 200 && answer.body.endsWith('done') ? answer.body : null;
+    }
+    async function write(): Promise<boolean> {
+      const id = ++count;
+      const isStored = (await sql(id)) !== null;
+      if (isStored) acknowledged.set(id, Date.now());
+      return isStored;
+    }
+    async function underWrites<T>(work: () => Promise<T>): Promise<T> {
+      let isDone = false;
+      const writer = (async () => {
+        for (; !isDone; await sleep(100)) await write();
+      })();
+      return work().finally(() => {
+        isDone = true;
+        return writer;
+      });
+    }
+    /** The times of the acknowledged writes that the database lacks. It forgets them. */
+    async function lostWrites(): Promise<readonly number[]> {
+      const rows = (await cluster.until('the database', () => sql('all'))).split('\n').map(Number);
+      const lost = [...acknowledged].filter(([id]) => !rows.includes(id));
+      for (const [id] of lost) acknowledged.delete(id);
+      return lost.map(([, atMs]) => atMs);
+    }
+    async function copied() {
+      await cluster.until('a write', write);
+      const nowMs = Date.now();
+      const isCurrent = async () =>
+        (await volume()).copies.some(({ state, upTo }) => state === 'current' && (upTo ?? 0) > nowMs);
+      await expect.poll(isCurrent, patiently).toBe(true);
+    }
+    const snapshotsOn = async (host: AppHost) => (await host.keeper.list()).volumes['ledger/data']!;
+
+    beforeAll(async () => {
+      cluster = new DeployCluster(3);
+      await cluster.start({ tunnel: true, pool: ({ name }) => (name === 'web3' ? 'none' : { bytes: 2 ** 30 }) });
+      writeImage(join(cluster.home, 'ledger'), version ?? '');
+      ensureText(join(cluster.home, 'ledger/stellwerk.yaml'), '');
+      await cluster.entry.api.post('/v1/drain', { node: 'web3' });
+      await deploy();
+      await cluster.entry.api.post('/v1/drain', { node: 'web3', undo: true });
+      await cluster.until('the table', () => sql('create'));
+    }, 300_000);
+    afterAll(() => cluster?.stop());
+
+    it('moves with its data, and loses no write', async () => {
+      const [from, to] = [await home(), otherPool(await home())];
+      await copied();
+      expect((await volume()).copies).toMatchObject([{ host: to.name }]);
+      expect(await underWrites(() => run(`move db ${to.name}`))).toContain('ledger/db: 1 of 1 ready');
+      expect((await home()).name).toBe(to.name);
+      expect(await lostWrites()).toEqual([]);
+      await expect.poll(async () => (await snapshotsOn(from)).live, patiently).toBe(null);
+    });
+
+    it('returns to the snapshot from before prepare', async () => {
+      await cluster.until('a write', write);
+      expect(await deploy({ prepare: ['/bin/sh', '-c', ':'] })).toMatch(/save +a snapshot of data/);
+      await cluster.until('a write', write);
+      const last = acknowledged.get(count);
+      expect((await cluster.act('ledger', { action: 'rollback', withData: true })).status).toBe(200);
+      await expect
+        .poll(async () => (await cluster.app('ledger')).updates[0], patiently)
+        .toMatchObject({ release: 1, outcome: 'done' });
+      expect(await lostWrites()).toEqual([last]);
+    });
+
+    it('continues from the copy after the loss of its host, which then becomes the copy', async () => {
+      const lost = await home();
+      await underWrites(async () => {
+        await copied();
+        await cluster.until('a write', write);
+        await lost.switchOff();
+      });
+      await cluster.until('the loss', async () =>
+        (await cluster.host('web3').get<{ warnings: string[] }>('/v1/apps/ledger')).warnings
+          .join()
+          .includes('which is lost'),
+      );
+      const output = await run('move db');
+      const { recovered, host } = await volume();
+      expect(host).toBe(otherPool(lost).name);
+      expect(output).toContain(
+        `present up to ${new Date(recovered!.upTo).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
+      );
+      expect((await lostWrites()).filter((atMs) => atMs < recovered!.upTo)).toEqual([]);
+
+      await lost.switchOn();
+      await copied();
+      await expect.poll(async () => (await snapshotsOn(lost)).live, patiently).toBe(null);
+      expect((await snapshotsOn(lost)).snapshots.flatMap(({ marks }) => marks.map(({ reason }) => reason))).toContain(
+        'diverged',
+      );
+    });
+
+    it('is stopped by its knot when its lease ends, without an agent and a tree', async () => {
+      const host = await home();
+      const [container = ''] = [...(await host.running()).keys()].filter((name) => name.includes('/db-'));
+      const status = () => JSON.parse(readFileSync(host.path('run/state', container, 'status'), 'utf8'));
+      const [file, { knotPid }] = [host.path('lithos/processes/app@ledger.yaml'), status()];
+      const text = readFileSync(file, 'utf8');
+      await host.kill('agent');
+      writeFileSync(file, text.replace('"generation"', '"lease": "short", "generation"'));
+      await host.tree.reload();
+      await host.tree.restart(container, 'test');
+      await cluster.until('the start with the lease', async () => {
+        await host.tree.extendLeases({ short: bootClockMs() + 2_000 });
+        return status().knotPid !== knotPid && status().phase === 'running';
+      });
+      await host.kill('tree');
+      await expect.poll(() => status().phase, patiently).toBe('ended');
+      expect(readFileSync(host.path('log/stdio/app@ledger.log'), 'utf8')).toContain(
+        'the lease of its volume has ended',
+      );
+      writeFileSync(file, text);
+      await host.startDaemons();
+      expect(await lostWrites()).toEqual([]);
+    });
+
+    it('leaves a host without a pool and returns to it by tar', async () => {
+      await underWrites(() => run('move db web3'));
+      expect((await volume()).hint).toContain('no snapshots and no copy on web3');
+      expect(await underWrites(() => run('drain web3'))).toContain('web3 is empty');
+      await run('undrain web3');
+      expect(await lostWrites()).toEqual([]);
+    });
+
+    it('stays on its host if the target of a move is lost', async () => {
+      const [from, to] = [await home(), otherPool(await home())];
+      await copied();
+      ensureText(from.path('config/machine/copies.yaml'), 'mib-per-second: 0.001\n');
+      const moved = underWrites(() => run(`move db ${to.name}`, 1));
+      await cluster.until('the move', async () => (await volume()).moving);
+      await to.switchOff();
+      expect(await moved).toContain(`stays on ${from.name}`);
+      ensureText(from.path('config/machine/copies.yaml'), '{}\n');
+      await to.switchOn();
+      await copied();
+      expect(await lostWrites()).toEqual([]);
+    });
+
+    it('continues a limited transfer after the end of an agent', async () => {
+      const [from, size] = [await home(), 32 * 2 ** 20];
+      ensureText(from.path('config/machine/copies.yaml'), 'mib-per-second: 2\n');
+      await copied();
+      const before = cluster.network.sentBytes(from.number);
+      const sent = () => cluster.network.sentBytes(from.number) - before;
+      writeFileSync(from.path('data/volumes/ledger/data/large'), randomBytes(size));
+      await cluster.until('half of the file', () => sent() > size / 2, { intervalMs: 200 });
+      await from.kill('agent');
+      expect(sent()).toBeLessThan(size);
+      await from.start('agent');
+      await copied();
+      expect(sent()).toBeLessThan(1.4 * size);
+      ensureText(from.path('config/machine/copies.yaml'), '{}\n');
+    });
+
+    it('fails over after the old host has stopped it without its agent and tree', async () => {
+      await deploy({ storage: { data: { failover: 'auto' } } });
+      await copied();
+      const lost = await home();
+      const [container = ''] = [...(await lost.running()).keys()].filter((name) => name.includes('/db-'));
+      const phase = () => JSON.parse(readFileSync(lost.path('run/state', container, 'status'), 'utf8')).phase;
+      await lost.kill('agent');
+      await lost.kill('tree');
+      expect(phase()).toBe('running');
+      const hasStarted = async () =>
+        [...(await otherPool(lost).running()).keys()].some((name) => name.includes('/db-'));
+      await cluster.until('the failover', hasStarted, { limitMs: 180_000 });
+      expect(phase()).toBe('ended');
+      expect(await lostWrites()).toEqual([]);
+
+      await lost.start('tree');
+      const refusal = async () => (await lost.tree.status()).containers.find(({ name }) => name === container)?.lastEnd;
+      await expect.poll(async () => JSON.stringify(await refusal()), patiently).toContain('has no lease');
+    });
+  },
+);

@@ -1,0 +1,268 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
+import { weekMs } from '../../../src/apps/storage/pool/retention.ts';
+import { identityProblem } from '../../../src/lithos/volumes/identity.ts';
+import { isOnBtrfs, isSubvolume, lockPathOf } from '../../../src/lithos/volumes/pool.ts';
+import { inspectVolume, readVolumeRecord } from '../../../src/lithos/volumes/record.ts';
+import { LocalHost } from '../../apps/keeper/local-host.ts';
+import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { skipped } from '../../support/skipped.ts';
+import { until } from '../../support/until.ts';
+
+const obstacle = poolsObstacle();
+const read = (path: string): string => readFileSync(path, 'utf8').trim();
+
+describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the keeper', () => {
+  let [a, b, plain] = [] as unknown as readonly [LocalHost, LocalHost, LocalHost];
+
+  beforeAll(async () => {
+    // The app has other ids on each host.
+    [a, b, plain] = [new LocalHost(), new LocalHost(2 ** 30 + 65_536), new LocalHost(2 ** 30 + 131_072)];
+    await Promise.all([a.start({}), b.start({}), plain.start('none')]);
+  }, 60_000);
+  afterAll(() => {
+    for (const host of [a, b, plain]) host?.stop();
+  });
+
+  async function copy(from: LocalHost, to: LocalHost, volume: string, meta: Snapshot, parent?: string) {
+    const base = parent === undefined ? {} : { parent };
+    return to.keeper.receive(volume, { meta, ...base }, await from.keeper.send(volume, { snapshot: meta.id, ...base }));
+  }
+
+  it('takes a snapshot only of a volume that has changed, and once for each label', async () => {
+    await a.create('shop/db', 'echo 1 > file');
+    const first = await a.snapshot('shop/db');
+    expect(first).toMatchObject({ volume: { id: 'db', generation: 1 }, kind: 'subvolume', marks: [] });
+    a.sh('shop/db', 'cat file');
+    expect((await a.keeper.list()).volumes['shop/db']?.live).toMatchObject({ changed: false, last: first.id });
+    const request = { reason: 'release', label: 'before r2', release: 'r1' } as const;
+    expect(await a.keeper.snapshot(['shop/db'], request)).toMatchObject([{ id: first.id, marks: [request] }]);
+
+    a.sh('shop/db', 'echo 2 > file');
+    expect((await a.keeper.list()).volumes['shop/db']?.live?.changed).toBe(true);
+    expect(await a.keeper.snapshot(['shop/db'], request)).toMatchObject([{ id: first.id }]);
+    expect(read(a.dataOf('shop/db', (await a.snapshot('shop/db')).id, 'file'))).toBe('2');
+  });
+
+  it('sends changes to a host with other ids, and back after a move', async () => {
+    const volume = 'shop/moved';
+    const files = 'head -c 2M /dev/urandom > big; cp --reflink big same; ln big hard; ln -s /etc link; mkfifo fifo';
+    await a.create(volume, `${files}; mkdir -m 2750 dir; echo 1 > dir/file; chmod 4755 dir/file`);
+    const listing =
+      'stat -c "%n %a %h %s %F" big same hard link fifo dir dir/*; cksum big same dir/*; find . ! -uid $(id -u)';
+    const first = await a.snapshot(volume);
+    await copy(a, b, volume, first);
+    a.sh(volume, 'echo 2 > dir/new; cp --reflink big dir/clone');
+    const second = await a.snapshot(volume);
+    expect((await buffer(await a.keeper.send(volume, { snapshot: second.id, parent: first.id }))).length).toBeLessThan(
+      9999,
+    );
+    expect(await copy(a, b, volume, second, first.id)).toMatchObject({ id: second.id, firstId: b.firstId });
+    expect((await b.keeper.list()).volumes[volume]).toMatchObject({ live: null, snapshots: [{}, {}] });
+
+    expect(await b.keeper.promote(volume, { snapshot: second.id, id: 'moved', generation: 2 })).toEqual({ kept: null });
+    expect(b.sh(volume, listing)).toBe(a.sh(volume, listing));
+    expect(await a.keeper.retire(volume, { generation: 1, keepAs: 'move' })).toEqual({ kept: second.id });
+    expect(inspectVolume(a.path(volume))).toBeNull();
+    b.sh(volume, 'echo 3 > dir/new');
+    const third = await copy(b, a, volume, await b.snapshot(volume), second.id);
+    expect(third.volume).toEqual({ id: 'moved', generation: 2 });
+    expect(read(a.dataOf(volume, third.id, 'dir/new'))).toBe('3');
+    expect(statSync(a.dataOf(volume, third.id, 'dir/new')).uid).toBe(a.firstId + 1000);
+  });
+
+  it('continues an interrupted transfer, also after a restart', async () => {
+    const volume = 'shop/resumed';
+    await a.create(volume, 'head -c 3M /dev/urandom > big');
+    const meta = await a.snapshot(volume);
+    const whole = await buffer(await a.keeper.send(volume, { snapshot: meta.id }));
+    const broken = new PassThrough();
+    const attempt = b.keeper.receive(volume, { meta }, broken);
+    broken.write(whole.subarray(0, 1_000_000));
+    await until(
+      () =>
+        statSync(b.path('.snapshots', volume, '.incoming', `${meta.id}.`), { throwIfNoEntry: false })?.size ===
+        1_000_000,
+    );
+    broken.destroy(new Error('the link is down'));
+    await expect(attempt).rejects.toThrow('the link is down');
+    await b.restart();
+    expect(await b.snapshots(volume)).toEqual([]);
+
+    const offset = await b.keeper.received(volume, { snapshot: meta.id });
+    expect(offset).toBe(1_000_000);
+    await expect(b.keeper.receive(volume, { meta, offset: 5 }, Readable.from([whole]))).rejects.toMatchObject({
+      code: 'conflict',
+    });
+    await b.keeper.receive(volume, { meta, offset }, await a.keeper.send(volume, { snapshot: meta.id, offset }));
+    expect(readFileSync(b.dataOf(volume, meta.id, 'big')).equals(readFileSync(a.path(volume, 'big')))).toBe(true);
+  });
+
+  it('restores a snapshot once, keeps the present files, and not under a container', async () => {
+    const volume = 'shop/restored';
+    await a.create(volume, 'echo old > file');
+    const request = { snapshot: (await a.snapshot(volume)).id, id: 'restored', generation: 2 };
+    a.sh(volume, 'echo new > file');
+    a.busy.add(volume);
+    await expect(a.keeper.promote(volume, request)).rejects.toMatchObject({ code: 'busy' });
+    a.busy.clear();
+    const { kept } = await a.keeper.promote(volume, request);
+    expect([a.sh(volume, 'cat file'), read(a.dataOf(volume, kept, 'file'))]).toEqual(['old', 'new']);
+    expect(identityProblem(a.path(volume), inspectVolume(a.path(volume)), request)).toBeNull();
+    a.sh(volume, 'echo later > file');
+    expect(await a.keeper.promote(volume, request)).toEqual({ kept });
+    expect(a.sh(volume, 'cat file')).toBe('later');
+  });
+
+  it.each([0, 1, 2])('completes a promotion that was interrupted after %i renames', async (renames) => {
+    const volume = `shop/cut${renames}`;
+    await a.create(volume, 'echo old > file');
+    const [path, work] = [a.path(volume), a.path('.snapshots/.work', `cut${renames}`)];
+    mkdirSync(work, { recursive: true });
+    const [next, away] = [join(work, 'next'), join(work, 'former')];
+    execFileSync('btrfs', ['subvolume', 'snapshot', path, next]);
+    writeFileSync(join(next, 'file'), 'promoted');
+    const record = { ...(readVolumeRecord(path) as object), generation: 2 };
+    writeFileSync(
+      lockPathOf(path),
+      JSON.stringify({ kind: 'replace', away, next: { path: next, isBound: false, record } }),
+    );
+    if (renames > 0) renameSync(path, away);
+    if (renames > 1) renameSync(next, path);
+    expect(identityProblem(path, inspectVolume(path), { id: `cut${renames}`, generation: 1 })).toContain('keeper');
+    await a.restart();
+    expect((await a.keeper.list()).volumes[volume]?.live?.identity?.generation).toBe(2);
+    expect([read(join(path, 'file')), existsSync(lockPathOf(path)), existsSync(work)]).toEqual([
+      'promoted',
+      false,
+      false,
+    ]);
+  });
+
+  it('moves a volume through a host without btrfs as tar streams', async () => {
+    const volume = 'shop/tarred';
+    await a.create(
+      volume,
+      'mkdir -m 700 dir; echo 1 > dir/file; ln dir/file hard; ln -s / link; truncate -s 1G sparse',
+    );
+    const listing = 'stat -c "%n %a %h %Y" dir/* hard; readlink link; stat -c %s sparse; find . ! -uid $(id -u)';
+    const exported = await a.keeper.export(volume, { snapshot: (await a.snapshot(volume)).id });
+    const staged = await plain.keeper.import(volume, { meta: exported.meta }, exported.stream);
+    expect(staged).toMatchObject({ kind: 'folder', id: exported.meta.id, content: { fresh: true } });
+    await plain.keeper.promote(volume, { snapshot: staged.id, id: 'tarred', generation: 2 });
+    expect(plain.sh(volume, listing)).toBe(a.sh(volume, listing));
+    expect((await plain.keeper.list()).volumes[volume]).toMatchObject({
+      live: { obstacle: expect.any(String) },
+      snapshots: [],
+    });
+    await expect(plain.snapshot(volume)).rejects.toMatchObject({ code: 'unsupported' });
+
+    plain.busy.add(volume);
+    await expect(plain.keeper.export(volume)).rejects.toMatchObject({ code: 'busy' });
+    plain.busy.clear();
+    const back = await plain.keeper.export(volume);
+    const { id } = await b.keeper.import(volume, { meta: back.meta }, back.stream);
+    await b.keeper.promote(volume, { snapshot: id, id: 'tarred', generation: 3 });
+    expect([b.sh(volume, listing), isSubvolume(b.path(volume))]).toEqual([a.sh(volume, listing), true]);
+    await until(() => !existsSync(lockPathOf(plain.path(volume))));
+  });
+
+  it('exports one path with the ids of the container, and follows no link', async () => {
+    await a.create('shop/fetched', 'mkdir dir; echo 1 > dir/file; echo 2 > other; ln -s dir link');
+    const { id: snapshot } = await a.snapshot('shop/fetched');
+    const fetch = (path: string) => a.keeper.export('shop/fetched', { snapshot, path });
+    const input = await buffer((await fetch('/dir/file')).stream);
+    expect(execFileSync('tar', ['-tv'], { input, encoding: 'utf8' })).toMatch(/^\S+ 1000\/1000 .* dir\/file\n$/);
+    for (const path of ['link/file', '../fetched'])
+      await expect(fetch(path)).rejects.toMatchObject({ code: 'invalid' });
+    await expect(fetch('absent')).rejects.toMatchObject({ code: 'missing' });
+  });
+
+  it('keeps a plain volume outside the pool through a restore, a rename and a removal', async () => {
+    await a.create('shop/fast', 'echo 1 > file', true);
+    expect(isOnBtrfs(a.path('shop/fast'))).toBe(false);
+    await expect(a.snapshot('shop/fast')).rejects.toThrow('snapshots: false');
+    const tar = await buffer((await a.keeper.export('shop/fast')).stream);
+    await until(() => !existsSync(lockPathOf(a.path('shop/fast'))));
+    const { id } = await a.keeper.import('shop/fast', {}, Readable.from([tar]));
+    a.sh('shop/fast', 'echo 2 > file');
+    const { kept } = await a.keeper.promote('shop/fast', { snapshot: id, id: 'fast', generation: 2, plain: true });
+    expect([a.sh('shop/fast', 'cat file'), read(a.dataOf('shop/fast', kept, 'file'))]).toEqual(['1', '2']);
+    await a.keeper.rename('shop/fast', 'shop/quick');
+    await a.keeper.remove('shop/quick');
+    expect(readdirSync(a.path('shop')).filter((name) => /fast|quick/.test(name))).toEqual([]);
+    await a.keeper.unremove('shop/quick');
+    expect([a.sh('shop/quick', 'cat file'), isOnBtrfs(a.path('shop/quick'))]).toEqual(['1', false]);
+    expect(inspectVolume(a.path('shop/quick'))).toMatchObject({ state: 'restored', id: 'fast', generation: 2 });
+  });
+
+  it('renames a volume with its snapshots, but not onto another', async () => {
+    await a.create('shop/before', 'echo 1 > file');
+    await a.create('shop/taken', 'true');
+    const { id } = await a.snapshot('shop/before');
+    await expect(a.keeper.rename('shop/before', 'shop/taken')).rejects.toMatchObject({ code: 'conflict' });
+    for (const _ of [1, 2]) await a.keeper.rename('shop/before', 'shop/after');
+    const { volumes } = await a.keeper.list();
+    expect(volumes['shop/before']).toBeUndefined();
+    expect(volumes['shop/after']).toMatchObject({
+      live: { identity: { id: 'before' }, changed: false },
+      snapshots: [{ id }],
+    });
+  });
+
+  it('limits the size of a volume, also after a restore, and lets it delete files at the limit', async () => {
+    const volume = 'shop/limited';
+    await b.create(volume, 'echo 1 > file');
+    await b.keeper.limit(volume, 8 * 2 ** 20);
+    const fill = () => b.sh(volume, 'head -c 12M /dev/zero > big');
+    const { id } = await b.snapshot(volume);
+    expect(fill).toThrow('quota');
+    b.sh(volume, 'rm big');
+    await b.keeper.promote(volume, { snapshot: id, id: 'limited', generation: 2 });
+    expect(fill).toThrow('quota');
+    await b.keeper.limit(volume, null);
+    fill();
+    expect(() => execFileSync('btrfs', ['qgroup', 'show', b.root], { stdio: 'pipe' })).toThrow('not enabled');
+  });
+
+  it('takes timed snapshots of changes, and deletes a removed volume after a week', async () => {
+    const volume = 'blog/db';
+    await b.create(volume, 'echo 1 > file');
+    const pass = async (ms: number): Promise<readonly Snapshot[]> => {
+      b.aheadMs += ms;
+      await b.local.upkeep.round();
+      return b.snapshots(volume);
+    };
+    expect(await pass(0)).toMatchObject([{ reason: 'timer' }]);
+    expect(await pass(61_000)).toHaveLength(1);
+    b.sh(volume, 'echo 2 > file');
+    expect(await pass(0)).toHaveLength(2);
+    await b.keeper.remove(volume);
+    await pass(weekMs - 60_000);
+    await b.keeper.unremove(volume);
+    expect([b.sh(volume, 'cat file'), inspectVolume(b.path(volume))?.state]).toEqual(['2', 'restored']);
+    await b.keeper.remove(volume);
+    expect(await pass(weekMs)).toEqual([]);
+  });
+
+  it('deletes snapshots before the pool is full, except held ones', async () => {
+    const volume = 'blog/churn';
+    await b.create(volume, 'true');
+    const ids: string[] = [];
+    // Together they are larger than the pool.
+    for (let round = 0; round < 12; round++) {
+      b.sh(volume, 'rm -f big; fallocate -l 50M big');
+      ids.push((await b.snapshot(volume)).id);
+      await b.keeper.hold(volume, 'backup', ids.slice(0, 1));
+      await b.local.upkeep.giveWay();
+    }
+    await expect(b.keeper.discard(volume, ids[0] as string)).rejects.toThrow('held by backup');
+    const left = (await b.snapshots(volume)).map(({ id }) => id);
+    expect([left[0], left.includes(ids[1] as string), left.at(-1)]).toEqual([ids[0], false, ids.at(-1)]);
+  }, 120_000);
+});

@@ -1,0 +1,45 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isSubvolume } from '../../../src/lithos/volumes/pool.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { succeed } from '../../support/running.ts';
+import { skipped } from '../../support/skipped.ts';
+
+const obstacle = clusterObstacle() ?? poolsObstacle();
+
+describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('an app on a host with a pool', () => {
+  let cluster: DeployCluster;
+  let cwd = '';
+  const output = async (...words: readonly string[]) => (await succeed(cluster.run(words, { cwd }))).output;
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(1);
+    await cluster.start({ pool: {} });
+    cwd = cluster.sample('shop', { manifest: 'memory: 32Mi\nvolumes: {/tmp: data}\nupdate: {watch: 0s, drain: 0s}\n' });
+    await output('deploy');
+    await output('exec', '--', 'sh', '-c', 'echo kept > /tmp/file');
+  }, 240_000);
+  afterAll(() => cluster?.stop());
+
+  it('gets a subvolume, which the keeper does not replace under its container', async () => {
+    const host = cluster.host(1);
+    expect(isSubvolume(host.path('data/volumes/shop/data'))).toBe(true);
+    const [snapshot] = await host.keeper.snapshot(['shop/data'], { reason: 'manual' });
+    expect(snapshot).toMatchObject({ origin: host.id, volume: { generation: 1 } });
+    const request = { snapshot: snapshot?.id ?? '', id: 'other', generation: 9 };
+    await expect(host.keeper.promote('shop/data', request)).rejects.toThrow('a container is using shop/data');
+  });
+
+  it('can get its volume back after remove --volumes', async () => {
+    const host = cluster.host(1);
+    await output('remove', 'shop', '--volumes');
+    await cluster.until('the removal', () => !existsSync(host.path('data/volumes/shop')));
+    const kept = (await host.keeper.list()).volumes['shop/data'];
+    expect([kept?.live, kept?.snapshots.every(({ removedAtMs }) => removedAtMs !== undefined)]).toEqual([null, true]);
+    await host.keeper.unremove('shop/data');
+    expect(readFileSync(host.path('data/volumes/shop/data/file'), 'utf8')).toBe('kept\n');
+    await output('deploy');
+    expect(await output('exec', '--', 'cat', '/tmp/file')).toContain('kept');
+  });
+});
