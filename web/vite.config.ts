@@ -30,11 +30,11 @@ const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '..', 'pac
 
 /** Small modules that the home page shares with other pages. As separate files they would hardly compress. */
 const clusterModules =
-  /web\/src\/(live|connection-state|window-choice|summary|plots|plot-poll|hosts|header|foldable|apps\/daemons|container-log\/address|verwalter\/roles\/(links|press-button))\.tsx?$/;
+  /web\/src\/(client\/(live|connection-state)|charts\/(window-choice|plots|plot-poll)|cluster\/(summary|hosts)|navigation\/header|common\/foldable|apps\/daemons|container-log\/address|verwalter\/roles\/(links|press-button))\.tsx?$/;
 
 /** The same for the pages with charts, and with processes. A group takes the imports that no earlier group has. */
 const chartModules =
-  /web\/src\/(plot|chart-marks|cantal\/(chart|zoom|lines|tip-table|label-words|long-list|cgroup-name))\.tsx?$/;
+  /web\/src\/(charts\/(plot|chart-marks)|cantal\/(chart|zoom|lines|tip-table|label-words|long-list|cgroup-name))\.tsx?$/;
 const processModules = /web\/src\/cantal\/(cgroup-processes|cgroup-words|process-list|process-tree)\.tsx?$/;
 
 export default defineConfig({

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { isRelayed } from '../../src/agent/host-pages/paths.ts';
-import { agentPath, pageHref, splitPath } from '../../web/src/shown-host.ts';
+import { agentPath, pageHref, splitPath } from '../../web/src/navigation/shown-host.ts';
 import { until } from '../support/until.ts';
 import { startAgents, type TestAgents, token } from '../web/agents.ts';
 

@@ -4,7 +4,7 @@ import { join as joinPath } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openIndexedLog } from '../../src/verwalter/log/indexed-log.ts';
-import type { Overview } from '../../web/src/api.ts';
+import type { Overview } from '../../web/src/client/api.ts';
 import { convergenceOf } from '../../web/src/verwalter/convergence.ts';
 import { readElection } from '../../web/src/verwalter/election.ts';
 import { groupDeployments, ofRole, readIndex } from '../../web/src/verwalter/logs/deployments.ts';

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sections } from '../../web/src/sections.ts';
+import { sections } from '../../web/src/navigation/sections.ts';
 import { until } from '../support/until.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
 import { launch, noBrowser, openPage, pageTestMs, photograph } from './browser.ts';

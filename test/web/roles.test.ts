@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { NodeOverview } from '../../web/src/api.ts';
+import type { NodeOverview } from '../../web/src/client/api.ts';
 import { readApi, stepStates, type Update, updateButtons } from '../../web/src/verwalter/roles/api-kind.ts';
 import { filled, readButtons } from '../../web/src/verwalter/roles/button.ts';
 import { readMigration } from '../../web/src/verwalter/roles/migration-kind.ts';

@@ -1,4 +1,4 @@
-import type { Container, NodeOverview, Overview, PlotAnswer } from '../../web/src/api.ts';
+import type { Container, NodeOverview, Overview, PlotAnswer } from '../../web/src/client/api.ts';
 
 /** A quickstart with three nodes in one of its two states. One container has just failed. */
 export function simulatedOverview(now: number, loadFactor: number): Overview {

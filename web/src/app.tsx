@@ -2,22 +2,22 @@ import { useEffect, useRef } from 'preact/hooks';
 import { AnomaliesContext, useAnomaliesPoll } from './cantal/anomalies.ts';
 import { SideBar } from './cantal/side-bar.tsx';
 import { StatusContext, useStatusPoll } from './cantal/status.ts';
-import { lazyPage } from './lazy-page.tsx';
-import { Link } from './link.tsx';
-import { Tabs } from './menu.tsx';
-import { type Place, replace, usePlace } from './place.ts';
-import { isScheduling, titleOf } from './sections.ts';
-import { SelectedTime } from './selected-time.tsx';
-import { ServedContext, useInCluster, useScheduler, useServedPoll } from './served.ts';
-import { useSession } from './session.ts';
+import { ServedContext, useInCluster, useScheduler, useServedPoll } from './client/served.ts';
+import { lazyPage } from './navigation/lazy-page.tsx';
+import { Link } from './navigation/link.tsx';
+import { Tabs } from './navigation/menu.tsx';
+import { type Place, replace, usePlace } from './navigation/place.ts';
+import { isScheduling, titleOf } from './navigation/sections.ts';
+import { SelectedTime } from './navigation/selected-time.tsx';
+import { useSession } from './session/session.ts';
 
 // One cgroup needs the library for plots, which leaves no room for the code of the list.
 const CgroupPage = lazyPage(async () => (await import('./cantal/cgroup-page.tsx')).CgroupPage);
 const CgroupsPage = lazyPage(async () => (await import('./cantal/cgroups-page.tsx')).CgroupsPage);
 
 const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
-  '/': lazyPage(async () => (await import('./home-page.tsx')).HomePage),
-  '/cluster': lazyPage(async () => (await import('./cluster-page.tsx')).ClusterPage),
+  '/': lazyPage(async () => (await import('./cluster/home-page.tsx')).HomePage),
+  '/cluster': lazyPage(async () => (await import('./cluster/cluster-page.tsx')).ClusterPage),
   '/events': lazyPage(async () => (await import('./events/events-page.tsx')).EventsPage),
   '/alerts': lazyPage(async () => (await import('./alerts/alerts-page.tsx')).AlertsPage),
   '/apps': lazyPage(async () => (await import('./apps/apps-page.tsx')).AppsPage),
@@ -59,7 +59,7 @@ const pages: Readonly<Record<string, ReturnType<typeof lazyPage>>> = {
 };
 
 const NoClusterPage = lazyPage(async () => (await import('./cantal/no-cluster-page.tsx')).NoClusterPage);
-const LoginPage = lazyPage(async () => (await import('./login-page.tsx')).LoginPage);
+const LoginPage = lazyPage(async () => (await import('./session/login-page.tsx')).LoginPage);
 
 export function App() {
   const session = useSession();

@@ -1,7 +1,7 @@
 import './style.css';
 import { render } from 'preact';
 import { App } from './app.tsx';
-import { checkSession, logIn, mayRead, showForm, watchSession } from './session.ts';
+import { checkSession, logIn, mayRead, showForm, watchSession } from './session/session.ts';
 
 /** Removes "#token=…" from the address bar, where it could be seen, bookmarked or shared, and returns the token. */
 function tokenOfAddress(): string | null {

@@ -7,11 +7,11 @@ import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { skipped } from '../../support/skipped.ts';
+import { missingForRootless, vaggaHost } from '../vagga/host.ts';
+import { missingForImages, missingRegistry, run, type Served, serveRegistry } from '../vagga/images.ts';
 import type { Outcome } from './build-cases.ts';
 import { readCases } from './cases.ts';
 import { writeBaseImages, writeContext } from './fixtures.ts';
-import { missingForRootless, vaggaHost } from '../vagga/host.ts';
-import { missingForImages, missingRegistry, run, type Served, serveRegistry } from '../vagga/images.ts';
 
 const missing = missingForRootless() ?? missingForImages() ?? missingRegistry();
 const isSkipped = skipped(missing === null, 'the comparison with Docker', missing ?? '');

@@ -4,9 +4,9 @@ import { useState } from 'preact/hooks';
 import { type AlertsAnswer, storedNameOf } from '../../../src/agent/alerts/api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { formatAge, formatDuration } from '../format.ts';
-import { Link } from '../link.tsx';
-import { Mark } from '../mark.tsx';
+import { formatAge, formatDuration } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
+import { Link } from '../navigation/link.tsx';
 import { PressButton, PressedList } from '../verwalter/roles/press-button.tsx';
 
 const everyMs = 5_000;

@@ -1,5 +1,5 @@
 import type { AppAction } from '../../../src/apps/model/api.ts';
-import { useSession } from '../session.ts';
+import { useSession } from '../session/session.ts';
 import type { ButtonKind } from '../verwalter/roles/button.ts';
 import { actionOf, PressButton } from '../verwalter/roles/press-button.tsx';
 

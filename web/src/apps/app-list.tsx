@@ -1,10 +1,10 @@
 import './apps.css';
 import type { AllUsageView, AppView, UsageView } from '../../../src/apps/model/api.ts';
 import { busiestOf, readyText, totalReadyText } from '../../../src/apps/model/process-text.ts';
-import type { Problem } from '../api.ts';
 import { usePoll } from '../cantal/poll.ts';
-import { Link } from '../link.tsx';
-import { setParams } from '../place.ts';
+import type { Problem } from '../client/api.ts';
+import { Link } from '../navigation/link.tsx';
+import { setParams } from '../navigation/place.ts';
 import { appHref } from './address.ts';
 import { Headline, Warnings } from './headline.tsx';
 import { LastRun, NextRun } from './jobs.tsx';

@@ -2,7 +2,7 @@ import { useMemo } from 'preact/hooks';
 import { sandboxOf } from '../../../src/apps/model/names.ts';
 import { Lines, Notes, shortName } from '../container-log/lines.tsx';
 import { useLog } from '../container-log/use-log.ts';
-import { Link } from '../link.tsx';
+import { Link } from '../navigation/link.tsx';
 
 const shownLines = 100;
 

@@ -1,8 +1,8 @@
 import type { AppsView } from '../../../src/apps/model/api.ts';
-import type { Problem } from '../api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import type { PageProps } from '../lazy-page.tsx';
+import type { Problem } from '../client/api.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
 import { AppList, NoApps } from './app-list.tsx';
 
 const everyMs = 3_000;

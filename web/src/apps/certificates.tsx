@@ -1,5 +1,5 @@
 import type { CertificateView } from '../../../src/apps/model/api.ts';
-import { Mark } from '../mark.tsx';
+import { Mark } from '../common/mark.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { TableSection } from './table.tsx';
 

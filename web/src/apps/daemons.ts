@@ -1,7 +1,7 @@
 // Each instance of an app is a lithos process of its own. Pages about all roles group them like other daemons.
 import { appOfSandbox, parseInstance } from '../../../src/apps/model/names.ts';
-import type { Container } from '../api.ts';
-import { asRecord, type JsonRecord, member } from '../json.ts';
+import type { Container } from '../client/api.ts';
+import { asRecord, type JsonRecord, member } from '../client/json.ts';
 
 /** `shop/web` for the instances of an app, otherwise the name of the process. */
 export function daemonOf({ sandbox, process }: Pick<Container, 'sandbox' | 'process'>): string {

@@ -1,7 +1,7 @@
 import type { AppView } from '../../../src/apps/model/api.ts';
-import type { Problem } from '../api.ts';
-import { formatAge, formatDuration } from '../format.ts';
-import { Mark } from '../mark.tsx';
+import type { Problem } from '../client/api.ts';
+import { formatAge, formatDuration } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
 import { stateOf } from './words.ts';
 
 /** The state, release and addresses of an app. */

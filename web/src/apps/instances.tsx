@@ -1,9 +1,9 @@
 import type { AppView, InstanceView, ProcessView } from '../../../src/apps/model/api.ts';
 import { reservationText } from '../../../src/apps/model/process-text.ts';
+import { formatAge, formatBytes } from '../common/format.ts';
+import { Mark, type Tone } from '../common/mark.tsx';
 import { containerLogHref } from '../container-log/address.ts';
-import { formatAge, formatBytes } from '../format.ts';
-import { Link } from '../link.tsx';
-import { Mark, type Tone } from '../mark.tsx';
+import { Link } from '../navigation/link.tsx';
 import { TableSection } from './table.tsx';
 
 const tones: Readonly<Record<InstanceView['state'], Tone>> = {

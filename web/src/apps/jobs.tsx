@@ -1,6 +1,6 @@
 import type { JobView } from '../../../src/apps/model/api.ts';
-import { formatDuration } from '../format.ts';
-import { Mark } from '../mark.tsx';
+import { formatDuration } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { TableSection } from './table.tsx';
 

@@ -2,7 +2,7 @@ import type { UsageDetails } from '../../../src/apps/model/usage.ts';
 import { Chart } from '../cantal/chart.tsx';
 import type { Range } from '../cantal/range.ts';
 import { unitOf } from '../cantal/units.ts';
-import { setParams, usePlace } from '../place.ts';
+import { setParams, usePlace } from '../navigation/place.ts';
 
 interface Props {
   readonly details: UsageDetails;

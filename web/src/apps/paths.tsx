@@ -1,6 +1,6 @@
 import type { PathUsage, UsageDetails } from '../../../src/apps/model/usage.ts';
 import { milliseconds } from '../cantal/units.ts';
-import { formatCount } from '../format.ts';
+import { formatCount } from '../common/format.ts';
 
 const shownPaths = 5;
 

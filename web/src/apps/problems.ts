@@ -1,4 +1,4 @@
-import type { Problem } from '../api.ts';
+import type { Problem } from '../client/api.ts';
 
 /** The problems of an app, and those that explain one, such as a lost host. */
 export function problemsOf(app: string, all: readonly Problem[]): readonly Problem[] {

@@ -3,7 +3,7 @@ import type { AppView, ProcessView, UsageView } from '../../../src/apps/model/ap
 import { instancesText } from '../../../src/apps/model/autoscale.ts';
 import { memoryLimitOf, readyText } from '../../../src/apps/model/process-text.ts';
 import { sleepRuleText } from '../../../src/apps/model/sleep-view.ts';
-import { formatBytes, formatCpu } from '../format.ts';
+import { formatBytes, formatCpu } from '../common/format.ts';
 import { AppButton } from './app-button.tsx';
 import { TableSection } from './table.tsx';
 import { trafficOf } from './words.ts';

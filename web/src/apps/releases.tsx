@@ -1,6 +1,6 @@
 import type { AppView, ReleaseView } from '../../../src/apps/model/api.ts';
+import { Mark, type Tone } from '../common/mark.tsx';
 import { Changes } from '../events/event-list.tsx';
-import { Mark, type Tone } from '../mark.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { AppButton } from './app-button.tsx';
 import { TableSection } from './table.tsx';

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { SecretsView } from '../../../src/apps/model/api.ts';
 import { secretNamePattern } from '../../../src/apps/model/names.ts';
-import { asText, member } from '../json.ts';
+import { asText, member } from '../client/json.ts';
 
 /** As for `stellwerk secret`. */
 const maxValueBytes = 16 * 1024;

@@ -4,9 +4,9 @@ import { pastEveryMs, pastOf } from '../cantal/past.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { rangeOf } from '../cantal/range.ts';
 import { bytes, milliseconds, percent, perSecond } from '../cantal/units.ts';
-import { WithMarks } from '../chart-marks.tsx';
-import { usePlace } from '../place.ts';
-import { WindowChoice } from '../window-choice.tsx';
+import { WithMarks } from '../charts/chart-marks.tsx';
+import { WindowChoice } from '../charts/window-choice.tsx';
+import { usePlace } from '../navigation/place.ts';
 import { OwnMetrics } from './own-metrics.tsx';
 import { Paths } from './paths.tsx';
 

@@ -1,8 +1,8 @@
 import type { UpdateView } from '../../../src/apps/model/api.ts';
 import { isRepeated } from '../../../src/apps/model/steps.ts';
+import { formatDuration } from '../common/format.ts';
 import { containerLogHref } from '../container-log/address.ts';
-import { formatDuration } from '../format.ts';
-import { Link } from '../link.tsx';
+import { Link } from '../navigation/link.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
 
 const outcomes: Readonly<Record<UpdateView['outcome'], string>> = {

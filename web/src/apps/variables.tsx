@@ -3,9 +3,9 @@ import './variables.css';
 import { useState } from 'preact/hooks';
 import type { AppView, VariablesView } from '../../../src/apps/model/api.ts';
 import { usePoll } from '../cantal/poll.ts';
-import { Mark } from '../mark.tsx';
-import { forbidden } from '../person.ts';
-import { useSession } from '../session.ts';
+import { Mark } from '../common/mark.tsx';
+import { forbidden } from '../session/person.ts';
+import { useSession } from '../session/session.ts';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { SecretForm } from './secret-form.tsx';
 

@@ -3,9 +3,9 @@ import { type BackupsView, backupsPath } from '../../../src/apps/storage/backup/
 import { stateText, summaryOf, type VolumeSummary, volumeNotes } from '../../../src/apps/storage/model/summary.ts';
 import { type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
 import { usePoll } from '../cantal/poll.ts';
-import { Foldable } from '../foldable.tsx';
-import { formatAge, formatBytes, unknown } from '../format.ts';
-import { Mark, type Tone } from '../mark.tsx';
+import { Foldable } from '../common/foldable.tsx';
+import { formatAge, formatBytes, unknown } from '../common/format.ts';
+import { Mark, type Tone } from '../common/mark.tsx';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { PressButton } from '../verwalter/roles/press-button.tsx';
 import { localTime, Snapshots } from './snapshots.tsx';

@@ -1,9 +1,9 @@
 import type { AppView, InstanceView, ProcessUsage, ReleaseView } from '../../../src/apps/model/api.ts';
 import { isAppAsleep } from '../../../src/apps/model/sleep-view.ts';
-import type { Problem } from '../api.ts';
 import { formatNumber, formatPercent } from '../cantal/units.ts';
-import { formatMs } from '../format.ts';
-import type { Tone } from '../mark.tsx';
+import type { Problem } from '../client/api.ts';
+import { formatMs } from '../common/format.ts';
+import type { Tone } from '../common/mark.tsx';
 
 interface State {
   readonly tone: Tone;

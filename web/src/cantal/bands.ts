@@ -1,4 +1,4 @@
-import type { Column } from '../plot-data.ts';
+import type { Column } from '../charts/plot-data.ts';
 
 /** One point of a strip: a band and a height within it. Each band starts where the previous one ends. */
 export interface Mark {

@@ -1,5 +1,5 @@
-import { Link } from '../link.tsx';
-import { type Place, setParams } from '../place.ts';
+import { Link } from '../navigation/link.tsx';
+import { type Place, setParams } from '../navigation/place.ts';
 import { type Answers, tableIn, tipsIn } from './answer.ts';
 import { shownName } from './cgroup-name.ts';
 import { ContainerWords, type Containment } from './cgroup-words.tsx';

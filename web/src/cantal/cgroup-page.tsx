@@ -1,4 +1,4 @@
-import type { PageProps } from '../lazy-page.tsx';
+import type { PageProps } from '../navigation/lazy-page.tsx';
 import { CgroupDetail } from './cgroup-detail.tsx';
 import { useCgroupProcesses } from './cgroup-processes.ts';
 import { noContainment } from './cgroup-words.tsx';

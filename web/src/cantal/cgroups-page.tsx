@@ -1,7 +1,7 @@
-import { formatBytes, formatCount } from '../format.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { Link } from '../link.tsx';
-import { setParams } from '../place.ts';
+import { formatBytes, formatCount } from '../common/format.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { Link } from '../navigation/link.tsx';
+import { setParams } from '../navigation/place.ts';
 import { type Answers, tipsIn } from './answer.ts';
 import { shownName } from './cgroup-name.ts';
 import { useCgroupProcesses } from './cgroup-processes.ts';

@@ -1,6 +1,6 @@
-import { useMarks } from '../chart-marks.tsx';
-import { Plot } from '../plot.tsx';
-import type { Column } from '../plot-data.ts';
+import { useMarks } from '../charts/chart-marks.tsx';
+import { Plot } from '../charts/plot.tsx';
+import type { Column } from '../charts/plot-data.ts';
 import { useMoment } from './moment.ts';
 import type { Range } from './range.ts';
 import type { Unit } from './units.ts';

@@ -1,4 +1,4 @@
-import type { Column } from '../plot-data.ts';
+import type { Column } from '../charts/plot-data.ts';
 import { type Dataset, emptyTable, readDataset, sumOf, type Table } from './answer.ts';
 import { memoryUse } from './rules.ts';
 

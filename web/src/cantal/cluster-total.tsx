@@ -1,4 +1,4 @@
-import { formatBytes, formatCount, unknown } from '../format.ts';
+import { formatBytes, formatCount, unknown } from '../common/format.ts';
 import { type ClusterAnswer, totalOf } from './cluster-sum.ts';
 import { type Past, pastRules } from './past.ts';
 import { usePoll } from './poll.ts';

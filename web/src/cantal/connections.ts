@@ -1,4 +1,4 @@
-import { asList, asNumber, asRecord, asText } from '../json.ts';
+import { asList, asNumber, asRecord, asText } from '../client/json.ts';
 import { sortByDomain } from './domain.ts';
 import type { PeerFacts } from './peer-facts.ts';
 

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
 import type { UsageHistory } from '../../../src/cantal/top/answer.ts';
 import type { TopAnswer, TopProcess } from '../../../src/cantal/top/routes.ts';
-import { formatBytes, formatCount } from '../format.ts';
-import { Link } from '../link.tsx';
-import { setParams } from '../place.ts';
-import { lastKnown } from '../plot-data.ts';
+import { lastKnown } from '../charts/plot-data.ts';
+import { formatBytes, formatCount } from '../common/format.ts';
+import { Link } from '../navigation/link.tsx';
+import { setParams } from '../navigation/place.ts';
 import { indexAt } from './bands.ts';
 import { CgroupName, ContainerWords } from './cgroup-words.tsx';
 import { momentOf, nearestOf, neighbourOf, type Resource, resourceOf, resources } from './moment.ts';

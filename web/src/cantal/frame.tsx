@@ -1,10 +1,10 @@
 import './cantal.css';
 import type { ComponentChildren } from 'preact';
-import { WithMarks } from '../chart-marks.tsx';
-import type { Connection } from '../connection.ts';
-import { Mark } from '../mark.tsx';
-import { usePlace } from '../place.ts';
-import { shownHost } from '../shown-host.ts';
+import { WithMarks } from '../charts/chart-marks.tsx';
+import type { Connection } from '../client/connection.ts';
+import { Mark } from '../common/mark.tsx';
+import { usePlace } from '../navigation/place.ts';
+import { shownHost } from '../navigation/shown-host.ts';
 import { rangeOf } from './range.ts';
 import { useStatus } from './status.ts';
 

@@ -1,7 +1,7 @@
-import { formatBytes } from '../format.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { go } from '../place.ts';
-import { lastKnown } from '../plot-data.ts';
+import { lastKnown } from '../charts/plot-data.ts';
+import { formatBytes } from '../common/format.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { go } from '../navigation/place.ts';
 import { type Answers, sumOf, type Table, tableIn, tipsIn } from './answer.ts';
 import type { ChartLine } from './chart.tsx';
 import { Donut } from './donut.tsx';

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { formatAge, formatCount } from '../format.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { setParams } from '../place.ts';
+import { formatAge, formatCount } from '../common/format.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { setParams } from '../navigation/place.ts';
 import { type Labels, lineId, type Table, type Tip, tableIn, tipsIn } from './answer.ts';
 import { Chart } from './chart.tsx';
 import { Frame } from './frame.tsx';

@@ -1,4 +1,4 @@
-import { usePlace } from '../place.ts';
+import { usePlace } from '../navigation/place.ts';
 
 /** The resources that GET /v1/top can rank by. */
 export const resources = [

@@ -1,4 +1,4 @@
-import type { PageProps } from '../lazy-page.tsx';
+import type { PageProps } from '../navigation/lazy-page.tsx';
 import { tableIn } from './answer.ts';
 import { Chart } from './chart.tsx';
 import { Frame } from './frame.tsx';

@@ -1,6 +1,6 @@
-import type { PageProps } from '../lazy-page.tsx';
-import { Link } from '../link.tsx';
-import { titleOf } from '../sections.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { Link } from '../navigation/link.tsx';
+import { titleOf } from '../navigation/sections.ts';
 import { Frame } from './frame.tsx';
 
 /** Replaces the cluster-wide pages if this agent knows no other hosts. */

@@ -1,4 +1,4 @@
-import { asList, asNumber, asRecord, asText, type JsonRecord } from '../json.ts';
+import { asList, asNumber, asRecord, asText, type JsonRecord } from '../client/json.ts';
 
 /** Combined peer data from GET /all_peers and GET /v1/peers. Null or empty means not reported. */
 export interface PeerFacts {

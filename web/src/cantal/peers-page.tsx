@@ -1,6 +1,6 @@
-import { formatCount, formatDuration, formatMs, unknown } from '../format.ts';
-import { hostHref } from '../host-href.ts';
-import { Mark, type Tone } from '../mark.tsx';
+import { formatCount, formatDuration, formatMs, unknown } from '../common/format.ts';
+import { Mark, type Tone } from '../common/mark.tsx';
+import { hostHref } from '../navigation/host-href.ts';
 import { Frame } from './frame.tsx';
 import { longSilentMs, type PeerFacts, peerFacts } from './peer-facts.ts';
 import { usePoll } from './poll.ts';

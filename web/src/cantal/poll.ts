@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import { asText, member } from '../json.ts';
-import { agentPath } from '../shown-host.ts';
+import { asText, member } from '../client/json.ts';
+import { agentPath } from '../navigation/shown-host.ts';
 
 export interface Polled<T> {
   /** The latest response. */

@@ -1,5 +1,5 @@
-import type { PageProps } from '../lazy-page.tsx';
-import { Link } from '../link.tsx';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { Link } from '../navigation/link.tsx';
 import { type Answers, type Table, tableIn, tipsIn } from './answer.ts';
 import { CgroupName } from './cgroup-words.tsx';
 import { Chart } from './chart.tsx';

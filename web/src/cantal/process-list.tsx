@@ -1,5 +1,5 @@
-import { formatAge, formatBytes } from '../format.ts';
-import { Link } from '../link.tsx';
+import { formatAge, formatBytes } from '../common/format.ts';
+import { Link } from '../navigation/link.tsx';
 import { type ListColumn, LongList } from './long-list.tsx';
 import { commandOf, type Process } from './process-tree.ts';
 

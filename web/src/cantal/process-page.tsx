@@ -1,6 +1,6 @@
-import { formatAge, formatBytes, formatCount, formatDuration } from '../format.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { Link } from '../link.tsx';
+import { formatAge, formatBytes, formatCount, formatDuration } from '../common/format.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { Link } from '../navigation/link.tsx';
 import { tableIn, tipsIn } from './answer.ts';
 import { CgroupName } from './cgroup-words.tsx';
 import { Chart } from './chart.tsx';

@@ -1,8 +1,8 @@
 import { useMemo } from 'preact/hooks';
-import { formatAge, formatBytes, formatCount } from '../format.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { Link } from '../link.tsx';
-import { setParams } from '../place.ts';
+import { formatAge, formatBytes, formatCount } from '../common/format.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { Link } from '../navigation/link.tsx';
+import { setParams } from '../navigation/place.ts';
 import { CgroupName } from './cgroup-words.tsx';
 import { Consumers } from './consumers.tsx';
 import { Frame } from './frame.tsx';

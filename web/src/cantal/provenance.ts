@@ -1,4 +1,4 @@
-import { formatDuration, formatMs } from '../format.ts';
+import { formatDuration, formatMs } from '../common/format.ts';
 
 /** The source of a host's data. */
 export type Provenance =

@@ -1,7 +1,7 @@
-import { formatBytes } from '../format.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { Mark } from '../mark.tsx';
-import { setParams } from '../place.ts';
+import { formatBytes } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { setParams } from '../navigation/place.ts';
 import { tipsIn } from './answer.ts';
 import { shownName } from './cgroup-name.ts';
 import { ContainerWords, type Containment, containmentOf } from './cgroup-words.tsx';

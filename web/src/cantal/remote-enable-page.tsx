@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
-import { formatAge, formatCount } from '../format.ts';
-import { hostHref } from '../host-href.ts';
-import { asText, member } from '../json.ts';
-import { Link } from '../link.tsx';
-import { forbidden } from '../person.ts';
-import { useSession } from '../session.ts';
+import { asText, member } from '../client/json.ts';
+import { formatAge, formatCount } from '../common/format.ts';
+import { hostHref } from '../navigation/host-href.ts';
+import { Link } from '../navigation/link.tsx';
+import { forbidden } from '../session/person.ts';
+import { useSession } from '../session/session.ts';
 import { Frame } from './frame.tsx';
 import { peerFacts } from './peer-facts.ts';
 import { isJson, usePoll } from './poll.ts';

@@ -1,8 +1,8 @@
-import { formatBytes, formatDuration, unknown } from '../format.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { Mark } from '../mark.tsx';
-import { setParams } from '../place.ts';
-import type { Column } from '../plot-data.ts';
+import type { Column } from '../charts/plot-data.ts';
+import { formatBytes, formatDuration, unknown } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { setParams } from '../navigation/place.ts';
 import { type Answers, emptyTable, tableIn, tipsIn } from './answer.ts';
 import { ClusterTotal } from './cluster-total.tsx';
 import { Donut } from './donut.tsx';

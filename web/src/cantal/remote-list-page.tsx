@@ -1,7 +1,7 @@
-import { formatAge, formatCount, unknown } from '../format.ts';
-import { hostHref } from '../host-href.ts';
-import { Link } from '../link.tsx';
-import { Mark } from '../mark.tsx';
+import { formatAge, formatCount, unknown } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
+import { hostHref } from '../navigation/host-href.ts';
+import { Link } from '../navigation/link.tsx';
 import { type Connection, connectionsOf } from './connections.ts';
 import { Frame } from './frame.tsx';
 import { peerFacts } from './peer-facts.ts';

@@ -1,5 +1,5 @@
-import { hostPrefix } from '../host-href.ts';
-import { prefixOf, shownHost } from '../shown-host.ts';
+import { hostPrefix } from '../navigation/host-href.ts';
+import { prefixOf, shownHost } from '../navigation/shown-host.ts';
 import { type Answers, type Dataset, readDataset } from './answer.ts';
 import { sortByDomain } from './domain.ts';
 import { useMoment } from './moment.ts';

@@ -1,4 +1,4 @@
-import { formatBytes } from '../format.ts';
+import { formatBytes } from '../common/format.ts';
 import { hourMs } from './answer.ts';
 
 /** Rules of the query language (docs/cantal-queries.md, "Query language"). */

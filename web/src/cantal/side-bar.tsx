@@ -1,13 +1,13 @@
 import { useEffect, useState } from 'preact/hooks';
-import { Account } from '../account.tsx';
-import { formatBytes, formatDuration, formatMs, unknown } from '../format.ts';
-import { Link } from '../link.tsx';
-import { Mark } from '../mark.tsx';
-import { Menu } from '../menu.tsx';
-import { lastKnown } from '../plot-data.ts';
+import { lastKnown } from '../charts/plot-data.ts';
+import { formatBytes, formatDuration, formatMs, unknown } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
+import { Link } from '../navigation/link.tsx';
+import { Menu } from '../navigation/menu.tsx';
+import { parentOf } from '../navigation/sections.ts';
+import { shownHost } from '../navigation/shown-host.ts';
 import { Search } from '../search/search.tsx';
-import { parentOf } from '../sections.ts';
-import { shownHost } from '../shown-host.ts';
+import { Account } from '../session/account.tsx';
 import { hourMs, tableIn, tipsIn } from './answer.ts';
 import { Donut } from './donut.tsx';
 import {

@@ -1,6 +1,6 @@
-import { formatBytes, formatCount } from '../format.ts';
-import { Link } from '../link.tsx';
-import { setParams } from '../place.ts';
+import { formatBytes, formatCount } from '../common/format.ts';
+import { Link } from '../navigation/link.tsx';
+import { setParams } from '../navigation/place.ts';
 import { ProcessList } from './process-list.tsx';
 import type { Process } from './process-tree.ts';
 import {

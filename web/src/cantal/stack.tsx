@@ -1,4 +1,4 @@
-import type { Column } from '../plot-data.ts';
+import type { Column } from '../charts/plot-data.ts';
 import { columnsOf } from './bands.ts';
 import { surfaceOf, timeUnder, useCanvas } from './canvas.ts';
 import type { Range } from './range.ts';

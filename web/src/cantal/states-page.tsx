@@ -1,4 +1,4 @@
-import { formatCount, formatDuration } from '../format.ts';
+import { formatCount, formatDuration } from '../common/format.ts';
 import { tipsIn } from './answer.ts';
 import { CgroupName } from './cgroup-words.tsx';
 import { Donut } from './donut.tsx';

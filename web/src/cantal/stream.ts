@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { type Connection, connecting } from '../connection.ts';
-import { holdSocket } from '../held-socket.ts';
-import { usePlace } from '../place.ts';
+import { type Connection, connecting } from '../client/connection.ts';
+import { holdSocket } from '../client/held-socket.ts';
+import { usePlace } from '../navigation/place.ts';
 import { type Answers, readDataset, type StreamMessage, take } from './answer.ts';
 import { useMoment } from './moment.ts';
 import { pastEveryMs, pastOf, pastRules, withoutPlots } from './past.ts';

@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks';
-import type { Column } from '../plot-data.ts';
+import type { Column } from '../charts/plot-data.ts';
 import { bandOf, columnsOf } from './bands.ts';
 import { surfaceOf, timeUnder, useCanvas } from './canvas.ts';
 import type { Range } from './range.ts';

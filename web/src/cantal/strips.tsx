@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
-import { markNear, marksIn, useMarks } from '../chart-marks.tsx';
-import { endText, momentText, tickText } from '../chart-times.ts';
+import { markNear, marksIn, useMarks } from '../charts/chart-marks.tsx';
+import { endText, momentText, tickText } from '../charts/chart-times.ts';
+import { type Column, lastKnown } from '../charts/plot-data.ts';
 import type { EventMark } from '../events/marks.ts';
-import { Link } from '../link.tsx';
-import { type Column, lastKnown } from '../plot-data.ts';
+import { Link } from '../navigation/link.tsx';
 import { indexAt } from './bands.ts';
 import type { ChartLine } from './chart.tsx';
 import { useMoment } from './moment.ts';

@@ -1,4 +1,4 @@
-import { formatDuration } from '../format.ts';
+import { formatDuration } from '../common/format.ts';
 import type { Tip } from './answer.ts';
 import { LabelWords } from './label-words.tsx';
 import { plain } from './units.ts';

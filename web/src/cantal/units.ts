@@ -1,4 +1,4 @@
-import { formatBytes, formatCount, unknown } from '../format.ts';
+import { formatBytes, formatCount, unknown } from '../common/format.ts';
 
 export interface Unit {
   readonly format: (value: number | null) => string;

@@ -1,5 +1,5 @@
-import { formatAge } from '../format.ts';
-import { Link } from '../link.tsx';
+import { formatAge } from '../common/format.ts';
+import { Link } from '../navigation/link.tsx';
 import { useAnomalies } from './anomalies.ts';
 import { type Anomaly, exploreHref, scoreWords } from './anomaly.ts';
 import { LabelWords } from './label-words.tsx';

@@ -1,4 +1,4 @@
-import { setParams } from '../place.ts';
+import { setParams } from '../navigation/place.ts';
 import { longestMs, type Range, rangeOf, type Span, shortestMs, windowOf, windows } from './range.ts';
 
 export function zoomTo({ from, to }: Range): void {

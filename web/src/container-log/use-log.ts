@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LogAnswer, LogLine, LogNote } from '../../../src/agent/logs/api.ts';
-import { type Connection, connecting } from '../connection.ts';
-import { holdSocket } from '../held-socket.ts';
-import { asText, member } from '../json.ts';
+import { type Connection, connecting } from '../client/connection.ts';
+import { holdSocket } from '../client/held-socket.ts';
+import { asText, member } from '../client/json.ts';
 
 export interface LogState {
   readonly connection: Connection;

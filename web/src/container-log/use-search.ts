@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { LogAnswer } from '../../../src/agent/logs/api.ts';
+import { asText, member } from '../client/json.ts';
 import type { Period } from '../events/period-fields.tsx';
-import { asText, member } from '../json.ts';
 import type { AskedLog } from './use-log.ts';
 
 export interface AskedSearch extends AskedLog, Period {

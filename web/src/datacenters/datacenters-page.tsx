@@ -12,8 +12,8 @@ import {
 import { type TableColumn, TableSection } from '../apps/table.tsx';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { formatBytes, formatDuration, unknown } from '../format.ts';
-import { Mark, type Tone } from '../mark.tsx';
+import { formatBytes, formatDuration, unknown } from '../common/format.ts';
+import { Mark, type Tone } from '../common/mark.tsx';
 import { Links } from './links.tsx';
 
 const everyMs = 2_000;

@@ -1,6 +1,6 @@
 import type { LinkView, SiteView } from '../../../src/datacenters/api.ts';
 import { type TableColumn, TableSection } from '../apps/table.tsx';
-import { formatBytes, formatDuration, unknown } from '../format.ts';
+import { formatBytes, formatDuration, unknown } from '../common/format.ts';
 
 type Row = LinkView & { readonly name: string };
 

@@ -2,9 +2,9 @@ import './events.css';
 import type { ClusterEvent, EventsAnswer } from '../../../src/agent/events/api.ts';
 import { groupBy } from '../../../src/base/group-by.ts';
 import { appHref } from '../apps/address.ts';
-import { formatCount, formatDuration } from '../format.ts';
-import { Link } from '../link.tsx';
-import { Mark } from '../mark.tsx';
+import { formatCount, formatDuration } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
+import { Link } from '../navigation/link.tsx';
 import { eventLogHref } from './address.ts';
 import { tones } from './marks.ts';
 

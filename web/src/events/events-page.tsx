@@ -2,9 +2,9 @@ import { type EventsAnswer, eventsPath, maxEvents, usualEvents } from '../../../
 import type { AppsView } from '../../../src/apps/model/api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { Link } from '../link.tsx';
-import { setParams } from '../place.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { Link } from '../navigation/link.tsx';
+import { setParams } from '../navigation/place.ts';
 import { EventList } from './event-list.tsx';
 import { PeriodFields, periodOf } from './period-fields.tsx';
 import { eventsEveryMs } from './timeline.tsx';

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { type ClusterEvent, type EventKind, type EventsAnswer, eventsPath } from '../../../src/agent/events/api.ts';
 import { usePoll } from '../cantal/poll.ts';
-import type { Tone } from '../mark.tsx';
+import type { Tone } from '../common/mark.tsx';
 import { eventsHref, type Scope } from './address.ts';
 
 /** An event as a chart shows it. */

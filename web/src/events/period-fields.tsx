@@ -1,5 +1,5 @@
 import './events.css';
-import { setParams } from '../place.ts';
+import { setParams } from '../navigation/place.ts';
 
 export interface Period {
   readonly since: number | null;

@@ -1,6 +1,6 @@
 import { type EventsAnswer, eventsPath } from '../../../src/agent/events/api.ts';
 import { usePoll } from '../cantal/poll.ts';
-import { Link } from '../link.tsx';
+import { Link } from '../navigation/link.tsx';
 import { eventsHref, type Scope } from './address.ts';
 import { EventList } from './event-list.tsx';
 

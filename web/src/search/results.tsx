@@ -1,14 +1,14 @@
 import './results.css';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import type { Overview } from '../api.ts';
 import { withMoment } from '../cantal/moment.ts';
 import { peerFacts } from '../cantal/peer-facts.ts';
 import { usePoll } from '../cantal/poll.ts';
 import type { ProcessTable } from '../cantal/process-tree.ts';
 import { useStatus } from '../cantal/status.ts';
-import { hostHref } from '../host-href.ts';
-import { go } from '../place.ts';
-import { useInCluster, useScheduler } from '../served.ts';
+import type { Overview } from '../client/api.ts';
+import { useInCluster, useScheduler } from '../client/served.ts';
+import { hostHref } from '../navigation/host-href.ts';
+import { go } from '../navigation/place.ts';
 import { bestMatches, type Target, targetsOf } from './targets.ts';
 
 /** Refresh rarely, so that the list does not change during a selection. */

@@ -1,10 +1,10 @@
-import type { Overview } from '../api.ts';
 import { appHref } from '../apps/address.ts';
 import { isApp } from '../apps/daemons.ts';
 import { commandOf, type Process } from '../cantal/process-tree.ts';
+import type { Overview } from '../client/api.ts';
+import { asRecord } from '../client/json.ts';
 import { containerLogHref } from '../container-log/address.ts';
-import { asRecord } from '../json.ts';
-import { sections } from '../sections.ts';
+import { sections } from '../navigation/sections.ts';
 import { roleHref } from '../verwalter/roles/links.ts';
 
 /** A search result. */

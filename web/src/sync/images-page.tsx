@@ -12,10 +12,10 @@ import {
 } from '../../../src/sync/api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { formatAge, formatBytes } from '../format.ts';
-import { Link } from '../link.tsx';
-import { Mark, type Tone } from '../mark.tsx';
-import type { Place } from '../place.ts';
+import { formatAge, formatBytes } from '../common/format.ts';
+import { Mark, type Tone } from '../common/mark.tsx';
+import { Link } from '../navigation/link.tsx';
+import type { Place } from '../navigation/place.ts';
 
 const everyMs = 2_000;
 

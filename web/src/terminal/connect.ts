@@ -1,5 +1,5 @@
 import type { FromClient, ToClient } from '../../../src/agent/exec/messages.ts';
-import { hangUp } from '../hang-up.ts';
+import { hangUp } from '../client/hang-up.ts';
 
 export interface Asked {
   readonly name: string;

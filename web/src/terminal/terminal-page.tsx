@@ -1,10 +1,10 @@
 import './terminal.css';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Frame } from '../cantal/frame.tsx';
-import type { PageProps } from '../lazy-page.tsx';
-import { Link } from '../link.tsx';
-import { forbidden } from '../person.ts';
-import { useSession } from '../session.ts';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { Link } from '../navigation/link.tsx';
+import { forbidden } from '../session/person.ts';
+import { useSession } from '../session/session.ts';
 import { connect, type RemoteTerminal } from './connect.ts';
 import { shown } from './screen.ts';
 

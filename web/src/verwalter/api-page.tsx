@@ -2,7 +2,7 @@ import './logs/logs.css';
 import { useState } from 'preact/hooks';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { asList, asText, member } from '../json.ts';
+import { asList, asText, member } from '../client/json.ts';
 
 const everyMs = 300_000;
 const formats = ['json', 'pretty', 'gron'] as const;

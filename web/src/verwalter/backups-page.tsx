@@ -1,9 +1,9 @@
 import './logs/logs.css';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { asList } from '../json.ts';
-import { Link } from '../link.tsx';
-import { agentPath } from '../shown-host.ts';
+import { asList } from '../client/json.ts';
+import { Link } from '../navigation/link.tsx';
+import { agentPath } from '../navigation/shown-host.ts';
 import { OtherNodes } from './logs/nodes-line.tsx';
 import { periodWords } from './periods.ts';
 

@@ -1,11 +1,11 @@
 import './logs/logs.css';
-import type { Overview } from '../api.ts';
 import { Frame } from '../cantal/frame.tsx';
-import { formatAge, shortHash } from '../format.ts';
-import { hostHref } from '../host-href.ts';
-import { Link } from '../link.tsx';
-import { useLive } from '../live.ts';
-import { Mark, type Tone } from '../mark.tsx';
+import type { Overview } from '../client/api.ts';
+import { useLive } from '../client/live.ts';
+import { formatAge, shortHash } from '../common/format.ts';
+import { Mark, type Tone } from '../common/mark.tsx';
+import { hostHref } from '../navigation/host-href.ts';
+import { Link } from '../navigation/link.tsx';
 import { type Convergence, convergenceOf, type Progress } from './convergence.ts';
 
 const tones: Readonly<Record<Progress, Tone>> = {

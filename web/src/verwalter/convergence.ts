@@ -1,4 +1,4 @@
-import type { NodeOverview, Overview } from '../api.ts';
+import type { NodeOverview, Overview } from '../client/api.ts';
 
 /** A node's progress in applying the leader's schedule. */
 export type Progress = 'converged' | 'rendering' | 'failed' | 'fetching' | 'unreachable' | 'none';

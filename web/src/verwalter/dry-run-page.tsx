@@ -1,7 +1,7 @@
 import './verwalter.css';
 import { useState } from 'preact/hooks';
-import { forbidden } from '../person.ts';
-import { useSession } from '../session.ts';
+import { forbidden } from '../session/person.ts';
+import { useSession } from '../session/session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
 import { type Answer, ask, type DryRun } from './recordings.ts';
 

@@ -1,4 +1,4 @@
-import { Mark } from '../mark.tsx';
+import { Mark } from '../common/mark.tsx';
 import { MovesTable } from './moves-table.tsx';
 import { type Answer, type DryRun, timeText } from './recordings.ts';
 

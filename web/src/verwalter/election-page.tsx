@@ -1,9 +1,9 @@
 import './logs/logs.css';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { formatAge, formatCount, unknown } from '../format.ts';
-import { hostHref } from '../host-href.ts';
-import { Mark, type Tone } from '../mark.tsx';
+import { formatAge, formatCount, unknown } from '../common/format.ts';
+import { Mark, type Tone } from '../common/mark.tsx';
+import { hostHref } from '../navigation/host-href.ts';
 import { clock } from './clock.ts';
 import { type Election, electionWords, readElection, type Turn } from './election.ts';
 import { type Named, nameOf, useNames } from './names.ts';

@@ -1,4 +1,4 @@
-import { asList, asNumber, asRecord, asText, member } from '../json.ts';
+import { asList, asNumber, asRecord, asText, member } from '../client/json.ts';
 
 /** The fields of GET /v1/election that pages use. */
 export interface Election {

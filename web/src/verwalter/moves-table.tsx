@@ -1,4 +1,4 @@
-import { Mark } from '../mark.tsx';
+import { Mark } from '../common/mark.tsx';
 import type { Move } from './recordings.ts';
 
 /** Use `stellwerk verwalter diff` for longer lists. */

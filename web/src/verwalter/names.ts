@@ -1,5 +1,5 @@
 import { usePoll } from '../cantal/poll.ts';
-import { asList, asText, member } from '../json.ts';
+import { asList, asText, member } from '../client/json.ts';
 
 export interface Named {
   readonly id: string;

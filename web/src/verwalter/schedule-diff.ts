@@ -1,4 +1,4 @@
-import { asNumber, asRecord, type JsonRecord, member } from '../json.ts';
+import { asNumber, asRecord, type JsonRecord, member } from '../client/json.ts';
 
 /** A change to one daemon of a role on one node. */
 export interface Move {

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import { asNumber, asText, member } from '../json.ts';
-import { agentPath } from '../shown-host.ts';
+import { asNumber, asText, member } from '../client/json.ts';
+import { agentPath } from '../navigation/shown-host.ts';
 import { scheduleUrl } from './schedule-url.ts';
 
 /** A schedule that was asked for by name. */

@@ -1,11 +1,11 @@
 import './verwalter.css';
 import { useEffect, useState } from 'preact/hooks';
-import { Foldable } from '../foldable.tsx';
-import { formatCount, formatMs, shortHash } from '../format.ts';
-import type { PageProps } from '../lazy-page.tsx';
-import { Mark } from '../mark.tsx';
-import { setParams } from '../place.ts';
-import { shownHost } from '../shown-host.ts';
+import { Foldable } from '../common/foldable.tsx';
+import { formatCount, formatMs, shortHash } from '../common/format.ts';
+import { Mark } from '../common/mark.tsx';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { setParams } from '../navigation/place.ts';
+import { shownHost } from '../navigation/shown-host.ts';
 import { MovesTable } from './moves-table.tsx';
 import { type Move, type Round, type RoundHead, timeText, useOnce, useRounds } from './recordings.ts';
 import { WhatIf } from './what-if.tsx';

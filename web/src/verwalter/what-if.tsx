@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
-import { Foldable } from '../foldable.tsx';
-import { forbidden } from '../person.ts';
-import { useSession } from '../session.ts';
+import { Foldable } from '../common/foldable.tsx';
+import { forbidden } from '../session/person.ts';
+import { useSession } from '../session/session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
 import { type Answer, ask, type DryRun, mergePatch, type Round } from './recordings.ts';
 

@@ -1,4 +1,4 @@
-import { asList, asText, member } from '../../json.ts';
+import { asList, asText, member } from '../../client/json.ts';
 import type { LogPlace } from './log-address.ts';
 
 /** An entry of the log index. */

@@ -1,4 +1,4 @@
-import { agentPath } from '../../shown-host.ts';
+import { agentPath } from '../../navigation/shown-host.ts';
 
 /** Identifies a log by its path below /v1/log, such as "role/web" or "external/nginx". */
 export type LogPath = 'index' | 'global' | 'changes' | `role/${string}` | `external/${string}`;

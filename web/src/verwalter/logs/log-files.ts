@@ -1,6 +1,6 @@
 import { rangeParameter } from '../../../../src/agent/host-pages/paths.ts';
-import { asList, asNumber, asText, member } from '../../json.ts';
-import { shownHost } from '../../shown-host.ts';
+import { asList, asNumber, asText, member } from '../../client/json.ts';
+import { shownHost } from '../../navigation/shown-host.ts';
 import { fileUrl, type LogPath } from './log-address.ts';
 import type { Piece, Span } from './tail.ts';
 

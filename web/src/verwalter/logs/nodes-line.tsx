@@ -1,6 +1,6 @@
 import { usePoll } from '../../cantal/poll.ts';
-import { hostHref } from '../../host-href.ts';
-import { asList, asText, member } from '../../json.ts';
+import { asList, asText, member } from '../../client/json.ts';
+import { hostHref } from '../../navigation/host-href.ts';
 
 const everyMs = 10_000;
 

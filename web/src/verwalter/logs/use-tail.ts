@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { asText, member } from '../../json.ts';
+import { asText, member } from '../../client/json.ts';
 import { type LogPath, listUrl } from './log-address.ts';
 import { fetchPiece, type LogFile, readFiles } from './log-files.ts';
 import { endOf, join, type Piece, pieceBytes, type Span, spanAfter, spanBefore, type Tail } from './tail.ts';

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import type { Overview } from '../../api.ts';
-import { formatCount } from '../../format.ts';
+import type { Overview } from '../../client/api.ts';
+import { formatCount } from '../../common/format.ts';
 import { AddProcess, CreateGroup } from './api-forms.tsx';
 import type { ApiFacts, Group } from './api-kind.ts';
 import { ApiSamples } from './api-samples.tsx';

@@ -1,4 +1,4 @@
-import { Foldable } from '../../foldable.tsx';
+import { Foldable } from '../../common/foldable.tsx';
 import type { Group } from './api-kind.ts';
 import { curlLine } from './curl-line.ts';
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { formatCount, unknown } from '../../format.ts';
+import { formatCount, unknown } from '../../common/format.ts';
 import { NumberPerServer, ServerBoxes } from './api-forms.tsx';
 import type { Group, Service } from './api-kind.ts';
 import { actionOf, PressButton } from './press-button.tsx';

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import { formatDuration } from '../../format.ts';
-import { Mark } from '../../mark.tsx';
+import { formatDuration } from '../../common/format.ts';
+import { Mark } from '../../common/mark.tsx';
 import { Choice } from './api-forms.tsx';
 import { type ApiFacts, type Group, type Step, stepStates, type Update, updateButtons } from './api-kind.ts';
 import { Moment } from './moment.tsx';

@@ -1,4 +1,4 @@
-import { formatAge } from '../../format.ts';
+import { formatAge } from '../../common/format.ts';
 import type { MigrationFacts } from './migration-kind.ts';
 import { Moment } from './moment.tsx';
 import { SchedulerButtons } from './press-button.tsx';

@@ -1,4 +1,4 @@
-import { formatAge, unknown } from '../../format.ts';
+import { formatAge, unknown } from '../../common/format.ts';
 
 /** Shows a relative time, with the absolute time on hover. */
 export function Moment({ ms, now }: { ms: number | null; now: number }) {

@@ -1,5 +1,5 @@
-import type { NodeOverview, Overview } from '../../api.ts';
-import { asRecord, asText, member } from '../../json.ts';
+import type { NodeOverview, Overview } from '../../client/api.ts';
+import { asRecord, asText, member } from '../../client/json.ts';
 
 /** The status that the frame shows for the serving node and the other nodes. */
 export interface Situation {

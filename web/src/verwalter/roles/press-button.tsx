@@ -1,8 +1,8 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { asText, member } from '../../json.ts';
-import { forbidden, type Need } from '../../person.ts';
-import { useSession } from '../../session.ts';
+import { asText, member } from '../../client/json.ts';
+import { forbidden, type Need } from '../../session/person.ts';
+import { useSession } from '../../session/session.ts';
 import type { Button, ButtonKind } from './button.ts';
 import { filled } from './button.ts';
 import { isWaiting } from './press.ts';

@@ -1,5 +1,5 @@
 import { isJson } from '../../cantal/poll.ts';
-import { checkSession } from '../../session.ts';
+import { checkSession } from '../../session/session.ts';
 import { addPress, isWaiting, type Outcome, outcomeOf, type Press } from './press.ts';
 import { store } from './store.ts';
 

@@ -1,4 +1,4 @@
-import { asText, member } from '../../json.ts';
+import { asText, member } from '../../client/json.ts';
 import { isRecord, wordsOf } from './shape.ts';
 
 /** The result of a button press. press-store.ts sends the requests. */

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
-import type { NodeOverview } from '../../api.ts';
-import { formatCount, unknown } from '../../format.ts';
-import { hostHref } from '../../host-href.ts';
-import { Mark } from '../../mark.tsx';
+import type { NodeOverview } from '../../client/api.ts';
+import { formatCount, unknown } from '../../common/format.ts';
+import { Mark } from '../../common/mark.tsx';
+import { hostHref } from '../../navigation/host-href.ts';
 import type { Button } from './button.ts';
 import { SchedulerButtons } from './press-button.tsx';
 import type { ProcessRow } from './processes.ts';

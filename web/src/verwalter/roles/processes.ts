@@ -1,6 +1,6 @@
-import type { NodeOverview, Problem } from '../../api.ts';
 import { daemonOf, daemonsOn } from '../../apps/daemons.ts';
-import { asNumber, asRecord, asText, type JsonRecord, member } from '../../json.ts';
+import type { NodeOverview, Problem } from '../../client/api.ts';
+import { asNumber, asRecord, asText, type JsonRecord, member } from '../../client/json.ts';
 
 /** A daemon of a role on a node, as the node's templates see it. */
 export interface ProcessRow {

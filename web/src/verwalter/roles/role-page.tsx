@@ -1,11 +1,11 @@
 import { useLayoutEffect } from 'preact/hooks';
-import type { Overview } from '../../api.ts';
 import { appHref } from '../../apps/address.ts';
-import type { PageProps } from '../../lazy-page.tsx';
-import { Link } from '../../link.tsx';
-import { useLive } from '../../live.ts';
-import { Mark } from '../../mark.tsx';
-import { replace } from '../../place.ts';
+import type { Overview } from '../../client/api.ts';
+import { useLive } from '../../client/live.ts';
+import { Mark } from '../../common/mark.tsx';
+import type { PageProps } from '../../navigation/lazy-page.tsx';
+import { Link } from '../../navigation/link.tsx';
+import { replace } from '../../navigation/place.ts';
 import { type ApiFacts, readApi } from './api-kind.ts';
 import { ApiRole } from './api-role.tsx';
 import { ForceRender, Frame } from './frame.tsx';

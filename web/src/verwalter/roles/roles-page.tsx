@@ -1,9 +1,9 @@
-import type { Overview } from '../../api.ts';
-import { formatCount } from '../../format.ts';
-import type { PageProps } from '../../lazy-page.tsx';
-import { Link } from '../../link.tsx';
-import { useLive } from '../../live.ts';
-import { setParams } from '../../place.ts';
+import type { Overview } from '../../client/api.ts';
+import { useLive } from '../../client/live.ts';
+import { formatCount } from '../../common/format.ts';
+import type { PageProps } from '../../navigation/lazy-page.tsx';
+import { Link } from '../../navigation/link.tsx';
+import { setParams } from '../../navigation/place.ts';
 import { ForceRender, Frame } from './frame.tsx';
 import { logsHref, roleHref } from './links.ts';
 import { containersByRole, instancesOf, isKnown, problemsOf, readProcesses, sumsByRole } from './processes.ts';

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { agentPath } from '../../shown-host.ts';
+import { agentPath } from '../../navigation/shown-host.ts';
 
 const everyMs = 5_000;
 const requestTimeoutMs = 10_000;

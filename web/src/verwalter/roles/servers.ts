@@ -1,5 +1,5 @@
-import type { Overview } from '../../api.ts';
 import type { PeerFacts } from '../../cantal/peer-facts.ts';
+import type { Overview } from '../../client/api.ts';
 
 export interface ServerRow {
   readonly id: string;

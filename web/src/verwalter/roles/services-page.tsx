@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks';
-import type { Overview } from '../../api.ts';
-import { formatCount } from '../../format.ts';
-import { hostHref } from '../../host-href.ts';
-import type { PageProps } from '../../lazy-page.tsx';
-import { Link } from '../../link.tsx';
-import { useLive } from '../../live.ts';
-import { setParams } from '../../place.ts';
+import type { Overview } from '../../client/api.ts';
+import { useLive } from '../../client/live.ts';
+import { formatCount } from '../../common/format.ts';
+import { hostHref } from '../../navigation/host-href.ts';
+import type { PageProps } from '../../navigation/lazy-page.tsx';
+import { Link } from '../../navigation/link.tsx';
+import { setParams } from '../../navigation/place.ts';
 import { Frame } from './frame.tsx';
 import { roleHref } from './links.ts';
 import { readProcesses } from './processes.ts';

@@ -1,4 +1,4 @@
-import { asNumber } from '../../json.ts';
+import { asNumber } from '../../client/json.ts';
 import type { ProcessRow } from './processes.ts';
 import { type Shape, shapeOf, wordsOf } from './shape.ts';
 

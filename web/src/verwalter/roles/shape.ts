@@ -1,4 +1,4 @@
-import { asRecord, type JsonRecord } from '../../json.ts';
+import { asRecord, type JsonRecord } from '../../client/json.ts';
 
 /**
  * Defensive access to scheduler output, in which any field may be missing or have the wrong type. Such fields read as

@@ -1,5 +1,5 @@
-import { Foldable } from '../../foldable.tsx';
-import { asRecord, member } from '../../json.ts';
+import { asRecord, member } from '../../client/json.ts';
+import { Foldable } from '../../common/foldable.tsx';
 import { wordsOf } from './shape.ts';
 
 /** Shows the scheduler's state for a role: `state.ROLE`. */

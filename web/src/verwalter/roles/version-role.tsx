@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { Mark } from '../../mark.tsx';
+import { Mark } from '../../common/mark.tsx';
 import { SchedulerButtons } from './press-button.tsx';
 import { filterVersions, type VersionFacts } from './version-kind.ts';
 

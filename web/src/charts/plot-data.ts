@@ -1,0 +1,28 @@
+import type { PlotFigures } from '../client/api.ts';
+
+/** One hour of plot data. Columns have the length of `timestamps`. */
+export interface PlotData {
+  readonly timestamps: readonly number[];
+  readonly plots: readonly HeldPlot[];
+}
+
+export interface HeldPlot extends Omit<PlotFigures, 'lines'> {
+  readonly lines: readonly { readonly title: string; readonly column: Column }[];
+}
+
+export type Column = readonly (number | null)[];
+
+/** Converts to uPlot's format: the times, then each line. */
+export function aligned({
+  timestamps,
+  lines,
+}: {
+  readonly timestamps: readonly number[];
+  readonly lines: readonly { readonly column: Column }[];
+}): [number[], ...(number | null)[][]] {
+  return [[...timestamps], ...lines.map((line) => [...line.column])];
+}
+
+export function lastKnown(column: Column): number | null {
+  return column.findLast((value) => value !== null) ?? null;
+}

@@ -1,0 +1,12 @@
+import type * as agent from '../../../src/agent/overview/api.ts';
+import type * as problems from '../../../src/agent/problems/problem.ts';
+
+/** Local aliases for the agent's response types. */
+export type Overview = agent.Overview;
+export type Problem = problems.Problem;
+export type NodeOverview = agent.OverviewNode;
+export type Liveness = NodeOverview['liveness'];
+export type Container = agent.ContainerReport;
+export type ContainerEnd = agent.LastEnd;
+export type PlotAnswer = agent.Plots;
+export type PlotFigures = agent.PlotFigures;

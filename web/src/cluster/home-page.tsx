@@ -1,0 +1,75 @@
+import type { AppsView } from '../../../src/apps/model/api.ts';
+import { AppList, NoApps } from '../apps/app-list.tsx';
+import { isApp } from '../apps/daemons.ts';
+import { usePoll } from '../cantal/poll.ts';
+import { usePlots } from '../charts/plot-poll.ts';
+import { Plots } from '../charts/plots.tsx';
+import type { Overview } from '../client/api.ts';
+import { asRecord, member } from '../client/json.ts';
+import { nowOf, useLive } from '../client/live.ts';
+import { Timeline } from '../events/timeline.tsx';
+import { Header } from '../navigation/header.tsx';
+import type { PageProps } from '../navigation/lazy-page.tsx';
+import { Link } from '../navigation/link.tsx';
+import { ActingContext, PressedList } from '../verwalter/roles/press-button.tsx';
+import { Hosts } from './hosts.tsx';
+import { scheduleMatrix } from './matrix.ts';
+import { Problems } from './problems.tsx';
+import { ServiceTiles } from './summary.tsx';
+
+const appsEveryMs = 3_000;
+
+/** What people ask first: is anything wrong, how are the apps, and how are the hosts? */
+export function HomePage({ place }: PageProps) {
+  const live = useLive();
+  const { overview } = live;
+  const isLive = live.connection.kind === 'live';
+  const apps = usePoll<AppsView>('/v1/apps', appsEveryMs).value?.apps;
+  const hasServices = overview !== null && hasOwnScheduler(overview);
+  return (
+    <ActingContext.Provider value={{ leader: overview?.leaderId ?? null }}>
+      <Header title="Overview" live={live} />
+      {overview === null ? (
+        <main class="empty">
+          <p>Waiting for the first overview from this host’s agent…</p>
+        </main>
+      ) : (
+        <main class={isLive ? undefined : 'stale'}>
+          <Problems problems={overview.problems} overview={overview} now={nowOf(live)} />
+          {apps?.length === 0 && !hasServices && <NoApps />}
+          {apps !== undefined && apps.length > 0 && (
+            <AppList apps={apps} problems={overview.problems} filter={place.params.get('q') ?? ''} mostHealthy={12} />
+          )}
+          {hasServices && <Services overview={overview} isLive={isLive} now={nowOf(live)} />}
+          <Hosts overview={overview} />
+          <Timeline />
+        </main>
+      )}
+      <PressedList />
+    </ActingContext.Provider>
+  );
+}
+
+function hasOwnScheduler({ schedule }: Overview): boolean {
+  if (member(schedule?.data, 'plots') !== undefined) return true;
+  return Object.values(asRecord(member(schedule?.data, 'roles'))).some(
+    (role) => !isApp(role) && !String(member(role, 'template')).startsWith('stellwerk/'),
+  );
+}
+
+/** What a scheduler of the user's own runs, and the plots that it declares. */
+function Services({ overview, isLive, now }: { overview: Overview; isLive: boolean; now: number }) {
+  const data = overview.schedule?.data ?? null;
+  const plots = usePlots(isLive, member(data, 'plots'));
+  return (
+    <>
+      <dl class="summary">
+        <ServiceTiles matrix={scheduleMatrix(overview.nodes, data)} plots={plots} />
+      </dl>
+      {plots.plots.length > 0 && <Plots data={plots} now={now} />}
+      <p class="muted">
+        <Link href="/cluster">The schedule and all containers</Link>
+      </p>
+    </>
+  );
+}

@@ -1,0 +1,82 @@
+import { asList, asText, member } from '../client/json.ts';
+import { store } from '../verwalter/roles/store.ts';
+import { afterTold, type Person, type Session, type Told } from './person.ts';
+
+const requestTimeoutMs = 10_000;
+/** Also renews the session. */
+const everyMs = 10_000;
+
+const current = store<Session>({ person: null, mayRead: null, form: null });
+
+export function useSession(): Session {
+  return current.use();
+}
+
+export function mayRead(): boolean {
+  return current.get().mayRead === true;
+}
+
+export function isLoggedIn(): boolean {
+  return current.get().person !== null;
+}
+
+export async function checkSession(): Promise<void> {
+  current.set(afterTold(current.get(), await ask()));
+}
+
+/** Tracks the session for the lifetime of the page. */
+export function watchSession(): void {
+  setInterval(() => void checkSession(), everyMs);
+}
+
+export function showForm(problem: string | null = null): void {
+  current.set({ ...current.get(), form: { problem } });
+}
+
+export function hideForm(): void {
+  current.set({ ...current.get(), form: null });
+}
+
+/** Returns null, or why it failed. */
+export async function logIn(token: string): Promise<string | null> {
+  const reply = await post('/v1/login', { token });
+  if (reply === null) return 'The agent is not reachable.';
+  if (!reply.ok) {
+    const error = asText(member(await reply.json().catch(() => null), 'error'));
+    return reply.status === 401 ? 'This agent does not know the token.' : `The agent refused: ${error ?? reply.status}`;
+  }
+  const told = await ask();
+  if (told !== null && told.person === null) return 'This browser did not keep the session: it must allow cookies.';
+  current.set(afterTold(current.get(), told));
+  return null;
+}
+
+export async function logOut(): Promise<void> {
+  await post('/v1/logout', {});
+  current.set({ person: null, mayRead: null, form: null });
+  await checkSession();
+}
+
+async function post(path: string, body: unknown): Promise<Response | null> {
+  const headers = { 'content-type': 'application/json' };
+  const signal = AbortSignal.timeout(requestTimeoutMs);
+  return fetch(path, { method: 'POST', headers, body: JSON.stringify(body), signal }).catch(() => null);
+}
+
+async function ask(): Promise<Told> {
+  try {
+    const reply = await fetch('/v1/session', { signal: AbortSignal.timeout(requestTimeoutMs) });
+    if (reply.status === 401) return { person: null, mayRead: false };
+    return reply.ok ? { person: personOf(await reply.json()), mayRead: true } : null;
+  } catch {
+    return null;
+  }
+}
+
+function personOf(value: unknown): Person | null {
+  const name = asText(member(value, 'name'));
+  const role = member(value, 'role');
+  if (name === null || (role !== 'view' && role !== 'act' && role !== 'admin')) return null;
+  const roles = member(value, 'scheduler_roles');
+  return { name, role, schedulerRoles: Array.isArray(roles) ? asList(roles).map(String) : null };
+}
