@@ -1,0 +1,71 @@
+import type { DoorTable } from '../../lithos/doors/api.ts';
+import type { TreeClient } from '../../lithos/tree/client.ts';
+import type { TreeStatus } from '../../lithos/tree/status.ts';
+import { tcpExchanges } from '../../native/exchanges.ts';
+import type { OwnMetric } from '../../native/scanner.ts';
+import { sandboxOf } from '../model/names.ts';
+import { Checker } from './checker.ts';
+import { checkMetrics, containerFacts, type LocalInstance, tendDoors } from './containers.ts';
+import type { InstanceFacts } from './facts.ts';
+import { readinessChanges, withPorts } from './port-facts.ts';
+import { routineProbe } from './routine-probe.ts';
+
+export interface TreeAnswer {
+  /** Null: the tree does not answer. */
+  readonly status: TreeStatus | null;
+  /** Why the host cannot start apps. */
+  readonly problem: string | undefined;
+}
+
+/** Checks the instances of this host, and tells the tree which of them get requests. */
+export class Instances {
+  readonly #tree: () => TreeClient;
+  readonly #checker: Checker;
+
+  constructor(tree: () => TreeClient, onChange: () => void) {
+    this.#tree = tree;
+    this.#checker = new Checker(routineProbe(tcpExchanges()), onChange);
+  }
+
+  async tendDoors(locals: readonly LocalInstance[], table: DoorTable | null): Promise<TreeAnswer> {
+    try {
+      const status = await tendDoors(this.#tree(), this.#checker, locals, table);
+      const hasPattern = status.patterns?.includes(sandboxOf(''));
+      return {
+        status,
+        problem: hasPattern
+          ? (status.doors?.problem ?? undefined)
+          : 'the tree has no sandbox app@: run stellwerk setup',
+      };
+    } catch (error) {
+      return { status: null, problem: `lithos: ${(error as Error).message}` };
+    }
+  }
+
+  /** `renderErrors` is by role. */
+  facts(
+    locals: readonly LocalInstance[],
+    status: TreeStatus,
+    renderErrors: Parameters<typeof containerFacts>[3],
+    nowMs: number,
+  ): Readonly<Record<string, InstanceFacts>> {
+    return withPorts(containerFacts(locals, status, this.#checker, renderErrors, nowMs), locals, status);
+  }
+
+  async tellReadiness(
+    facts: Readonly<Record<string, InstanceFacts>>,
+    locals: readonly LocalInstance[],
+    status: TreeStatus,
+  ): Promise<void> {
+    const changes = readinessChanges(facts, locals, status);
+    if (Object.keys(changes).length > 0) await this.#tree().putReadiness(changes);
+  }
+
+  metrics(locals: readonly LocalInstance[]): readonly OwnMetric[] {
+    return checkMetrics(locals, this.#checker);
+  }
+
+  stop(): void {
+    this.#checker.watch(new Map());
+  }
+}
