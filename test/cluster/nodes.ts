@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Cluster, type ClusterOptions, startCluster } from '../../src/cluster/shell.ts';
+import type { ClusterOptions } from '../../src/cluster/options.ts';
+import { type Cluster, startCluster } from '../../src/cluster/shell.ts';
 
 /** Real nodes on loopback addresses, each with its own folder. */
 export const clusterKey = randomBytes(32);
