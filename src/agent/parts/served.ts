@@ -1,4 +1,4 @@
-import type { MoreToServe } from './cantal.ts';
+import type { MoreToServe } from './cantal/options.ts';
 
 /** What one part of the agent adds to the HTTP server. */
 export type Served = Partial<Pick<MoreToServe, 'routes' | 'streams' | 'peerStreams' | 'metrics' | 'onChange'>>;
