@@ -146,9 +146,10 @@ async function setProvider(body: JsonObject, { records, shared, secretsKeyFile }
         `${taken} belongs to ${other.code}; first run: stellwerk acme dns ${other.code} --remove`,
       );
   }
-  const { checkedVariables, openCredentials } = await import('./credentials.ts');
+  const { checkedVariables } = await import('./credentials.ts');
+  const { openCredentials } = await import('../model/credentials.ts');
   try {
-    checkedVariables(openCredentials(provider.sealed, secretsKeyFile));
+    checkedVariables(openCredentials('acme', provider.sealed, secretsKeyFile));
   } catch (error) {
     throw new RequestFailure(400, (error as Error).message);
   }

@@ -1,29 +1,10 @@
 // The secrets of the account binding and of DNS providers. No message contains a value.
 import { isObject } from '../../base/json.ts';
-import { openSecret, sealSecret } from '../../lithos/secrets/secret.ts';
-import { readPrivateKeys } from '../../ssh/private-key.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 
-/** No sandbox of an app accepts it, so a release cannot have the value opened. */
-const namespace = 'stellwerk.acme';
 /** With these, lego would load code, read or write files of the host, or take other options. */
 const refusedName = /^(?:LD_|LEGO_(?!DISABLE_CNAME_SUPPORT$))|_(?:FILE|PATH|DIR|APPLICATION_CREDENTIALS)$/;
-
-export function sealCredentials(text: string, publicKey: string): string {
-  const sealed = sealSecret(publicKey, namespace, text);
-  if ('problem' in sealed) throw new Error(`the credentials cannot be sealed: ${sealed.problem}`);
-  return sealed.wire;
-}
-
-/** `keyFile` has the key that opens the secrets of apps. */
-export function openCredentials(sealed: string, keyFile: string | undefined): string {
-  if (keyFile === undefined) throw new Error('this host has no key for secrets');
-  const read = readPrivateKeys(keyFile);
-  const opened = 'problem' in read ? { reasons: [read.problem] } : openSecret([sealed], read.keys, [namespace]);
-  if ('reasons' in opened) throw new Error(`${keyFile} does not open the credentials: ${opened.reasons.join('; ')}`);
-  return opened.secret;
-}
 
 /** Reads the JSON text of a provider's variables. */
 export function checkedVariables(text: string): Variables {

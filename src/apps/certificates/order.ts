@@ -3,10 +3,11 @@ import { readFileSync } from 'node:fs';
 import pLimit from 'p-limit';
 import { redactCredentials } from '../../base/credentials.ts';
 import { shortened } from '../../base/shortened.ts';
+import { openCredentials } from '../model/credentials.ts';
 import { type AcmeClient, AcmeDelay, type AcmeOptions, AcmeRefusal, acmeClient, type Solver } from './acme.ts';
 import { bundleOf } from './bundle.ts';
 import { type Entry, withIssued } from './catalog.ts';
-import { checkedVariables, openCredentials } from './credentials.ts';
+import { checkedVariables } from './credentials.ts';
 import { retryDelayMs } from './decide.ts';
 import type { KeyFiles } from './key-files.ts';
 import { withRecord } from './lego.ts';
@@ -83,7 +84,8 @@ export async function connectTo(
   { binding }: Pick<AcmeSettings, 'binding'>,
 ): Promise<AcmeClient> {
   const { url, rootsFile, secretsKeyFile } = options;
-  const open = binding && (() => ({ keyId: binding.keyId, key: openCredentials(binding.sealed, secretsKeyFile) }));
+  const open =
+    binding && (() => ({ keyId: binding.keyId, key: openCredentials('acme', binding.sealed, secretsKeyFile) }));
   return acmeClient({
     ...options,
     roots: rootsFile && readFileSync(rootsFile, 'utf8'),
@@ -131,7 +133,7 @@ function solverOf(domain: string, job: Job): Omit<Solver, 'onValidation'> {
     // A postponed order loses its record.
     longestPauseMs: 60_000,
     solve(token, validate) {
-      const variables = checkedVariables(openCredentials(provider.sealed, job.secretsKeyFile));
+      const variables = checkedVariables(openCredentials('acme', provider.sealed, job.secretsKeyFile));
       return withRecord({ ...job, domain, token, provider, variables, onLeftover }, validate);
     },
   };

@@ -1,7 +1,8 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
-import { checkedVariables, sealCredentials } from '../../apps/certificates/credentials.ts';
+import { checkedVariables } from '../../apps/certificates/credentials.ts';
 import type { AppsView } from '../../apps/model/api.ts';
+import { sealCredentials } from '../../apps/model/credentials.ts';
 import { joinAddr, splitAddr } from '../../base/address.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { readTextFile } from '../../base/text-file.ts';
@@ -168,5 +169,5 @@ async function readKey(): Promise<string> {
 async function sealedFor({ cluster }: Session, read: () => Promise<string>): Promise<string> {
   const { publicKey } = await acmeView(cluster);
   if (publicKey === null) throw new Error('this host is not set up for apps; run there: stellwerk setup');
-  return sealCredentials(await read(), publicKey);
+  return sealCredentials('acme', await read(), publicKey);
 }

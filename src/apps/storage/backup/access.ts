@@ -1,7 +1,6 @@
 // The address and the credentials of a repository.
 import { isObject } from '../../../base/json.ts';
-import { openSecret, sealSecret } from '../../../lithos/secrets/secret.ts';
-import { readPrivateKeys } from '../../../ssh/private-key.ts';
+import { openCredentials, sealCredentials } from '../../model/credentials.ts';
 
 export interface Access {
   /** In the notation of restic, without a password. */
@@ -24,8 +23,6 @@ export type Location =
   | { readonly kind: 'sftp'; readonly user: string; readonly host: string; readonly port: string };
 
 const optionalFields = ['user', 'secret', 'region', 'roots', 'sshKey', 'knownHosts'] as const;
-/** No sandbox of an app accepts it, so a release cannot have the value opened. */
-const namespace = 'stellwerk.backups';
 const sftpForms = [
   /^sftp:\/\/(?<user>\w[\w.-]*)@(?<host>\w[\w.-]*|\[[\da-f:]+\])(?::(?<port>\d+))?\/./i,
   /^sftp:(?<user>\w[\w.-]*)@(?<host>\w[\w.-]*):./,
@@ -68,16 +65,9 @@ export function checkedAccess(value: unknown): Access {
 }
 
 export function sealAccess(access: Access, publicKey: string): string {
-  const sealed = sealSecret(publicKey, namespace, JSON.stringify(access));
-  if ('problem' in sealed) throw new Error(`the credentials cannot be sealed: ${sealed.problem}`);
-  return sealed.wire;
+  return sealCredentials('backups', JSON.stringify(access), publicKey);
 }
 
-/** `keyFile` has the key that opens the secrets of apps. Unlike the cluster key, it is never rotated. */
 export function openAccess(sealed: string, keyFile: string): Access {
-  const read = readPrivateKeys(keyFile);
-  const opened = 'problem' in read ? { reasons: [read.problem] } : openSecret([sealed], read.keys, [namespace]);
-  if ('reasons' in opened)
-    throw new Error(`${keyFile} does not open the credentials of the repository: ${opened.reasons.join('; ')}`);
-  return checkedAccess(JSON.parse(opened.secret));
+  return checkedAccess(JSON.parse(openCredentials('backups', sealed, keyFile)));
 }
