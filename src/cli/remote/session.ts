@@ -1,8 +1,9 @@
+import { inStage } from '../../apps/project/stages/names.ts';
 import { type Cluster, type ClusterOptions, connectCluster } from '../../client/cluster.ts';
 import { attempt, UsageError } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { appNames } from '../apps/requests.ts';
-import { inStage, type StageOptions } from '../apps/stage-option.ts';
+import type { StageOptions } from '../apps/stage-option.ts';
 import type { Preference, RemoteOptions } from './options.ts';
 import { currentProject, defaultTargets } from './targets.ts';
 

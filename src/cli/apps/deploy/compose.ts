@@ -10,10 +10,10 @@ import type { Stack } from '../../../apps/project/compose/stack.ts';
 import type { Project } from '../../../apps/project/locate.ts';
 import { errorOf, manifestFile } from '../../../apps/project/manifest/manifest.ts';
 import type { Setting } from '../../../apps/project/settings.ts';
+import { inStage } from '../../../apps/project/stages/names.ts';
 import { formatProblem } from '../../../config/problem.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { appView } from '../requests.ts';
-import { inStage } from '../stage-option.ts';
 import { type Session, servingRelease } from './session.ts';
 
 export interface ComposeDeployment {

@@ -1,21 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
-import { production, stageOf } from '../../../apps/model/stages.ts';
 import { buildProject, packRelease } from '../../../apps/project/build.ts';
 import { BuildCache } from '../../../apps/project/cache.ts';
 import { appIn } from '../../../apps/project/candidates.ts';
-import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
+import {
+  type DeployRequest,
+  deployRequest,
+  type ProjectSource,
+  type RequestOptions,
+} from '../../../apps/project/deploy-request.ts';
 import { lastCommit } from '../../../apps/project/git.ts';
 import type { Project } from '../../../apps/project/locate.ts';
 import { type Setting, Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
+import { inStage } from '../../../apps/project/stages/names.ts';
 import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
-import { inStage, type StageOptions } from '../stage-option.ts';
 import { buildText, historyText } from './changes.ts';
 import { keptChanges, plannedLines } from './differences.ts';
 import { hostsForBuild } from './hosts.ts';
@@ -34,14 +38,7 @@ import {
 } from './session.ts';
 import { deployUnchanged } from './unchanged.ts';
 
-export interface DeployOptions extends ReleaseOptions, ComposeOptions, StageOptions {
-  readonly plan: boolean;
-  readonly yes: boolean;
-  readonly release?: number;
-  readonly builder: 'vagga' | 'docker' | 'podman';
-  readonly cache: boolean;
-  readonly verbose: boolean;
-}
+export type DeployOptions = ReleaseOptions & RequestOptions;
 
 /** The nodes start their placers while the command builds and plans. An idle placer ends after twice this time. */
 const awakeMs = 5_000;
@@ -50,15 +47,12 @@ const reportsMs = 15_000;
 
 export function deploy(given: string | undefined, options: DeployOptions): Promise<void> {
   return onRelease('deploy', options, async (connect) => {
-    const own = given === undefined ? null : stageOf(inStage(given, options.stage));
-    const stage = own?.stage ?? options.stage ?? production;
-    if (stage !== production) return deployStage(connect, own?.app ?? given, stage, options);
-    if (options.expires !== undefined) throw new UsageError('only a stage can expire; add --stage NAME');
-    if (options.dataFrom !== undefined)
-      throw new UsageError('only a stage can start with other data; add --stage NAME');
-    if (options.release !== undefined) return deployStored(await connect(await appOr(given)), options.release, options);
-    const opened = await openProject(connect, given, options);
-    return deployProject(opened, firstSettings(opened, given, options), options);
+    const request = deployRequest(given, options);
+    const { app, stage, source } = request;
+    if (stage !== null) return deployStage(connect, request, stage.name);
+    if (source.kind === 'kept') return deployStored(await connect(await appOr(app)), source.release, request);
+    const opened = await openProject(connect, app, source.selection);
+    return deployProject(opened, firstSettings(opened, app), request, source);
   });
 }
 
@@ -68,34 +62,30 @@ async function appOr(named: string | undefined): Promise<string> {
   return app;
 }
 
-/** `named` is the name of production. */
-async function deployStage(connect: Connect, named: string | undefined, stage: string, options: DeployOptions) {
+async function deployStage(connect: Connect, request: DeployRequest, stage: string): Promise<number> {
+  const { app, source } = request;
   const stages = await import('./stage.ts');
   const run = async (session: Session, deploying: () => Promise<number>): Promise<number> => {
     await stages.checkStage(session);
-    if (options.dataFrom !== undefined) await (await import('./data-from.ts')).checkSource(session, options.dataFrom);
+    const dataFrom = request.stage?.dataFrom ?? null;
+    if (dataFrom !== null) await (await import('./data-from.ts')).checkSource(session, dataFrom);
     const code = await deploying();
-    if (!options.plan) await stages.printExpiry(session);
+    if (!request.isPlan) await stages.printExpiry(session);
     return code;
   };
-  const { release } = options;
-  if (release !== undefined) {
-    const session = await connect(inStage(await appOr(named), stage));
-    return run(session, () => deployStored(session, release, options));
+  if (source.kind === 'kept') {
+    const session = await connect(inStage(await appOr(app), stage));
+    return run(session, () => deployStored(session, source.release, request));
   }
-  const envFile = options.envFile ?? stages.envFilesOf(stage);
-  const opened = await openProject(connect, named, { ...options, ...(envFile && { envFile }) }, stage);
+  const envFile = source.selection.envFile ?? stages.envFilesOf(stage);
+  const opened = await openProject(connect, app, { ...source.selection, ...(envFile && { envFile }) }, stage);
   const session = await connect(inStage(opened.session.app, stage));
   const project = stages.openStage(session, opened.project, stage, envFile !== undefined);
-  const settings = firstSettings(opened, named, options);
-  return run(session, () => deployProject({ ...opened, session, project }, settings, options, opened.project));
+  const settings = firstSettings(opened, app);
+  return run(session, () => deployProject({ ...opened, session, project }, settings, request, source, opened.project));
 }
 
-function firstSettings(
-  { session, project, compose }: OpenedProject,
-  named: string | undefined,
-  options: DeployOptions,
-) {
+function firstSettings({ session, project, compose }: OpenedProject, named: string | undefined): Settings {
   const { keys, originOf } = project.manifest;
   const settings = new Settings();
   settings.pick(
@@ -110,7 +100,7 @@ function firstSettings(
   settings.pick<unknown>(
     'cluster',
     [
-      [options.to, '--to'],
+      [session.options.to, '--to'],
       [keys.cluster, originOf('cluster')],
     ],
     session.cluster.targets(),
@@ -118,16 +108,16 @@ function firstSettings(
   return settings;
 }
 
-async function deployStored(session: Session, number: number, options: DeployOptions): Promise<number> {
+async function deployStored(session: Session, number: number, request: DeployRequest): Promise<number> {
   const { app, report } = session;
   const release = await storedRelease(session, number);
   const plan = await planOf(session, { release, bytes: 0 });
-  if (options.plan) {
+  if (request.isPlan) {
     const from = (await appView(session.cluster, app, ''))?.release;
     const changes = from && (await keptChanges(session.cluster, app, from, number));
     return printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
   }
-  await confirmWarnings(plan, options);
+  await confirmWarnings(plan, request);
   report.print({ kind: 'release', app, release: number }, [
     `${app} r${number}   made by ${release.by}`,
     ...takeLines(plan),
@@ -139,10 +129,11 @@ async function deployStored(session: Session, number: number, options: DeployOpt
 async function deployProject(
   { session, project, compose }: OpenedProject,
   settings: Settings,
-  options: DeployOptions,
+  request: DeployRequest,
+  { builder, force, verbose }: ProjectSource,
   base?: Project,
 ): Promise<number> {
-  const isPlan = options.plan;
+  const { isPlan } = request;
   const { app, cluster, report } = session;
   const connectedMs = performance.now();
   const wakePlacers = (): void => void (isPlan || cluster.get('/v1/sync/ticket').catch(() => {}));
@@ -158,9 +149,8 @@ async function deployProject(
   const cache = new BuildCache(process.env);
   const tell = (text: string): void => report.progress('build', text);
   const warn = (text: string): void => report.warn(text);
-  const { builder, verbose } = options;
   const context: BuildContext = {
-    ...{ project, cache, ...hosts, tell, warn, force: !options.cache },
+    ...{ project, cache, ...hosts, tell, warn, force },
     // A process keeps running only if its unchanged values are sealed as before.
     seal: (text) => seal(session, known, text, true),
     ...(builder !== 'vagga' && { builder }),
@@ -193,8 +183,8 @@ async function deployProject(
   for (const doubt of doubts) warn(doubt);
   const planned = await planOf(session, { release, bytes });
   const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
-  const { dataFrom } = options;
-  const copies = dataFrom === undefined ? null : await import('./data-from.ts');
+  const dataFrom = request.stage?.dataFrom ?? null;
+  const copies = dataFrom === null ? null : await import('./data-from.ts');
   const lacking = (dataFrom && (await copies?.missingData(session, dataFrom, release))) || [];
   if (sign === null) {
     for (const { app: source, name } of lacking)
@@ -226,7 +216,7 @@ async function deployProject(
     );
   }
 
-  await confirmWarnings(plan, options, doubts.length > 0);
+  await confirmWarnings(plan, request, doubts.length > 0);
   const number = serving?.id === packed.id ? serving.number : plan.release;
   const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
   report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
@@ -254,7 +244,7 @@ export async function planOf({ app, cluster, report, options }: Session, request
 /** The plan has printed the warnings. Scripts cannot answer, so they continue. */
 export async function confirmWarnings(
   { unused = [], refusal }: PlanAnswer,
-  { yes }: Pick<DeployOptions, 'yes'>,
+  { yes }: Pick<DeployRequest, 'yes'>,
   hasDoubts = false,
 ): Promise<void> {
   if ((unused.length > 0 || hasDoubts) && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');

@@ -7,6 +7,7 @@ import { packRelease } from '../../../apps/project/build.ts';
 import { appIn } from '../../../apps/project/candidates.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { routeText } from '../../../apps/project/manifest/values.ts';
+import { inStage } from '../../../apps/project/stages/names.ts';
 import { promoted } from '../../../apps/project/stages/variants.ts';
 import { accepted } from '../../../client/agent.ts';
 import { UsageError } from '../../../client/exits.ts';
@@ -14,7 +15,6 @@ import { digestOf } from '../../../native/sync.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
 import { layoutOf } from '../../../sync/image/layout.ts';
 import { appNamed, appsView, appView, patiently } from '../requests.ts';
-import { inStage } from '../stage-option.ts';
 import { confirmWarnings, planOf, printPlan } from './deploy.ts';
 import { send, signerOf } from './send.ts';
 import {

@@ -1,11 +1,12 @@
 import { Command } from 'commander';
 import { stageApp } from '../../../apps/model/stages.ts';
+import { inStage } from '../../../apps/project/stages/names.ts';
 import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
 import type { ClusterOptions } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
 import { appNamed, appNames, appsView, overviewOf } from '../../apps/requests.ts';
-import { inStage, type StageOptions, withStage } from '../../apps/stage-option.ts';
+import { type StageOptions, withStage } from '../../apps/stage-option.ts';
 import { withCluster } from '../../remote/options.ts';
 import { inSession, type Session } from '../../remote/session.ts';
 

@@ -1,0 +1,78 @@
+// Resolves the options of `stellwerk deploy` into what the user has asked for.
+import { UsageError } from '../../client/exits.ts';
+import { production, stageOf } from '../model/stages.ts';
+import type { ComposeOptions } from './compose/options.ts';
+import { inStage } from './stages/names.ts';
+
+export interface RequestOptions extends ComposeOptions {
+  readonly stage?: string | undefined;
+  readonly expires?: number | 'never';
+  readonly dataFrom?: string;
+  readonly release?: number;
+  readonly builder: 'vagga' | 'docker' | 'podman';
+  readonly cache: boolean;
+  readonly verbose: boolean;
+  readonly plan: boolean;
+  readonly yes: boolean;
+}
+
+export interface StageRequest {
+  readonly name: string;
+  /** The app with whose data its new volumes start. */
+  readonly dataFrom: string | null;
+}
+
+/** A release that the cluster has kept. */
+export interface KeptSource {
+  readonly kind: 'kept';
+  readonly release: number;
+}
+
+/** The project in the working folder. */
+export interface ProjectSource {
+  readonly kind: 'project';
+  readonly selection: ComposeOptions;
+  readonly builder: RequestOptions['builder'];
+  /** Runs all steps of a Dockerfile. */
+  readonly force: boolean;
+  readonly verbose: boolean;
+}
+
+export interface DeployRequest {
+  /** The name of production, also for a stage. Undefined: that of the project. */
+  readonly app: string | undefined;
+  /** Null: production. */
+  readonly stage: StageRequest | null;
+  readonly source: KeptSource | ProjectSource;
+  /** Nothing is sent. */
+  readonly isPlan: boolean;
+  /** Warnings need no confirmation. */
+  readonly yes: boolean;
+}
+
+/** `given` may name a stage, as `shop_staging` does. Throws a UsageError if the options contradict each other. */
+export function deployRequest(given: string | undefined, options: RequestOptions): DeployRequest {
+  const own = given === undefined ? null : stageOf(inStage(given, options.stage));
+  const stage = stageRequest(own?.stage ?? options.stage ?? production, options);
+  return { app: own?.app ?? given, stage, source: sourceOf(options), isPlan: options.plan, yes: options.yes };
+}
+
+function stageRequest(name: string, { expires, dataFrom }: RequestOptions): StageRequest | null {
+  if (name !== production) return { name, dataFrom: dataFrom ?? null };
+  if (expires !== undefined) throw new UsageError('only a stage can expire; add --stage NAME');
+  if (dataFrom !== undefined) throw new UsageError('only a stage can start with other data; add --stage NAME');
+  return null;
+}
+
+function sourceOf(options: RequestOptions): DeployRequest['source'] {
+  const { release, builder, cache, verbose, file, envFile, profile, without, image } = options;
+  if (release !== undefined) return { kind: 'kept', release };
+  const selection = {
+    ...(file && { file }),
+    ...(envFile && { envFile }),
+    ...(profile && { profile }),
+    ...(without && { without }),
+    ...(image !== undefined && { image }),
+  };
+  return { kind: 'project', selection, builder, force: !cache, verbose };
+}

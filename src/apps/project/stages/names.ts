@@ -1,0 +1,16 @@
+import { UsageError } from '../../../client/exits.ts';
+import { stageApp, stageOf } from '../../model/stages.ts';
+
+const maxLetters = 32;
+
+/** `name` is an app, possibly followed by `/PROCESS`. */
+export function inStage(name: string, stage: string | undefined): string {
+  if (stage === undefined) return name;
+  const [app = '', ...rest] = name.split('/');
+  const own = stageOf(app);
+  if (own !== null && own.stage !== stage) throw new UsageError(`${app} is the stage ${own.stage}, not ${stage}`);
+  const staged = stageApp(own?.app ?? app, stage);
+  if (staged.length > maxLetters)
+    throw new UsageError(`${staged} has more than ${maxLetters} characters; choose a shorter name for the stage`);
+  return [staged, ...rest].join('/');
+}
