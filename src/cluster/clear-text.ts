@@ -89,8 +89,3 @@ export function createClearText({ isOld, resend, failed, nowMs }: ClearTextOptio
     addresses: () => [...entries].filter(([, entry]) => isValid(entry)).map(([addr]) => addr),
   };
 }
-
-/** Whether nodes of this version cannot read encrypted datagrams. */
-export function lacksEncryption(version: string): boolean {
-  return /^0\.[12]\./.test(version);
-}

@@ -1,5 +1,6 @@
 import { errorText } from '../base/error-text.ts';
-import { createClearText, lacksEncryption } from './clear-text.ts';
+import { can, levelOfVersion } from '../base/host-capabilities.ts';
+import { createClearText } from './clear-text.ts';
 import { addressesOf } from './gossip/addresses.ts';
 import { isLive } from './gossip/edit.ts';
 import type { GossipState } from './gossip/state.ts';
@@ -152,7 +153,9 @@ export async function openTransport(options: TransportOptions) {
     },
     /** Call it after the members have changed. */
     followPeers(): void {
-      const old = [...gossip().peers.values()].filter((peer) => isLive(peer) && lacksEncryption(peer.record.version));
+      const old = [...gossip().peers.values()].filter(
+        (peer) => isLive(peer) && !can(levelOfVersion(peer.record.version), 'encrypted-gossip'),
+      );
       oldAddrs = new Set(old.map(({ addr }) => addr));
     },
     close(): Promise<void> {

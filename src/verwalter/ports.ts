@@ -19,6 +19,7 @@ export interface Member {
   /** Key in the schedule's `nodes`. */
   readonly hostname: string;
   readonly name: string;
+  readonly version?: string;
   readonly knownSince: number;
   /** Last direct packet, ms since the epoch; null = never. */
   readonly lastReportDirect: number | null;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { splitAddr } from '../../src/base/address.ts';
-import { createClearText, lacksEncryption } from '../../src/cluster/clear-text.ts';
+import { createClearText } from '../../src/cluster/clear-text.ts';
 import type { Cluster } from '../../src/cluster/shell.ts';
 import { createSeal } from '../../src/cluster/wire/authenticate.ts';
 import { encode } from '../../src/cluster/wire/encode.ts';
@@ -70,10 +70,6 @@ describe('the permission for clear text', () => {
       await turn();
     }
     expect(seen.questions).toBe(1);
-  });
-
-  test('versions before 0.3.0 lack encryption', () => {
-    expect(['0.1.0', '0.2.0', '0.3.0', '0.10.0', '1.2.0'].filter(lacksEncryption)).toEqual(['0.1.0', '0.2.0']);
   });
 });
 

@@ -10,6 +10,7 @@ import { storageHints, storageViews, storageWarnings, transferWarnings } from '.
 import { idleVolumes } from '../../apps/storage/model/volume-view.ts';
 import { type Period, parsePeriod } from '../../apps/usage/period.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
+import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
@@ -99,7 +100,9 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       const apps = all
         .filter(({ name }) => name === (only ?? name))
         .map((app) => viewOf(state, app, details, only !== null));
-      const outdated = Object.entries(state.hosts).flatMap(([name, { level }]) => (level ? [] : name));
+      const outdated = Object.entries(state.hosts).flatMap(([name, host]) =>
+        can(levelOfHost(host), 'manifest-keys') ? [] : name,
+      );
       const architectures = Object.fromEntries(
         Object.entries(state.hosts).map(([name, host]) => [name, host.architecture ?? null]),
       );

@@ -1,4 +1,5 @@
 import { errorText } from '../../base/error-text.ts';
+import { peerFailure } from '../../base/host-capabilities.ts';
 import type { Audit } from '../../http/access/audit.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { RestartAnswer } from '../../lithos/tree/status.ts';
@@ -44,7 +45,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
           : await http.postOnce(addr, peerPath, { name, principal, remoteAddress }, timeoutMs, maxReplyBytes);
       return json({ host, ...(begun as RestartAnswer) } satisfies RestartBegun);
     } catch (error) {
-      return problem(502, refusedBy(host, error));
+      return problem(502, `${host}: ${peerFailure(peers.members(), addr, 'restart', errorText(error))}`);
     }
   };
 
@@ -120,11 +121,4 @@ function peerRoute({ tree, audit }: RestartRoutesOptions): Route {
       }
     },
   };
-}
-
-/** Agents of version 0.1.0 do not know the path. */
-function refusedBy(host: string, error: unknown): string {
-  const text = errorText(error);
-  const isOld = error instanceof Error && 'status' in error && error.status === 404;
-  return `${host}: ${isOld ? 'its agent is too old to restart containers for others; upgrade it' : text}`;
 }

@@ -1,7 +1,9 @@
 import type { Socket } from 'node:net';
+import { peerFailure } from '../../base/host-capabilities.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket } from '../../http/peers/peer-socket.ts';
 import { frameReader } from '../../lithos/instance/exec-frames.ts';
+import type { Member } from '../../verwalter/ports.ts';
 import type { HostTree } from '../containers/tree.ts';
 import { frameOf, messageOf } from './frames.ts';
 import { type ToClient, windowBytes } from './messages.ts';
@@ -125,6 +127,7 @@ function ignoreWriteErrors(socket: Socket): void {
 /** Another host, and how its agent is reached. */
 export interface RemoteHost {
   readonly addr: string;
+  readonly members: readonly Member[];
   readonly host: string;
   readonly keys: readonly Uint8Array[];
   readonly connector: PeerConnector | undefined;
@@ -132,7 +135,7 @@ export interface RemoteHost {
 
 /** A session in a container of another host, through its agent. */
 export function remoteSession(
-  { addr, host, keys, connector }: RemoteHost,
+  { addr, host, members, keys, connector }: RemoteHost,
   request: ExecRequest,
   outlet: ExecOutlet,
 ): ExecSession {
@@ -161,7 +164,7 @@ export function remoteSession(
         if (isOver) return;
         isOver = true;
         if (hasAnswered) outlet.close(broken, `${host}: ${reason}`);
-        else fail(outlet, `${host}: ${/^404/.test(reason) ? 'its agent is too old for this; upgrade it' : reason}`);
+        else fail(outlet, `${host}: ${peerFailure(members, addr, 'exec', reason)}`);
       },
     },
   );

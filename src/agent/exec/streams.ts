@@ -20,7 +20,7 @@ import {
 } from './session.ts';
 
 export interface ExecOptions {
-  readonly peers: Pick<Peers, 'self'>;
+  readonly peers: Pick<Peers, 'self' | 'members'>;
   /** The cluster keys. Without a key, other agents are not trusted. */
   readonly keys: readonly Uint8Array[];
   readonly connector: PeerConnector | undefined;
@@ -97,7 +97,7 @@ function found(
       session =
         id === peers.self.id
           ? hostSession(tree, asked, outlet)
-          : remoteSession({ addr, host: hostname, keys, connector }, asked, outlet);
+          : remoteSession({ addr, host: hostname, members: peers.members(), keys, connector }, asked, outlet);
       for (const text of early) session.receive(text);
     },
     (error: Error) => fail(outlet, error.message),

@@ -1,4 +1,6 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
+import { errorText } from '../../base/error-text.ts';
+import { peerFailure } from '../../base/host-capabilities.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { urgentParameter } from '../http-threads/desk.ts';
@@ -55,6 +57,7 @@ const maxAnswerBytes = 64 * 1024 * 1024;
 interface Host {
   readonly id: string;
   readonly hostname: string;
+  readonly addr: string;
   ask(question: OwnQuestion): Promise<OwnAnswer>;
 }
 
@@ -74,6 +77,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
       ({ id, hostname, addr, liveness }): Host => ({
         id,
         hostname,
+        addr,
         async ask(question) {
           if (liveness === 'dead') throw new Error('the host is not reachable');
           // A single request has already waited in the queue of this agent. Followers ask several times per second.
@@ -91,7 +95,7 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
       const answer = await host.ask(question);
       return { host, answer, notes: answer.notes.map((text) => ({ host: host.hostname, text })) };
     } catch (error) {
-      return { host, answer: null, notes: [{ host: host.hostname, text: reasonOf(error) }] };
+      return { host, answer: null, notes: [{ host: host.hostname, text: reasonOf(error, peers, host.addr) }] };
     }
   };
 
@@ -222,10 +226,8 @@ export function whyNoLog({ text, host }: LogQuestion, answers: readonly HostAnsw
   return { error: parts.join('; '), isUnanswered: false };
 }
 
-export function reasonOf(error: unknown): string {
-  const { status, message } = error as { readonly status?: number | null; readonly message: string };
-  if (status === 404) return 'no logs: the agent has version 0.1.0';
-  return `no logs: ${message}`;
+export function reasonOf(error: unknown, peers: Pick<Peers, 'members'>, addr: string): string {
+  return `no logs: ${peerFailure(peers.members(), addr, 'logs', errorText(error))}`;
 }
 
 export function isOwnAnswer(value: unknown): value is OwnAnswer {

@@ -1,5 +1,6 @@
 import { splitAddr } from '../../base/address.ts';
 import { errorText } from '../../base/error-text.ts';
+import { reportedLevel } from '../../base/host-capabilities.ts';
 import type { JsonObject } from '../../base/json.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
@@ -150,9 +151,7 @@ export class AppHost {
       address: splitAddr(this.#options.peers.self.addr)?.host ?? '',
       router: settings.router?.http,
       ...this.#architectures,
-      // A tree that does not answer starts again with the installed version.
-      level: status === null || status.kills !== undefined ? (2 as const) : undefined,
-      sleeps: status?.knowsSleep,
+      ...reportedLevel(status),
       strict: this.#isStrict || undefined,
       publishing: publishingFacts(status, settings.router),
       tunnel: settings.tunnel && tunnelFacts(hasDoors ? this.table : null, status?.tunnel),

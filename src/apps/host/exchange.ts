@@ -1,3 +1,4 @@
+import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
@@ -93,13 +94,12 @@ export class FactExchange {
     if (leadership.role !== 'follower' || this.#isSending) return;
     const key = `${epoch} ${leadership.leaderId} ${text}`;
     if (key === this.#sent.key && performance.now() < this.#sent.untilMs) return;
-    const addr = peers.members().find(({ id }) => id === leadership.leaderId)?.addr;
-    if (addr === undefined) return;
+    const { addr, version } = peers.members().find(({ id }) => id === leadership.leaderId) ?? {};
+    if (addr === undefined || !can(levelOfVersion(version), 'apps')) return;
     this.#isSending = true;
     const pauseMs = await http.postJson(addr, path, { id: peers.self.id, epoch, facts }, timeoutMs, 4096).then(
       () => repeatMs,
-      // A leader of version 0.1.0 does not have the route.
-      (error: { readonly status?: number }) => (error.status === 404 ? repeatMs : retryMs),
+      () => retryMs,
     );
     this.#isSending = false;
     this.#sent = { key, untilMs: performance.now() + pauseMs };

@@ -23,9 +23,9 @@ export interface AppFacts {
   readonly address: string;
   /** The HTTP port of its router. */
   readonly router: number | undefined;
-  /** 2: it runs releases with `stop-signal` and `ownAddresses`. Absent: its agent or tree has version 0.2.0. */
-  readonly level?: 2 | undefined;
-  /** Its agent and its tree know `sleep-after`. Absent while the tree does not answer. */
+  /** What it can do; see src/base/host-capabilities.ts. */
+  readonly level?: number | undefined;
+  /** Only a leader of version 0.3.0 reads it. */
   readonly sleeps?: true | undefined;
   /** `amd64` or `arm64`. Version 0.2.0 omits it. */
   readonly architecture?: string | undefined;

@@ -1,9 +1,10 @@
 // Collects the volumes of all hosts, and passes operations on to the keeper of the host that has the data.
 
 import { errorText } from '../../base/error-text.ts';
+import { peerFailure } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import { refusalFor } from '../../http/access/token.ts';
-import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { appNamePattern } from '../model/names.ts';
@@ -37,7 +38,6 @@ const peerPath = '/v1/peer/volumes';
 const listMs = 5_000;
 const maxBytes = 64 * 1024 * 1024;
 const noKeeper = 'no keeper runs there; see stellwerk doctor on that host';
-const tooOld = 'its agent is too old for this; upgrade it';
 
 export function hostNamed(peers: VolumeRoutesOptions['peers'], name: unknown): Peers['self'] | undefined {
   return [peers.self, ...peers.members().filter(({ liveness }) => liveness !== 'dead')].find(
@@ -46,8 +46,7 @@ export function hostNamed(peers: VolumeRoutesOptions['peers'], name: unknown): P
 }
 
 function reasonOf(error: unknown): string {
-  if (error instanceof KeeperError && error.code === 'absent') return noKeeper;
-  return error instanceof PeerError && error.status === 404 ? tooOld : errorText(error);
+  return error instanceof KeeperError && error.code === 'absent' ? noKeeper : errorText(error);
 }
 
 /** Why the schedule does not allow the operation yet. The scheduler's action comes first, so no process is surprised. */
@@ -67,6 +66,8 @@ export function operationObstacle(
 }
 
 export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesOptions): readonly Route[] {
+  const failureOf = (addr: string, error: unknown) => peerFailure(peers.members(), addr, 'snapshots', errorText(error));
+
   async function ownList(query: URLSearchParams): Promise<KeeperList | string> {
     const list = (query.has('fresh') ? null : kept()) ?? (await keeper.list().catch(reasonOf));
     const app = query.get('app');
@@ -79,9 +80,10 @@ export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesO
     const node = hostNamed(peers, host);
     if (node === undefined) return 'it is lost';
     if (node.id === peers.self.id) return ownList(query);
-    return http
-      .getJson(node.addr, `${peerPath}?${query}`, listMs, maxBytes)
-      .then((answer) => (answer as { readonly list: KeeperList | string }).list, reasonOf);
+    return http.getJson(node.addr, `${peerPath}?${query}`, listMs, maxBytes).then(
+      (answer) => (answer as { readonly list: KeeperList | string }).list,
+      (error) => failureOf(node.addr, error),
+    );
   }
 
   async function list({ query }: HttpRequest): Promise<HttpReply> {
@@ -135,7 +137,7 @@ export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesO
       ? perform(operation)
       : http
           .postOnce(node.addr, peerPath, operation, operationMs, maxBytes)
-          .catch((error) => ({ error: reasonOf(error) })))) as OperationAnswer;
+          .catch((error) => ({ error: failureOf(node.addr, error) })))) as OperationAnswer;
     return answer.error === undefined ? json(answer) : json({ ...answer, error: `${host}: ${answer.error}` }, 409);
   }
 

@@ -1,7 +1,9 @@
 // Follows and describes the orders of certificates.
+
 import type { Command } from 'commander';
 import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
-import { type AgentClient, accepted } from '../../client/agent.ts';
+import type { AgentClient } from '../../client/agent.ts';
+import { offered } from '../../client/capabilities.ts';
 import { progressLine } from '../../terminal/progress-line.ts';
 import { duration } from '../remote/duration-option.ts';
 import { poll } from '../remote/watch.ts';
@@ -21,8 +23,7 @@ export function withOrderDeadline(command: Command): Command {
 
 export async function acmeView(cluster: AgentClient): Promise<AcmeView> {
   const reply = await cluster.get(acmePath);
-  if (reply.status === 404) throw new Error('this needs Stellwerk 0.3.0 on the host; upgrade it');
-  return accepted(reply) as AcmeView;
+  return offered(reply, 'acme') as AcmeView;
 }
 
 /** Returns the chosen orders when each has a result, or cannot have one within the time. */

@@ -1,6 +1,7 @@
 import type { HostSettings } from '../../../apps/model/host-settings.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import { requestLogOf } from '../../../apps/router/layout.ts';
+import { can, levelOfVersion } from '../../../base/host-capabilities.ts';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import { loadMaster } from '../../../lithos/config/master.ts';
 import type { Member, Peers } from '../../../verwalter/ports.ts';
@@ -55,13 +56,9 @@ export function logSearch({ peers, http, searcher, masterFile, settings }: LogSe
     return answer as Found;
   }
 
-  async function ofPeer({ addr, liveness }: Member, search: Search): Promise<Found> {
+  async function ofPeer({ addr, liveness, version }: Member, search: Search): Promise<Found> {
     if (liveness === 'dead') throw new Error('the host is not reachable');
-    try {
-      return await post(addr, peerSearchPath, search);
-    } catch (error) {
-      if ((error as { readonly status?: number }).status !== 404) throw error;
-    }
+    if (can(levelOfVersion(version), 'log-search')) return post(addr, peerSearchPath, search);
     const question: OwnQuestion = {
       name: search.name,
       lines: maxLines,
@@ -93,7 +90,7 @@ export function logSearch({ peers, http, searcher, masterFile, settings }: LogSe
             more ||= answer.more;
             return { host, answer, notes: answer.notes.map((text) => ({ host: host.hostname, text })) };
           } catch (error) {
-            return { host, answer: null, notes: [{ host: host.hostname, text: reasonOf(error) }] };
+            return { host, answer: null, notes: [{ host: host.hostname, text: reasonOf(error, peers, host.addr) }] };
           }
         }),
       );

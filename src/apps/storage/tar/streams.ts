@@ -2,6 +2,7 @@
 
 import { TLSSocket } from 'node:tls';
 import { errorText } from '../../../base/error-text.ts';
+import { peerFailure } from '../../../base/host-capabilities.ts';
 import { isOwnAddress } from '../../../base/own-address.ts';
 import type { Audit } from '../../../http/access/audit.ts';
 import { refusalFor } from '../../../http/access/token.ts';
@@ -108,7 +109,7 @@ function onlyTls(connector: PeerConnector, refusal: string): PeerConnector {
   };
 }
 
-function remoteTransfer({ keys, connector }: TarStreamOptions, addr: string, request: TarRequest, post: Post) {
+function remoteTransfer({ peers, keys, connector }: TarStreamOptions, addr: string, request: TarRequest, post: Post) {
   const { host } = request;
   const unencrypted = `the connection to its agent is not encrypted; see stellwerk doctor, or use --to ssh://USER@${host}`;
   if (connector === undefined) return failed(post, `${host}: ${unencrypted}`);
@@ -124,8 +125,7 @@ function remoteTransfer({ keys, connector }: TarStreamOptions, addr: string, req
     {
       opened: () => peer.send(Buffer.from(JSON.stringify(request))),
       message: (body) => post(Buffer.from(body).toString()),
-      lost: (_why, reason) =>
-        void failed(post, `${host}: ${/^404/.test(reason) ? 'its agent is too old for this; upgrade it' : reason}`),
+      lost: (_why, reason) => void failed(post, `${host}: ${peerFailure(peers.members(), addr, 'snapshots', reason)}`),
     },
   );
   return { receive: (text: string) => peer.send(Buffer.from(text)), leave: () => peer.close() };

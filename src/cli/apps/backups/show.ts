@@ -7,6 +7,7 @@ import {
 } from '../../../apps/storage/backup/api.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
+import { offered } from '../../../client/capabilities.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { Session } from '../../remote/session.ts';
@@ -22,8 +23,7 @@ const titles: Readonly<Record<string, string>> = {
 
 export async function backupsView(cluster: Pick<AgentClient, 'get'>): Promise<BackupsView> {
   const reply = await patiently(() => cluster.get(backupsPath));
-  if (reply.status === 404) throw new Error('this agent has a version without such backups; upgrade it first');
-  return accepted(reply) as BackupsView;
+  return offered(reply, 'backups') as BackupsView;
 }
 
 export async function backupsIn(cluster: Pick<AgentClient, 'get'>): Promise<readonly BackupView[]> {

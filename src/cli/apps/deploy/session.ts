@@ -7,6 +7,7 @@ import { ManifestError } from '../../../apps/project/failure.ts';
 import { appNameProblem } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { accepted } from '../../../client/agent.ts';
+import { offered } from '../../../client/capabilities.ts';
 import { type Cluster, connectCluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, attempt, exits, UsageError } from '../../../client/exits.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
@@ -70,8 +71,7 @@ export function onRelease(
 
 export async function secretsOf({ cluster, app }: Session): Promise<SecretsView> {
   const reply = await patiently(() => cluster.get(`/v1/apps/${app}/secrets`));
-  if (reply.status === 404) throw new Error(`the agent at ${cluster.targets()[0]} does not support apps; upgrade it`);
-  return accepted(reply) as SecretsView;
+  return offered(reply, 'apps') as SecretsView;
 }
 
 export async function storedRelease({ cluster, app }: Session, number: number): Promise<Release> {

@@ -4,6 +4,7 @@ import type { WebSocket } from 'ws';
 import { type Bridge, bridge, type ForwardMessage, forwardPath, reset } from '../../../agent/forward/bridge.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { errorOf } from '../../../client/agent.ts';
+import { lackIn } from '../../../client/capabilities.ts';
 import { type Cluster, liveLink } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { plainText } from '../../../terminal/plain.ts';
@@ -91,9 +92,7 @@ function onLoss(remote: WebSocket, reject: (error: Error) => void, onUnreachable
     isAnswered = true;
     const { statusCode: status = 0, headers } = reply;
     const refuse = (value: unknown): void =>
-      reject(
-        new Error(status === 404 ? 'the agent is too old for this; upgrade it' : errorOf({ status, headers, value })),
-      );
+      reject(new Error(lackIn({ status, headers, value }, 'forward') ?? errorOf({ status, headers, value })));
     json(reply).then(refuse, () => refuse(null));
   });
   remote.on('error', (error) => {

@@ -1,4 +1,5 @@
 // What the subcommands of `stellwerk volume` ask an agent, and how they find the volumes that the user names.
+
 import { randomUUID } from 'node:crypto';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import { type Choice, choose, type Moment } from '../../../apps/storage/model/choose.ts';
@@ -10,6 +11,7 @@ import {
 } from '../../../apps/storage/model/operations.ts';
 import { type VolumesView, type VolumeView, volumesPath } from '../../../apps/storage/model/view.ts';
 import { accepted, type ClientReply } from '../../../client/agent.ts';
+import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
@@ -24,8 +26,7 @@ export async function volumesOn(cluster: Pick<Cluster, 'get'>, app: string | nul
   // Equal requests would share an answer.
   const query = new URLSearchParams({ ...(app !== null && { app }), fresh: randomUUID() });
   const reply = await patiently(() => cluster.get(`${volumesPath}?${query}`));
-  if (reply.status === 404) throw new Error('the agent has a version without snapshots; upgrade it');
-  return accepted(reply) as VolumesView;
+  return offered(reply, 'snapshots') as VolumesView;
 }
 
 /** Asks the keeper of a host, and repeats that for `patienceMs` while the volume is in use. */

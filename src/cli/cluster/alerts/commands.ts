@@ -3,6 +3,7 @@ import { type AlertsAnswer, storedNameOf } from '../../../agent/alerts/api.ts';
 import { isCovered, type Silence } from '../../../agent/alerts/silence.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
+import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, unconfirmedExit } from '../../../client/exits.ts';
 import { plain } from '../../../terminal/plain.ts';
@@ -69,10 +70,7 @@ async function list({ cluster }: Session, { json }: RemoteOptions): Promise<numb
 
 async function askAlerts(cluster: Cluster): Promise<AlertsAnswer> {
   const reply = await cluster.get('/v1/alerts');
-  // Version 0.1.0 answers with its web page.
-  if (reply.status === 200 && typeof reply.value === 'string')
-    throw new Error(`the agent at ${cluster.targets()[0]} is too old: it has no alerts`);
-  return accepted(reply) as AlertsAnswer;
+  return offered(reply, 'alerts') as AlertsAnswer;
 }
 
 async function silence(

@@ -7,6 +7,7 @@ import { withNotes } from '../../../base/command-notes.ts';
 import { type Severity, severities } from '../../../base/severity.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { accepted } from '../../../client/agent.ts';
+import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError, unconfirmedExit } from '../../../client/exits.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
@@ -115,12 +116,7 @@ export function notifyCommand(): Command {
 
 async function askReceivers(cluster: Cluster): Promise<NotifyAnswer> {
   const reply = await cluster.get(notifyPath);
-  // Version 0.1.0 answers with its web page.
-  if (reply.status === 404 || (reply.status === 200 && typeof reply.value === 'string'))
-    throw new Error(
-      `the agent at ${cluster.targets()[0]} is too old for this, or only monitors; ask another one with --to`,
-    );
-  return accepted(reply) as NotifyAnswer;
+  return offered(reply, 'notify') as NotifyAnswer;
 }
 
 async function change<T extends object>(cluster: Cluster, path: string, body: object): Promise<T> {

@@ -1,6 +1,8 @@
+import type { IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
 import type { LogAnswer, LogLine } from '../../../agent/logs/api.ts';
+import { lackIn } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 
@@ -70,16 +72,16 @@ function receive(socket: WebSocket, take: (answer: LogAnswer) => void): Promise<
     socket.on('unexpected-response', (_, reply) => {
       const chunks: Buffer[] = [];
       reply.on('data', (chunk: Buffer) => chunks.push(chunk));
-      reply.on('end', () => refuse(refusalOf(Buffer.concat(chunks).toString(), reply.statusCode ?? 0)));
+      reply.on('end', () => refuse(refusalOf(Buffer.concat(chunks).toString(), reply)));
     });
     socket.on('error', (error) => end(error.message));
     socket.on('close', () => end('the connection has ended'));
   });
 }
 
-function refusalOf(text: string, status: number): string {
-  // An agent of version 0.1.0 has no such stream.
-  if (status === 404 || status === 426) return `the agent has no logs of containers (HTTP ${status}): is it older?`;
+function refusalOf(text: string, { statusCode: status = 0, headers }: IncomingMessage): string {
+  const lack = lackIn({ status, headers, value: null }, 'logs');
+  if (lack !== null) return lack;
   try {
     return `${(JSON.parse(text) as { readonly error: string }).error} (HTTP ${status})`;
   } catch {

@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { type EventsAnswer, eventKinds, eventsPath, maxEvents, usualEvents } from '../../../agent/events/api.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { accepted } from '../../../client/agent.ts';
+import { offered } from '../../../client/capabilities.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { plain, plainText } from '../../../terminal/plain.ts';
@@ -64,9 +64,7 @@ async function list({ cluster, appOr }: Session, named: string | undefined, opti
   const app = options.stage === undefined ? given : await appOr(given);
   checkPeriod(options);
   const reply = await cluster.get(eventsPath({ app, host, since, until, kinds: kind, limit }));
-  if (reply.status === 404 || (reply.status === 200 && typeof reply.value === 'string'))
-    throw new Error(`${cluster.targets()[0]} has no timeline; upgrade it, or choose another host with --to`);
-  const answer = accepted(reply) as EventsAnswer;
+  const answer = offered(reply, 'events') as EventsAnswer;
   if (options.json) {
     process.stdout.write(`${JSON.stringify(answer)}\n`);
     return exits.fine;

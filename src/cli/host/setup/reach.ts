@@ -6,6 +6,7 @@ import type { Invitation } from '../../../agent/invitations/text.ts';
 import { readWelcome, type Welcome } from '../../../agent/invitations/welcome.ts';
 import { isLoopback, joinAddr } from '../../../base/address.ts';
 import { agentClient, errorOf } from '../../../client/agent.ts';
+import { lackIn } from '../../../client/capabilities.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 
 /** A host of the cluster, as this host reaches it. */
@@ -85,10 +86,8 @@ export type Reply =
 export async function requestWelcome(addr: string, invitation: Invitation, joining: Joining): Promise<Reply> {
   const asking = askToJoin(invitation, joining);
   const reply = await agentClient(`http://${addr}`, null).post(joinPath, asking.request, { timeoutMs: joinMs });
-  if (reply.status === 404) {
-    const error = `the agent at ${addr} is of an older version, which knows no invitations: upgrade that host first`;
-    return { kind: 'refused', status: 404, error };
-  }
+  const lack = lackIn(reply, 'invitations');
+  if (lack !== null) return { kind: 'refused', status: 404, error: `${addr}: ${lack}` };
   if (reply.status !== 200) {
     const { error } = (reply.value ?? {}) as { readonly error?: unknown };
     return { kind: 'refused', status: reply.status, error: typeof error === 'string' ? error : errorOf(reply) };

@@ -1,0 +1,83 @@
+// What a host can do. Hosts one version apart form one cluster, and a command may be newer than the agent that it asks.
+
+/** The released versions. The index is their level. A version that adds a capability adds the next level. */
+const releases = ['0.1.0', '0.2.0', '0.3.0'] as const;
+
+export const ownLevel = releases.length - 1;
+
+/** `level` is the first that has it. `what` completes the sentence "this version lacks …". */
+export const capabilities = {
+  alerts: { level: 1, what: 'alerts' },
+  apps: { level: 1, what: 'apps' },
+  exec: { level: 1, what: 'commands in containers' },
+  invitations: { level: 1, what: 'invitations' },
+  logs: { level: 1, what: 'the logs of containers' },
+  restart: { level: 1, what: 'restarts of containers' },
+  top: { level: 1, what: 'the record of consumers' },
+  acme: { level: 2, what: 'the settings of ACME' },
+  backups: { level: 2, what: 'backups to a repository' },
+  'encrypted-gossip': { level: 2, what: 'encrypted gossip' },
+  events: { level: 2, what: 'the timeline' },
+  failover: { level: 2, what: 'the automatic failover' },
+  forward: { level: 2, what: 'the forwarding of ports' },
+  'image-holders': { level: 2, what: 'images on selected hosts' },
+  'image-mode': { level: 2, what: 'the image mode' },
+  'log-search': { level: 2, what: 'the search of logs' },
+  'manifest-keys': { level: 2, what: 'the keys of stellwerk.yaml that version 0.3.0 has added' },
+  moves: { level: 2, what: 'moves of volumes' },
+  names: { level: 2, what: 'the names of processes' },
+  notify: { level: 2, what: 'receivers that the cluster stores' },
+  publish: { level: 2, what: 'published ports' },
+  sleep: { level: 2, what: 'sleeping instances' },
+  snapshots: { level: 2, what: 'snapshots' },
+  stages: { level: 2, what: 'stages' },
+  'take-from': { level: 2, what: 'moves of domains' },
+  tunnel: { level: 2, what: 'the tunnel' },
+  ui: { level: 2, what: 'the web UI through this command' },
+} as const satisfies Record<string, { readonly level: number; readonly what: string }>;
+
+export type Capability = keyof typeof capabilities;
+
+export function can(level: number, capability: Capability): boolean {
+  return level >= capabilities[capability].level;
+}
+
+/** A version that is unknown, or newer than all releases, counts as the own one. */
+export function levelOfVersion(version: string | undefined): number {
+  const level = releases.findIndex((release) => version?.startsWith(release.replace(/\d+$/, '')));
+  return level < 0 ? ownLevel : level;
+}
+
+/** Of a host in the facts or the state of apps. Version 0.2.0, the first with apps, reports no level. */
+export function levelOfHost(host: { readonly level?: number | undefined } | undefined): number {
+  return host?.level ?? 1;
+}
+
+/**
+ * What a host reports about itself. Its level is that of the older of agent and tree. A tree that does not answer (null)
+ * starts again with the installed version. A leader of version 0.3.0 also needs `sleeps`, and takes any level as 2.
+ */
+export function reportedLevel(tree: { readonly knowsSleep?: true } | null): {
+  readonly level: number | undefined;
+  readonly sleeps: true | undefined;
+} {
+  return { level: tree === null || tree.knowsSleep ? ownLevel : undefined, sleeps: tree?.knowsSleep };
+}
+
+/** Why an agent of this version cannot do that, as the rest of a sentence about it. Null: it can. */
+export function lackOf(version: string | undefined, capability: Capability): string | null {
+  const { level, what } = capabilities[capability];
+  if (can(levelOfVersion(version), capability)) return null;
+  return `has version ${version}, which lacks ${what}; upgrade it to ${releases[level]} or newer`;
+}
+
+/** Explains a failed request to another host: by its version if that is the reason, and otherwise with `reason`. */
+export function peerFailure(
+  members: readonly { readonly addr: string; readonly version?: string }[],
+  addr: string,
+  capability: Capability,
+  reason: string,
+): string {
+  const lack = lackOf(members.find((member) => member.addr === addr)?.version, capability);
+  return lack === null ? reason : `its agent ${lack}`;
+}
