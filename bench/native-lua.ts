@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { appsLibrary } from '../src/apps/policy/library.ts';
 import type { JsonObject } from '../src/base/json.ts';
-import { library } from '../src/verwalter/scheduler/library.ts';
 import { luaTable } from './lua-table.ts';
 import { need } from './programs.ts';
 import mainLua from './scheduler.lua';
@@ -24,7 +24,7 @@ export async function nativeLua(
     let count = 0;
     for await (const input of inputs) writeFileSync(join(folder, `input${++count}.lua`), `return ${luaTable(input)}`);
     writeFileSync(join(folder, 'main.lua'), mainLua);
-    writeFileSync(join(folder, 'library.lua'), `return ${luaTable(library)}`);
+    writeFileSync(join(folder, 'library.lua'), `return ${luaTable(appsLibrary.files)}`);
     writeFileSync(
       join(folder, 'bench.lua'),
       `local function plain(t) return t or {} end

@@ -1,3 +1,4 @@
+import { appsLibrary } from '../src/apps/policy/library.ts';
 import type { Json, JsonObject } from '../src/base/json.ts';
 import { openRecorder, type Recorder } from '../src/verwalter/recording/recorder.ts';
 import { runScheduler } from '../src/verwalter/scheduler/engine.ts';
@@ -71,11 +72,14 @@ function planOf(nodes: number, hours: number): Plan {
   };
 }
 
-export const clusterSources = sourcesOf({ 'main.lua': mainLua });
+export const clusterSources = sourcesOf({ 'main.lua': mainLua }, appsLibrary);
 /** The same scheduler, but with one more instance of each role. */
-export const changedSources = sourcesOf({
-  'main.lua': mainLua.replace('count = role.count,', 'count = role.count + 1,'),
-});
+export const changedSources = sourcesOf(
+  {
+    'main.lua': mainLua.replace('count = role.count,', 'count = role.count + 1,'),
+  },
+  appsLibrary,
+);
 
 export function recorderIn(dir: string, nowMs: () => number): Recorder {
   return openRecorder({

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { appsLibrary } from '../src/apps/policy/library.ts';
 import type { JsonObject } from '../src/base/json.ts';
 import { packageRoot } from '../src/native/load.ts';
 import type { RoundToRecord } from '../src/verwalter/recording/body-of-round.ts';
@@ -37,6 +38,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
     let failed = 0;
     await replay(
       {
+        library: appsLibrary,
         recordings,
         settings: { sources: changedSources.files, chain: false, diff: true },
         fromMs: Number.NEGATIVE_INFINITY,

@@ -1,10 +1,12 @@
 // The included scheduler and the hosts' real decisions about images, with simulated hosts and time.
+
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { HostImages } from '../src/apps/host/host-images.ts';
 import type { Release } from '../src/apps/model/release.ts';
 import { type AppState, appsOf } from '../src/apps/model/state.ts';
+import { appsLibrary } from '../src/apps/policy/library.ts';
 import type { JsonObject } from '../src/base/json.ts';
 import { packageRoot } from '../src/native/load.ts';
 import { patchOf } from '../src/verwalter/schedule/patch.ts';
@@ -210,6 +212,7 @@ async function loss(
 
 export async function measure(): Promise<readonly BenchRow[]> {
   const runner = startRunner({
+    library: appsLibrary,
     workerUrl: pathToFileURL(join(packageRoot(), 'dist', 'scheduler-worker.cjs')),
     // A busy machine must not end the benchmark.
     limits: { ...defaultLimits, timeLimitMs: 120_000 },

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { appsLibrary } from '../src/apps/policy/library.ts';
 import type { Json, JsonObject } from '../src/base/json.ts';
 import { packageRoot } from '../src/native/load.ts';
 import type { Member } from '../src/verwalter/ports.ts';
@@ -218,6 +219,7 @@ async function appsRow(runner: SchedulerRunner): Promise<BenchRow> {
 /** Debian's lua5.4 runs the same main.lua and modules with the same tables, without a sandbox. */
 export async function measure(): Promise<readonly BenchRow[]> {
   const runner = startRunner({
+    library: appsLibrary,
     workerUrl: pathToFileURL(join(packageRoot(), 'dist', 'scheduler-worker.cjs')),
     limits,
     // As in the agent.

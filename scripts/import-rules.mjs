@@ -31,9 +31,6 @@ export const below = {
 /** The agent does not import vagga, which would add a build system to the daemon. */
 const excluded = { agent: 'vagga' };
 
-/** The scheduler includes the text of the Lua policy, so that it can replay recordings without the rest of apps. */
-const exceptions = { verwalter: ['!**/apps/policy/**'] };
-
 const outsideSource = ['**/../bench/**', '**/../examples/**', '**/../test/**'];
 
 function importable(folder) {
@@ -50,7 +47,7 @@ export function importRules() {
       .filter((other) => other !== excluded[folder])
       .sort();
     const refused = folders.filter((other) => other !== folder && !allowed.includes(other));
-    const group = [...refused.map((other) => `**/../${other}/**`), ...(exceptions[folder] ?? []), ...outsideSource];
+    const group = [...refused.map((other) => `**/../${other}/**`), ...outsideSource];
     const message = `src/${folder} may import only: ${allowed.join(', ') || 'itself'}. See scripts/import-rules.mjs.`;
     return refusing(`src/${folder}/**`, group, message);
   });

@@ -30,17 +30,18 @@ export function startServices(
   options: VerwalterOptions,
   { configuration, errors, log, changed }: ServiceHooks,
 ): Services {
-  const { configDir, storageDir } = options;
+  const { configDir, storageDir, library } = options;
   const { hostname, id } = options.peers.self;
   const worker = options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl };
   const limits = options.schedulerLimits === undefined ? {} : { limits: options.schedulerLimits };
   // 200 ms are well below the time in which other nodes expect answers.
-  const runner = startRunner({ inlineMs: 200, ...worker, ...limits });
+  const runner = startRunner({ library, inlineMs: 200, ...worker, ...limits });
   // Queries have their own thread, so that they do not wait for a round.
-  const queryRunner = startRunner({ ...worker, limits: queryLimits });
+  const queryRunner = startRunner({ library, ...worker, limits: queryLimits });
   const ownQueries = queries({ runner: queryRunner, sources: () => configuration().sources(), hostname });
 
   const timeTravel = openTimeTravel({
+    library,
     configDir,
     storageDir,
     keep: options.recordKeep ?? defaultRecordKeep,

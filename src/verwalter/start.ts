@@ -33,6 +33,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   peers.mayLead(false);
   const configuration: Configuration = openConfiguration({
     configDir: options.configDir,
+    library: options.library,
     runner: services.runner,
     strictScheduler: options.strictScheduler ?? false,
     setError(kind, text) {

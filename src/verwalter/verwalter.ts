@@ -10,6 +10,7 @@ import type { Counts } from './round/counts.ts';
 import type { RoundSummary } from './round/round.ts';
 import type { Schedule } from './schedule/schedule.ts';
 import type { SchedulerLimits } from './scheduler/engine.ts';
+import type { Library } from './scheduler/library.ts';
 import type { TimeTravel } from './time-travel/time-travel.ts';
 
 // Options and interface of a node's running verwalter.
@@ -19,6 +20,8 @@ export interface VerwalterOptions {
   readonly metrics: MetricSource;
   readonly peerHttp: PeerHttp;
   readonly datacenters?: Datacenters;
+  /** What schedulers can require. */
+  readonly library: Library;
   readonly configDir: string;
   readonly storageDir: string;
   readonly logDir: string;

@@ -2,12 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { readManifest } from '../../src/apps/project/manifest/read.ts';
 import { simulateApp } from '../../src/apps/simulate/simulate-app.ts';
 import { readConfig } from '../../src/config/load.ts';
-import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 import { includedSources } from '../../src/verwalter/scheduler/sources.ts';
 import { planSchema } from '../../src/verwalter/simulate/plan.ts';
+import { runWithApps } from '../support/run-with-apps.ts';
 
 async function simulated(trace: string, minutes: number) {
   const folder = mkdtempSync(join(tmpdir(), 'simulate-'));
@@ -18,7 +19,7 @@ async function simulated(trace: string, minutes: number) {
 events: [!Load {at: 5m, for: 2m, factor: 4}]`;
   const plan = readConfig('plan.yaml', Buffer.from(text), planSchema);
   if (plan.kind === 'refused') throw new Error(JSON.stringify(plan.problems));
-  const scheduler = { sources: includedSources(), runtime: {}, runner: { run: runScheduler } };
+  const scheduler = { sources: includedSources(appsLibrary), runtime: {}, runner: { run: runWithApps } };
   const story = simulateApp(
     { ...scheduler, plan: plan.value, nodes: 3, seed: 1, durationMs: minutes * 60_000 },
     folder,

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readIdentity } from '../../src/agent/access/identity.ts';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { readEnvironFile } from '../../src/vagga/run/command.ts';
 import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { readTemplateTree } from '../../src/verwalter/render/template-tree.ts';
@@ -38,7 +39,7 @@ describe.each([
 
   it('work as scheduler modules', () => {
     put(`${folder}/scheduler/v1/main.lua`, saved('return {}'));
-    expect(readSources(join(root, folder)).files).toEqual({ 'main.lua': 'return {}' });
+    expect(readSources(join(root, folder), appsLibrary).files).toEqual({ 'main.lua': 'return {}' });
   });
 
   it('work as variables, keys and tokens', () => {

@@ -4,8 +4,8 @@ import { type AppsState, appsOf, appsStateOf, specOf } from '../../src/apps/mode
 import type { JsonObject } from '../../src/base/json.ts';
 import { runInput } from '../../src/verwalter/round/round.ts';
 import { timezonesFor } from '../../src/verwalter/round/timezones.ts';
-import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 import { includedScheduler } from '../../src/verwalter/scheduler/library.ts';
+import { runWithApps } from './run-with-apps.ts';
 
 export function programOf(image: string): Program {
   return { image, config: '/config/web.yaml', memory: 2 ** 29, cpu: 0.1, reaches: [], labels: {} };
@@ -64,7 +64,7 @@ export class ModelCluster {
   releases: Record<string, Record<string, { release: Release }>> = {};
   sources: Readonly<Record<string, string>> = { 'main.lua': includedScheduler };
   parents: readonly JsonObject[] = [];
-  runner: Parameters<typeof runInput>[0]['runner'] = { run: runScheduler };
+  runner: Parameters<typeof runInput>[0]['runner'] = { run: runWithApps };
   leader = 'h1';
   /** 2027-01-15, 08:00 UTC. */
   nowMs = 1_800_000_000_000;

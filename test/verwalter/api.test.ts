@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
@@ -14,7 +15,7 @@ const dir = join(import.meta.dirname, '../../examples/schedulers/api');
 
 const begin = () => {
   const { data: runtime } = readMetadata(join(dir, 'runtime'));
-  const round = startRounds(readSources(dir).files);
+  const round = startRounds(readSources(dir, appsLibrary).files);
   return (seconds: number, buttons: readonly JsonObject[] = [], errors: number | null = 0): Promise<Round> =>
     round({
       seconds,
@@ -284,7 +285,7 @@ describe('an action of any shape', () => {
     const { data: runtime } = readMetadata(join(rollout, 'runtime'));
     await fc.assert(
       fc.asyncProperty(fc.array(button, { minLength: 1, maxLength: 25 }), async (buttons) => {
-        const round = startRounds(readSources(rollout).files);
+        const round = startRounds(readSources(rollout, appsLibrary).files);
         const pressed = buttons.map((each) => ({ ...(each as JsonObject), role: 'django' }));
         const { answers } = await round({ seconds: 0, alive: three, runtime, buttons: pressed });
         expect(Object.keys(answers)).toHaveLength(buttons.length);

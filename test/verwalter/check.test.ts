@@ -2,6 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { checkConfigDir, scheduleOnce } from '../../src/verwalter/configuration/check.ts';
 import { missingPrograms } from '../../src/verwalter/configuration/missing-programs.ts';
 
@@ -16,7 +17,7 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 describe('verwalter check', () => {
   it('finds nothing wrong with the quickstart', async () => {
-    expect(await checkConfigDir(dir)).toEqual({
+    expect(await checkConfigDir(dir, appsLibrary)).toEqual({
       problems: [],
       seen: '1 scheduler file(s), templates quickstart, router',
     });
@@ -29,7 +30,7 @@ describe('verwalter check', () => {
     writeFileSync(join(dir, 'runtime/quickstart/numbers.yaml'), 'a: 1\nb: [\n');
     mkdirSync(join(dir, 'machine'));
     writeFileSync(join(dir, 'machine/m.json'), '{"a":\n}');
-    const { problems } = await checkConfigDir(dir);
+    const { problems } = await checkConfigDir(dir, appsLibrary);
     const expected = [
       'scheduler/v1/unused.lua:3: unexpected symbol',
       'templates/quickstart/quickstart.render.yaml:3: more: unknown key',
@@ -58,7 +59,9 @@ describe('verwalter check', () => {
   });
 
   it('reports a missing folder', async () => {
-    expect((await checkConfigDir(join(dir, 'none'))).problems).toEqual([expect.stringContaining('ENOENT')]);
+    expect((await checkConfigDir(join(dir, 'none'), appsLibrary)).problems).toEqual([
+      expect.stringContaining('ENOENT'),
+    ]);
   });
 });
 
@@ -76,7 +79,12 @@ describe('verwalter schedule', () => {
     writeFileSync(join(dir, 'runtime/shop/v1.yaml'), 'image: shop-v1');
     const shop = { v1: { image: 'shop-v1' } };
     const run = async (given: object) => {
-      const { text, warnings, error } = await scheduleOnce({ input: input(given), configDir: dir, verify: true });
+      const { text, warnings, error } = await scheduleOnce({
+        library: appsLibrary,
+        input: input(given),
+        configDir: dir,
+        verify: true,
+      });
       return [error, JSON.parse(text).vars, warnings];
     };
     expect(await run({})).toEqual([null, { shop }, []]);
@@ -101,21 +109,26 @@ describe('verwalter schedule', () => {
       current_id: 'x',
       runtime: { quickstart: { numbers, nodes: { nodes } } },
     });
-    const result = await scheduleOnce({ input: file, configDir: dir, verify: true });
+    const result = await scheduleOnce({ library: appsLibrary, input: file, configDir: dir, verify: true });
     expect(result).toMatchObject({ error: null, warnings: [] });
     expect(JSON.parse(result.text)).toMatchObject({ state: { placement: { web: { n: 3 } } } });
   });
 
   it('reports missing data with its location', async () => {
-    expect((await scheduleOnce({ input: input({}), configDir: dir, verify: false })).error).toContain(
-      'nodes.yaml is missing',
-    );
-    expect((await scheduleOnce({ input: input([]), configDir: dir, verify: false })).error).toContain('not an object');
-    expect((await scheduleOnce({ input: '/no/such', configDir: dir, verify: false })).error).toContain('ENOENT');
+    expect(
+      (await scheduleOnce({ library: appsLibrary, input: input({}), configDir: dir, verify: false })).error,
+    ).toContain('nodes.yaml is missing');
+    expect(
+      (await scheduleOnce({ library: appsLibrary, input: input([]), configDir: dir, verify: false })).error,
+    ).toContain('not an object');
+    expect(
+      (await scheduleOnce({ library: appsLibrary, input: '/no/such', configDir: dir, verify: false })).error,
+    ).toContain('ENOENT');
   });
 
   it('treats warnings and writes to globals as errors in strict mode', async () => {
-    const once = (strict: boolean) => scheduleOnce({ input: input({}), configDir: dir, verify: false, strict });
+    const once = (strict: boolean) =>
+      scheduleOnce({ library: appsLibrary, input: input({}), configDir: dir, verify: false, strict });
     writeFileSync(join(dir, 'scheduler/v1/main.lua'), "return { scheduler = function() x = 1 return '{}' end }");
     expect(await once(false)).toMatchObject({ error: null });
     expect((await once(true)).error).toContain("x cannot be set; write 'local' before it");

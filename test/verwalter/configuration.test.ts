@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { openConfiguration } from '../../src/verwalter/configuration/configuration.ts';
 import { defaultLimits, runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 import { until } from '../support/until.ts';
@@ -10,10 +11,14 @@ it('loads the scheduler again if it has exceeded its time limit on a busy host',
   const configDir = mkdtempSync(join(tmpdir(), 'configuration-'));
   const errors: (string | null)[] = [];
   const configuration = openConfiguration({
+    library: appsLibrary,
     configDir,
     runner: {
       run: (request) =>
-        runScheduler(request, errors.length === 0 ? { ...defaultLimits, timeLimitMs: 1 } : defaultLimits),
+        runScheduler(
+          { ...request, library: appsLibrary },
+          errors.length === 0 ? { ...defaultLimits, timeLimitMs: 1 } : defaultLimits,
+        ),
     },
     strictScheduler: false,
     setError: (kind, text) => kind === 'scheduler_load' && errors.push(text),
@@ -36,8 +41,9 @@ it('tries a changed scheduler again if its dry run has exceeded the time limit',
   write('first');
   const refusals = ['scheduler/v1: time limit of 5000 ms exceeded (in a dry run over the recorded round 1)'];
   const configuration = openConfiguration({
+    library: appsLibrary,
     configDir,
-    runner: { run: (request) => runScheduler(request, defaultLimits) },
+    runner: { run: (request) => runScheduler({ ...request, library: appsLibrary }, defaultLimits) },
     strictScheduler: false,
     tryOut: async () => refusals.shift() ?? null,
     setError() {},

@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { checkQuery } from '../../src/cantal/query/rule.ts';
 import { checkConfigDir } from '../../src/verwalter/configuration/check.ts';
@@ -12,7 +13,7 @@ const folder = join(import.meta.dirname, '../../examples/schedulers');
 const start = (name: string) => {
   const dir = join(folder, name);
   const { data: runtime } = readMetadata(join(dir, 'runtime'));
-  const round = startRounds(readSources(dir).files);
+  const round = startRounds(readSources(dir, appsLibrary).files);
   return (situation: Omit<Situation, 'runtime'>): Promise<Round> => round({ ...situation, runtime });
 };
 const three = ['node1', 'node2', 'node3'] as const;
@@ -22,7 +23,7 @@ describe('each example', () => {
   it.each(names.map(({ name }) => name))(
     '%s is a whole configuration, whose rules cantal understands',
     async (name) => {
-      expect((await checkConfigDir(join(folder, name))).problems).toEqual([]);
+      expect((await checkConfigDir(join(folder, name), appsLibrary)).problems).toEqual([]);
       const { data } = await start(name)({ seconds: 0, alive: three });
       const { rules } = data.query_metrics as { rules: JsonObject };
       expect(Object.keys(rules).length).toBeGreaterThan(0);
@@ -203,7 +204,7 @@ describe('the version rollout', () => {
     const dir = join(folder, 'version-rollout');
     const { data } = readMetadata(join(dir, 'runtime'));
     const { settings, versions } = data.django as { settings: JsonObject; versions: JsonObject };
-    const round = startRounds(readSources(dir).files);
+    const round = startRounds(readSources(dir, appsLibrary).files);
     const at = (seconds: number, perSecond: number | null, buttons: readonly JsonObject[] = [], known = versions) =>
       round({
         seconds,

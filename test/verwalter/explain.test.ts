@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { type ExplainWords, explain } from '../../src/cli/cluster/scheduler/explain.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
@@ -29,7 +30,7 @@ let healing: Schedule;
 let input: JsonObject;
 beforeAll(async () => {
   const dir = join(import.meta.dirname, '../../examples/schedulers/self-healing');
-  const round = startRounds(readSources(dir).files);
+  const round = startRounds(readSources(dir, appsLibrary).files);
   const { data: runtime } = readMetadata(join(dir, 'runtime'));
   const hosts = ['node1', 'node2', 'node3'];
   const failing = {

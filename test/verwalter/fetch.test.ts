@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
@@ -66,6 +67,7 @@ const follow = (first: unknown): void => {
     errors: 0,
   };
   verwalter = startVerwalter({
+    library: appsLibrary,
     peers: {
       self: { id: 'a'.repeat(32), addr: '127.0.0.1:1', hostname: 'a', name: 'a' },
       members: () => [leader],

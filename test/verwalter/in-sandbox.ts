@@ -1,11 +1,11 @@
 import fc from 'fast-check';
-import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
+import { runWithApps } from '../support/run-with-apps.ts';
 
 // Runs Lua code in the real sandbox. The code gets `input` and returns a table.
 
 export const result = async <T>(body: string, input: unknown = {}): Promise<T> => {
   const main = `return { strict = true, scheduler = function(input)\n${body}\nend }`;
-  const run = await runScheduler({ sources: { 'main.lua': main }, input, seed: 1 });
+  const run = await runWithApps({ sources: { 'main.lua': main }, input, seed: 1 });
   if (!run.ok) throw new Error(`${run.message}${run.traceback}`);
   return JSON.parse(run.text ?? '') as T;
 };

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { checkConfigDir, scheduleOnce } from '../../src/verwalter/configuration/check.ts';
 import { renderOnce } from '../../src/verwalter/render/render-once.ts';
 
@@ -118,7 +119,12 @@ const round = async (): Promise<string> => {
   };
   const input = { now: 1, current_host: 'n1', current_id: 'a'.repeat(32), parents: [], actions: {}, runtime, peers };
   writeFileSync(join(root, 'input.json'), JSON.stringify(input));
-  const result = await scheduleOnce({ input: join(root, 'input.json'), configDir: config, verify: true });
+  const result = await scheduleOnce({
+    library: appsLibrary,
+    input: join(root, 'input.json'),
+    configDir: config,
+    verify: true,
+  });
   expect([result.error, result.warnings, result.log]).toEqual([null, [], 'placed 2 hosts']);
   const file = join(root, 'schedule.json');
   writeFileSync(file, result.text);
@@ -128,7 +134,7 @@ const round = async (): Promise<string> => {
 describe('a configuration folder of the original', () => {
   it('passes the check, schedules and renders without changes', async () => {
     const file = await round();
-    expect(await checkConfigDir(config, file)).toEqual({
+    expect(await checkConfigDir(config, appsLibrary, file)).toEqual({
       problems: [],
       seen: '2 scheduler file(s), templates celery/v1, django/v1',
     });
@@ -188,7 +194,7 @@ describe('a configuration folder of the original', () => {
     ],
   ] as const)('is rejected for %j with a suggested replacement', async (changed, message) => {
     for (const [path, text] of Object.entries(changed)) put(path, text);
-    const { problems } = await checkConfigDir(config);
+    const { problems } = await checkConfigDir(config, appsLibrary);
     expect(problems).toEqual([expect.stringContaining(message)]);
   });
 
@@ -200,13 +206,15 @@ describe('a configuration folder of the original', () => {
     schedule.roles.gone = { template: 'gone/v1' };
     schedule.nodes.n2.roles.gone = {};
     writeFileSync(file, JSON.stringify(schedule));
-    const { problems } = await checkConfigDir(config, file);
+    const { problems } = await checkConfigDir(config, appsLibrary, file);
     expect(problems).toEqual([
       expect.stringMatching(/^.*schedule\.json: on n1, n2: role celery: celery\/v1\/celery\.handlebars: .*memory/),
       expect.stringContaining('schedule.json: on n1: role stray: no template'),
       expect.stringContaining('schedule.json: on n2: role gone: '),
     ]);
     writeFileSync(file, '{');
-    expect((await checkConfigDir(config, file)).problems).toEqual([expect.stringContaining('schedule.json')]);
+    expect((await checkConfigDir(config, appsLibrary, file)).problems).toEqual([
+      expect.stringContaining('schedule.json'),
+    ]);
   });
 });

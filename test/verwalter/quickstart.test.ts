@@ -2,12 +2,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import type { Json, JsonObject } from '../../src/base/json.ts';
 import { compileTemplates } from '../../src/verwalter/render/handlebars.ts';
 import { rolesOfNode } from '../../src/verwalter/render/variables.ts';
-import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 import { checkOutput } from '../../src/verwalter/scheduler/output.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
+import { runWithApps } from '../support/run-with-apps.ts';
 
 const example = join(import.meta.dirname, '../../examples/quickstart');
 const numbers = parse(readFileSync(join(example, 'runtime/quickstart/numbers.yaml'), 'utf8')) as JsonObject;
@@ -71,11 +72,11 @@ const inputOf = ({ now, parents = [], rpm = {}, absent = [], actions = {}, nginx
 
 let files: Readonly<Record<string, string>>;
 beforeAll(() => {
-  files = readSources(example).files;
+  files = readSources(example, appsLibrary).files;
 });
 
 const schedule = async (situation: Situation) => {
-  const run = await runScheduler({ sources: files, input: inputOf(situation), seed: 1 });
+  const run = await runWithApps({ sources: files, input: inputOf(situation), seed: 1 });
   if (!run.ok) throw new Error(run.message);
   const output = checkOutput(run.text ?? '', new Set(Object.keys(ids)));
   if (!output.ok) throw new Error(output.error);

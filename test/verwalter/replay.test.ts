@@ -3,11 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { readConfig } from '../../src/config/load.ts';
 import { openRecordings, roundsOf } from '../../src/verwalter/recording/recordings.ts';
 import { replay } from '../../src/verwalter/replay/replay.ts';
 import { type ReplayCommandOptions, replayCommand } from '../../src/verwalter/replay/replay-command.ts';
 import type { ReplayedRound } from '../../src/verwalter/replay/replay-rounds.ts';
+import { libraryWith } from '../../src/verwalter/scheduler/library.ts';
 import { planSchema } from '../../src/verwalter/simulate/plan.ts';
 import { simulateCommand } from '../../src/verwalter/simulate/simulate-command.ts';
 import { bundleEntry, bundleWorker } from './worker-bundle.ts';
@@ -55,7 +57,7 @@ const putScheduler = (name: string, text: string): string => {
   writeFileSync(join(root, name, 'scheduler/v1/main.lua'), text);
   return join(root, name);
 };
-const simulated = { nodes: 4, hours: 0.25, seed: 7, json: false };
+const simulated = { library: appsLibrary, nodes: 4, hours: 0.25, seed: 7, json: false };
 
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), 'verwalter-replay-'));
@@ -77,7 +79,7 @@ const run = (options: Partial<ReplayCommandOptions>, paths = [recordings]) =>
   withTerminal((terminal) =>
     replayCommand(
       paths,
-      { diff: false, verify: false, chain: false, json: false, ...options },
+      { library: appsLibrary, diff: false, verify: false, chain: false, json: false, ...options },
       terminal,
       pathToFileURL(worker.path),
     ),
@@ -132,6 +134,19 @@ describe('verwalter simulate', () => {
     expect(code).toBe(2);
     expect(text).toContain('wrong.yaml:2:16: events[0].at: "soon"; expected a duration');
     expect(text).toMatch(/wrong.yaml:3:\d+: events\[1\]: tag !Crush; expected one of .*!Crash/);
+  });
+});
+
+describe('a scheduler that requires a module of the caller', () => {
+  it('is simulated and replayed', async () => {
+    const library = libraryWith({ 'stellwerk/added.lua': 'return { schedule = { vars = { added = true } } }' });
+    const configDir = putScheduler('added', `return { scheduler = function() return require 'stellwerk/added' end }`);
+    const record = join(root, 'added-recordings');
+    const options = { ...simulated, library, hours: 0.01, configDir, record };
+    const { text } = await withTerminal((terminal) => simulateCommand(options, terminal, schedulerWorker.url));
+    expect(text).toContain(' rounds, 0 failed');
+    expect((await run({ library, verify: true }, [record])).text).toContain('all byte for byte as recorded');
+    expect((await run({ verify: true }, [record])).code).toBe(1);
   });
 });
 
@@ -198,6 +213,7 @@ describe('verwalter replay', () => {
     const firstMs = opened.segments[0]?.frames[0]?.head.timestamp ?? 0;
     await replay(
       {
+        library: appsLibrary,
         recordings: opened,
         settings: { sources: files, chain: false, diff: false },
         fromMs: firstMs,
@@ -223,6 +239,7 @@ describe('verwalter replay', () => {
       const found: ReplayedRound[] = [];
       await replay(
         {
+          library: appsLibrary,
           recordings: openRecordings([recordings]),
           settings: { sources: { 'main.lua': counting }, chain, diff: false },
           fromMs: Number.NEGATIVE_INFINITY,

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { isResting, longestRestMs, type RestParts, restAfter } from '../../src/verwalter/round/rest.ts';
 import type { RoundResult } from '../../src/verwalter/round/round.ts';
@@ -40,7 +41,7 @@ it('ends a rest at the time that the scheduler has asked for, and if the clock i
       ...{ kind: 'start-round', round: 1, epoch: 1, reason: 'timer', parentsMeta: [], actions: [] },
       parents: [{ hash: 'h', timestamp: 1, origin: 'a', data: {} }],
     },
-    ...{ sources: sourcesOf({ 'main.lua': includedScheduler }), members: [], runtime: {}, drained: {} },
+    ...{ sources: sourcesOf({ 'main.lua': includedScheduler }, appsLibrary), members: [], runtime: {}, drained: {} },
   };
   const restsAt = (state: JsonObject, times: readonly number[]): readonly boolean[] => {
     const outcome = { ok: true, hash: 'h', data: { state: { 'stellwerk/apps': state } } };

@@ -2,8 +2,8 @@ import type { Json, JsonObject } from '../../src/base/json.ts';
 import type { Member } from '../../src/verwalter/ports.ts';
 import { schedulerInput } from '../../src/verwalter/round/input.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
-import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 import { checkOutput } from '../../src/verwalter/scheduler/output.ts';
+import { runWithApps } from '../support/run-with-apps.ts';
 
 /** 2027-01-15, 08:00 UTC. */
 export const t0 = 1_800_000_000_000;
@@ -80,7 +80,7 @@ export const startRounds = (files: Readonly<Record<string, string>>): ((situatio
       metricsMissing: [],
       previous: last === null ? null : { hash: last.hash, timestamp: last.timestamp, durationMs: 1 },
     });
-    const run = await runScheduler({ sources: files, input, seed: input.seed as number });
+    const run = await runWithApps({ sources: files, input, seed: input.seed as number });
     if (!run.ok) throw new Error(`${run.message}\n${run.traceback}`);
     const output = checkOutput(run.text ?? '', known, { warnings: run.warnings, strict: true });
     if (!output.ok) throw new Error(output.error);

@@ -2,16 +2,16 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { checkConfigDir, scheduleOnce } from '../../src/verwalter/configuration/check.ts';
 import { renderOnce } from '../../src/verwalter/render/render-once.ts';
-import { library } from '../../src/verwalter/scheduler/library.ts';
 import { result } from './in-sandbox.ts';
 
 const doc = (name: string): string => readFileSync(join(import.meta.dirname, '../../docs', name), 'utf8');
 
 describe('the reference of Lua modules', () => {
   it('has every function of every module, and no others', async () => {
-    const files = Object.keys(library)
+    const files = Object.keys(appsLibrary.files)
       .filter((path) => !/^stellwerk\/(apps|datacenters)\//.test(path))
       .map((path) => path.replace(/\.lua$/, ''));
     const names = ['stellwerk/json', 'stellwerk/func', 'stellwerk/version', ...files];
@@ -43,15 +43,24 @@ describe('the first scheduler of the manual', () => {
   afterAll(() => rmSync(root, { recursive: true, force: true }));
 
   it('runs as it is printed, from the input to the rendered file', async () => {
-    expect(await checkConfigDir(root)).toEqual({ problems: [], seen: '1 scheduler file(s), templates web' });
+    expect(await checkConfigDir(root, appsLibrary)).toEqual({
+      problems: [],
+      seen: '1 scheduler file(s), templates web',
+    });
     const printed = /^ *echo '(\{.*\})' > input.json$/m.exec(doc('verwalter.md'))?.[1];
     const input = join(root, 'input.json');
     writeFileSync(input, printed ?? '');
-    const { text, error, warnings } = await scheduleOnce({ input, configDir: root, verify: true, strict: true });
+    const { text, error, warnings } = await scheduleOnce({
+      library: appsLibrary,
+      input,
+      configDir: root,
+      verify: true,
+      strict: true,
+    });
     expect([error, warnings]).toEqual([null, []]);
     const scheduleFile = join(root, 'schedule.json');
     writeFileSync(scheduleFile, text);
-    expect((await checkConfigDir(root, scheduleFile)).problems).toEqual([]);
+    expect((await checkConfigDir(root, appsLibrary, scheduleFile)).problems).toEqual([]);
     const said: string[] = [];
     const code = await renderOnce(
       {

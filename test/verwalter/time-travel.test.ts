@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { appsLibrary } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import type { HttpReply } from '../../src/http/route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
@@ -55,6 +56,7 @@ const peers: Peers = {
 
 const start = (): Verwalter => {
   verwalter = startVerwalter({
+    library: appsLibrary,
     peers,
     metrics: { queryByHost: () => Promise.resolve({ byHost: {}, missing: [] }) },
     peerHttp: { getJson: () => Promise.reject(new Error('nobody')) },

@@ -138,7 +138,10 @@ async function verwalterDefinition(): Promise<Command> {
   const { verwalterCommand } = await import('../../verwalter/commands/commands.ts');
   const { addSchedulerCommands } = await import('../cluster/scheduler/commands.ts');
   return addSchedulerCommands(
-    verwalterCommand(async () => (await import('../../apps/simulate/simulate-app.ts')).simulateApp),
+    verwalterCommand({
+      library: async () => (await import('../../apps/policy/library.ts')).appsLibrary,
+      appSimulation: async () => (await import('../../apps/simulate/simulate-app.ts')).simulateApp,
+    }),
   );
 }
 

@@ -3,7 +3,7 @@ import { type LinkConfig, linkConfig } from '../../datacenters/config.ts';
 import type { ReportMessage } from '../../datacenters/messages.ts';
 import type { Site } from '../../datacenters/state.ts';
 import { stepLinks } from '../../datacenters/step.ts';
-import { library } from '../../verwalter/scheduler/library.ts';
+import { baseLibrary } from '../../verwalter/scheduler/library.ts';
 import type { SimSite } from './site.ts';
 
 export interface Copy {
@@ -19,7 +19,7 @@ function edited(module: string, ...edits: readonly (readonly [from: string, to: 
   const text = edits.reduce((source, [from, to]) => {
     if (!source.includes(from)) throw new Error(`${path} does not contain "${from}"`);
     return source.replace(from, to);
-  }, library[path] ?? '');
+  }, baseLibrary.files[path] ?? '');
   return { library: { [path]: text } };
 }
 

@@ -3,7 +3,7 @@ import { Command, Option } from 'commander';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { version } from '../../base/version.ts';
 import type { RenderOnceOptions } from '../render/render-once.ts';
-import type { AppSimulation } from '../simulate/simulate.ts';
+import type { Loaders } from './loaders.ts';
 import { addTimeTravelCommands } from './time-travel-commands.ts';
 
 // Actions import heavy modules lazily, so that `stellwerk verwalter --help` loads neither Lua nor Handlebars.
@@ -31,7 +31,7 @@ const notes: CommandNotes = {
 };
 
 /** The commands that work on files. src/cli/cluster/scheduler adds those that ask an agent. */
-export function verwalterCommand(loadApps: () => Promise<AppSimulation>): Command {
+export function verwalterCommand(load: Loaders): Command {
   const command = new Command('stellwerk verwalter')
     .description('Check, run and debug schedulers and templates, and query a running agent')
     .version(version, '-V, --version', 'print the version');
@@ -50,11 +50,12 @@ export function verwalterCommand(loadApps: () => Promise<AppSimulation>): Comman
     )
     .action(async (dir: string, options: { readonly schedule?: string; readonly only?: 'templates' | 'runtime' }) => {
       const { checkConfigDir, checkPart, configWarnings } = await import('../configuration/check.ts');
+      const library = await load.library();
       const { problems, seen } = options.only
         ? checkPart(dir, options.only)
-        : await checkConfigDir(dir, options.schedule);
+        : await checkConfigDir(dir, library, options.schedule);
       for (const text of problems) process.stderr.write(`${text}\n`);
-      for (const text of configWarnings(dir)) process.stderr.write(`warning: ${text}\n`);
+      for (const text of configWarnings(dir, library)) process.stderr.write(`warning: ${text}\n`);
       process.stdout.write(
         `${seen}${problems.length === 0 ? ': no problems found' : `: ${problems.length} problem(s)`}\n`,
       );
@@ -67,7 +68,7 @@ export function verwalterCommand(loadApps: () => Promise<AppSimulation>): Comman
     .action(async (dir: string) => {
       const { writeDefaults } = await import('../configuration/defaults.ts');
       try {
-        process.stdout.write(`${writeDefaults(dir).join('\n')}\n`);
+        process.stdout.write(`${writeDefaults(dir, await load.library()).join('\n')}\n`);
       } catch (error) {
         process.stderr.write(`verwalter defaults: ${(error as Error).message}\n`);
         process.exitCode = 1;
@@ -82,7 +83,7 @@ export function verwalterCommand(loadApps: () => Promise<AppSimulation>): Comman
     .option('--strict', 'treat warnings and writes to global variables as errors', false)
     .action(async (options: { input: string; configDir: string; verify: boolean; strict: boolean }) => {
       const { scheduleOnce } = await import('../configuration/check.ts');
-      const result = await scheduleOnce(options);
+      const result = await scheduleOnce({ ...options, library: await load.library() });
       if (result.log !== '') process.stderr.write(`${result.log}\n`);
       for (const warning of result.warnings) process.stderr.write(`warning: ${warning}\n`);
       if (result.error !== null) process.stderr.write(`${result.error}\n`);
@@ -120,6 +121,6 @@ export function verwalterCommand(loadApps: () => Promise<AppSimulation>): Comman
         },
       );
     });
-  addTimeTravelCommands(command, loadApps);
+  addTimeTravelCommands(command, load);
   return withNotes(command, notes);
 }

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { progressLine } from '../../terminal/progress-line.ts';
 import type { Terminal } from '../replay/replay-command.ts';
-import type { AppSimulation } from '../simulate/simulate.ts';
+import type { Loaders } from './loaders.ts';
 
 const line = progressLine(process.stderr);
 const terminal: Terminal = {
@@ -27,7 +27,7 @@ function whole(min: number, max: number) {
 }
 
 /** The commands `replay` and `simulate`. */
-export function addTimeTravelCommands(command: Command, loadApps: () => Promise<AppSimulation>): void {
+export function addTimeTravelCommands(command: Command, load: Loaders): void {
   command
     .command('replay')
     .description(
@@ -43,7 +43,7 @@ export function addTimeTravelCommands(command: Command, loadApps: () => Promise<
     .option('--json', 'print the result as JSON', false)
     .action(async (paths: string[], options) => {
       const { replayCommand } = await import('../replay/replay-command.ts');
-      process.exitCode = await replayCommand(paths, options, terminal);
+      process.exitCode = await replayCommand(paths, { ...options, library: await load.library() }, terminal);
     });
   command
     .command('simulate')
@@ -60,6 +60,7 @@ export function addTimeTravelCommands(command: Command, loadApps: () => Promise<
     .option('--json', 'print the whole simulation as JSON', false)
     .action(async (options) => {
       const { simulateCommand } = await import('../simulate/simulate-command.ts');
-      process.exitCode = await simulateCommand({ ...options, loadApps }, terminal);
+      const library = await load.library();
+      process.exitCode = await simulateCommand({ ...options, library, loadApps: load.appSimulation }, terminal);
     });
 }

@@ -6,6 +6,7 @@ import { readSandbox } from '../render/sandbox.ts';
 import { readTemplateTree } from '../render/template-tree.ts';
 import { hostsOf } from '../round/round.ts';
 import { luaSyntaxProblem, runScheduler } from '../scheduler/engine.ts';
+import type { Library } from '../scheduler/library.ts';
 import { checkOutput } from '../scheduler/output.ts';
 import { encodingWarnings, readSources } from '../scheduler/sources.ts';
 import { scheduleProblems } from './check-schedule.ts';
@@ -22,7 +23,7 @@ export interface Checked {
 }
 
 /** Runs all checks of a configuration folder that need no cluster. */
-export async function checkConfigDir(dir: string, scheduleFile?: string): Promise<Checked> {
+export async function checkConfigDir(dir: string, library: Library, scheduleFile?: string): Promise<Checked> {
   const problems: string[] = [];
   let modules = 0;
   try {
@@ -31,9 +32,9 @@ export async function checkConfigDir(dir: string, scheduleFile?: string): Promis
     return { problems: [`${dir}: ${(error as Error).message}`], seen: 'nothing checked' };
   }
   try {
-    const { files } = readSources(dir);
+    const { files } = readSources(dir, library);
     modules = Object.keys(files).length;
-    const loaded = await runScheduler({ sources: files, seed: 0 });
+    const loaded = await runScheduler({ sources: files, library, seed: 0 });
     if (!loaded.ok) problems.push(join(dir, loaded.message));
     // Check modules that main.lua requires only while scheduling, without running them.
     for (const [path, source] of Object.entries(files)) {
@@ -83,10 +84,10 @@ export function checkPart(dir: string, part: 'templates' | 'runtime'): Checked {
 }
 
 /** Finds configuration that works, but probably not as intended. */
-export function configWarnings(dir: string): readonly string[] {
+export function configWarnings(dir: string, library: Library): readonly string[] {
   let files: Readonly<Record<string, string>> = {};
   try {
-    ({ files } = readSources(dir));
+    ({ files } = readSources(dir, library));
   } catch {
     // checkConfigDir reports it.
   }
@@ -96,6 +97,7 @@ export function configWarnings(dir: string): readonly string[] {
 export async function scheduleOnce(options: {
   readonly input: string;
   readonly configDir: string;
+  readonly library: Library;
   readonly verify: boolean;
   /** Treat warnings and writes to globals as errors. */
   readonly strict?: boolean;
@@ -115,14 +117,14 @@ export async function scheduleOnce(options: {
   if (!isObject(input)) return failed(`${options.input}: not an object`);
   let files: Readonly<Record<string, string>>;
   try {
-    ({ files } = readSources(options.configDir));
+    ({ files } = readSources(options.configDir, options.library));
   } catch (error) {
     return failed((error as Error).message);
   }
   const runtime = runtimeOf(input, options.configDir);
   input = { ...input, runtime: runtime.data };
   const seed = typeof input.seed === 'number' ? Math.trunc(input.seed) : 0;
-  const request = { sources: files, input, seed, strict: options.strict ?? false };
+  const request = { sources: files, library: options.library, input, seed, strict: options.strict ?? false };
   const run = await runScheduler(request);
   if (!run.ok) return failed(`${run.message}${run.traceback}`, run.log);
   if (options.verify) {

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { Library } from '../scheduler/library.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import { readSources, type SchedulerSources } from '../scheduler/sources.ts';
 import { type GoodValues, type Metadata, readMetadata } from './metadata.ts';
@@ -18,6 +19,7 @@ export interface Configuration {
 
 export interface ConfigurationOptions {
   readonly configDir: string;
+  readonly library: Library;
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly strictScheduler: boolean;
   readonly setError: (kind: 'scheduler_load' | 'runtime' | 'machine', text: string | null) => void;
@@ -48,7 +50,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
 
   const loadSources = async (): Promise<void> => {
     try {
-      const read = readSources(configDir);
+      const read = readSources(configDir, options.library);
       if (read.hash === triedSources && performance.now() < retryAtMs) return;
       retryAtMs = Number.POSITIVE_INFINITY;
       triedSources = read.hash;

@@ -1,11 +1,14 @@
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { includedScheduler, library } from '../scheduler/library.ts';
+import { baseLibrary, includedScheduler, type Library } from '../scheduler/library.ts';
 import { includedTemplates } from './template-folders.ts';
 
-/** Copies the included scheduler and templates to a configuration folder, and returns their paths. Overwrites nothing. */
-export function writeDefaults(configDir: string): readonly string[] {
-  const modules = Object.entries(library).filter(([path]) => path.startsWith('stellwerk/apps'));
+/**
+ * Copies the included scheduler, the modules that the caller has added to the library, and the templates to a
+ * configuration folder. Returns their paths, and overwrites nothing.
+ */
+export function writeDefaults(configDir: string, library: Library): readonly string[] {
+  const modules = Object.entries(library.files).filter(([path]) => !(path in baseLibrary.files));
   const files = [['main.lua', includedScheduler] as const, ...modules].map(([path, text]) => ({
     path: join(configDir, 'scheduler', 'v1', path),
     text,

@@ -2,12 +2,14 @@ import { parseDuration } from '../../config/duration.ts';
 import { openRecordings } from '../recording/recordings.ts';
 import { countMoves } from '../schedule/diff.ts';
 import { countsText, movesSummary, moveTable } from '../schedule/move-table.ts';
+import type { Library } from '../scheduler/library.ts';
 import { readSources, readTree, type SchedulerSources } from '../scheduler/sources.ts';
 import { replay } from './replay.ts';
 import type { ReplayedRound } from './replay-rounds.ts';
 import { type ReplaySummary, type Stretch, stretches } from './stretches.ts';
 
 export interface ReplayCommandOptions {
+  readonly library: Library;
   readonly scheduler?: string;
   readonly diff: boolean;
   readonly verify: boolean;
@@ -37,7 +39,7 @@ export async function replayCommand(
 ): Promise<number> {
   let sources: SchedulerSources | null = null;
   try {
-    sources = options.scheduler === undefined ? null : readScheduler(options.scheduler);
+    sources = options.scheduler === undefined ? null : readScheduler(options.scheduler, options.library);
   } catch (error) {
     complain(`${(error as Error).message}\n`);
     return 2;
@@ -71,6 +73,7 @@ export async function replayCommand(
   await replay(
     {
       recordings,
+      library: options.library,
       settings: { sources: sources?.files ?? null, chain: options.chain, diff: options.diff || options.json },
       fromMs,
       toMs,
@@ -101,12 +104,12 @@ export async function replayCommand(
 }
 
 /** A whole configuration folder, or the folder of a main.lua. */
-function readScheduler(dir: string): SchedulerSources {
+function readScheduler(dir: string, library: Library): SchedulerSources {
   try {
-    return readTree(dir);
+    return readTree(dir, library);
   } catch (error) {
     try {
-      return readSources(dir);
+      return readSources(dir, library);
     } catch {
       throw error;
     }

@@ -1,5 +1,6 @@
 import { openRecordings, roundsOf } from '../recording/recordings.ts';
 import { runScheduler, type SchedulerLimits } from '../scheduler/engine.ts';
+import type { Library } from '../scheduler/library.ts';
 import { type ReplayedRound, type ReplaySettings, replayer } from './replay-rounds.ts';
 
 // Entry point of a replay process. It reads the rounds itself, so that inputs are not copied between processes.
@@ -7,6 +8,7 @@ import { type ReplayedRound, type ReplaySettings, replayer } from './replay-roun
 export interface ReplayTask {
   readonly paths: readonly string[];
   readonly settings: ReplaySettings;
+  readonly library: Library;
   readonly limits: SchedulerLimits;
   /** Inclusive range of round timestamps. */
   readonly fromMs: number;
@@ -22,7 +24,7 @@ export type ReplayNews =
 process.on('disconnect', () => process.exit());
 process.on('message', async (task: ReplayTask) => {
   const tell = (news: ReplayNews): void => void process.send?.(news);
-  const replay = replayer(task.settings, (request) => runScheduler(request, task.limits));
+  const replay = replayer(task.settings, (request) => runScheduler({ ...request, library: task.library }, task.limits));
   try {
     const wanted = isWanted(task);
     for await (const round of roundsOf(openRecordings(task.paths), wanted))

@@ -4,11 +4,13 @@ import { fileURLToPath } from 'node:url';
 import type { RoundHead } from '../recording/recorded-round.ts';
 import type { Recordings } from '../recording/recordings.ts';
 import { defaultLimits, type SchedulerLimits } from '../scheduler/engine.ts';
+import type { Library } from '../scheduler/library.ts';
 import type { ReplayNews, ReplayTask } from './replay-process.ts';
 import type { ReplayedRound, ReplaySettings } from './replay-rounds.ts';
 
 export interface ReplayOptions {
   readonly recordings: Recordings;
+  readonly library: Library;
   readonly settings: ReplaySettings;
   readonly fromMs: number;
   readonly toMs: number;
@@ -134,7 +136,7 @@ const nodeFlags = ['--single-threaded-gc', '--max-semi-space-size=64'];
 
 /** A process that is reused across work items, so that it stays warm. */
 function replayProcess(options: ReplayOptions): ReplayProcess {
-  const { settings, fromMs, toMs, limits = defaultLimits } = options;
+  const { library, settings, fromMs, toMs, limits = defaultLimits } = options;
   const path = fileURLToPath(options.processUrl ?? new URL('./replay-process.js', import.meta.url));
   let child: ChildProcess | null = null;
   const drop = (): void => {
@@ -171,7 +173,7 @@ function replayProcess(options: ReplayOptions): ReplayProcess {
         });
         current.on('error', (error) => end({ kind: 'died', error: `its process failed: ${error.message}` }));
         current.on('exit', (code, signal) => end({ kind: 'died', error: `its process ended with ${code ?? signal}` }));
-        current.send({ paths, settings, limits, fromMs, toMs, afterId } satisfies ReplayTask);
+        current.send({ paths, library, settings, limits, fromMs, toMs, afterId } satisfies ReplayTask);
       }),
     stop: drop,
   };

@@ -1,6 +1,6 @@
 import { isObject } from '../../base/json.ts';
 import { bytecodeOf } from './bytecode.ts';
-import { librarySource } from './library.ts';
+import { baseLibrary, type Library } from './library.ts';
 import type { LuaState } from './lua-api.ts';
 import { type PushMarks, pushJson } from './lua-data.ts';
 import { type Reading, type ReadMarks, readJson } from './lua-to-json.ts';
@@ -23,6 +23,8 @@ export const defaultLimits: SchedulerLimits = { timeLimitMs: 5000, memoryLimitBy
 export interface SchedulerRequest {
   /** Path within scheduler/v1 → text. */
   readonly sources: Readonly<Record<string, string>>;
+  /** Default: only the modules of verwalter. */
+  readonly library?: Library | undefined;
   /** The input table; without one the sources are only loaded. */
   readonly input?: unknown;
   /** Seeds math.random. */
@@ -296,7 +298,8 @@ function installSandbox(
     (on) => {
       const path = readText(vm, vm.text(on, 1));
       const own = Object.hasOwn(request.sources, path) ? request.sources[path] : undefined;
-      const source = own ?? librarySource(path);
+      const { files } = request.library ?? baseLibrary;
+      const source = own ?? (Object.hasOwn(files, path) ? files[path] : undefined);
       if (source === undefined) return 0;
       const name = own === undefined ? `@${path}` : `@scheduler/v1/${path}`;
       const code = bytecodeOf(source, name);

@@ -1,17 +1,23 @@
 import { Worker } from 'node:worker_threads';
 import { failingProgram, threadProgram } from '../../native/thread-program.ts';
 import { defaultLimits, runIfSmall, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
+import type { Library } from './library.ts';
 import { minMemoryBytes, readLua, useLua } from './lua-vm.ts';
 import { changeOf } from './repeated-input.ts';
 import type { WorkerAnswer, WorkerParts, WorkerQuestion } from './worker.ts';
 
+/** The runner adds its library, so that a thread gets it only once. */
+type RunnerRequest = Omit<SchedulerRequest, 'library'>;
+
 export interface SchedulerRunner {
   /** Requests run one after another. Their input must not be modified afterwards. */
-  run(request: SchedulerRequest): Promise<SchedulerRun>;
+  run(request: RunnerRequest): Promise<SchedulerRun>;
   stop(): Promise<void>;
 }
 
 export interface RunnerOptions {
+  /** Default: only the modules of verwalter. */
+  readonly library?: Library;
   /** The bundled worker.ts; default: in the folder of the program's bundle. */
   readonly workerUrl?: URL;
   readonly limits?: SchedulerLimits;
@@ -33,7 +39,7 @@ const graceMs = 5000;
 let lua: Uint8Array<ArrayBuffer> | null = null;
 
 /** Reads the thread's files when the first runner is created. If that fails, each run reports the error. */
-function readThread(url: URL): { readonly program: string; readonly parts: WorkerParts } {
+function readThread(url: URL): { readonly program: string; readonly parts: Pick<WorkerParts, 'lua'> } {
   try {
     if (lua === null) {
       lua = readLua();
@@ -46,7 +52,7 @@ function readThread(url: URL): { readonly program: string; readonly parts: Worke
 }
 
 export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
-  const limits = options.limits ?? defaultLimits;
+  const { library, limits = defaultLimits } = options;
   const { program, parts } = readThread(options.workerUrl ?? new URL('./scheduler-worker.cjs', import.meta.url));
   const idleMs = options.idleMs ?? defaultIdleMs;
   let worker: Worker | undefined;
@@ -62,14 +68,14 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
     await old?.terminate();
   };
 
-  const once = (request: SchedulerRequest): Promise<SchedulerRun> =>
+  const once = (request: RunnerRequest): Promise<SchedulerRun> =>
     new Promise((resolve) => {
       const started = performance.now();
       clearTimeout(idle);
       if (worker === undefined) {
         worker = new Worker(program, {
           eval: true,
-          workerData: parts,
+          workerData: { ...parts, library } satisfies WorkerParts,
           resourceLimits: { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 4 },
         });
         lastInput = undefined;
@@ -112,8 +118,8 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
 
   const inlineMs = Math.min(options.inlineMs ?? 0, limits.timeLimitMs);
   let isSmall = inlineMs > 0;
-  const anywhere = async (request: SchedulerRequest): Promise<SchedulerRun> => {
-    const inline = isSmall ? runIfSmall(request, inlineMs) : null;
+  const anywhere = async (request: RunnerRequest): Promise<SchedulerRun> => {
+    const inline = isSmall ? runIfSmall({ ...request, library }, inlineMs) : null;
     if (inline !== null) return inline;
     const run = await once(request);
     isSmall = run.ok && run.durationMs < 0.75 * inlineMs && run.memoryBytes === minMemoryBytes;

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashText } from '../../base/canonical-json.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { includedScheduler, libraryHash } from './library.ts';
+import { includedScheduler, type Library } from './library.ts';
 
 export interface SchedulerSources {
   /** Path within scheduler/v1, as `a/b.lua` → text. */
@@ -20,21 +20,21 @@ const wasmTwins: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Reads all sources in `<configDir>/scheduler/v1`, or returns the included scheduler. Errors name the file. */
-export function readSources(configDir: string): SchedulerSources {
+export function readSources(configDir: string, library: Library): SchedulerSources {
   const root = join(configDir, 'scheduler', 'v1');
   const files = existsSync(root) || !existsSync(configDir) ? readFiles(root) : {};
   // Copies of our modules need no main.lua. Other files without one are a mistake.
   const hasOwn = Object.keys(files).some((path) => !path.startsWith('stellwerk/'));
-  return withMain(root, hasOwn ? files : { 'main.lua': includedScheduler, ...files });
+  return withMain(root, hasOwn ? files : { 'main.lua': includedScheduler, ...files }, library);
 }
 
-export function includedSources(): SchedulerSources {
-  return withMain('', { 'main.lua': includedScheduler });
+export function includedSources(library: Library): SchedulerSources {
+  return withMain('', { 'main.lua': includedScheduler }, library);
 }
 
 /** Reads all sources in the folder of a main.lua. Errors name the file. */
-export function readTree(root: string): SchedulerSources {
-  return withMain(root, readFiles(root));
+export function readTree(root: string, library: Library): SchedulerSources {
+  return withMain(root, readFiles(root), library);
 }
 
 function readFiles(root: string): SchedulerSources['files'] {
@@ -59,16 +59,16 @@ function readFiles(root: string): SchedulerSources['files'] {
   return files;
 }
 
-function withMain(root: string, files: SchedulerSources['files']): SchedulerSources {
+function withMain(root: string, files: SchedulerSources['files'], library: Library): SchedulerSources {
   if (files['main.lua'] === undefined) throw new Error(`${join(root, 'main.lua')}: there is no such file`);
-  return sourcesOf(files);
+  return sourcesOf(files, library);
 }
 
 /** `files` must be sorted by name, as readTree() returns them. */
-export function sourcesOf(files: SchedulerSources['files']): SchedulerSources {
+export function sourcesOf(files: SchedulerSources['files'], library: Library): SchedulerSources {
   return {
     files,
-    hash: hashText(JSON.stringify([Object.entries(files), libraryHash])),
+    hash: hashText(JSON.stringify([Object.entries(files), library.hash])),
   };
 }
 

@@ -1,5 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { runScheduler, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
+import type { Library } from './library.ts';
 import { useLua } from './lua-vm.ts';
 import { applyChange, type InputChange } from './repeated-input.ts';
 
@@ -8,11 +9,12 @@ import { applyChange, type InputChange } from './repeated-input.ts';
 export interface WorkerParts {
   /** readLua() of the thread that starts this one. */
   readonly lua: Uint8Array<ArrayBuffer>;
+  readonly library: Library | undefined;
 }
 
 export interface WorkerQuestion {
   readonly id: number;
-  readonly request: Omit<SchedulerRequest, 'input'>;
+  readonly request: Omit<SchedulerRequest, 'input' | 'library'>;
   readonly input: InputChange;
   readonly limits: SchedulerLimits;
 }
@@ -22,10 +24,11 @@ export interface WorkerAnswer {
   readonly run: SchedulerRun;
 }
 
-useLua((workerData as WorkerParts).lua);
+const { lua, library } = workerData as WorkerParts;
+useLua(lua);
 let lastInput: unknown;
 parentPort?.on('message', async ({ id, request, input, limits }: WorkerQuestion) => {
   lastInput = applyChange(lastInput, input);
-  const run = await runScheduler({ ...request, input: lastInput }, limits);
+  const run = await runScheduler({ ...request, library, input: lastInput }, limits);
   parentPort?.postMessage({ id, run } satisfies WorkerAnswer);
 });

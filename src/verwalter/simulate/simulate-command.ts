@@ -7,6 +7,7 @@ import { problemText } from '../configuration/yaml-text.ts';
 import { openRecorder } from '../recording/recorder.ts';
 import type { Terminal } from '../replay/replay-command.ts';
 import { countsText, movesSummary, moveTable } from '../schedule/move-table.ts';
+import type { Library } from '../scheduler/library.ts';
 import { startRunner } from '../scheduler/runner.ts';
 import { includedSources, readSources } from '../scheduler/sources.ts';
 import type { PlanEvent } from './plan.ts';
@@ -14,6 +15,7 @@ import { emptyPlan, planSchema } from './plan.ts';
 import { type AppSimulation, type Happening, type Simulated, type SimulateOptions, simulate } from './simulate.ts';
 
 export interface SimulateCommandOptions {
+  readonly library: Library;
   readonly nodes: number;
   readonly hours: number;
   readonly plan?: string;
@@ -39,7 +41,7 @@ export async function simulateCommand(
     for (const problem of plan.problems) complain(`${formatProblem(problem)}\n`);
     return 2;
   }
-  const { configDir } = options;
+  const { configDir, library } = options;
   const simulateApp = plan?.value.app ? await options.loadApps?.() : undefined;
   if (configDir === undefined && simulateApp === undefined) {
     complain('--config-dir is missing. Only a plan with the key app works without it.\n');
@@ -47,7 +49,7 @@ export async function simulateCommand(
   }
   let sources: ReturnType<typeof readSources>;
   try {
-    sources = configDir === undefined ? includedSources() : readSources(configDir);
+    sources = configDir === undefined ? includedSources(library) : readSources(configDir, library);
   } catch (error) {
     complain(`${(error as Error).message}\n`);
     return 2;
@@ -69,7 +71,7 @@ export async function simulateCommand(
       }),
     ]),
   );
-  const runner = startRunner(workerUrl === undefined ? {} : { workerUrl });
+  const runner = startRunner(workerUrl === undefined ? { library } : { library, workerUrl });
   const started = performance.now();
   const told: Happening[] = [];
   try {

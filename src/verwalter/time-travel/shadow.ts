@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { JsonObject } from '../../base/json.ts';
 import { runInput } from '../round/round.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
+import type { Library } from '../scheduler/library.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import { readTree, type SchedulerSources } from '../scheduler/sources.ts';
 
@@ -31,6 +32,7 @@ export interface Shadow {
 
 export interface ShadowOptions {
   readonly configDir: string;
+  readonly library: Library;
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly strictScheduler: boolean;
   readonly strictSchedule: boolean;
@@ -38,7 +40,7 @@ export interface ShadowOptions {
 
 const nothing = { rounds: 0, differing: 0, failed: 0, skipped: 0, last: null } as const;
 
-export function openShadow({ configDir, runner, strictScheduler, strictSchedule }: ShadowOptions): Shadow {
+export function openShadow({ configDir, library, runner, strictScheduler, strictSchedule }: ShadowOptions): Shadow {
   const root = join(configDir, 'scheduler', 'v1-shadow');
   let sources: SchedulerSources | null = null;
   let status: ShadowStatus | null = null;
@@ -51,7 +53,7 @@ export function openShadow({ configDir, runner, strictScheduler, strictSchedule 
       return;
     }
     try {
-      const found = readTree(root);
+      const found = readTree(root, library);
       if (found.hash === sources?.hash) return;
       sources = found;
       status = { hash: found.hash, ...nothing };

@@ -7,6 +7,7 @@ import { openRecorder, type Recorder } from '../recording/recorder.ts';
 import { recordedOutcome } from '../round/recorded-outcome.ts';
 import { type RoundResult, runInput } from '../round/round.ts';
 import type { SchedulerLimits } from '../scheduler/engine.ts';
+import type { Library } from '../scheduler/library.ts';
 import { startRunner } from '../scheduler/runner.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
 import { type DryRunResult, dryRun, refusalText, trialIds } from './dry-run.ts';
@@ -15,6 +16,7 @@ import { openShadow, type ShadowStatus } from './shadow.ts';
 // Features built on the leader's round history: recordings, trials of new schedulers, and the shadow scheduler.
 
 export interface TimeTravelOptions {
+  readonly library: Library;
   readonly configDir: string;
   readonly storageDir: string;
   readonly keep: RecordKeep;
@@ -62,7 +64,7 @@ const trialAgeMs = 86_400_000;
 const idleMs = 5000;
 
 export function openTimeTravel(options: TimeTravelOptions): TimeTravel {
-  const { configDir, storageDir, keep, strictScheduler, strictSchedule } = options;
+  const { library, configDir, storageDir, keep, strictScheduler, strictSchedule } = options;
   const recorder = openRecorder({
     dir: join(storageDir, 'recordings'),
     keep,
@@ -73,13 +75,14 @@ export function openTimeTravel(options: TimeTravelOptions): TimeTravel {
   // Use separate threads, so that live rounds never wait for these.
   const runnerOf = (threadMs?: number) =>
     startRunner({
+      library,
       ...(options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl }),
       ...(options.limits === undefined ? {} : { limits: options.limits }),
       ...(threadMs === undefined ? {} : { idleMs: threadMs }),
     });
   const trials = runnerOf(idleMs);
   const shadowRunner = runnerOf();
-  const shadow = openShadow({ configDir, runner: shadowRunner, strictScheduler, strictSchedule });
+  const shadow = openShadow({ configDir, library, runner: shadowRunner, strictScheduler, strictSchedule });
 
   const byId = (ids: readonly number[]): AsyncGenerator<RecordedRound> => {
     const wanted = new Set(ids);

@@ -6,8 +6,8 @@ import { idleVolumes, lostVolumes } from '../../../src/apps/storage/model/volume
 import type { JsonObject } from '../../../src/base/json.ts';
 import { type Random, seeded } from '../../../src/base/random.ts';
 import { mayShare } from '../../../src/lithos/supervise/holders.ts';
-import { runScheduler } from '../../../src/verwalter/scheduler/engine.ts';
 import { includedScheduler } from '../../../src/verwalter/scheduler/library.ts';
+import { runWithApps } from '../../support/run-with-apps.ts';
 import { validateAppsState } from '../state-schema.ts';
 import type { Folder } from './disk.ts';
 import { Machine, type Mounted, type Surroundings } from './machine.ts';
@@ -159,7 +159,7 @@ export class DataCluster implements Surroundings {
   async round(button?: object): Promise<Answer> {
     this.nowMs += this.roundMs;
     this.bootMs += this.roundMs;
-    const run = await runScheduler({ sources: this.#sources, input: this.#input(button), seed: this.#count });
+    const run = await runWithApps({ sources: this.#sources, input: this.#input(button), seed: this.#count });
     if (!run.ok) throw new Error(`${run.message}\n${run.traceback}`);
     this.schedule = JSON.parse(run.text ?? '{}');
     validateAppsState(appsStateOf(this.schedule));

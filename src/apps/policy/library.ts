@@ -1,0 +1,103 @@
+import { type Library, libraryWith, modulesIn } from '../../verwalter/scheduler/library.ts';
+import actions from './apps/actions.lua';
+import after from './apps/after.lua';
+import autoscale from './apps/autoscale.lua';
+import avoid from './apps/avoid.lua';
+import copies from './apps/copies.lua';
+import domains from './apps/domains.lua';
+import doors from './apps/doors.lua';
+import failover from './apps/failover.lua';
+import feedback from './apps/feedback.lua';
+import handover from './apps/handover.lua';
+import images from './apps/images.lua';
+import instances from './apps/instances.lua';
+import jobs from './apps/jobs.lua';
+import leftovers from './apps/leftovers.lua';
+import move from './apps/move.lua';
+import naming from './apps/naming.lua';
+import once from './apps/once.lua';
+import place from './apps/place.lua';
+import plan from './apps/plan.lua';
+import ports from './apps/ports.lua';
+import priority from './apps/priority.lua';
+import promote from './apps/promote.lua';
+import publish from './apps/publish.lua';
+import rebalance from './apps/rebalance.lua';
+import regression from './apps/regression.lua';
+import releases from './apps/releases.lua';
+import renames from './apps/renames.lua';
+import replace from './apps/replace.lua';
+import roles from './apps/roles.lua';
+import round from './apps/round.lua';
+import router from './apps/router.lua';
+import saving from './apps/saving.lua';
+import secrets from './apps/secrets.lua';
+import shape from './apps/shape.lua';
+import sharing from './apps/sharing.lua';
+import sizes from './apps/sizes.lua';
+import sleep from './apps/sleep.lua';
+import stages from './apps/stages.lua';
+import stored from './apps/stored.lua';
+import time from './apps/time.lua';
+import transfer from './apps/transfer.lua';
+import tunnels from './apps/tunnels.lua';
+import update from './apps/update.lua';
+import verdict from './apps/verdict.lua';
+import volumes from './apps/volumes.lua';
+import wanted from './apps/wanted.lua';
+import apps from './apps.lua';
+
+const steps = {
+  actions,
+  after,
+  autoscale,
+  avoid,
+  copies,
+  domains,
+  doors,
+  failover,
+  feedback,
+  handover,
+  images,
+  instances,
+  jobs,
+  leftovers,
+  move,
+  naming,
+  once,
+  place,
+  plan,
+  ports,
+  priority,
+  promote,
+  publish,
+  rebalance,
+  regression,
+  releases,
+  renames,
+  replace,
+  roles,
+  round,
+  router,
+  saving,
+  secrets,
+  shape,
+  sharing,
+  sizes,
+  sleep,
+  stages,
+  stored,
+  time,
+  transfer,
+  tunnels,
+  update,
+  verdict,
+  volumes,
+  wanted,
+};
+
+/** The modules of verwalter and `stellwerk/apps`. The agent and the commands give them to every scheduler. */
+export const appsLibrary: Library = libraryWith({
+  ...modulesIn('stellwerk', { apps }),
+  ...modulesIn('stellwerk/apps', steps),
+});
