@@ -1,10 +1,12 @@
 // What the Lua module stellwerk/apps stores in the schedule, with all fields. The model tests validate each round against it.
+// `npm run generate` makes the classes for the Lua modules from these types.
 
 import { isObject, type JsonObject } from '../../base/json.ts';
-import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
+import type { VolumeState } from '../storage/model/state.ts';
 import type { AppView, JobView, UpdateView } from './api.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
 import type { FeedbackState, RegressionState } from './feedback.ts';
+import type { Mark } from './mark.ts';
 import { sandboxOf } from './names.ts';
 import type { Release, VolumeStorage } from './release.ts';
 import { type Expiry, labelOf } from './stages.ts';
@@ -75,12 +77,6 @@ export interface TunnelState {
   readonly stage: 'trying' | 'carrying' | 'only';
   /** The schedule that began the stage `carrying`. */
   readonly mark?: Mark;
-}
-
-/** A schedule that the hosts must apply before the scheduler continues. They report the newest `serial` in effect. */
-export interface Mark {
-  readonly serial: number;
-  readonly since: number;
 }
 
 export interface AppState {
@@ -169,38 +165,6 @@ export interface Taking {
   readonly from: Table<true>;
 }
 
-/** `Identity` in apps/volumes.lua describes the fields. */
-export interface VolumeState extends VolumeIdentity {
-  readonly since: number;
-  readonly host: string;
-  readonly host_id?: string;
-  readonly used?: number;
-  readonly claim?: 'create' | 'adopt' | 'keep' | 'empty' | 'promote';
-  readonly snapshot?: string;
-  readonly pending?: Mark;
-  readonly lost?: 'missing' | 'copy' | 'outdated' | 'other' | 'newer';
-  readonly rival?: string;
-  readonly away?: true;
-  readonly obstacle?: string;
-  readonly copies?: Table<'new' | 'current' | 'behind'>;
-  readonly formers?: Table<'move' | 'diverged'>;
-  readonly moving?: MoveState;
-  readonly stayed?: { readonly to: string; readonly text: string; readonly at: number };
-  readonly recovered?: { readonly from: string; readonly up_to: number; readonly at: number };
-  readonly lease?: string;
-}
-
-/** `Moving` in apps/volumes.lua describes the fields. */
-export interface MoveState {
-  readonly token: string;
-  readonly from: string;
-  readonly to: string;
-  readonly phase: 'copy' | 'stop' | 'promote';
-  readonly count: number;
-  readonly entered: number;
-  readonly done?: Mark;
-}
-
 export interface KeptRelease {
   readonly number: number;
   readonly id: string;
@@ -248,11 +212,14 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
   readonly takes?: Table<Taking>;
 }
 
-/** `Run` in apps/once.lua describes the fields. */
 export interface OneOffState {
+  /** The instance. */
   readonly job?: string;
+  /** The host on which it has succeeded. */
   readonly done?: string;
+  /** What it waits for before its start. */
   readonly waits_for?: string;
+  /** When that wait began. */
   readonly since?: number;
 }
 

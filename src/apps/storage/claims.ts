@@ -1,10 +1,12 @@
 // Carries out the scheduler's claims on volumes, and tells it which folders this host has.
+
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus, VolumeCopies } from '../../lithos/tree/status.ts';
 import type { VolumeClaim } from '../../lithos/volumes/identity.ts';
 import type { AppFacts } from '../host/facts.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
-import { type AppState, type AppsState, identityOf, storageOf, type VolumeState, volumesOf } from '../model/state.ts';
+import { type AppState, type AppsState, identityOf, storageOf, volumesOf } from '../model/state.ts';
+import type { VolumeState } from './model/state.ts';
 import type { PromoteRequest } from './pool/api.ts';
 
 export interface DueClaim extends VolumeClaim {

@@ -1,7 +1,9 @@
 // What people are told about the copies of volumes.
+
 import type { HostNotes } from '../../host/notes.ts';
 import type { CopyView, StorageView } from '../../model/api.ts';
-import { type AppState, type AppsState, identityOf, storageOf, type VolumeState } from '../../model/state.ts';
+import { type AppState, type AppsState, identityOf, storageOf } from '../../model/state.ts';
+import type { VolumeState } from './state.ts';
 
 export interface StorageWarning {
   readonly kind: 'copy-behind' | 'copy-missing';

@@ -3,7 +3,8 @@
 import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
-import { type AppState, type AppsState, identityOf, specOf, type VolumeState, volumesOf } from '../../model/state.ts';
+import { type AppState, type AppsState, identityOf, specOf, volumesOf } from '../../model/state.ts';
+import type { VolumeState } from './state.ts';
 
 export interface LostVolume {
   readonly process: string;

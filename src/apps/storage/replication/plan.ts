@@ -1,9 +1,11 @@
 // Decides what a host sends, accepts and drops. `volume` is `APP/VOLUME` throughout.
+
 import { groupBy } from '../../../base/group-by.ts';
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
 import type { Replica } from '../../host/facts.ts';
-import { type AppsState, identityOf, storageOf, type VolumeState } from '../../model/state.ts';
+import { type AppsState, identityOf, storageOf } from '../../model/state.ts';
 import { isHeld, ownIdentities } from '../claims.ts';
+import type { VolumeState } from '../model/state.ts';
 import type { KeptVolume, Snapshot } from '../pool/api.ts';
 
 export interface OrderedVolume extends VolumeIdentity {

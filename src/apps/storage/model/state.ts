@@ -1,0 +1,130 @@
+// What the scheduler stores about a volume. Its state follows from its fields:
+//
+// - `moving` makes it copying, stopping or switching, for the phases `copy`, `stop` and `promote`.
+// - Otherwise `claim` makes it claimed, or promoting for the claim `promote`, and `lost` makes it lost.
+// - `away` is set beside these. With none of the four fields, it is ready.
+//
+// Programs may use a volume that is ready, copying or claimed `adopt`. An event that gives it a claim begins the next
+// generation, and on a host of version 0.2.0 each claim becomes `adopt`. The code is in src/apps/policy/apps.
+//
+// | state     | event                                               | next state                   | code          |
+// | --------- | --------------------------------------------------- | ---------------------------- | ------------- |
+// | none      | its first instance is placed                        | claimed `create`             | instances.lua |
+// |           | a deployment finds its folder on a host             | claimed `keep`               | leftovers.lua |
+// |           | `volume remove --undo`                              | claimed `keep`               | naming.lua    |
+// |           | a stage starts with copied data                     | promoting                    | stages.lua    |
+// |           | a restore or an import                              | promoting                    | promote.lua   |
+// | claimed   | its host reports the record                         | ready                        | volumes.lua   |
+// |           | `adopt` finds a record that the state did not know  | ready                        | volumes.lua   |
+// |           | `adopt` finds a copy                                | claimed `keep`               | volumes.lua   |
+// |           | `keep` finds no files, or `adopt` no folder         | lost                         | volumes.lua   |
+// | promoting | all hosts know the claim, so `pending` ends         | promoting                    | transfer.lua  |
+// |           | its host reports the record                         | ready                        | volumes.lua   |
+// | ready     | its folder is missing, doubtful or outdated         | lost                         | volumes.lua   |
+// |           | its folder is from a backup                         | claimed `keep`               | volumes.lua   |
+// |           | `move` with the data                                | copying                      | move.lua      |
+// |           | `volume rename`, until the folder has the name      | lost                         | naming.lua    |
+// |           | `volume remove`                                     | none                         | naming.lua    |
+// | lost      | its host reports the right folder                   | ready                        | volumes.lua   |
+// |           | `move` to a host that has received a copy           | promoting                    | move.lua      |
+// |           | `volume remove`                                     | none                         | naming.lua    |
+// | away      | its host returns                                    | as before                    | volumes.lua   |
+// |           | `move` to a host that has received a copy           | promoting                    | move.lua      |
+// |           | `failover: auto` finds a current copy               | promoting                    | failover.lua  |
+// |           | `volume remove`, after its host has left            | none                         | naming.lua    |
+// | copying   | the target has the data and the images              | stopping                     | transfer.lua  |
+// |           | the move fails or is cancelled                      | ready, lost or away          | transfer.lua  |
+// | stopping  | the programs have ended, and the rest is sent       | switching                    | transfer.lua  |
+// |           | the move fails or is cancelled                      | ready, lost or away          | transfer.lua  |
+// | switching | the target reports the record: `moving.done`        | switching                    | transfer.lua  |
+// |           | all hosts know `moving.done`                        | ready                        | transfer.lua  |
+// |           | the move fails or is cancelled before `moving.done` | claimed `keep` on the source | transfer.lua  |
+// | any       | its host is lost                                    | away                         | volumes.lua   |
+// |           | a new host has the name of its host, and no folder  | lost                         | volumes.lua   |
+// |           | `move` to a folder or without data, unless it moves | claimed `keep` or `empty`    | move.lua      |
+// |           | a restore or an import, unless it stops or switches | promoting                    | promote.lua   |
+// |           | a rollback with the data                            | promoting                    | saving.lua    |
+// |           | a leader of version 0.2.0 has created or moved it   | claimed `adopt`              | volumes.lua   |
+// |           | the app is removed with its volumes                 | none                         | releases.lua  |
+
+import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
+import type { Mark } from '../../model/mark.ts';
+
+/**
+ * How a host is to write the record of a volume.
+ * - `create`: for a new folder.
+ * - `adopt`: for the folder of version 0.2.0. Only this claim lets a running process continue.
+ * - `keep`: for the folder that is there.
+ * - `empty`: for an empty folder. The present files are kept as an old copy.
+ * - `promote`: for a folder with the content of a snapshot.
+ */
+export type Claim = 'create' | 'adopt' | 'keep' | 'empty' | 'promote';
+
+/**
+ * Why the folder on a host must not be used.
+ * - `missing`: there is none, or it has neither files nor a record.
+ * - `copy`: it has no record, or is not the folder for which the record was written.
+ * - `outdated`: it has an earlier generation, or an earlier last use.
+ * - `other`: it belongs to another volume of that name.
+ * - `newer`: another host has a later generation.
+ */
+export type Loss = 'missing' | 'copy' | 'outdated' | 'other' | 'newer';
+
+/**
+ * - `new`: the host has no copy of this generation yet, or a host that is to drop its copy has a newer one.
+ * - `current`: it has one, so hosts that are not chosen may drop theirs.
+ * - `behind`: the host of the volume reports that the copy has fallen behind.
+ */
+export type CopyState = 'new' | 'current' | 'behind';
+
+export interface VolumeState extends VolumeIdentity {
+  /** When the id was chosen. */
+  readonly since: number;
+  /** Differs from `volumes` of the app after a leader of version 0.2.0 has moved the volume. */
+  readonly host: string;
+  /** The machine id of that host. It tells a renamed host from a new one with the same name. */
+  readonly host_id?: string;
+  /** The last use that the host has reported for this generation. */
+  readonly used?: number;
+  /** Present until the host has written the record of this generation. */
+  readonly claim?: Claim;
+  /** For the claim `promote`. */
+  readonly snapshot?: string;
+  /** The promotion waits until all hosts know it. A new leader would not expect its folder otherwise. */
+  readonly pending?: Mark;
+  /** Why the folder on the host must not be used. */
+  readonly lost?: Loss;
+  /** For the loss `newer`: the host with that generation. */
+  readonly rival?: string;
+  /** The host is lost. */
+  readonly away?: true;
+  /** Why it cannot have snapshots. */
+  readonly obstacle?: string;
+  /** By the names of the hosts that are to keep a copy. */
+  readonly copies?: Readonly<Record<string, CopyState>>;
+  /** By the ids of the hosts whose folder a promotion elsewhere has replaced. A `diverged` one may have other writes. */
+  readonly formers?: Readonly<Record<string, 'move' | 'diverged'>>;
+  /** The move with its data that is under way. */
+  readonly moving?: MoveState;
+  /** Why the last move has failed. */
+  readonly stayed?: { readonly to: string; readonly text: string; readonly at: number };
+  /** This generation began with a copy, which had the writes on the host `from` until `up_to`. */
+  readonly recovered?: { readonly from: string; readonly up_to: number; readonly at: number };
+  /** With `failover: auto`: the name of its lease. It changes when the former holder may not have stopped. */
+  readonly lease?: string;
+}
+
+/** All volumes of one move have the same value. */
+export interface MoveState {
+  /** Identifies the move in the reports of the source. */
+  readonly token: string;
+  readonly from: string;
+  readonly to: string;
+  readonly phase: 'copy' | 'stop' | 'promote';
+  /** The number of its volumes. */
+  readonly count: number;
+  /** When the phase began. */
+  readonly entered: number;
+  /** The move cannot be undone any more. The programs start when all hosts know that. */
+  readonly done?: Mark;
+}
