@@ -35,15 +35,23 @@ export function instancesText({ min, max }: Pick<Autoscale, 'min' | 'max'>): str
   return min === max ? String(min) : `${min} to ${max}`;
 }
 
-/** What the scheduler remembers about a process with a range. `Size` in apps/sizes.lua describes the fields. */
+/** What the scheduler remembers about a process with a range. */
 export interface SizeState {
+  /** The number that its load needs. */
   readonly count: number;
+  /** When `count` last changed. */
   readonly since: number;
+  /** When `count` last rose. */
   readonly grown: number;
+  /** The last change, as a sentence. */
   readonly reason?: string;
+  /** Why `count` does not follow the load. */
   readonly held?: string;
+  /** The lower number for which the hosts have room. */
   readonly limit?: number;
+  /** The process to which it has given way. */
   readonly yields?: string;
+  /** Until then it leaves the free room to that process. */
   readonly resumes?: number;
 }
 
@@ -59,16 +67,21 @@ export interface Adjustment {
   readonly text: string;
 }
 
-/** `Balance` in apps/rebalance.lua describes the fields. */
 export interface BalanceState {
   readonly hosts: Readonly<Record<string, Presence>>;
+  /** The instances of the move under way. */
   readonly move?: { readonly app: string; readonly old: string; readonly new: string; readonly host: string };
+  /** No move begins before this time. */
   readonly pause?: number;
 }
 
+/** A host that is lost or drained, or that has come and may get instances. */
 export interface Presence {
+  /** Since when it is lost or drained. */
   readonly away?: number;
+  /** The number of its instances before a short absence. */
   readonly had?: number;
+  /** When it joined or returned. */
   readonly back?: number;
 }
 

@@ -27,17 +27,19 @@ export interface RiseFacts {
   readonly errors_before: number;
 }
 
-/** `Record` in apps/avoid.lua describes the fields. */
+/** The replacements of one process. */
 export interface FeedbackState {
   readonly count: number;
+  /** The time of the last one. */
   readonly at: number;
+  /** Each has its own `count` and `at`. `avoided` is the end of the avoidance. */
   readonly hosts: Table<{ readonly count: number; readonly at: number; readonly avoided?: number }>;
 }
 
-/** `Regression` in apps/regression.lua describes the fields. */
 export interface RegressionState {
   readonly update: number;
   readonly process: string;
   readonly since: number;
+  /** Present once the rise has lasted. */
   readonly text?: string;
 }

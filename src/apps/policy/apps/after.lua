@@ -3,7 +3,7 @@ local releases = require 'stellwerk/apps/releases'
 local after = {}
 
 --- Whether any process of the release waits for this one.
----@param spec table
+---@param spec Release
 ---@param name string
 ---@return boolean
 function after.is_awaited(spec, name)
@@ -16,7 +16,7 @@ function after.is_awaited(spec, name)
 end
 
 --- Sorts processes so that each follows those that it waits for. The second result is a process that waits for itself.
----@param processes table<string, table>
+---@param processes table<string, ReleaseProcess>
 ---@return string[] names
 ---@return string? cyclic
 function after.order(processes)
@@ -36,7 +36,7 @@ end
 local known_ancestors = setmetatable({}, { __mode = 'k' })
 
 --- The processes that this one waits for, directly or through others, as a set.
----@param spec table
+---@param spec Release
 ---@param name string
 ---@return table<string, true>
 function after.ancestors(spec, name)
@@ -52,7 +52,7 @@ function after.ancestors(spec, name)
   return set
 end
 
----@param app table
+---@param app AppState
 ---@param goal Goal
 ---@return boolean
 function after.is_ready(app, goal)
@@ -80,7 +80,7 @@ local function direct(goal)
 end
 
 --- The first process for which a new instance of the goal must wait. One that is scaled to 0 does not count.
----@param app table
+---@param app AppState
 ---@param goals table<string, Goal>
 ---@param goal Goal
 ---@return string?

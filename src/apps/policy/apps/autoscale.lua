@@ -33,7 +33,7 @@ local first_report_ms = 15000
 ---@return string
 local function figure(value) return value >= 100 and ('%.0f'):format(value) or ('%.3g'):format(value) end
 
----@param range table
+---@param range Autoscale
 ---@param demand Demand
 ---@param value number
 ---@return string
@@ -44,7 +44,7 @@ local function load_text(range, demand, value)
 end
 
 --- The hosts with a ready instance of the process, as a set.
----@param app table
+---@param app AppState
 ---@param name string
 ---@param counts_sleeping boolean A sleeping process has no load, but it cannot tell that of another one.
 ---@return table<string, true>
@@ -56,19 +56,21 @@ local function hosts_of(app, name, counts_sleeping)
   return found
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param range table
+---@param range Autoscale
 ---@param kind 'requests' | 'cpu' | 'metric'
 ---@return Demand
 local function demand_of(round, app, name, range, kind)
   local demand = { kind = kind, target = kind == 'metric' and range.metric.target or range[kind], now = 0, mean = 0, peak = 0 }
   local source = kind == 'metric' and range.metric.process or name
+  ---@type table<string, true>, Load[], boolean?, string?
   local running, loads, adds, silent = hosts_of(app, source, source == name), {}, kind ~= 'metric', nil
   for host_name, known in pairs(round.state.hosts) do
     local host = round.hosts[host_name]
     local reported = ((host.facts or {}).load or {})[app.name .. '/' .. name] or {}
+    ---@type Load?
     local load = reported[kind]
     loads[#loads + 1], adds = load, adds or reported.adds
     local has_share = host.alive and (kind == 'requests' and known.router or kind ~= 'requests' and running[host_name])
@@ -92,7 +94,7 @@ local function demand_of(round, app, name, range, kind)
 end
 
 --- The lowest allowed number that takes the load.
----@param range table
+---@param range Autoscale
 ---@param instances number The load divided by its target.
 ---@return integer
 local function enough(range, instances)
@@ -102,7 +104,7 @@ local function enough(range, instances)
 end
 
 --- The load that makes the process grow, or nil.
----@param range table
+---@param range Autoscale
 ---@param demand Demand
 ---@param count integer
 ---@return number?
@@ -114,7 +116,7 @@ local function excess(range, demand, count)
 end
 
 --- Whether a host was lost so recently that its share of the load is not known.
----@param round table
+---@param round Round
 ---@return boolean
 local function has_lost_host(round)
   for name, presence in pairs((round.state.balance or {}).hosts or {}) do
@@ -124,8 +126,8 @@ local function has_lost_host(round)
 end
 
 --- The higher number that the load needs and the cause, or nil. Figures that are too low still prove the need.
----@param range table
----@param size Size
+---@param range Autoscale
+---@param size SizeState
 ---@param demands Demand[]
 ---@return integer?, string?
 local function grown(range, size, demands)
@@ -139,9 +141,9 @@ local function grown(range, size, demands)
 end
 
 --- The lower number that is enough and the cause, or nil.
----@param round table
----@param range table
----@param size Size
+---@param round Round
+---@param range Autoscale
+---@param size SizeState
 ---@param demands Demand[]
 ---@return integer?, string?
 local function shrunk(round, range, size, demands)
@@ -157,12 +159,13 @@ local function shrunk(round, range, size, demands)
   return half < size.count and math.max(count, half) or count, ('for %d min at most %s'):format(calm_ms // 60000, cause)
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param range table
----@param size Size
+---@param range Autoscale
+---@param size SizeState
 local function follow_load(round, app, name, range, size)
+  ---@type Demand[]
   local demands = {}
   for _, kind in ipairs { 'requests', 'cpu', 'metric' } do
     demands[#demands + 1] = range[kind] and demand_of(round, app, name, range, kind) or nil
@@ -182,10 +185,12 @@ local function follow_load(round, app, name, range, size)
 end
 
 --- Sets `app.sizes` for the processes of the serving release and of the coming one.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function autoscale.step(round, app)
+  ---@type UpdateState?, table<string, SizeState>
   local update, found = releases.update(app), {}
+  ---@type table<string, ReleaseProcess>
   local serving = (releases.spec(app, app.release) or {}).processes or {}
   for _, processes in ipairs { serving, update and releases.spec(app, update.release).processes or {} } do
     for name, process in pairs(processes) do
@@ -201,6 +206,7 @@ function autoscale.step(round, app)
   for name, size in pairs(found) do
     size.held = nil
     if not update then
+      ---@type Autoscale, integer?
       local range, override = serving[name].autoscale, sizes.override(app, name, serving[name])
       size.count = override and sizes.within(range, override) or sizes.count(app, name, range)
       if override then size.reason = nil end

@@ -4,15 +4,9 @@ local avoid = {}
 
 local first_ms, longest_ms, memory_ms = 300000, 6 * 3600000, 3600000
 
---- The replacements of one process, in `app.feedback`. Each of `hosts` has its own `count` and `at`.
----@class Record
----@field count integer
----@field at integer The time of the last one.
----@field hosts table<string, { count: integer, at: integer, avoided: integer? }> `avoided` is the end of the avoidance.
-
 --- Counts a replacement. Returns for how long the process avoids the host, or nil.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 ---@param host string
 ---@return integer?
@@ -27,8 +21,8 @@ function avoid.count(round, app, name, host)
 end
 
 --- Forgets a host an hour after its last replacement or avoidance.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function avoid.forget(round, app)
   for name, record in pairs(app.feedback or {}) do
     for host, entry in pairs(record.hosts) do
@@ -39,8 +33,8 @@ function avoid.forget(round, app)
   if app.feedback and not next(app.feedback) then app.feedback = nil end
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 ---@param host string
 ---@return boolean
@@ -51,12 +45,12 @@ function avoid.has(round, app, name, host)
 end
 
 --- As `place.choose`. An avoided host is better than none.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param demand table
----@param siblings table[]
----@return table?, any, boolean?, table?
+---@param demand Placeable
+---@param siblings InstanceState[]
+---@return Host?, any, boolean?, Host?
 function avoid.choose(round, app, name, demand, siblings)
   local avoided = {}
   for host in pairs(((app.feedback or {})[name] or {}).hosts or {}) do avoided[host] = avoid.has(round, app, name, host) or nil end

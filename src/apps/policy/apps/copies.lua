@@ -9,14 +9,14 @@ local replace_ms = 300000
 
 --- The copies of volumes that belong together, from one moment.
 ---@class Recovery
----@field host table
+---@field host Host
 ---@field at integer
 ---@field snapshots table<string, string>
 ---@field is_outdated boolean It is of an earlier generation.
 
----@param app table
+---@param app AppState
 ---@param names string[]
----@param host table
+---@param host Host
 ---@return Recovery?
 function copies.on(app, names, host)
   local best
@@ -24,6 +24,7 @@ function copies.on(app, names, host)
     local found, count = { host = host, at = first.at, snapshots = {}, is_outdated = false }, 0
     for _, name in ipairs(names) do
       local identity = app.identities[name]
+      ---@type Replica?
       local replica = func.filter(stored.on(host, app, name).replicas or {}, function(each) return each.at == first.at and each.id == identity.id end)[1]
       if replica then
         found.snapshots[name], count = replica.snapshot, count + 1
@@ -44,9 +45,9 @@ function copies.is_newer(one, other)
 end
 
 --- The newest copy on a host that can run the programs of `group`.
----@param round table
----@param app table
----@param group table
+---@param round Round
+---@param app AppState
+---@param group Group
 ---@param names string[]
 ---@return Recovery?
 function copies.newest(round, app, group, names)
@@ -58,8 +59,8 @@ function copies.newest(round, app, group, names)
   return best
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
 ---@param recovery Recovery
 function copies.recover(round, app, names, recovery)
@@ -72,7 +73,7 @@ function copies.recover(round, app, names, recovery)
 end
 
 --- The number of copies on each host, counted once in a round.
----@param round table
+---@param round Round
 ---@return table<string, integer>
 local function load_of(round)
   if round.copy_load then return round.copy_load end
@@ -86,9 +87,9 @@ local function load_of(round)
 end
 
 --- The best host for one more copy: one that could run the programs, in a new zone, with an earlier copy, with few others.
----@param round table
----@param app table
----@param group table
+---@param round Round
+---@param app AppState
+---@param group Group
 ---@param names string[]
 ---@param taken table<string, boolean> Includes the host of the volumes.
 ---@return string?
@@ -107,9 +108,9 @@ local function best_host(round, app, group, names, taken)
   return best
 end
 
----@param round table
----@param app table
----@param group table
+---@param round Round
+---@param app AppState
+---@param group Group
 ---@param names string[]
 ---@param count integer
 ---@return string[]
@@ -136,8 +137,8 @@ local function hosts_for(round, app, group, names, count)
 end
 
 --- `current` lets all other hosts drop their copies, so none of those may be newer.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 ---@param hosts string[]
 ---@return table<string, CopyState>?
@@ -162,8 +163,8 @@ local function states_of(round, app, name, hosts)
 end
 
 --- Volumes that belong together get the same hosts. Nothing changes while a volume is lost or gets another folder.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function copies.step(round, app)
   local spec, is_done = stored.spec(app), {}
   for first, identity in pairs(app.identities) do

@@ -36,8 +36,8 @@ end
 ---@return string
 local function label_of(name) return (name:gsub('_', name:find '_' == 3 and '-' or '--')) end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param route { domain: string? }
 ---@return string
 function domains.of(round, app, route)
@@ -54,9 +54,9 @@ function domains.address(domain, path) return (path or '/') == '/' and domain or
 local function address_of(claim) return domains.address(claim.domain, claim.path) end
 
 --- All addresses that the release names.
----@param round table
----@param app table
----@param spec table
+---@param round Round
+---@param app AppState
+---@param spec Release
 ---@return AddressClaim[]
 local function wishes(round, app, spec)
   local found = {}
@@ -73,16 +73,17 @@ local function wishes(round, app, spec)
 end
 
 --- The release that serves, then the one that is being deployed.
----@param app table
----@return table[]
+---@param app AppState
+---@return Release[]
 function domains.specs_of(app)
+  ---@type UpdateState?, Release[]
   local update, specs = releases.update(app), { releases.spec(app, app.release) }
   if update and update.release ~= app.release then specs[#specs + 1] = releases.spec(app, update.release) end
   return specs
 end
 
 --- When the app has taken the claim from the other one, or 0. A domain moves with all its paths.
----@param app table
+---@param app AppState
 ---@param other string
 ---@param claim AddressClaim
 ---@return number
@@ -96,8 +97,8 @@ local function taken_at(app, other, claim)
 end
 
 --- The app that was the last to take the claim from this one, or nil.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param claim AddressClaim
 ---@return string?
 function domains.taker_of(round, app, claim)
@@ -110,16 +111,16 @@ function domains.taker_of(round, app, claim)
 end
 
 --- The addresses of the release, without those that have moved to other apps.
----@param round table
----@param app table
----@param spec table
+---@param round Round
+---@param app AppState
+---@param spec Release
 ---@return AddressClaim[]
 function domains.claims(round, app, spec)
   return func.filter(wishes(round, app, spec), function(claim) return not domains.taker_of(round, app, claim) end)
 end
 
 --- The claims of all apps, by domain.
----@param round table
+---@param round Round
 ---@return table<string, Holding[]>
 local function holdings(round)
   local found = {}
@@ -175,7 +176,7 @@ local function may_act(sender, name)
   return roles == 'all' or type(roles) == 'table' and func.filter(roles, covers)[1] ~= nil
 end
 
----@param owner table
+---@param owner AppState
 ---@param name string
 ---@param claim AddressClaim
 ---@return boolean
@@ -189,8 +190,8 @@ local function has_delegated(owner, name, claim)
 end
 
 --- An app whose consent the new claim lacks, and the domain by which it has the address.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param held table<string, Holding[]>
 ---@param claim AddressClaim
 ---@param sender Sender
@@ -224,8 +225,8 @@ local function missing_consent(round, app, held, claim, sender)
 end
 
 --- The apps of `takeFrom` as a set, or nil and the reason for a refusal.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param sender Sender
 ---@return table<string, true>?, string?
 local function givers_of(round, app, sender)
@@ -253,7 +254,7 @@ local function conflict_text(claim, holder)
 end
 
 --- A process of that app which a program of the release reaches, or nil.
----@param spec table
+---@param spec Release
 ---@param name string
 ---@return string?
 local function reached_in(spec, name)
@@ -268,9 +269,9 @@ local function reached_in(spec, name)
 end
 
 --- Why a stage cannot have the release, or nil. No right lets it have an address of production.
----@param round table
----@param app table
----@param spec table
+---@param round Round
+---@param app AppState
+---@param spec Release
 ---@param sender Sender
 ---@return string?
 local function stage_problem(round, app, spec, sender)
@@ -307,9 +308,9 @@ end
 ---@field warnings string[]
 
 --- Decides whether the release gets its addresses.
----@param round table
----@param app table
----@param spec table
+---@param round Round
+---@param app AppState
+---@param spec Release
 ---@param sender Sender
 ---@return Admission
 function domains.admit(round, app, spec, sender)
@@ -319,6 +320,7 @@ function domains.admit(round, app, spec, sender)
   if problem or not givers then return { refusal = problem, takes = {}, warnings = {} } end
   for _, claim in ipairs(wishes(round, app, spec)) do
     local address, taker = address_of(claim), domains.taker_of(round, app, claim)
+    ---@type Holding[]
     local same = func.filter(held[claim.domain] or {}, function(each) return each.claim.path == claim.path or claim.redirect or each.claim.redirect end)
     local is_own = func.filter(same, function(each) return each.app == app.name and each.serves and each.claim.path == claim.path end)[1]
     if taker and not givers[taker] then
@@ -352,10 +354,10 @@ function domains.admit(round, app, spec, sender)
 end
 
 --- The field `takes` of an update.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param takes table<string, string>
----@return table?
+---@return table<string, Taking>?
 function domains.takings(round, app, takes)
   local found = {}
   for address, giver in pairs(takes) do
@@ -368,9 +370,9 @@ function domains.takings(round, app, takes)
 end
 
 --- Moves the addresses of the update to its app. Call it when the release begins to serve.
----@param round table
----@param app table
----@param update table
+---@param round Round
+---@param app AppState
+---@param update UpdateState
 function domains.take(round, app, update)
   for address, taking in pairs(update.takes or {}) do
     app.taken = app.taken or {}
@@ -381,7 +383,7 @@ function domains.take(round, app, update)
 end
 
 --- Gives up the taken addresses that the serving releases no longer name, so that their former apps serve them again.
----@param round table
+---@param round Round
 function domains.settle(round)
   round.takers = {}
   for _, app in pairs(round.apps) do
@@ -397,11 +399,16 @@ function domains.settle(round)
   end
 end
 
+---@class DelegateButton
+---@field address? any
+---@field to? any
+---@field remove? any
+
 --- The action `delegate`. It has an effect only on addresses that the app has when the other one claims them.
----@param round table
----@param app table
----@param button table
----@return table
+---@param round Round
+---@param app AppState
+---@param button DelegateButton
+---@return Answer
 function domains.delegate(round, app, button)
   local address, to = button.address, button.to
   if type(address) ~= 'string' or #address > 500 or not address:find '^[%l%d*_][%g]*$' then return { error = 'The address must be DOMAIN or DOMAIN/PATH.' } end

@@ -16,8 +16,8 @@ local wait_ms = 30000
 local least_hosts = 3
 
 --- Why the cluster cannot fail over the volumes of the release, or nil.
----@param round table
----@param spec table
+---@param round Round
+---@param spec Release
 ---@return string?
 function failover.refusal(round, spec)
   for name in pairs(volumes.users(spec)) do
@@ -38,7 +38,7 @@ function failover.refusal(round, spec)
 end
 
 --- Whether every container that may have one of the volumes depends on its lease.
----@param app table
+---@param app AppState
 ---@param names string[]
 ---@return boolean
 local function is_fenced(app, names)
@@ -50,8 +50,8 @@ local function is_fenced(app, names)
 end
 
 --- Whether a living host has a copy that kept up until the volumes were lost.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
 ---@return boolean
 local function has_recent_copy(round, app, names)
@@ -61,9 +61,9 @@ local function has_recent_copy(round, app, names)
   return false
 end
 
----@param round table
----@param app table
----@param spec table
+---@param round Round
+---@param app AppState
+---@param spec Release
 ---@param first string
 local function take_over(round, app, spec, first)
   local home = app.volumes[first]
@@ -82,8 +82,8 @@ local function take_over(round, app, spec, first)
   round:note(app, ('the volume "%s" fails over from %s to %s'):format(table.concat(names, '", "'), home, recovery.host.name))
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function failover.step(round, app)
   local serving = releases.spec(app, app.release)
   for _, name in ipairs(func.keys(app.identities)) do

@@ -12,17 +12,18 @@ local warm_up_ms = 60000
 local first_pause_ms, longest_pause_ms = 10000, 600000
 
 ---@class Answers
----@field instance table
+---@field instance InstanceState
 ---@field requests integer
 ---@field failed integer
 ---@field ms number The mean of the routers' medians.
 
 --- The sums of all routers. Empty unless the process is complete, so that only one instance is missing at a time.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 ---@return Answers[]
 local function answers_of(round, app, name)
+  ---@type ComparisonFacts[]
   local reports = {}
   for _, host in ipairs(round.host_list) do reports[#reports + 1] = ((host.facts or {}).comparisons or {})[app.name .. '/' .. name] end
   local all = {}
@@ -69,7 +70,7 @@ local function failures_text(own, all)
   return ('%.0f %% of its requests fail, and %.0f %% of those of its siblings'):format(100 * share, 100 * usual)
 end
 
----@param round table
+---@param round Round
 ---@param own Answers
 ---@param all Answers[]
 ---@return string?
@@ -82,8 +83,8 @@ local function slowness_text(round, own, all)
   return ('its requests take %.0f ms, and those of its siblings %.0f ms'):format(own.ms, others.ms)
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 local function judge(round, app, name)
   local all, record = answers_of(round, app, name), (app.feedback or {})[name]
@@ -101,8 +102,8 @@ local function judge(round, app, name)
 end
 
 --- It must run before instances are replaced.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function feedback.step(round, app)
   avoid.forget(round, app)
   if releases.update(app) then return end

@@ -7,15 +7,16 @@ local handover = {}
 ---@class Goal
 ---@field name string
 ---@field release integer
----@field spec table
----@field program table
+---@field spec Release
+---@field program ReleaseProcess
 ---@field canary? Goal
 ---@field count integer
+---@field waits_for? string
 ---@field successor? string The process that has taken its volume.
 
----@param round table
----@param app table
----@param program table
+---@param round Round
+---@param app AppState
+---@param program ReleaseProcess
 ---@return boolean
 local function has_arrived(round, app, program)
   local home = place.home(app, program)
@@ -24,8 +25,8 @@ end
 
 --- Whether the image of a process that shares a volume with the goal is still on its way. The goal could not start
 --- before that process is replaced too.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param goals table<string, Goal>
 ---@param goal Goal
 ---@return boolean
@@ -38,11 +39,11 @@ end
 
 --- The goal of another process that competes with this one for a volume. It counts only once its image has arrived,
 -- because the volume would otherwise be idle during the transfer.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param goals table<string, Goal>
 ---@param name string
----@param spec table The release of the process.
+---@param spec Release The release of the process.
 ---@param release? integer Only goals of this release count.
 ---@return Goal?
 function handover.taker(round, app, goals, name, spec, release)
@@ -54,8 +55,8 @@ function handover.taker(round, app, goals, name, spec, release)
 end
 
 --- Changes the goals of the old release that compete with those of the new one for a volume.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param goals table<string, Goal>
 ---@param release integer The new release.
 ---@param advance fun(name: string): Goal? The goal of a process in the new release, if it may start now.

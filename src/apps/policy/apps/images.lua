@@ -10,15 +10,8 @@ local awaited_ms = 600000
 --- If this many hosts refuse the images of an app, the cause is not in the hosts.
 local most_refusing = 6
 
---- `ImagesState` of src/apps/model/state.ts.
----@class ImagesState
----@field zones table<string, string>
----@field unable table<string, true>
----@field refusing table<string, table<string, true>>
----@field awaited table<string, table<string, integer>>
-
 --- The hosts that report an obstacle, by app.
----@param round table
+---@param round Round
 ---@return table<string, table<string, true>>
 local function refusals(round)
   local found = {}
@@ -49,11 +42,12 @@ local function limited(hosts, before)
 end
 
 --- A leader of version 0.2.0 would wait for images that no host fetches, and any host may become the leader.
----@param round table
+---@param round Round
 function images.begin(round)
   local before = round.state.images or { refusing = {}, awaited = {} }
   round.state.images, round.awaiting = nil, {}
   if round.host_count <= holder_count then return end
+  ---@type ImagesState
   local state = { zones = {}, unable = {}, refusing = {}, awaited = before.awaited }
   for name, known in pairs(round.state.hosts) do
     if not known.level then return end
@@ -67,9 +61,9 @@ function images.begin(round)
 end
 
 --- Since when the host fetches the images of the app for an instance, or nil.
----@param round table
----@param app table
----@param host table
+---@param round Round
+---@param app AppState
+---@param host Host
 ---@return integer?
 function images.awaited_since(round, app, host)
   local awaited = round.state.images and round.state.images.awaited[app.name]
@@ -77,9 +71,9 @@ function images.awaited_since(round, app, host)
 end
 
 --- Makes the host fetch the images of the app, and returns since when it does.
----@param round table
----@param app table
----@param host table
+---@param round Round
+---@param app AppState
+---@param host Host
 ---@return integer
 function images.await(round, app, host)
   local awaited = round.state.images.awaited
@@ -90,7 +84,7 @@ function images.await(round, app, host)
 end
 
 --- Forgets the hosts that have got an instance, or for which nothing has waited.
----@param round table
+---@param round Round
 function images.finish(round)
   local awaited = round.state.images and round.state.images.awaited or {}
   for _, name in ipairs(func.keys(awaited)) do

@@ -6,10 +6,11 @@ local volumes = require 'stellwerk/apps/volumes'
 local leftovers = {}
 
 --- A sentence for each volume that the app stops using with this release.
----@param app table
----@param spec table
+---@param app AppState
+---@param spec Release
 ---@return string[]
 function leftovers.unused(app, spec)
+  ---@type UpdateState?, string[]
   local update, texts = releases.update(app), {}
   local kept, serving = volumes.users(spec), volumes.users(releases.spec(app, app.release))
   local coming = volumes.users(update and releases.spec(app, update.release))
@@ -24,10 +25,10 @@ function leftovers.unused(app, spec)
 end
 
 --- The hosts with the newest files for a volume that the state does not know. Several hosts leave the choice open.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@return table[]
+---@return Host[]
 local function candidates(round, app, name)
   local found = {}
   for _, host in ipairs(round.host_list) do
@@ -38,6 +39,7 @@ local function candidates(round, app, name)
   end
   local function is_outdated(one)
     return #func.filter(found, function(other)
+      ---@type VolumeCopy, VolumeCopy
       local a, b = one.copy, other.copy
       return a.id and a.id == b.id and (a.generation < b.generation or a.generation == b.generation and a.used < b.used)
     end) > 0
@@ -46,10 +48,10 @@ local function candidates(round, app, name)
 end
 
 --- The host of each new volume whose folder exists already, and a refusal if several hosts have one.
----@param round table
----@param app table
----@param spec table
----@return table<string, table> hosts
+---@param round Round
+---@param app AppState
+---@param spec Release
+---@return table<string, Host> hosts
 ---@return string? refusal
 function leftovers.existing(round, app, spec)
   local found, refusal = {}, nil
@@ -65,9 +67,9 @@ function leftovers.existing(round, app, spec)
 end
 
 --- Lets the new volumes of an accepted release continue with their existing folders.
----@param round table
----@param app table
----@param spec table
+---@param round Round
+---@param app AppState
+---@param spec Release
 function leftovers.adopt(round, app, spec)
   for name, host in pairs((leftovers.existing(round, app, spec))) do
     local copy = volumes.copy_on(host, app, name)

@@ -19,21 +19,24 @@ local move = {}
 ---@field lossless? boolean Refuses to continue a lost volume with a copy.
 
 --- The programs that have the volumes, and all that share any with them. A volume that no serving program uses stands for itself.
----@param app table
+---@param app AppState
 ---@param name any
----@return table?
+---@return Group?
 local function program_named(app, name)
+  ---@type Release?
   local spec = releases.spec(app, app.release)
   local user = spec and (spec.processes[name] and name or volumes.users(spec)[name] or name)
   local program = spec and (spec.processes[user] or (spec.jobs[user] or {}).volumes and spec.jobs[user])
-  return program and sharing.group(spec, program) or app.volumes[name] and { volumes = { name }, image = '', labels = {}, memory = 0, cpu = 0 } or nil
+  return spec and program and sharing.group(spec, program)
+    or app.volumes[name] and { volumes = { name }, image = '', labels = {}, memory = 0, cpu = 0 } or nil
 end
 
 --- Whether a release of the running update combines one of these volumes with others. The move would separate them.
----@param app table
----@param program table
+---@param app AppState
+---@param program Group
 ---@return boolean
 local function is_regrouped(app, program)
+  ---@type UpdateState?
   local update = releases.update(app)
   for _, number in ipairs(update and { update.release, update.from } or {}) do
     if #sharing.group(releases.spec(app, number), program).volumes > #program.volumes then return true end
@@ -42,14 +45,13 @@ local function is_regrouped(app, program)
 end
 
 --- Why the copy on another host may lack writes of the volume, or nil.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param host table
----@param copy Copy
+---@param host Host
+---@param copy VolumeCopy
 ---@return string?
 local function doubt_about(round, app, name, host, copy)
-  ---@type Identity
   local identity = app.identities[name]
   if copy.id and copy.id ~= identity.id then return 'belongs to another volume of that name' end
   if copy.id and copy.generation < identity.generation then
@@ -66,15 +68,14 @@ local function doubt_about(round, app, name, host, copy)
 end
 
 --- Returns the claim for one volume and a sentence about it, or nil and a refusal.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param host table
+---@param host Host
 ---@param button MoveButton
 ---@return Claim? claim
 ---@return string text
 local function decide(round, app, name, host, button)
-  ---@type Identity
   local identity = app.identities[name]
   local copy = volumes.copy_on(host, app, name)
   if volumes.cannot_check(host) and button.data == 'empty' then return nil, ('Upgrade %s to use --empty there.'):format(host.name) end
@@ -101,10 +102,10 @@ local function decide(round, app, name, host, button)
 end
 
 --- Whether the operator has put a usable folder for each volume on the host.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
----@param host table
+---@param host Host
 ---@param button MoveButton
 ---@return boolean
 local function has_folders(round, app, names, host, button)
@@ -117,12 +118,12 @@ local function has_folders(round, app, names, host, button)
 end
 
 --- The host with the newest copy of lost volumes. For others, the best one that can take them, with a copy if possible.
----@param round table
----@param app table
----@param program table
+---@param round Round
+---@param app AppState
+---@param program Group
 ---@param names string[]
 ---@param is_lost boolean
----@return table? host
+---@return Host? host
 ---@return string? refusal
 local function choose_host(round, app, program, names, is_lost)
   local copied = func.filter(names, function(name) return stored.wanted_copies(stored.spec(app), name) > 0 end)
@@ -144,13 +145,13 @@ local function choose_host(round, app, program, names, is_lost)
 end
 
 --- Continues lost volumes with the copies that the host has received. Returns nil if it has none.
----@param round table
----@param app table
----@param program table
+---@param round Round
+---@param app AppState
+---@param program Group
 ---@param names string[]
----@param host table
+---@param host Host
 ---@param button MoveButton
----@return table? answer
+---@return Answer? answer
 local function from_copies(round, app, program, names, host, button)
   local copied = func.filter(names, function(name) return copies.on(app, { name }, host) ~= nil end)
   local recovery = copied[1] and copies.on(app, copied, host)
@@ -179,12 +180,12 @@ local function from_copies(round, app, program, names, host, button)
 end
 
 --- The answer if the volumes are on their way already. A move to their present host cancels that.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
----@param host table
+---@param host Host
 ---@param button MoveButton
----@return table? answer
+---@return Answer? answer
 local function while_moving(round, app, names, host, button)
   local moving = app.identities[names[1]].moving
   if not moving then return nil end
@@ -198,19 +199,20 @@ local function while_moving(round, app, names, host, button)
 end
 
 --- Makes all hosts read their volumes again, so that the next `move` sees what the operator has just copied.
----@param round table
----@param app table
----@return table answer
+---@param round Round
+---@param app AppState
+---@return Answer answer
 function move.survey(round, app)
   app.survey = round:mark()
   return {}
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param button MoveButton
----@return table answer
+---@return Answer answer
 function move.apply(round, app, button)
+  ---@type Group?, Host?
   local program, host = program_named(app, button.process or ''), round.hosts[button.host or '']
   if not program then return { error = ('%s has no process or volume %s.'):format(app.name, tostring(button.process)) } end
   local home = place.home(app, program)

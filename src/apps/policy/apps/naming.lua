@@ -16,7 +16,7 @@ local naming = {}
 
 ---@param text string
 ---@param ... any
----@return table answer
+---@return Answer answer
 local function refusal(text, ...) return { error = text:format(...) } end
 
 ---@param value any
@@ -26,7 +26,7 @@ local function is_name(value)
 end
 
 --- Sets a key of a table that the state omits while it is empty.
----@param app table
+---@param app AppState
 ---@param field 'renamed'|'dropped'
 ---@param name string
 ---@param value string|integer|nil
@@ -37,8 +37,8 @@ local function note(app, field, name, value)
 end
 
 --- Why the release cannot get one of its volumes, or nil.
----@param app table
----@param spec table
+---@param app AppState
+---@param spec Release
 ---@param number? integer Of a kept release.
 ---@return string?
 function naming.problem(app, spec, number)
@@ -55,8 +55,8 @@ function naming.problem(app, spec, number)
 end
 
 --- Why the folder of the volume cannot get another name now, or nil.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 ---@return string?
 local function obstacle(round, app, name)
@@ -69,10 +69,10 @@ local function obstacle(round, app, name)
 end
 
 --- The users of the volume stop. The new name counts as missing until the keeper has renamed the folder.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param button NamingButton
----@return table answer
+---@return Answer answer
 function naming.rename(round, app, button)
   local name, to = button.volume, button.to
   if type(name) ~= 'string' or not is_name(to) then return refusal('The name of a volume has up to 32 lower-case letters, digits and inner dashes.') end
@@ -80,7 +80,6 @@ function naming.rename(round, app, button)
   if not app.volumes[name] then return refusal('%s has no volume "%s".', app.name, name) end
   if app.volumes[to] then return refusal('%s has a volume "%s" already.', app.name, to) end
   if app.removing or releases.update(app) then return refusal('%s is being deployed or removed. Try again when that has ended.', app.name) end
-  ---@type Identity
   local identity = app.identities[name]
   local problem = obstacle(round, app, name) or identity.lost and 'is lost. See stellwerk status'
   if problem then return refusal('The volume "%s" %s.', name, problem) end
@@ -103,11 +102,12 @@ function naming.rename(round, app, button)
 end
 
 --- Forgets a volume that nothing uses. For the former name of a volume, it lets new releases use that name again.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param button NamingButton
----@return table answer
+---@return Answer answer
 function naming.remove(round, app, button)
+  ---@type any, UpdateState?
   local name, update = button.volume, releases.update(app)
   if type(name) ~= 'string' or #name > 64 then return refusal('volume must be the name of a volume.') end
   if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
@@ -136,10 +136,10 @@ function naming.remove(round, app, button)
 end
 
 --- Makes the folder that a keeper has brought back a volume of the app again.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param button NamingButton
----@return table answer
+---@return Answer answer
 function naming.reinstate(round, app, button)
   local name, host = button.volume, round.hosts[button.host or '']
   if type(name) ~= 'string' or not host then return refusal('volume and host must name a volume and its host.') end

@@ -10,23 +10,16 @@ local once = {}
 --- The longest wait for an image, or for a process beyond its own time to become ready.
 local wait_ms = 600000
 
---- An entry of `update.once`.
----@class Run
----@field job? string The instance.
----@field done? string The host on which it has succeeded.
----@field waits_for? string What it waits for before its start.
----@field since? integer When that wait began.
-
 ---@class Progress
 ---@field text? string
 ---@field is_done? boolean
 ---@field has_advanced? boolean A one-off has succeeded in this round.
 ---@field failure? string
----@field instance? table The one that has failed.
+---@field instance? InstanceState The one that has failed.
 
 --- The first value of `update.once`. Nil if the release has nothing to run.
----@param spec table
----@return table<string, Run>?
+---@param spec Release
+---@return table<string, OneOffState>?
 function once.runs(spec)
   local runs = {}
   for name, process in pairs(spec.processes) do runs[name] = process.once and process.instances ~= 0 and {} or nil end
@@ -34,8 +27,8 @@ function once.runs(spec)
 end
 
 --- A one-off that must still succeed before the process gets the new release, or nil.
----@param update table
----@param spec table
+---@param update UpdateState
+---@param spec Release
 ---@param name string
 ---@return string?
 function once.awaited(update, spec, name)
@@ -46,8 +39,8 @@ function once.awaited(update, spec, name)
 end
 
 --- The one-offs of the update, as a set. With `users`, only those that one of these processes waits for.
----@param update table
----@param spec table
+---@param update UpdateState
+---@param spec Release
 ---@param users? table<string, boolean>
 ---@return table<string, true>
 function once.due(update, spec, users)
@@ -62,7 +55,7 @@ function once.due(update, spec, users)
 end
 
 --- The processes that these one-offs wait for, as a set.
----@param spec table
+---@param spec Release
 ---@param due table<string, true>
 ---@return table<string, true>
 function once.needs(spec, due)
@@ -74,7 +67,7 @@ function once.needs(spec, due)
 end
 
 --- Whether the process is ready, and no old instance gets connections. What a one-off wrote to one would be lost.
----@param app table
+---@param app AppState
 ---@param goal Goal
 ---@return boolean
 local function has_switched(app, goal)
@@ -86,7 +79,7 @@ local function has_switched(app, goal)
 end
 
 --- Whether an earlier run may still be under way.
----@param app table
+---@param app AppState
 ---@param name string
 ---@return boolean
 local function has_earlier_run(app, name)
@@ -97,15 +90,16 @@ local function has_earlier_run(app, name)
 end
 
 --- Starts the one-off if it may. Returns the instance, or else what it waits for and the time that this may take.
----@param round table
----@param app table
----@param update table
+---@param round Round
+---@param app AppState
+---@param update UpdateState
 ---@param goals table<string, Goal>
 ---@param name string
----@return table? instance
+---@return InstanceState? instance
 ---@return string? obstacle Without a limit, this is the reason of a failure.
 ---@return number? limit_ms
 local function start(round, app, update, goals, name)
+  ---@type Release
   local spec = releases.spec(app, update.release)
   local earlier = once.awaited(update, spec, name)
   if earlier then return nil, earlier, math.huge end
@@ -119,14 +113,14 @@ local function start(round, app, update, goals, name)
   return nil, place.text(spec.processes[name], reasons)
 end
 
----@param round table
----@param app table
----@param update table
+---@param round Round
+---@param app AppState
+---@param update UpdateState
 ---@param goals table<string, Goal>
 ---@param name string
 ---@return Progress
 local function step(round, app, update, goals, name)
-  ---@type Run
+  ---@type OneOffState
   local run = update.once[name]
   if run.done then return { text = 'done on ' .. run.done, is_done = true } end
   -- An instance disappears without a result only if it has never started.
@@ -152,9 +146,9 @@ local function step(round, app, update, goals, name)
 end
 
 --- Starts and follows the one-offs in `due`.
----@param round table
----@param app table
----@param update table
+---@param round Round
+---@param app AppState
+---@param update UpdateState
 ---@param goals table<string, Goal>
 ---@param due table<string, true>
 ---@return Progress

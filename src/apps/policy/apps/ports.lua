@@ -14,8 +14,8 @@ local most_of_app = 500
 ---@field free integer How many of them side doors may take.
 
 --- Copies the ports of ready instances from the facts. An instance keeps them while it restarts, and so do its side doors.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@return string[] keys `PROCESS:PORT/PROTOCOL`
 local function observe(round, app)
   local set = {}
@@ -28,7 +28,7 @@ local function observe(round, app)
 end
 
 --- Numbers are reused as late as possible, because a host without an agent still sends connections to the old ones.
----@param state table
+---@param state AppsState
 ---@param numbers DoorNumbers
 ---@return integer
 local function next_number(state, numbers)
@@ -40,11 +40,11 @@ local function next_number(state, numbers)
 end
 
 --- Sets `side_doors` of each app, and adds their numbers to `numbers.taken`.
----@param round table
+---@param round Round
 ---@param numbers DoorNumbers
 function ports.assign(round, numbers)
   local missing, counts = {}, {}
-  ---@param app table
+  ---@param app AppState
   ---@param key string
   ---@param number integer? Nil: a new one.
   local function give(app, key, number)

@@ -12,35 +12,40 @@ local handover_ms, usual_stop_ms = 20000, 10000
 
 --- Who needs room.
 ---@class RoomClaim
----@field app table
+---@field app AppState
 ---@field name string The process or job.
----@field demand table The program, as `place.choose` takes it.
+---@field demand Placeable The program, as `place.choose` takes it.
 ---@field priority integer
 ---@field is_basic boolean It lacks its minimum.
 ---@field least integer? That minimum, if it has a range.
 
 --- A process with instances above its minimum.
 ---@class Donor
----@field app table
+---@field app AppState
 ---@field name string
----@field program table
----@field staying table[] Its instances.
+---@field program ReleaseProcess
+---@field staying InstanceState[] Its instances.
 ---@field spare integer How many of them may stop.
 ---@field spare_ready integer How many of the ready ones may stop.
 
+---@class Eviction
+---@field donor Donor
+---@field instance InstanceState
+
 --- The settings of the process in the coming release, or else in the serving one.
----@param app table
+---@param app AppState
 ---@param name string
----@return table?
+---@return ReleaseProcess?
 local function program_of(app, name)
+  ---@type Release?, Release?
   local coming, serving = releases.spec(app, (releases.update(app) or {}).release), releases.spec(app, app.release)
   return coming and coming.processes[name] or serving and serving.processes[name]
 end
 
 --- The lowest priority first.
----@param round table
+---@param round Round
 ---@param claim RoomClaim
----@param taken table<table, true> Instances that count as gone.
+---@param taken table<InstanceState, true> Instances that count as gone.
 ---@return Donor[]
 local function donors_of(round, claim, taken)
   local found = {}
@@ -66,20 +71,20 @@ local function donors_of(round, claim, taken)
 end
 
 --- Whether an update judges its release by this instance.
----@param app table
----@param instance table
+---@param app AppState
+---@param instance InstanceState
 ---@return boolean
 local function is_watched(app, instance)
+  ---@type UpdateState?
   local update = releases.update(app)
   return update ~= nil and update.from ~= nil and update.release == instance.release and update.phase ~= 'rest' and update.phase ~= 'serve'
 end
 
---- The instances that must stop before the host can take one of the claim, as a list of `{ donor, instance }`. Nil if
--- that is not enough.
+--- The instances that must stop before the host can take one of the claim. Nil if that is not enough.
 ---@param claim RoomClaim
 ---@param donors Donor[]
----@param host table
----@return table[]?
+---@param host Host
+---@return Eviction[]?
 local function evictions(claim, donors, host)
   local found, memory, cpu = {}, host.free_memory, host.free_cpu
   local function fits() return not place.obstacle(claim.app, claim.demand, host) end
@@ -100,11 +105,11 @@ local function evictions(claim, donors, host)
 end
 
 --- The host on which one instance of the claim costs least, and the evictions there.
----@param round table
+---@param round Round
 ---@param claim RoomClaim
 ---@param donors Donor[]
 ---@param siblings table<string, integer> By host.
----@return table?, table[]
+---@return Host?, Eviction[]
 local function cheapest(round, claim, donors, siblings)
   local best, best_list, best_score = nil, {}, nil
   for _, host in ipairs(round.host_list) do
@@ -119,7 +124,7 @@ local function cheapest(round, claim, donors, siblings)
 end
 
 --- Returns a function that restores the present free room of all hosts.
----@param round table
+---@param round Round
 ---@return fun()
 function priority.save_room(round)
   local free = func.map(round.host_list, function(host) return { host.free_memory, host.free_cpu } end)
@@ -128,7 +133,7 @@ function priority.save_room(round)
   end
 end
 
----@param round table
+---@param round Round
 ---@param donor Donor
 ---@param stopped integer
 ---@param claim RoomClaim
@@ -141,9 +146,9 @@ local function note_yield(round, donor, stopped, claim)
 end
 
 --- Stops instances of other processes until `count` ones of the claim will fit. Returns whether room is coming.
----@param round table
+---@param round Round
 ---@param claim RoomClaim
----@param placed table[] The instances that the claim has.
+---@param placed InstanceState[] The instances that the claim has.
 ---@param count integer
 ---@return boolean
 function priority.make_room(round, claim, placed, count)
@@ -180,10 +185,10 @@ function priority.make_room(round, claim, placed, count)
 end
 
 --- For a prediction: returns the host that would make room for one instance, and frees that room.
----@param round table
+---@param round Round
 ---@param claim RoomClaim
----@param taken table<table, true> The instances that would stop. It adds to them.
----@return table?
+---@param taken table<InstanceState, true> The instances that would stop. It adds to them.
+---@return Host?
 function priority.predict(round, claim, taken)
   local donors = func.filter(donors_of(round, claim, taken), function(donor) return donor.app.name ~= claim.app.name end)
   if #donors == 0 then return nil end
@@ -196,7 +201,7 @@ function priority.predict(round, claim, taken)
 end
 
 --- Whether a process could give way to one instance of the claim.
----@param round table
+---@param round Round
 ---@param claim RoomClaim
 ---@return boolean
 function priority.has_room(round, claim)
@@ -205,10 +210,10 @@ function priority.has_room(round, claim)
 end
 
 --- The claim of a process that has `count` instances.
----@param app table
+---@param app AppState
 ---@param name string
----@param program table
----@param demand table
+---@param program ReleaseProcess
+---@param demand Placeable
 ---@param count integer
 ---@return RoomClaim
 function priority.claim(app, name, program, demand, count)
@@ -218,10 +223,10 @@ function priority.claim(app, name, program, demand, count)
 end
 
 --- The claim of a job, a one-off, `prepare` or `run`. It has the highest priority of the processes of its release.
----@param app table
+---@param app AppState
 ---@param name string
----@param spec table
----@param demand table
+---@param spec Release
+---@param demand Placeable
 ---@return RoomClaim
 function priority.claim_of_job(app, name, spec, demand)
   local highest
@@ -235,8 +240,8 @@ end
 function priority.defers(claim) return not claim.is_basic and (sizes.of(claim.app, claim.name) or {}).resumes ~= nil end
 
 --- Ends the waits of `priority.defers` that are over.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function priority.begin(round, app)
   for _, size in pairs(app.sizes or {}) do
     if size.resumes and round:reached(size.resumes) then size.resumes = nil end
@@ -245,11 +250,11 @@ end
 
 --- Corrects the report of a process that has fewer instances than it could use. That is no problem if it has given
 -- way, or if it only takes the room that is left.
----@param round table
----@param app table
----@param goal table
----@param group table
----@param report table
+---@param round Round
+---@param app AppState
+---@param goal Goal
+---@param group { current: InstanceState[], outdated: InstanceState[] }
+---@param report ProcessState
 function priority.settle(round, app, goal, group, report)
   local size, range, count = sizes.of(app, goal.name), sizes.range(app, goal.name, goal.program), #group.current
   if not size or #group.outdated > 0 then return end

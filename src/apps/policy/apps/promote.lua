@@ -14,9 +14,9 @@ local promote = {}
 ---@field ids? any
 
 --- The volumes as a program, with all programs and volumes that the release connects to them.
----@param spec table?
+---@param spec Release?
 ---@param names string[]
----@return table
+---@return Group
 function promote.group(spec, names)
   local program = { volumes = names, image = '', labels = {}, memory = 0, cpu = 0 }
   local user = spec and volumes.users(spec)[names[1]]
@@ -27,9 +27,9 @@ function promote.group(spec, names)
 end
 
 --- Why the host cannot take these programs together with their volumes, or nil.
----@param app table
----@param program table
----@param host table
+---@param app AppState
+---@param program Placeable
+---@param host Host
 ---@return string?
 function promote.obstacle(app, program, host)
   return place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host)
@@ -38,13 +38,13 @@ function promote.obstacle(app, program, host)
 end
 
 --- The users of the volume stop, the host promotes the snapshot, and they start there.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param host table
+---@param host Host
 ---@param snapshot string
 ---@param id? string The id of a volume that the state does not know yet.
----@return Identity
+---@return VolumeState
 function promote.claim(round, app, name, host, snapshot, id)
   local identity = volumes.assign(round, app, name, host, 'promote', id)
   identity.snapshot, identity.pending = snapshot, round:mark()
@@ -68,12 +68,13 @@ local function is_valid(button)
 end
 
 --- Why the volume cannot continue on a host that is not its present one, or nil.
----@param app table
+---@param app AppState
 ---@param name string
----@param host table
+---@param host Host
 ---@param snapshots table<string, string>
 ---@return string?
 local function relocation_problem(app, name, host, snapshots)
+  ---@type UpdateState?
   local update = releases.update(app)
   for _, number in pairs { serving = app.release, coming = update and update.release } do
     local group = promote.group(releases.spec(app, number), { name })
@@ -88,10 +89,10 @@ local function relocation_problem(app, name, host, snapshots)
   return nil
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param button PromoteButton
----@return table answer
+---@return Answer answer
 function promote.apply(round, app, button)
   if not is_valid(button) then return { error = 'snapshots must map the names of volumes to the ids of snapshots.' } end
   if app.removing then return { error = app.name .. ' is being removed. Try again when that is complete.' } end

@@ -9,7 +9,7 @@ local publish = {}
 ---@field process string
 ---@field target string `PORT/PROTOCOL` in the container.
 
----@param spec table?
+---@param spec Release?
 ---@return Publication[]
 local function publications(spec)
   local found = {}
@@ -23,12 +23,13 @@ local function publications(spec)
 end
 
 --- The app that has each port in its serving release, or in the one that is being deployed.
----@param round table
+---@param round Round
 ---@param except string The name of an app.
 ---@return table<string, string>
 local function owners(round, except)
   local found = {}
   for name, app in pairs(round.apps) do
+    ---@type UpdateState?
     local update = releases.update(app)
     for _, number in pairs(name ~= except and { serving = app.release, coming = update and update.release } or {}) do
       for _, each in ipairs(publications(releases.spec(app, number))) do found[each.text] = name end
@@ -37,8 +38,8 @@ local function owners(round, except)
   return found
 end
 
----@param host table A routing host.
----@param app table
+---@param host Host A routing host.
+---@param app AppState
 ---@param wish Publication
 ---@return string?
 local function host_problem(host, app, wish)
@@ -65,8 +66,8 @@ local function host_problem(host, app, wish)
   return nil
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param wish Publication
 ---@return string?
 local function cluster_problem(round, app, wish)
@@ -82,9 +83,9 @@ local function cluster_problem(round, app, wish)
 end
 
 --- Why the release cannot have its ports, or nil.
----@param round table
----@param app table
----@param spec table
+---@param round Round
+---@param app AppState
+---@param spec Release
 ---@return string?
 function publish.conflict(round, app, spec)
   local wishes, serving, seen = publications(spec), {}, {}
@@ -103,7 +104,7 @@ function publish.conflict(round, app, spec)
   return nil
 end
 
----@param app table
+---@param app AppState
 ---@param wish Publication
 ---@return boolean
 local function is_listening(app, wish)
@@ -115,8 +116,8 @@ local function is_listening(app, wish)
 end
 
 --- A text for each published port, for the last step of a deployment.
----@param app table
----@param spec table
+---@param app AppState
+---@param spec Release
 ---@return string[]
 function publish.texts(app, spec)
   return func.map(publications(spec), function(wish)

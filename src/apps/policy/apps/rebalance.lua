@@ -17,19 +17,7 @@ local proof_ms, longest_ms = 60000, 3600000
 local short_ms = 600000
 local pause_ms = 5000
 
---- A host that is lost or drained, or that has come and may get instances.
----@class Presence
----@field away integer? Since when it is lost or drained.
----@field had integer? The number of its instances before a short absence.
----@field back integer? When it joined or returned.
-
---- `state.balance`, which is absent while all hosts are in their usual state.
----@class Balance
----@field hosts table<string, Presence>
----@field move { app: string, old: string, new: string, host: string }? The instances of the move under way.
----@field pause integer? No move begins before this time.
-
----@param round table
+---@param round Round
 ---@param name string? Nil: all hosts.
 ---@return integer
 local function count_on(round, name)
@@ -43,12 +31,14 @@ local function count_on(round, name)
 end
 
 --- Notes the hosts that come and go. It must run before instances are replaced.
----@param round table
+---@param round Round
 function rebalance.observe(round)
   local parent = (round.input.parents or {})[1]
+  ---@type AppsState?
   local before = parent and rounds.state_of(parent)
   round.state.balance = nil
   if not before or count_on(round, nil) == 0 then return end
+  ---@type BalanceState, table<string, string>, table<string, Presence>
   local balance, ids, hosts = func.copy(before.balance) or { hosts = {} }, {}, {}
   for _, known in pairs(before.hosts) do ids[known.id or ''] = known.id end
   for name, known in pairs(round.state.hosts) do
@@ -66,7 +56,7 @@ function rebalance.observe(round)
 end
 
 --- Whether its instances can move without a pause and without a loss.
----@param spec table
+---@param spec Release
 ---@param name string
 ---@param count integer
 ---@return boolean
@@ -78,18 +68,18 @@ local function may_move(spec, name, count)
 end
 
 --- The share of the host's memory that is reserved, after a change by `bytes`.
----@param host table
+---@param host Host
 ---@param bytes number
 ---@return number
 local function fullness(host, bytes) return (host.memory - host.free_memory + bytes) / host.memory end
 
 --- The instance whose move to the target helps most, and by how much. Zones count first, then the instances of the
 -- process, then the reserved memory. Each move lessens a difference, so the moves come to an end.
----@param round table
----@param list table[] All instances of a process.
----@param program table
----@param target table
----@return table?, number[]?
+---@param round Round
+---@param list InstanceState[] All instances of a process.
+---@param program ReleaseProcess
+---@param target Host
+---@return InstanceState?, number[]?
 local function best_source(round, list, program, target)
   local by_zone, by_host = place.count_siblings(round, list)
   local zone, best, best_gain = target.labels.zone or '', nil, { 0, 0, 0 }
@@ -107,9 +97,9 @@ local function best_source(round, list, program, target)
 end
 
 --- The instances of each process of the app. A process that is changing has false.
----@param round table
----@param app table
----@return table<string, table[] | false>
+---@param round Round
+---@param app AppState
+---@return table<string, InstanceState[] | false>
 local function steady_processes(round, app)
   local found = {}
   for _, instance in pairs(app.instances) do
@@ -124,12 +114,13 @@ local function steady_processes(round, app)
 end
 
 --- The best move to the host as `{ app, instance }`, or nil. The second result says that a move may follow later.
----@param round table
----@param target table
----@return table?, boolean
+---@param round Round
+---@param target Host
+---@return { app: AppState, instance: InstanceState }?, boolean
 local function next_move(round, target)
   local best, best_gain, is_open, is_fetching = nil, nil, false, false
   for _, app in pairs(round.apps) do
+    ---@type Release, boolean
     local spec, is_updating = releases.spec(app, app.release), releases.update(app) ~= nil
     is_open = is_open or is_updating
     for name, list in pairs(spec and not is_updating and steady_processes(round, app) or {}) do
@@ -149,11 +140,11 @@ local function next_move(round, target)
 end
 
 --- Starts the new instance. apps/replace stops the old one when the new one is ready.
----@param round table
----@param balance Balance
----@param app table
----@param old table
----@param target table
+---@param round Round
+---@param balance BalanceState
+---@param app AppState
+---@param old InstanceState
+---@param target Host
 local function begin_move(round, balance, app, old, target)
   local reason = ('moved from %s to spread the instances'):format(old.host)
   local new = instances.start(round, app, target, { process = old.process, release = app.release, reason = reason })
@@ -164,8 +155,8 @@ local function begin_move(round, balance, app, old, target)
 end
 
 --- Ends the move when the old instance has left. If the new one does not get ready, the host gets no further ones.
----@param round table
----@param balance Balance
+---@param round Round
+---@param balance BalanceState
 local function follow_move(round, balance)
   local move = assert(balance.move)
   local app = round.apps[move.app] or { instances = {} }
@@ -185,9 +176,9 @@ local function follow_move(round, balance)
 end
 
 --- Begins or follows a move. It must run before instances are replaced.
----@param round table
+---@param round Round
 function rebalance.step(round)
-  local balance = round.state.balance ---@type Balance?
+  local balance = round.state.balance
   if not balance then return end
   if balance.move then follow_move(round, balance) end
   if balance.move or balance.pause and not round:reached(balance.pause) then return end

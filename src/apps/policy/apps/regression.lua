@@ -7,16 +7,9 @@ local least_requests, least_errors, least_rise, least_factor = 20, 10, 0.05, 2
 --- If a single instance is the cause, apps/feedback replaces it in this time.
 local lasting_ms = 30000
 
---- `app.regression`.
----@class Regression
----@field update integer
----@field process string
----@field since integer
----@field text string? Present once the rise has lasted.
-
 --- The shares of errors now and before the update. Nil if they have not risen.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 ---@return number?, number?
 local function rise_of(round, app, name)
@@ -31,10 +24,10 @@ local function rise_of(round, app, name)
   return share, before
 end
 
----@param round table
----@param app table
----@param found Regression
----@param press fun(round: table, name: string, button: table): table
+---@param round Round
+---@param app AppState
+---@param found RegressionState
+---@param press Press
 local function report(round, app, found, press)
   local update, name = app.updates[1], found.process
   local share, before = rise_of(round, app, name)
@@ -53,8 +46,8 @@ local function report(round, app, found, press)
 end
 
 --- `press` applies an action as if a person had sent it.
----@param round table
----@param press fun(round: table, name: string, button: table): table
+---@param round Round
+---@param press Press
 function regression.step(round, press)
   local is_needed = false
   for _, host in ipairs(round.host_list) do is_needed = is_needed or (host.facts or {}).rises ~= nil end

@@ -2,8 +2,8 @@
 local renames = {}
 
 --- Replaces former names of hosts in the state.
----@param state table
----@param hosts table<string, { id: string? }> The hosts of this round by name.
+---@param state AppsState
+---@param hosts table<string, Host> The hosts of this round by name.
 function renames.follow(state, hosts)
   local names, renamed, known = {}, {}, {}
   for name, host in pairs(hosts) do names[host.id or ''] = host.id and name end

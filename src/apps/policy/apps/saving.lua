@@ -10,10 +10,11 @@ local saving = {}
 local wait_ms = 60000
 
 --- Whether the update runs a migration, or gives a volume to another image.
----@param app table
----@param update table
+---@param app AppState
+---@param update UpdateState
 ---@return boolean
 local function may_change_data(app, update)
+  ---@type Release?, Release
   local old, spec = releases.spec(app, update.from), releases.spec(app, update.release)
   if update.careful and spec.prepare or update.once then return true end
   for name, process in pairs(spec.processes) do
@@ -24,11 +25,12 @@ local function may_change_data(app, update)
 end
 
 --- Asks for snapshots of all volumes of the app. A migration reaches a database without mounting its volume.
----@param round table
----@param app table
----@param update table
+---@param round Round
+---@param app AppState
+---@param update UpdateState
 function saving.begin(round, app, update)
   if update.from == update.release then return end
+  ---@type KeptRelease?
   local left = releases.find(app, update.from)
   if left then left.left = nil end
   if not may_change_data(app, update) then return end
@@ -40,9 +42,9 @@ function saving.begin(round, app, update)
 end
 
 --- The id of the snapshot, or nil and the reason why there is none. Nothing while the host is to answer.
----@param round table
----@param app table
----@param update table
+---@param round Round
+---@param app AppState
+---@param update UpdateState
 ---@param name string
 ---@return string? snapshot
 ---@return string? failure
@@ -55,9 +57,9 @@ local function outcome(round, app, update, name)
 end
 
 --- Returns the text of the step, and whether it has ended. A failure does not stop the update, which may be the repair.
----@param round table
----@param app table
----@param update table
+---@param round Round
+---@param app AppState
+---@param update UpdateState
 ---@return string
 ---@return boolean
 function saving.step(round, app, update)
@@ -67,6 +69,7 @@ function saving.step(round, app, update)
     if not snapshot and not failure then return ('waits for a snapshot of "%s"'):format(name), false end
     snapshots[name], texts[#texts + 1] = snapshot, failure and ('no snapshot of "%s": %s'):format(name, failure)
   end
+  ---@type KeptRelease?
   local left = releases.find(app, update.from)
   if left then left.left = { to = update.release, at = round.now, snapshots = snapshots } end
   update.saving, update.unsaved = nil, texts[1] and table.concat(texts, '; ')
@@ -75,16 +78,17 @@ function saving.step(round, app, update)
 end
 
 --- The release whose data a failed deployment may have changed, if that release still serves.
----@param app table
+---@param app AppState
 ---@return integer?
 function saving.harmed_release(app)
+  ---@type UpdateState, KeptRelease?
   local last, serving = app.updates[1], releases.find(app, app.release)
   return last and last.failure and serving and serving.left and serving.left.to == last.release and app.release or nil
 end
 
 --- Whether a rollback with data only repeats the request for this update. Another request must replace the files again,
 -- because the programs have changed them since.
----@param last table
+---@param last UpdateState
 ---@param token any
 ---@return boolean
 function saving.is_repeated(last, token)
@@ -92,19 +96,21 @@ function saving.is_repeated(last, token)
 end
 
 --- The snapshots from the end of a release by volume, or nil and a refusal.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param number integer
----@param spec table
+---@param spec Release
 ---@return table<string, string>?
 ---@return string?
 function saving.snapshots_of(round, app, number, spec)
+  ---@type KeptRelease.left?, table<string, string>
   local left, found = releases.find(app, number).left, {}
   for name in pairs(volumes.users(spec)) do
     local snapshot, host = left and left.snapshots[name], round:host(app.volumes[name] or '')
     if app.volumes[name] and not snapshot then
       return nil, ('No snapshot of the volume "%s" was taken when r%d was replaced. See stellwerk volume list.'):format(name, number)
-    elseif app.volumes[name] and not stored.has_snapshot(host, app, name, snapshot) then
+    elseif app.volumes[name] and snapshot and not stored.has_snapshot(host, app, name, snapshot) then
+      ---@type Host?
       local other = func.filter(round.host_list, function(each) return stored.has_snapshot(each, app, name, snapshot) end)[1]
       if other then
         return nil, ('The snapshot %s of the volume "%s" is on %s, and the volume is on %s. First run: stellwerk move %s/%s %s')
@@ -119,9 +125,9 @@ function saving.snapshots_of(round, app, number, spec)
 end
 
 --- The release serves from now on, even if it fails to start: the one that it replaces must not meet the old data.
----@param round table
----@param app table
----@param update table
+---@param round Round
+---@param app AppState
+---@param update UpdateState
 ---@param snapshots table<string, string>
 function saving.restore(round, app, update, snapshots)
   local spec = releases.spec(app, update.release)

@@ -2,8 +2,8 @@
 local secrets = {}
 
 --- All programs of the release, by the name that the user knows.
----@param spec table
----@return table<string, table>
+---@param spec Release
+---@return table<string, Program>
 local function programs_of(spec)
   local all = { prepare = spec.prepare, run = spec.shell }
   for _, programs in ipairs { spec.processes, spec.jobs } do
@@ -13,7 +13,7 @@ local function programs_of(spec)
 end
 
 --- The secrets that no program names. `*` stands for them.
----@param spec table
+---@param spec Release
 ---@return table<string, string>
 local function unnamed(spec)
   local rest = {}
@@ -26,8 +26,8 @@ local function unnamed(spec)
 end
 
 --- The sealed variables of the program. A secret of the app overrides the program's own value.
----@param spec table
----@param program table
+---@param spec Release
+---@param program Program
 ---@return table<string, string>
 function secrets.environ(spec, program)
   if not program.secrets and not program.sealed then return spec.secrets end
@@ -44,8 +44,8 @@ function secrets.environ(spec, program)
 end
 
 --- The key `secret-files` of the process config.
----@param spec table
----@param program table
+---@param spec Release
+---@param program Program
 ---@return table<string, { sealed: string, base64: boolean, mode: integer, user: integer, group: integer }>?
 function secrets.files(spec, program)
   local files = {}
@@ -58,7 +58,7 @@ end
 
 --- A refusal if a file of the release needs a secret that is not set.
 ---@param app_name string
----@param spec table
+---@param spec Release
 ---@return string?
 function secrets.refusal(app_name, spec)
   for name, program in pairs(programs_of(spec)) do

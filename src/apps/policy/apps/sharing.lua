@@ -8,17 +8,19 @@ local sharing = {}
 --- Has the fields of a program that placement needs.
 ---@class Group
 ---@field volumes string[]
----@field members string[] The processes and jobs.
+---@field members? string[] The processes and jobs.
 ---@field image string
 ---@field architecture? string
 ---@field labels table<string, string>
 ---@field memory number
 ---@field cpu number
 
+---@alias Placeable Program|Group
+
 --- All processes and jobs that are connected to the program by volumes, as one program. Jobs and one-offs reserve
 -- no room in it.
----@param spec table
----@param program table
+---@param spec Release
+---@param program Placeable
 ---@return Group
 function sharing.group(spec, program)
   ---@type Group
@@ -55,23 +57,24 @@ function sharing.group(spec, program)
 end
 
 --- What a host must offer to an instance of the program. The first instance of a group chooses the host for all.
----@param app table
----@param spec table
----@param program table
----@return table
+---@param app AppState
+---@param spec Release
+---@param program Placeable
+---@return Placeable
 function sharing.demand(app, spec, program)
   if not (program.volumes or {})[1] or place.home(app, program) then return program end
   local group = sharing.group(spec, program)
   local _, volume = place.home(app, group)
   if not volume then return group end
+  ---@type Program
   local beside = func.copy(program)
   table.insert(beside.volumes, volume)
   return beside
 end
 
 --- A refusal if programs of the release share volumes that are on different hosts.
----@param app table
----@param spec table
+---@param app AppState
+---@param spec Release
 ---@return string?
 function sharing.separation(app, spec)
   local is_checked = {}
@@ -93,9 +96,9 @@ function sharing.separation(app, spec)
 end
 
 --- Whether two processes want a volume that they must not have at once. They may if one release has both as they are.
----@param spec table
+---@param spec Release
 ---@param name string
----@param other_spec table
+---@param other_spec Release
 ---@param other string
 ---@return boolean
 function sharing.compete(spec, name, other_spec, other)
@@ -106,8 +109,8 @@ end
 
 --- The user to whom a volume of `prepare` belongs in the old release, if the new one changes it. `prepare` can use the
 -- files only after they have changed their owner, so the programs of that user must end first.
----@param old_spec table?
----@param spec table
+---@param old_spec Release?
+---@param spec Release
 ---@return integer?
 function sharing.former_user(old_spec, spec)
   local user = spec.prepare and spec.prepare.user
@@ -119,8 +122,8 @@ function sharing.former_user(old_spec, spec)
 end
 
 --- Whether the program must end before `prepare` of the release starts.
----@param program table
----@param spec table
+---@param program Program
+---@param spec Release
 ---@param former_user integer?
 ---@return boolean
 function sharing.delays_prepare(program, spec, former_user)

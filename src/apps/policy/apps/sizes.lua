@@ -4,40 +4,29 @@ local sizes = {}
 
 local kept_adjustments = 10
 
---- What the scheduler remembers about a process with a range, in `app.sizes`.
----@class Size
----@field count integer The number that its load needs.
----@field since integer When `count` last changed.
----@field grown integer When `count` last rose.
----@field reason string? The last change, as a sentence.
----@field held string? Why `count` does not follow the load.
----@field limit integer? The lower number for which the hosts have room.
----@field yields string? The process to which it has given way.
----@field resumes integer? Until then it leaves the free room to that process.
-
 --- The step from one instance to none is not decided here.
----@param range table
+---@param range Autoscale
 ---@return integer
 function sizes.least(range) return math.max(range.min, 1) end
 
----@param range table
+---@param range Autoscale
 ---@param count integer
 ---@return integer
 function sizes.within(range, count) return math.max(sizes.least(range), math.min(range.max, count)) end
 
----@param range table
+---@param range Autoscale
 ---@return boolean
 function sizes.has_target(range) return (range.requests or range.cpu or range.metric) ~= nil end
 
 --- What `scale` remembers of a range, to notice when the manifest changes it.
----@param process table
+---@param process ReleaseProcess
 ---@return string?
 function sizes.range_key(process) return process.autoscale and ('%d to %d'):format(process.autoscale.min, process.autoscale.max) end
 
 --- The number of `scale`. It applies until the key `instances` changes.
----@param app table
+---@param app AppState
 ---@param name string
----@param process table
+---@param process ReleaseProcess
 ---@return integer?
 function sizes.override(app, name, process)
   local scaled = app.scaled[name]
@@ -45,21 +34,21 @@ function sizes.override(app, name, process)
 end
 
 --- The range of the process, unless `scale` overrides it.
----@param app table
+---@param app AppState
 ---@param name string
----@param process table
----@return table?
+---@param process ReleaseProcess
+---@return Autoscale?
 function sizes.range(app, name, process) return not sizes.override(app, name, process) and process.autoscale or nil end
 
----@param app table
+---@param app AppState
 ---@param name string
----@return Size?
+---@return SizeState?
 function sizes.of(app, name) return app.sizes and app.sizes[name] end
 
 --- The number within the range. A process that gets a range begins with the number that it has.
----@param app table
+---@param app AppState
 ---@param name string
----@param range table
+---@param range Autoscale
 ---@return integer
 function sizes.count(app, name, range)
   if not sizes.has_target(range) then return range.max end
@@ -68,8 +57,8 @@ function sizes.count(app, name, range)
 end
 
 --- Keeps a change for `status` and the timeline.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param kind 'scale'|'move'|'replace'|'regression'
 ---@param name string
 ---@param text string
@@ -81,8 +70,8 @@ function sizes.record(round, app, kind, name, text)
 end
 
 --- Records that the process goes from one number to another.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 ---@param from integer
 ---@param to integer

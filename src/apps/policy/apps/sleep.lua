@@ -7,22 +7,23 @@ local sleep = {}
 
 --- A host whose router would not wait for a start, or whose tree would refuse the config. `known` is the last result,
 -- which holds until that host has reported. Otherwise each new leader would change the answer.
----@param round table
+---@param round Round
 ---@param known string?
 ---@return string?
 local function older_host(round, known)
   for _, host in ipairs(round.host_list) do
     local facts = host.facts
-    local has_told = facts and facts.instances
-    if host.alive and (has_told and not facts.sleeps or not has_told and host.name == known) then return host.name end
+    local told = facts and facts.instances and facts
+    if host.alive and (told and not told.sleeps or not told and host.name == known) then return host.name end
   end
   return nil
 end
 
 --- Sets `sleep_after` of the instances that may sleep, and `older_host` of those that have to wait for an upgrade.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function sleep.allow(round, app)
+  ---@type Release?
   local serving = releases.spec(app, app.release)
   for _, instance in pairs(app.instances) do
     local process = serving and not instance.kind and serving.processes[instance.process]
@@ -34,13 +35,13 @@ function sleep.allow(round, app)
   end
 end
 
----@param host table
+---@param host Host
 ---@return boolean
 local function is_overbooked(host) return host.alive and host.has_reported and (host.free_memory < 0 or host.free_cpu < -1e-6) end
 
 --- Others may have taken the room of an instance while it slept. It has woken there anyway, and now moves to a host
 -- with room. A host gives up one instance at a time, because that may be enough.
----@param round table
+---@param round Round
 function sleep.relieve(round)
   local woken, is_relieved = {}, {}
   for _, app in pairs(round.apps) do
@@ -52,7 +53,9 @@ function sleep.relieve(round)
     end
   end
   for _, each in ipairs(woken) do
+    ---@type AppState, InstanceState
     local app, instance = each.app, each.instance
+    ---@type ReleaseProcess
     local program = instances.program(app, instance)
     local can_move = not is_relieved[instance.host] and not place.home(app, program) and program.update.order ~= 'stop-first'
     if can_move and place.choose(round, app, instances.room(app, instance), {}) then

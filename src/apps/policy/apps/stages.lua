@@ -18,8 +18,8 @@ local remembered_ms = 30 * 86400000
 ---@field data? any
 
 --- Whether a living host has files for the volume, or for any volume of the app, that the state does not know.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string?
 ---@return boolean
 local function has_folder(round, app, name)
@@ -34,8 +34,8 @@ local function has_folder(round, app, name)
 end
 
 --- Why the app cannot get this expiry, or nil.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param wish any
 ---@return string?
 local function expiry_problem(round, app, wish)
@@ -48,8 +48,8 @@ local function expiry_problem(round, app, wish)
     :format(app.name, app.name)
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param wish any
 local function renew(round, app, wish)
   local after_ms = wish ~= 'never' and (wish or app.expiry and app.expiry.afterMs)
@@ -57,11 +57,11 @@ local function renew(round, app, wish)
 end
 
 --- The snapshots of `data` that get a volume, and the names of the volumes that exist. Or nil and a refusal.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param data any
----@return table<string, { host: table, snapshot: string }>?
----@return table
+---@return table<string, { host: Host, snapshot: string }>?
+---@return string[]|Answer
 local function seeds_of(round, app, data)
   local seeds, kept = {}, {}
   if data == nil then return seeds, kept end
@@ -82,10 +82,12 @@ local function seeds_of(round, app, data)
   return seeds, kept
 end
 
+---@alias Deploy fun(round: Round, app: AppState, button: StageButton, sender: Sender): Answer
+
 --- Adds the wishes of a stage to the handler of the action `deploy`. They take effect together with the release or not
 -- at all, so an interrupted command leaves no volume without its expiry.
----@param deploy fun(round: table, app: table, button: table, sender: Sender): table
----@return fun(round: table, app: table, button: table, sender: Sender): table
+---@param deploy Deploy
+---@return Deploy
 function stages.with_wishes(deploy)
   return function(round, app, button, sender)
     local problem = expiry_problem(round, app, button.expiresAfterMs)
@@ -99,6 +101,7 @@ function stages.with_wishes(deploy)
       return answer
     end
     -- The volumes have no folder yet, and nothing to lose.
+    ---@type UpdateState?
     local update = releases.update(app)
     if update and update.saving then
       update.saving.volumes = func.filter(update.saving.volumes, function(name) return not seeds[name] end)
@@ -111,10 +114,10 @@ function stages.with_wishes(deploy)
 end
 
 --- The action `expire`, which stands for the deployment of an unchanged release.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param button StageButton
----@return table answer
+---@return Answer answer
 function stages.expire(round, app, button)
   local problem = app.removing and app.name .. ' is being removed. Try again when that is complete.'
     or expiry_problem(round, app, button.expiresAfterMs)
@@ -124,8 +127,8 @@ function stages.expire(round, app, button)
 end
 
 --- Removes the stages whose time has come. `press` applies a button, which is refused while the host of a volume is lost.
----@param round table
----@param press fun(round: table, name: string, button: table): table?
+---@param round Round
+---@param press Press
 function stages.step(round, press)
   for _, name in ipairs(func.keys(round.apps)) do
     local app = round.apps[name]

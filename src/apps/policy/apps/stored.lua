@@ -2,44 +2,21 @@
 local releases = require 'stellwerk/apps/releases'
 local stored = {}
 
---- `StoredFacts` of src/apps/host/facts.ts.
----@class Stored
----@field obstacle? string
----@field snapshots string
----@field replicas? { snapshot: string, id: string, generation: integer, at: integer }[]
----@field behind? table<string, true>
----@field saved? { label: string, snapshot: string?, failure: string? }
----@field sent? Sent
----@field refused? { generation: integer, text: string }
-
----@class Sent
----@field token string
----@field phase 'copy'|'stop'
----@field snapshot string
----@field used? integer
----@field failure? string
-
---- `VolumeStorage` of src/apps/model/release.ts.
----@class Storage
----@field copies? integer
----@field failover? 'auto'
----@field plain? true
-
----@param host table
----@return { obstacle: string?, volumes: table<string, Stored> }?
+---@param host Host
+---@return KeeperFacts?
 function stored.keeper(host) return host.facts and host.facts.keeper end
 
----@param host table
----@param app table
+---@param host Host
+---@param app AppState
 ---@param name string
----@return Stored
+---@return StoredFacts
 function stored.on(host, app, name)
   local keeper = stored.keeper(host)
   return keeper and keeper.volumes[app.name .. '/' .. name] or { snapshots = '' }
 end
 
----@param host table
----@param app table
+---@param host Host
+---@param app AppState
 ---@param name string
 ---@param snapshot string
 ---@return boolean
@@ -48,19 +25,20 @@ function stored.has_snapshot(host, app, name, snapshot)
 end
 
 --- The release that is being deployed, or else the one that serves.
----@param app table
----@return table?
+---@param app AppState
+---@return Release?
 function stored.spec(app)
+  ---@type UpdateState?
   local update = releases.update(app)
   return releases.spec(app, update and not update.failure and update.release or app.release)
 end
 
----@param spec table?
+---@param spec Release?
 ---@param name string
----@return Storage
+---@return VolumeStorage
 function stored.settings(spec, name) return spec and (spec.storage or {})[name] or {} end
 
----@param spec table?
+---@param spec Release?
 ---@param name string
 ---@return integer
 function stored.wanted_copies(spec, name)
@@ -69,13 +47,13 @@ function stored.wanted_copies(spec, name)
 end
 
 --- It goes by the state, so the answer also holds while the host does not report.
----@param round table
----@param identity Identity
+---@param round Round
+---@param identity VolumeState
 ---@return boolean
 function stored.has_snapshots(round, identity) return (round.state.hosts[identity.host] or {}).pool ~= nil and not identity.obstacle end
 
 --- Lets a host turn its outdated folder of the volume into a snapshot.
----@param identity Identity
+---@param identity VolumeState
 ---@param host_id string?
 ---@param reason 'move'|'diverged'
 function stored.note_former(identity, host_id, reason)
@@ -84,10 +62,10 @@ function stored.note_former(identity, host_id, reason)
   identity.formers[host_id] = reason
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param identity Identity
+---@param identity VolumeState
 function stored.observe(round, app, name, identity)
   local home = round:host(identity.host)
   local keeper = stored.keeper(home)
@@ -101,9 +79,9 @@ function stored.observe(round, app, name, identity)
 end
 
 --- Whether the host has the lease for each of these volumes that needs one in the release.
----@param host table
----@param app table
----@param spec table
+---@param host Host
+---@param app AppState
+---@param spec Release
 ---@param names string[]
 ---@return boolean
 function stored.has_leases(host, app, spec, names)

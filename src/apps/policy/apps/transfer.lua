@@ -12,8 +12,8 @@ local transfer = {}
 local silence_ms = 60000
 
 --- Why the data cannot be sent from its present host, or nil.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
 ---@return string?
 function transfer.obstacle(round, app, names)
@@ -29,10 +29,10 @@ function transfer.obstacle(round, app, names)
   return not stored.keeper(home) and ('no keeper runs on %s'):format(home.name) or nil
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
----@param host table
+---@param host Host
 function transfer.begin(round, app, names, host)
   local token = ('%x-%x'):format(round.now // 1, math.random(0, 0xffffff))
   for _, name in ipairs(names) do
@@ -44,7 +44,7 @@ function transfer.begin(round, app, names, host)
 end
 
 --- Whether a move has stopped programs of the app.
----@param app table
+---@param app AppState
 ---@return boolean
 function transfer.interrupts(app)
   for _, identity in pairs(app.identities) do
@@ -53,8 +53,8 @@ function transfer.interrupts(app)
   return false
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
 ---@param text string
 function transfer.cancel(round, app, names, text)
@@ -76,8 +76,8 @@ function transfer.cancel(round, app, names, text)
   end
 end
 
----@param round table
----@param moving Moving
+---@param round Round
+---@param moving MoveState
 ---@param name string
 ---@return string?
 local function host_failure(round, moving, name)
@@ -89,11 +89,11 @@ local function host_failure(round, moving, name)
 end
 
 --- What the source has sent in this phase. Nil until it has sent all volumes.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
----@param moving Moving
----@return table<string, Sent>? sent
+---@param moving MoveState
+---@return table<string, SentFacts>? sent
 ---@return string? failure
 local function sent_by_source(round, app, names, moving)
   local failure = host_failure(round, moving, moving.from) or host_failure(round, moving, moving.to)
@@ -110,13 +110,14 @@ local function sent_by_source(round, app, names, moving)
   return found
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param names string[]
 ---@param phase 'stop'|'promote'
----@param moving Moving
+---@param moving MoveState
 local function enter(round, app, names, phase, moving)
   for _, name in ipairs(names) do
+    ---@type MoveState
     local own = func.copy(moving)
     own.phase, own.entered = phase, round.now
     app.identities[name].moving = own
@@ -124,11 +125,12 @@ local function enter(round, app, names, phase, moving)
 end
 
 --- A phase returns the reason for which the move fails, or nil.
----@type table<string, fun(round: table, app: table, names: string[], moving: Moving): string?>
+---@type table<string, fun(round: Round, app: AppState, names: string[], moving: MoveState): string?>
 local phases = {}
 
 function phases.copy(round, app, names, moving)
   local sent, failure = sent_by_source(round, app, names, moving)
+  ---@type Host, Release?
   local target, spec = round:host(moving.to), releases.spec(app, app.release)
   if not sent or releases.update(app) or not target.facts then return failure end
   local group = promote.group(spec, names)
@@ -181,8 +183,8 @@ function phases.promote(round, app, names, moving)
   return nil
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function transfer.step(round, app)
   local moves = {}
   for name, identity in pairs(app.identities) do
@@ -191,7 +193,7 @@ function transfer.step(round, app)
     if token then moves[token] = moves[token] or {} table.insert(moves[token], name) end
   end
   for _, names in pairs(moves) do
-    local moving = app.identities[names[1]].moving
+    local moving = app.identities[names[1]].moving --[[@as MoveState]]
     local failure = phases[moving.phase](round, app, names, moving)
     if failure then transfer.cancel(round, app, names, failure) end
   end

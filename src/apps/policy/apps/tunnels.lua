@@ -5,16 +5,10 @@ local tunnels = {}
 --- The addresses of 10.83.0.0/20, without the first and the last.
 local address_count = 4094
 
----@class Tunnel
----@field address string?
----@field key string?
----@field stage 'trying'|'carrying'|'only'
----@field mark table?
-
 --- What a host keeps of its tunnel from the last schedule.
----@param host table Of this round.
----@param known table? Its entry in the last schedule.
----@return Tunnel?
+---@param host Host Of this round.
+---@param known HostState? Its entry in the last schedule.
+---@return TunnelState?
 function tunnels.carry(host, known)
   local before = known and known.tunnel
   if not host.facts then return before end
@@ -42,7 +36,7 @@ local function free_address(id, taken)
   return nil
 end
 
----@param hosts table<string, table>
+---@param hosts table<string, HostState>
 local function assign_addresses(hosts)
   local taken, missing = {}, {}
   for _, name in ipairs(func.keys(hosts)) do
@@ -55,7 +49,7 @@ local function assign_addresses(hosts)
   end
 end
 
----@param round table
+---@param round Round
 function tunnels.step(round)
   local hosts, may_switch = round.state.hosts, true
   assign_addresses(hosts)

@@ -1,80 +1,38 @@
 --- Gives each volume an identity, and compares it with the folders that the hosts report. `app.volumes` has the name
--- of each volume's host, and `app.identities` everything else.
+-- of each volume's host, and `app.identities` everything else. src/apps/storage/model/state.ts has the states of a volume.
 local stored = require 'stellwerk/apps/stored'
 local volumes = {}
 
----@alias Claim 'create'|'adopt'|'keep'|'empty'|'promote'
----@alias CopyState 'new'|'current'|'behind'
----@alias Loss 'missing'|'copy'|'outdated'|'other'|'newer'
+---@alias Mounts Placeable|{ volumes: string[] }
 
----@class Identity
----@field id string
----@field generation integer
----@field since integer When the id was chosen.
----@field host string Differs from `app.volumes` after a leader of version 0.2.0 has moved the volume.
----@field host_id? string
----@field used? integer The last use that the host has reported for this generation.
----@field claim? Claim How the host is to write the record. Only `adopt` lets a running process continue.
----@field snapshot? string For the claim `promote`.
----@field pending? table The promotion waits until all hosts know it. A new leader would not expect its folder otherwise.
----@field lost? Loss Why the folder on the host must not be used.
----@field rival? string The host with a newer generation than the state knows.
----@field away? true The host is lost.
----@field obstacle? string Why it cannot have snapshots.
----@field copies? table<string, CopyState> By host.
----@field formers? table<string, 'move'|'diverged'> The ids of the hosts whose folder a promotion elsewhere has replaced.
----@field moving? Moving
----@field stayed? { to: string, text: string, at: integer } Why the last move has failed.
----@field recovered? { from: string, up_to: integer, at: integer } This generation began with a copy.
----@field lease? string Its name changes when the former holder may not have stopped.
-
---- All volumes of one move have the same value.
----@class Moving
----@field token string
----@field from string
----@field to string
----@field phase 'copy'|'stop'|'promote'
----@field count integer The number of its volumes.
----@field entered integer
----@field done? table The move cannot be undone any more. The programs start when all hosts know that.
-
---- `VolumeCopy` of src/lithos/volumes/record.ts.
----@class Copy
----@field state 'original'|'restored'|'copy'|'unmarked'|'empty'|'missing'
----@field id? string
----@field generation? integer
----@field used? integer
----@field born? integer
----@field busy? true
-
----@param host table
----@param app table
+---@param host Host
+---@param app AppState
 ---@param name string
----@return Copy?
+---@return VolumeCopy?
 function volumes.copy_on(host, app, name)
   return host.facts and host.facts.volumes and host.facts.volumes[app.name .. '/' .. name]
 end
 
----@param copy Copy?
+---@param copy VolumeCopy?
 ---@return boolean
 function volumes.has_files(copy) return copy ~= nil and copy.state ~= 'missing' and copy.state ~= 'empty' end
 
 --- Whether the tree of the host answers, but has a version without identities.
----@param host table
+---@param host Host
 ---@return boolean
 function volumes.cannot_check(host) return host.facts ~= nil and host.facts.instances ~= nil and not host.facts.volumes end
 
 --- Whether the host shows an earlier state of the folder than it has reported before, for example from another disk.
----@param identity Identity
----@param copy Copy
+---@param identity VolumeState
+---@param copy VolumeCopy
 ---@return boolean
 function volumes.is_reset(identity, copy)
   return copy.state == 'original' and copy.generation == identity.generation and copy.used < (identity.used or 0)
 end
 
 --- The highest generation of the volume that a host has, and the name of that host.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
 ---@param id string
 ---@return integer generation
@@ -88,23 +46,22 @@ local function newest(round, app, name, id)
   return generation, where
 end
 
----@param round table
+---@param round Round
 ---@return string
 function volumes.new_id(round) return ('%x-%08x'):format(round.now // 1, math.random(0, 0xffffffff)) end
 
 --- Makes the folder on `host` the next generation of the volume. All other folders become outdated.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param host table
+---@param host Host
 ---@param claim Claim
 ---@param id? string The id of a volume that the state does not know yet.
----@return Identity
+---@return VolumeState
 function volumes.assign(round, app, name, host, claim, id)
-  ---@type Identity?
   local before = app.identities[name]
   id = before and before.id or id or volumes.new_id(round)
-  ---@type Identity
+  ---@type VolumeState
   local identity = {
     id = id,
     generation = math.max(before and before.generation or 0, (newest(round, app, name, id))) + 1,
@@ -126,9 +83,9 @@ function volumes.assign(round, app, name, host, claim, id)
 end
 
 --- Ends the claim if the host has carried it out, or never can.
----@param identity Identity
----@param host table
----@param copy Copy?
+---@param identity VolumeState
+---@param host Host
+---@param copy VolumeCopy?
 local function follow_claim(identity, host, copy)
   local is_adoption = identity.claim == 'adopt'
   identity.host_id = host.id
@@ -145,8 +102,8 @@ local function follow_claim(identity, host, copy)
   end
 end
 
----@param identity Identity
----@param copy Copy?
+---@param identity VolumeState
+---@param copy VolumeCopy?
 ---@return Loss?
 local function loss_of(identity, copy)
   if not copy or not volumes.has_files(copy) then return 'missing' end
@@ -156,10 +113,10 @@ local function loss_of(identity, copy)
   return copy.state == 'copy' and 'copy' or nil
 end
 
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 ---@param name string
----@param identity Identity
+---@param identity VolumeState
 local function judge(round, app, name, identity)
   local host = round:host(identity.host)
   identity.away, identity.host_id = not host.alive or nil, identity.host_id or host.id
@@ -183,8 +140,8 @@ local function judge(round, app, name, identity)
 end
 
 --- Brings the identities up to date. Volumes of version 0.2.0 get theirs here.
----@param round table
----@param app table
+---@param round Round
+---@param app AppState
 function volumes.observe(round, app)
   app.identities = app.identities or {}
   for name in pairs(app.identities) do
@@ -198,8 +155,8 @@ function volumes.observe(round, app)
 end
 
 --- Whether the hosts have confirmed all volumes of the program, or cannot be asked.
----@param app table
----@param program table
+---@param app AppState
+---@param program Placeable
 ---@return boolean
 function volumes.are_usable(app, program)
   for _, name in ipairs(program.volumes or {}) do
@@ -211,9 +168,9 @@ function volumes.are_usable(app, program)
 end
 
 --- The key `volumes` of the process config. Trees that have not written a record yet may not know this key.
----@param app table
----@param program table
----@param spec table The release of the program.
+---@param app AppState
+---@param program Placeable
+---@param spec Release The release of the program.
 ---@return table<string, { id: string, generation: integer, used: integer?, lease: string? }>?
 function volumes.expected(app, program, spec)
   local expected = {}
@@ -228,7 +185,7 @@ function volumes.expected(app, program, spec)
 end
 
 --- A process or job of a release that uses each volume.
----@param spec table?
+---@param spec Release?
 ---@return table<string, string>
 function volumes.users(spec)
   local users = {}
@@ -241,8 +198,8 @@ function volumes.users(spec)
 end
 
 --- The names of the volumes that both programs use.
----@param one table
----@param other table
+---@param one Mounts
+---@param other Mounts
 ---@return string[]
 function volumes.shared(one, other)
   local names = {}

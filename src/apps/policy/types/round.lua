@@ -1,0 +1,59 @@
+---@meta
+-- The values of one round that are not stored, and therefore have no type in TypeScript.
+
+--- The argument of the scheduler, as far as the checked modules read it.
+---@class Input
+---@field current_host string
+---@field parents? table<string, any>[] The last schedules, newest first.
+---@field hosts? table<string, HostFacts>
+---@field images? table<string, string[]>
+---@field time_scale? number
+
+--- A host of the cluster, whether or not it is set up for apps.
+---@class Host
+---@field name string
+---@field id? string
+---@field alive boolean
+---@field has_reported boolean It has sent its facts to this leader.
+---@field facts? AppFacts
+---@field drained? string The reason.
+---@field stopped? true
+---@field labels table<string, string>
+---@field memory number The bytes that apps may reserve.
+---@field cpu number
+---@field free_memory number
+---@field free_cpu number
+
+--- The result of `rounds.begin`.
+---@class Round
+---@field input Input
+---@field now number
+---@field state AppsState
+---@field apps table<string, AppState>
+---@field hosts table<string, Host>
+---@field host_list Host[]
+---@field host_count integer The number of hosts that are set up for apps.
+---@field changes string[]
+---@field takers AppState[] The apps that have taken an address from another one.
+---@field awaiting table<string, true> The apps that have waited for an image in this round.
+---@field copy_load? table<string, integer> The number of copies on each host.
+---@field host fun(self: Round, name: string): Host
+---@field has_image fun(self: Round, host: Host, app: AppState, image: string): boolean
+---@field hosts_with fun(self: Round, app: AppState, image: string): table<string, true>
+---@field mark fun(self: Round): Mark
+---@field behind fun(self: Round, mark: Mark, part: 'doors'|'routes', app?: AppState): string[], integer
+---@field reached fun(self: Round, time: number): boolean
+---@field note fun(self: Round, app: AppState, text: string)
+
+--- The answer to an action.
+---@class Answer
+---@field error? string
+---@field retry? boolean The same action may succeed in a moment.
+---@field note? string
+---@field host? string
+---@field moving? string[] The volumes that have begun to move.
+---@field dataUpTo? number The time of the copy with which the volumes continue.
+---@field generations? table<string, number> By volume.
+
+--- Applies an action as if a person had sent it.
+---@alias Press fun(round: Round, name: string, button: table<string, any>): Answer
