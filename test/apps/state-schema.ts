@@ -1,6 +1,8 @@
 // The state that the Lua policy writes. A field that Lua gains fails the model tests until it is declared here, and
 // the type checker then requires it in src/apps/model/state.ts.
+
 import type { UpdateStep } from '../../src/apps/model/api.ts';
+import type { Mark } from '../../src/apps/model/mark.ts';
 import type { Program, Release, ReleaseProcess, ReleaseRoute, VolumeStorage } from '../../src/apps/model/release.ts';
 import type {
   AppState,
@@ -10,15 +12,13 @@ import type {
   JobState,
   KeptAction,
   KeptRelease,
-  Mark,
-  MoveState,
   OneOffState,
   ProcessState,
   Taking,
   TunnelState,
   UpdateState,
-  VolumeState,
 } from '../../src/apps/model/state.ts';
+import type { MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import {
   boolean,

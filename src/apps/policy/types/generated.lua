@@ -16,9 +16,9 @@
 ---@field address string
 --- The HTTP port of its router.
 ---@field router? number
---- 2: it runs releases with `stop-signal` and `ownAddresses`. Absent: its agent or tree has version 0.2.0.
----@field level? 2
---- Its agent and its tree know `sleep-after`. Absent while the tree does not answer.
+--- What it can do; see src/base/host-capabilities.ts.
+---@field level? number
+--- Only a leader of version 0.3.0 reads it.
 ---@field sleeps? true
 --- `amd64` or `arm64`. Version 0.2.0 omits it.
 ---@field architecture? string
