@@ -1,6 +1,7 @@
 // Notifications that belong to no problem: deployments, and the test message.
-import { type AppState, type AppsState, appsOf, type UpdateState } from '../../apps/model/state.ts';
+import { type AppsState, appsOf } from '../../apps/model/state.ts';
 import { redactCredentials } from '../../base/credentials.ts';
+import { updateWords } from '../events/update-text.ts';
 import { appPage } from '../problems/pages.ts';
 import { type Alert, shortId } from './alert.ts';
 
@@ -24,7 +25,7 @@ export function recentDeployments(state: AppsState | null, nowMs: number): reado
           app: app.name,
           page: appPage(app.name),
           labels: { app: app.name, release: String(update.release), outcome: update.outcome },
-          message: redactCredentials(deploymentText(app, update)).slice(0, longestText),
+          message: redactCredentials(updateWords(app, update).announcement).slice(0, longestText),
           advice: '',
           since,
         },
@@ -32,14 +33,6 @@ export function recentDeployments(state: AppsState | null, nowMs: number): reado
     }),
   );
   return ended.sort((a, b) => a.since - b.since);
-}
-
-function deploymentText({ name, releases }: AppState, { release, from = 0, outcome, failure }: UpdateState): string {
-  if (outcome === 'failed') return `${name} r${release} was not deployed: ${failure?.text ?? 'unknown reason'}`;
-  if (release < from) return `${name} was rolled back from r${from} to r${release}`;
-  const { by, commit, note } = releases.find(({ number }) => number === release) ?? {};
-  const what = [commit?.slice(0, 7), note].filter(Boolean).join(' ');
-  return `${name} r${release} was deployed${by ? ` by ${by}` : ''}${what && `: ${what}`}`;
 }
 
 export function testAlert(hostname: string, by: string, nowMs: number): Alert {

@@ -4,8 +4,8 @@ import type { Comparison } from '../../apps/changes/compare.ts';
 import type { Adjustment } from '../../apps/model/autoscale.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { AppState, KeptAction, UpdateState } from '../../apps/model/state.ts';
-import { formatDuration } from '../../base/quantities.ts';
 import { type EventRecord, eventId, recordOf } from './record.ts';
+import { updateWords } from './update-text.ts';
 
 /** The later versions of the event that begins an update. */
 export const described = { partly: 1, fully: 2 } as const;
@@ -24,14 +24,8 @@ export function appEvents(app: AppState): readonly EventRecord[] {
 }
 
 export function updateEvent(app: AppState, update: UpdateState): EventRecord {
-  const { id, release, from, since, careful } = update;
-  const action = app.actions?.find(({ revision }) => revision === id);
-  const kept = app.releases.find(({ number }) => number === release);
-  const isRollback = action === undefined ? !careful && release !== from : action.action === 'rollback';
-  const isNew = kept?.at === since;
-  const subject = isRollback
-    ? `Rollback ${from === undefined || from === release ? '' : `from r${from} `}to r${release}${update.with_data ? ' with its data' : ''}`
-    : `Deployment of r${release}${isNew && kept.note ? ` (${kept.note})` : ''}`;
+  const { id, release, since } = update;
+  const { isRollback, by, begin } = updateWords(app, update);
   // Two updates that begin in one round have the same time, and only the later one takes effect.
   const isReplaced = app.updates.some((other) => other.since === since && other.id > id);
   return recordOf(['update', app.name, since, ...(isReplaced ? [id] : [])], {
@@ -39,8 +33,8 @@ export function updateEvent(app: AppState, update: UpdateState): EventRecord {
     kind: isRollback ? 'rollback' : 'deploy',
     level: isRollback ? 'warning' : 'info',
     app: app.name,
-    by: action?.by ?? (isNew ? kept.by : null),
-    text: subject,
+    by,
+    text: begin,
     release,
   });
 }
@@ -50,23 +44,19 @@ export function withChanges(event: EventRecord, { changes, isComplete }: Compari
 }
 
 function outcomeEvents(app: AppState, update: UpdateState): readonly EventRecord[] {
-  const { id, release, since, entered, outcome, failure, successor, steps } = update;
+  const { id, release, since, entered, outcome, failure, steps } = update;
+  const text = updateWords(app, update).end;
+  if (text === null) return [];
   const identity = ['outcome', app.name, since, id];
-  const common = { app: app.name, release, at: Math.max(entered, since + 1) };
+  const common = { app: app.name, release, text, at: Math.max(entered, since + 1) };
   if (failure !== undefined) {
     // The way back may take minutes, and the output that explains the failure is from before it.
     const at = Math.max(steps.find(({ name }) => name === 'back')?.from ?? entered, since + 1);
-    const text = `r${release} was not deployed: ${failure.text}`;
     const place = { host: failure.host ?? null, log: failure.container ?? sandboxOf(app.name) };
-    return [recordOf(identity, { ...common, ...place, at, kind: 'deploy-failed', level: 'error', text })];
+    return [recordOf(identity, { ...common, ...place, at, kind: 'deploy-failed', level: 'error' })];
   }
-  if (outcome === 'running') return [];
-  if (outcome === 'done') {
-    const text = `r${release} serves after ${formatDuration(entered - since)}`;
-    return [recordOf(identity, { ...common, kind: 'deployed', level: 'good', text })];
-  }
-  const text = `r${release} was not deployed: r${successor?.release} has replaced it`;
-  return [recordOf(identity, { ...common, kind: 'deploy-failed', level: 'warning', text })];
+  if (outcome === 'done') return [recordOf(identity, { ...common, kind: 'deployed', level: 'good' })];
+  return [recordOf(identity, { ...common, kind: 'deploy-failed', level: 'warning' })];
 }
 
 function adjustmentEvent(app: string, { number, at, kind, text }: Adjustment): EventRecord {

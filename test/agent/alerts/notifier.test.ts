@@ -210,16 +210,17 @@ describe('an app', () => {
 
   it('announces each deployment once, from the time at which the receiver was added', async () => {
     const update = (id: number, outcome: string, part = {}) => {
-      return { id, release: id, outcome, since: id, entered: id, steps: [{ from: id, to: id * 10 }], ...part };
+      const steps = [{ from: id, to: id * 10 }];
+      return { id, release: id, outcome, careful: true, since: id, entered: id, steps, ...part };
     };
     const updates = [
       update(5, 'running'),
-      update(4, 'done', { release: 1, from: 2 }),
+      update(4, 'done', { release: 1, from: 2, careful: false }),
       update(3, 'failed', { failure: { text: 'web.0 has ended' } }),
       update(2, 'done'),
       update(1, 'done'),
     ];
-    const releases = [{ number: 2, by: 'alice', commit: 'abcdef123456', note: 'Fix the cart' }];
+    const releases = [{ number: 2, at: 2, by: 'alice', commit: 'abcdef123456', note: 'Fix the cart' }];
     const state = { apps: { shop: { name: 'shop', updates, releases } } } as unknown as AppsState;
     expect(recentDeployments(state, 3_600_000)).toEqual([]);
     const [asked, other] = [cluster({ ...hook, deployments: true, addedAt: 15 }), cluster()];

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { recentDeployments } from '../../../src/agent/alerts/events.ts';
 import { appEvents, inferredEvents } from '../../../src/agent/events/of-apps.ts';
 import { type Absences, hostEvents, isolationEvents, problemEvents } from '../../../src/agent/events/of-conditions.ts';
 import { type Container, containerEvents } from '../../../src/agent/events/of-containers.ts';
@@ -40,6 +41,25 @@ describe('the events of an app', { timeout: 60_000 }, () => {
       ...['scale', 'restart', 'pause', 'resume', 'remove'].map((kind) => [kind, null, true]),
     ]);
     expect(look()).toEqual([]);
+  });
+
+  it('agree with chat messages on what is a rollback, whichever release is older', async () => {
+    const shop = await shopWith(releaseOf('a'));
+    await shop.deploy(releaseOf('b'));
+    const wordsAfter = async (action: string, button: object) => {
+      await shop.press(action, { by: 'ben', ...button });
+      await shop.settle();
+      const app = shop.state.apps.shop as AppState;
+      return [appEvents(app)[0]?.text, recentDeployments(shop.state, app.changed).at(-1)?.message];
+    };
+    expect(await wordsAfter('deploy', { release: 1 })).toEqual([
+      'Deployment of r1',
+      expect.stringMatching(/^shop r1 was deployed by ben/),
+    ]);
+    expect(await wordsAfter('rollback', { to: 2 })).toEqual([
+      'Rollback from r1 to r2',
+      'shop was rolled back from r1 to r2',
+    ]);
   });
 
   it('are inferred only if the leader keeps no actions', async () => {

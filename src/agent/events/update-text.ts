@@ -1,0 +1,48 @@
+// The words for an update, in the timeline and in notifications. Both must agree on what it was and who did it.
+import type { AppState, UpdateState } from '../../apps/model/state.ts';
+import { formatDuration } from '../../base/quantities.ts';
+
+export interface UpdateWords {
+  readonly isRollback: boolean;
+  /** Null: unknown. */
+  readonly by: string | null;
+  /** For the timeline, which shows the app and the person beside the text. */
+  readonly begin: string;
+  /** Likewise. Null: it runs and has not failed. */
+  readonly end: string | null;
+  /** The end as a notification, which has no context. It applies to the outcomes `done` and `failed`. */
+  readonly announcement: string;
+}
+
+export function updateWords(app: AppState, update: UpdateState): UpdateWords {
+  const { id, release, from, since, careful, outcome, failure } = update;
+  const action = app.actions?.find(({ revision }) => revision === id);
+  const kept = app.releases.find(({ number }) => number === release);
+  // The numbers do not tell: an old release can be deployed again, and a rollback can return to a newer one.
+  const isRollback = action === undefined ? !careful && release !== from : action.action === 'rollback';
+  const added = kept?.at === since ? kept : undefined;
+  const by = action?.by ?? added?.by ?? null;
+  const way = `${from === undefined || from === release ? '' : `from r${from} `}to r${release}${update.with_data ? ' with its data' : ''}`;
+  const what = [kept?.commit?.slice(0, 7), kept?.note].filter(Boolean).join(' ');
+  const success = isRollback
+    ? `was rolled back ${way}`
+    : `r${release} was deployed${by ? ` by ${by}` : ''}${what && `: ${what}`}`;
+  return {
+    isRollback,
+    by,
+    begin: isRollback ? `Rollback ${way}` : `Deployment of r${release}${added?.note ? ` (${added.note})` : ''}`,
+    end: endText(update),
+    announcement: `${app.name} ${outcome === 'failed' ? notDeployed(release, failure?.text ?? 'unknown reason') : success}`,
+  };
+}
+
+function endText({ release, since, entered, outcome, failure, successor }: UpdateState): string | null {
+  if (failure !== undefined) return notDeployed(release, failure.text);
+  if (outcome === 'running') return null;
+  if (outcome === 'done') return `r${release} serves after ${formatDuration(entered - since)}`;
+  return notDeployed(release, `r${successor?.release} has replaced it`);
+}
+
+function notDeployed(release: number, reason: string): string {
+  return `r${release} was not deployed: ${reason}`;
+}
