@@ -1,6 +1,6 @@
 // Generates TypeScript from schema/*.fbs, JSON Schemas for editors from the schemas in src/, the tables of manifest keys
-// in the manual, Biome's import rules, and classes for Lua. The results are committed, so that builds and tests do not
-// need the FlatBuffers compiler, and editors can refer to the schemas.
+// and problems in the manual, Biome's import rules, and classes for Lua. The results are committed, so that builds and
+// tests do not need the FlatBuffers compiler, and editors can refer to the schemas.
 // `--check` writes nothing and exits with 1 if the committed files are outdated.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -41,10 +41,13 @@ const described = {
   ...(await describing('src/vagga/schema/json-schemas.ts')),
   ...(await describing('src/apps/project/manifest/reference.ts')),
   ...(await describing('src/apps/project/compose/convert/support.ts')),
+  ...(await describing('src/agent/problems/kinds/manual.ts')),
 };
 for (const [name, made] of Object.entries(editorSchemas)) keep(`schema/${name}`, jsonText(described[made]()));
 keepTables('docs/deploy-manifest.md', described.manifestTables());
 keepTables('docs/compose.md', described.composeTables());
+keepTables('docs/verwalter-api.md', described.problemTables());
+keepTables('docs/alerts.md', described.causeTables());
 keep('biome.imports.json', jsonText(importRules()));
 keep('src/apps/policy/types/generated.lua', luaTypes());
 

@@ -1,5 +1,6 @@
 // The sender waits in three cases, so that one cause makes one notification.
 import { groupByCause } from '../problems/causes.ts';
+import { causesOf, declarationOf, isKind } from '../problems/kinds/all.ts';
 import { type Alert, groupIdOf } from './alert.ts';
 
 /** By the id of an alert: the number of a round. */
@@ -16,8 +17,6 @@ export const noPatience: Patience = { first: new Map(), explained: new Map(), ac
 
 /** A round takes 5 s. */
 const rounds = {
-  /** By then the leader has reported which apps miss a lost host, and its notification can name them. */
-  forSymptoms: 3,
   /** The leader may notice a lost host before the sender does. */
   forCause: 3,
   /** Apps need a moment to recover when their host has returned. */
@@ -35,7 +34,7 @@ export interface Seen {
 }
 
 export function patienceAfter(before: Patience, { firing, active, delivered }: Seen, round: number): Patience {
-  const symptoms = groupByCause(firing).flatMap((group) => (group.cause.kind === 'node-gone' ? group.symptoms : []));
+  const symptoms = groupByCause(firing).flatMap((group) => (isKind(group.cause, 'node-gone') ? group.symptoms : []));
   return {
     first: new Map(firing.map(groupIdOf).map((id) => [id, before.first.get(id) ?? round])),
     explained: new Map([
@@ -53,9 +52,9 @@ export function patienceAfter(before: Patience, { firing, active, delivered }: S
 /** Whether the start of an alert is not sent yet. */
 export function delaysStart({ first, explained }: Patience, { id, kind, lostHosts }: Alert, round: number): boolean {
   const age = round - (first.get(id) ?? round);
-  if (kind === 'node-gone') return age < rounds.forSymptoms;
-  // A crash is a cause of its own, also while the app misses a host.
-  const mayFollow = kind !== 'instance-failing' && kind !== 'out-of-memory' && explained.has(id);
+  const ownRounds = declarationOf(kind)?.notifyAfterRounds;
+  if (ownRounds !== undefined) return age < ownRounds;
+  const mayFollow = !causesOf(kind).isCrash && explained.has(id);
   // While the host is lost, its symptoms are not listed anyway.
   const hasReturned = explained.get(id) !== round;
   return (mayFollow && hasReturned) || (lostHosts !== undefined && age < rounds.forCause);

@@ -4,6 +4,7 @@ import { sandboxOf } from '../../apps/model/names.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import { type Alert, groupIdOf } from '../alerts/alert.ts';
 import { appGroupOf } from '../problems/causes.ts';
+import { declarationOf } from '../problems/kinds/all.ts';
 import type { Problem } from '../problems/problem.ts';
 import { type EventRecord, type Latest, recordOf } from './record.ts';
 
@@ -73,8 +74,6 @@ export type Absences = ReadonlyMap<string, number>;
 
 /** A problem that returns within this time is the same one. */
 const endsAfterMs = 15_000;
-/** These have events of their own. */
-const otherwiseRecorded = ['node-gone', 'instance-killed'];
 
 /** The hosts, instances and symptoms of a failing app change while its problem lasts. */
 function subjectOf(problem: Problem): string {
@@ -88,7 +87,7 @@ export function problemEvents(
   { open, absences }: { readonly open: readonly EventRecord[]; readonly absences: Absences },
   latest: Latest,
 ): { readonly records: readonly EventRecord[]; readonly absences: Absences } {
-  const heads = problems.filter(({ kind }) => !otherwiseRecorded.includes(kind));
+  const heads = problems.filter(({ kind }) => !declarationOf(kind)?.hasOwnEvent);
   const begun = [...new Map(heads.toReversed().map((each) => [subjectOf(each), each]))].flatMap(
     ([subject, problem]) => {
       const last = latest(subject);

@@ -1,6 +1,6 @@
 import type { Leadership, Peers } from '../../verwalter/ports.ts';
 import type { Problem } from '../problems/problem.ts';
-import type { AskedNode } from '../problems/reports.ts';
+import { type AskedNode, briefSilenceMs } from '../problems/reports.ts';
 import type { NodeReport, Overview, OverviewNode } from './api.ts';
 
 export interface OverviewSources {
@@ -23,8 +23,6 @@ export interface LastAnswer {
   readonly isSilent: boolean;
 }
 
-/** A briefly unresponsive node keeps its previous problems for this long. */
-const recentMs = 10_000;
 const noUsage = { cpuShare: null, memoryUsedBytes: null, memoryTotalBytes: null };
 
 /**
@@ -52,7 +50,8 @@ export async function collectOverview(sources: OverviewSources): Promise<Overvie
       return { asked, node: { ...shown(report), ...known, reachable: true } };
     }
     sources.lastAnswers.set(member.id, { ...last, isSilent: true });
-    const recent = Date.now() - last.atMs < recentMs ? last.report : null;
+    // A briefly unresponsive node keeps its previous problems.
+    const recent = Date.now() - last.atMs < briefSilenceMs ? last.report : null;
     const node = last.report === null ? unknownReport(member.id, hostname) : shown(last.report);
     const ended = liveness === 'dead' && { ...noUsage, containers: [], lastContainers: node.containers };
     return { asked: { ...asked, report: recent }, node: { ...node, ...known, ...ended, reachable: false } };

@@ -2,10 +2,9 @@ import { type AppState, type AppsState, appsOf, identityOf, volumesOf } from '..
 import { appWarnings, reasonsText } from '../../apps/model/view.ts';
 import { storageWarnings } from '../../apps/storage/model/copy-view.ts';
 import type { NodeFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
 import { killedJobFindings } from './out-of-memory.ts';
 import type { Finding } from './problem.ts';
-
-const afterMs = 10_000;
 
 /** What keeps this host from running apps. The leader also reports the problems of the apps themselves. */
 export function appFindings({
@@ -16,22 +15,16 @@ export function appFindings({
   return [
     ...apps.host.map(
       (text): Finding => ({
-        kind: 'app-host',
-        severity: 'error',
+        ...declared('app-host'),
         subject: text,
         message: `Apps have a problem on this host: ${text}`,
-        afterMs,
-        advice: 'Run stellwerk doctor there.',
       }),
     ),
     ...apps.router.map(
       (text): Finding => ({
-        kind: 'router',
-        severity: 'warning',
+        ...declared('router'),
         subject: text,
         message: text,
-        afterMs,
-        advice: 'See docs/deploy-routing.md.',
       }),
     ),
     ...appsOf(apps.state).flatMap((app) => [...ofApp(app), ...killedJobFindings(app, nowMs)]),
@@ -43,33 +36,24 @@ function ofCopies(state: AppsState): readonly Finding[] {
   return appsOf(state).flatMap((app) =>
     storageWarnings(state, app).map(
       ({ kind, subject, text, lostHost }): Finding => ({
-        kind,
-        severity: 'warning',
+        ...declared(kind, { app: app.name }),
         lostHosts: lostHost === undefined ? [] : [lostHost],
         host: null,
         role: app.name,
         app: app.name,
         subject,
         message: text,
-        afterMs,
-        advice: `See stellwerk status ${app.name} and docs/copies.md.`,
       }),
     ),
   );
 }
 
 function ofApp(app: AppState): readonly Finding[] {
-  const common = {
-    host: null,
-    role: app.name,
-    app: app.name,
-    advice: `See stellwerk status ${app.name} and stellwerk logs ${app.name}`,
-  };
+  const common = { host: null, role: app.name, app: app.name };
   const warnings = appWarnings(app).map(
     ({ kind, subject, text }): Finding => ({
       ...common,
-      kind,
-      severity: kind === 'job-failing' ? 'warning' : 'error',
+      ...declared(kind, { app: app.name }),
       subject,
       message: text,
       lostHosts: lostHostsOf(app, subject.slice(app.name.length + 1)),
@@ -87,10 +71,8 @@ function ofApp(app: AppState): readonly Finding[] {
     const reasons =
       unplaced ?? Object.fromEntries(instances.flatMap(({ host, detail }) => (detail ? [[host, detail]] : [])));
     const message = `${subject} has ${ready} of ${wanted} instances ready. ${reasonsText(reasons)}`.trimEnd();
-    const severity = ready === 0 ? 'error' : 'warning';
-    return [
-      { ...common, kind: 'app-degraded', severity, subject, message, afterMs, lostHosts: lostHostsOf(app, name) },
-    ];
+    const degraded = declared('app-degraded', { app: app.name, ready });
+    return [{ ...common, ...degraded, subject, message, lostHosts: lostHostsOf(app, name) }];
   });
   return [...warnings, ...lacking];
 }

@@ -1,6 +1,7 @@
 // Groups problems by their cause. The list of problems and the notifications use the same groups.
 import { groupBy } from '../../base/group-by.ts';
 import { bySeverity } from '../../base/severity.ts';
+import { causesOf, isKind } from './kinds/all.ts';
 import type { Problem } from './problem.ts';
 
 /** The part that problems and alerts have in common. Alerts of version 0.2.0 have no app. */
@@ -13,32 +14,16 @@ export interface Group<T> {
   readonly symptoms: readonly T[];
 }
 
-/** How an app fails to serve. Each kind can explain those after it. */
-const failures = [
-  'instance-failing',
-  'out-of-memory',
-  'instance-missing',
-  'volume-lost',
-  'image-missing',
-  'app-degraded',
-  'app-regression',
-  'app-errors',
-  'app-slow',
-];
-const ofRequests = ['app-errors', 'app-slow'];
-/** These follow if a lost host stops an app. */
-const afterOutage = [...ofRequests, 'backup-overdue', 'backup-failed'];
-
 /** The same for the problems of an app that belong together. Null: it stands alone. */
 export function appGroupOf({ app, kind, host }: Member): string | null {
   if (!app) return null;
-  if (failures.includes(kind)) return app;
+  if (causesOf(kind).appFailureRank !== undefined) return app;
   return host === null ? null : `${app} ${kind}`;
 }
 
 /** Each member is in exactly one group. */
 export function groupByCause<T extends Member>(all: readonly T[]): readonly Group<T>[] {
-  const gone = all.filter(({ kind }) => kind === 'node-gone').sort((a, b) => a.since - b.since);
+  const gone = all.filter((each) => isKind(each, 'node-gone')).sort((a, b) => a.since - b.since);
   const lossOf = (member: T): T | undefined => gone.find(({ host }) => isExplainedByLoss(member, host));
   const stopped = new Map(
     all.flatMap((each) => {
@@ -49,9 +34,9 @@ export function groupByCause<T extends Member>(all: readonly T[]): readonly Grou
   // A cause, or the name of the group of an app.
   const keyOf = (member: T): T | string =>
     lossOf(member) ??
-    (afterOutage.includes(member.kind) ? stopped.get(member.app) : undefined) ??
+    (causesOf(member.kind).followsOutage ? stopped.get(member.app) : undefined) ??
     appGroupOf(member) ??
-    (member.kind === 'restart-loop' ? all.find((each) => isLoopOn(each, member.host)) : undefined) ??
+    (causesOf(member.kind).followsCrashLoop ? all.find((each) => isLoopOn(each, member.host)) : undefined) ??
     member;
   const groups = new Map<T | string, readonly T[]>();
   for (const member of all) {
@@ -64,18 +49,16 @@ export function groupByCause<T extends Member>(all: readonly T[]): readonly Grou
   });
 }
 
-function isExplainedByLoss({ kind, host, message, lostHosts = [] }: Member, lost: string | null): boolean {
-  if (lost === null) return false;
-  const isNamed = kind === 'metrics-missing' && message.split(/[^\w.-]+/).includes(lost);
-  return host === lost || lostHosts.includes(lost) || isNamed;
+function isExplainedByLoss({ host, lostHosts = [] }: Member, lost: string | null): boolean {
+  return lost !== null && (host === lost || lostHosts.includes(lost));
 }
 
 function isLoopOn({ kind, host, app }: Member, other: string | null): boolean {
-  return kind === 'instance-failing' && host === other && !app;
+  return causesOf(kind).isCrashLoop === true && host === other && !app;
 }
 
 function byExplanation(a: Member, b: Member): number {
-  const rank = ({ kind }: Member): number => (failures.includes(kind) ? failures.indexOf(kind) : failures.length);
+  const rank = ({ kind }: Member): number => causesOf(kind).appFailureRank ?? Number.MAX_SAFE_INTEGER;
   return (
     bySeverity(a, b) ||
     rank(a) - rank(b) ||
@@ -104,8 +87,8 @@ type Described = Pick<Member, 'kind' | 'message' | 'host' | 'app'>;
 
 /** A line for each distinct symptom, with its hosts. If it repeats the cause, only the hosts are named. */
 export function symptomLines(cause: Described, symptoms: readonly Described[]): readonly string[] {
-  // Each router has its own figures for the same requests.
-  const keyOf = ({ kind, app, message }: Described): string => (ofRequests.includes(kind) ? `${kind} ${app}` : message);
+  const keyOf = ({ kind, app, message }: Described): string =>
+    causesOf(kind).isPerRouter ? `${kind} ${app}` : message;
   return [...groupBy(symptoms, keyOf)].map(([key, all]) => {
     const hosts = [...new Set(all.flatMap(({ host }) => host ?? []))].sort().join(', ');
     if (key === keyOf(cause)) return `on ${hosts}`;

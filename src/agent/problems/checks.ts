@@ -16,9 +16,6 @@ import { syncFindings } from './sync.ts';
 import { treeFindings } from './tree.ts';
 import { tunnelFindings } from './tunnels.ts';
 
-// To add a kind of problem, write a function from facts to findings with a test, and list it here and in
-// docs/verwalter-api.md.
-
 /** Checks of the node itself. */
 const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   treeFindings,

@@ -1,29 +1,21 @@
 import { groupBy } from '../../base/group-by.ts';
 import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
-/** An election takes a few seconds. */
-const electionMs = 10_000;
 /** With a larger difference, schedules may be merged in the wrong order. */
 const maxSkewMs = 1_000;
-/** One slow packet looks like a wrong clock. */
-const skewLastsMs = 10_000;
 
 export function leaderFindings({ election, members }: Pick<ClusterFacts, 'election' | 'members'>): readonly Finding[] {
   if (election.leaderId !== null) return [];
   const away = members.filter(({ liveness }) => liveness !== 'alive').map(({ hostname }) => hostname);
-  const lacks = election.visible < Math.max(election.needed, election.minCluster);
+  const lacksHosts = election.visible < Math.max(election.needed, election.minCluster);
   return [
     {
-      kind: 'no-leader',
-      severity: 'critical',
+      ...declared('no-leader', { lacksHosts, away }),
       host: null,
       message: `No leader: ${whyNoLeader(election)}`,
-      afterMs: electionMs,
       ...(election.last_stable_timestamp === null ? {} : { sinceMs: election.last_stable_timestamp }),
-      advice: lacks
-        ? `All hosts keep what they run. Start the missing hosts${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: stellwerk forget HOST`
-        : 'All hosts keep what they run. Correct the problems below, and see the page Election.',
     },
   ];
 }
@@ -41,12 +33,10 @@ export function goneFindings({ members }: Pick<ClusterFacts, 'members'>): readon
   return members
     .filter(({ liveness }) => liveness === 'dead')
     .map(({ hostname, lastReportDirect }) => ({
-      kind: 'node-gone',
-      severity: 'critical',
+      ...declared('node-gone', { host: hostname }),
       host: hostname,
       message: `Host ${hostname} is gone: nothing is heard from it`,
       ...(lastReportDirect === null ? {} : { sinceMs: lastReportDirect }),
-      advice: `Check its power, its network and its agent. If it will not return: stellwerk forget ${hostname}`,
     }));
 }
 
@@ -62,12 +52,9 @@ export function clockFindings({ hostname, members }: Pick<ClusterFacts, 'hostnam
     const seconds = (Math.abs(byMs) / 1_000).toFixed(1);
     return [
       {
-        kind: 'clock-difference',
-        severity: 'warning',
+        ...declared('clock-difference'),
         host: clock.hostname,
         message: `The clock of ${clock.hostname} is ${seconds} s ${byMs > 0 ? 'ahead of' : 'behind'} that of ${middle.hostname}`,
-        afterMs: skewLastsMs,
-        advice: 'Set up time synchronisation on both hosts, for example with chrony. To check it: timedatectl',
       },
     ];
   });
@@ -90,12 +77,10 @@ export function versionFindings({
     .map(([each, nodes]) => `${each} on ${hostsText(nodes.map((node) => node.hostname))}`);
   return [
     {
-      kind: 'version-difference',
-      severity: 'warning',
+      ...declared('version-difference', { of: 'hosts' }),
       host: null,
       subject: 'nodes',
       message: `The hosts have different versions: ${parts.join('; ')}`,
-      advice: 'Upgrade the older ones. The cluster works meanwhile.',
     },
   ];
 }
@@ -109,12 +94,10 @@ function hostsText(hosts: readonly string[]): string {
 
 export function twinFindings({ election }: Pick<ClusterFacts, 'election'>): readonly Finding[] {
   return election.twins.map(({ id, addr }) => ({
-    kind: 'machine-id-twice',
-    severity: 'error',
+    ...declared('machine-id-twice'),
     host: null,
     subject: `${id} ${addr}`,
     message: `Two machines have the id ${id}; one of them is at ${addr}`,
-    advice: 'Give one of them a new id: rm /etc/machine-id && systemd-machine-id-setup, then restart its agent',
   }));
 }
 
@@ -123,25 +106,23 @@ export function noteFindings({ notes }: Pick<ClusterFacts, 'notes'>): readonly F
   const { errors, warnings } = (typeof notes === 'object' && notes !== null ? notes : {}) as Readonly<
     Record<string, unknown>
   >;
-  return [...notesIn(errors, 'error'), ...notesIn(warnings, 'warning')];
+  return [...notesIn(errors, 'errors'), ...notesIn(warnings, 'warnings')];
 }
 
-function notesIn(list: unknown, severity: 'error' | 'warning'): readonly Finding[] {
-  if (!Array.isArray(list)) return [];
-  return list.flatMap((note: unknown): readonly Finding[] => {
+function notesIn(notes: unknown, list: 'errors' | 'warnings'): readonly Finding[] {
+  if (!Array.isArray(notes)) return [];
+  return notes.flatMap((note: unknown): readonly Finding[] => {
     const { role, node, text } = (typeof note === 'object' && note !== null ? note : { text: note }) as Readonly<
       Record<string, unknown>
     >;
     if (typeof text !== 'string' || text === '') return [];
     return [
       {
-        kind: 'scheduler-note',
-        severity,
+        ...declared('scheduler-note', { list }),
         host: typeof node === 'string' ? node : null,
         role: typeof role === 'string' ? role : null,
         subject: `${role} ${text}`,
         message: text,
-        advice: 'The scheduler reports this. Its reasons: the page Why',
       },
     ];
   });

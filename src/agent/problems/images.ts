@@ -1,10 +1,8 @@
 import { imagePath, missingImages } from '../../apps/model/missing-images.ts';
 import { appsOf } from '../../apps/model/state.ts';
 import type { NodeFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
-
-/** A new leader needs a moment to learn which images the other hosts have. */
-const afterMs = 5_000;
 
 /** Serving releases whose images no living host has. A static site has no instance that could show this. */
 export function missingImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 'sync'>): readonly Finding[] {
@@ -19,15 +17,12 @@ export function missingImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 's
     if (missing.length === 0) return [];
     return [
       {
-        kind: 'image-missing',
-        severity: 'error',
+        ...declared('image-missing', { app: name }),
         host: null,
         role: name,
         app: name,
         subject: name,
         message: `${name} r${release} needs ${missing.join(' and ')}, which no living host has.`,
-        afterMs,
-        advice: `Run stellwerk deploy in the project folder of ${name}. It uploads what is missing.`,
       },
     ];
   });
@@ -47,15 +42,12 @@ export function revokedImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 's
     if (!ids.some((id) => revoked.has(imagePath(name, id)))) return [];
     return [
       {
-        kind: 'image-key-revoked',
-        severity: 'warning',
+        ...declared('image-key-revoked', { app: name }),
         host: null,
         role: name,
         app: name,
         subject: name,
         message: `${name} r${release} was signed with a key that may no longer deploy it, so no further host accepts its images.`,
-        afterMs,
-        advice: `Deploy a new release of ${name}. Any change is enough.`,
       },
     ];
   });

@@ -7,11 +7,11 @@ import type { AppsState } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { ContainerEnd } from '../../lithos/tree/status.ts';
 import type { ContainerFacts } from './facts.ts';
-import { recentOomKillMs, shortageAdvice, shortageText } from './out-of-memory.ts';
+import { declared } from './kinds/all.ts';
+import type { Failure } from './kinds/containers.ts';
+import { recentOomKillMs, shortageHints, shortageText } from './out-of-memory.ts';
 import type { Finding } from './problem.ts';
 
-/** An image may have to be read from a slow disk first. */
-const startMs = 30_000;
 /** A single exit followed by a restart is not a problem yet. */
 const downMs = 5_000;
 
@@ -59,15 +59,13 @@ function killed(
   const hasEnded = container.lastEnd?.atMs === atMs;
   return [
     {
-      kind: 'out-of-memory',
-      severity: 'error',
+      ...declared('out-of-memory', { hints: shortageHints(appOfSandbox(container.sandbox), name, program) }),
       subject: name,
       message: `${hasEnded ? 'An instance' : 'A process in an instance'} of ${name} ${shortageText(program)}${hasEnded ? ' and restarted' : ''}`,
       sandbox: container.sandbox,
       instance: container.name,
       sinceMs: atMs,
       output: container.lastOutput ?? [],
-      advice: shortageAdvice(appOfSandbox(container.sandbox), name, program),
     },
   ];
 }
@@ -95,8 +93,7 @@ function failing(
   const starts = found.flatMap((each) => each.container.nextStartAtMs ?? []);
   return [
     {
-      kind: 'instance-failing',
-      severity: 'error',
+      ...declared('instance-failing', { name, end: endOf(container.lastEnd), hints: appHints(container, apps) }),
       subject: name,
       message: `${who} failing: ${endText(container.lastEnd, programOf(container, apps))}`,
       sandbox: container.sandbox,
@@ -104,7 +101,6 @@ function failing(
       sinceMs: Math.min(...found.map(({ since }) => since)),
       output: container.lastOutput ?? [],
       ...(starts.length > 0 && { nextStartAt: Math.min(...starts) }),
-      advice: appHints(container, apps).join(' ') || adviceFor(container.lastEnd, name),
     },
   ];
 }
@@ -158,10 +154,9 @@ function appHints(
   });
 }
 
-function adviceFor(end: ContainerEnd | null, name: string): string {
-  if (end?.failure != null) return 'Correct what the message names. lithos tries again by itself.';
-  if (end?.oomKilled === true) return shortageAdvice(null, name, undefined);
-  return `Correct the program or its variables. Its log: stellwerk logs ${name}`;
+function endOf(end: ContainerEnd | null): Failure['end'] {
+  if (end?.failure != null) return 'not-started';
+  return end?.oomKilled === true ? 'out-of-memory' : 'other';
 }
 
 function missing(name: string, all: readonly ContainerFacts[], nowMs: number): readonly Finding[] {
@@ -176,17 +171,11 @@ function missing(name: string, all: readonly ContainerFacts[], nowMs: number): r
   if (first === undefined) return [];
   return [
     {
-      kind: 'instance-missing',
-      severity: 'error',
+      ...declared('instance-missing', { waitsFor: first.waitsFor }),
       subject: name,
       message: `${found.length} of ${all.length} instances of ${name} ${found.length === 1 ? 'does' : 'do'} not start`,
       sandbox: first.sandbox,
       instance: first.name,
-      afterMs: startMs,
-      advice:
-        first.waitsFor === undefined
-          ? 'Read the log of the tree: master.log in the default-log-dir of lithos.'
-          : `It starts when ${first.waitsFor} has ended, which still has its volume.`,
     },
   ];
 }

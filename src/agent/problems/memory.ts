@@ -61,7 +61,7 @@ export function remember(
         role: finding.role ?? null,
         file: finding.file ?? null,
         app,
-        page: finding.page ?? pageOf({ ...finding, host, app }),
+        page: pageOf({ ...finding, host, app }),
         since: seen.firstMs,
         output: finding.output ?? [],
         advice: finding.advice,

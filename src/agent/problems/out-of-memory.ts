@@ -6,6 +6,7 @@ import type { Program } from '../../apps/model/release.ts';
 import { type AppState, specOf } from '../../apps/model/state.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ContainerFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
 /** A program that has started again works, but somebody must have time to notice the kill. */
@@ -28,10 +29,9 @@ export function shortageText(program: Program | undefined): string {
   return `was killed at its ${bytes === undefined ? 'memory-limit' : `memory limit of ${formatBytes(bytes)}`}`;
 }
 
-/** Names the key to raise. */
-export function shortageAdvice(app: string | null, name: string, program: Program | undefined): string {
-  if (app === null) return 'Raise memory-limit in the container config, or make the program use less memory.';
-  return hintsFor({ app, name, end: 'at its memory limit', output: [], program, processes: [] }).join(' ');
+/** Name the key of stellwerk.yaml to raise. */
+export function shortageHints(app: string | null, name: string, program: Program | undefined): readonly string[] {
+  return app === null ? [] : hintsFor({ app, name, end: 'at its memory limit', output: [], program, processes: [] });
 }
 
 export function killedJobFindings(app: AppState, nowMs: number): readonly Finding[] {
@@ -42,15 +42,13 @@ export function killedJobFindings(app: AppState, nowMs: number): readonly Findin
     const program = programIn(specOf(app, app.release), name);
     return [
       {
-        kind: 'out-of-memory',
-        severity: 'error',
+        ...declared('out-of-memory', { hints: shortageHints(app.name, name, program) }),
         host: null,
         role: app.name,
         app: app.name,
         subject: `${app.name}/${name}`,
         message: `The job ${app.name}/${name} ${shortageText(program)}`,
         sinceMs: last.end,
-        advice: shortageAdvice(app.name, name, program),
       },
     ];
   });

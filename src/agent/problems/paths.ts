@@ -3,18 +3,17 @@ import { doorPorts } from '../../lithos/doors/api.ts';
 import { type Blockage, blockageText } from '../../lithos/paths/api.ts';
 import { tunnelPort } from '../../lithos/tunnel/api.ts';
 import type { NodeFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
-/** The results of the continuous path tests. These have already waited until a failure lasts. */
+/** The results of the continuous path tests. */
 export function pathFindings({ tree, apps }: Pick<NodeFacts, 'tree' | 'apps'>): readonly Finding[] {
   const blocked = tree.kind === 'answers' ? tree.paths?.blocked : null;
   const own: readonly Finding[] = blocked
     ? [
         {
-          kind: 'firewall',
-          severity: 'error',
+          ...declared('firewall', { fix: blocked.fix }),
           message: `On this host, ${blockageText(blocked)}`,
-          advice: `Fix, as root on that host: ${blocked.fix}`,
         },
       ]
     : [];
@@ -29,10 +28,6 @@ const verbs: Readonly<Record<Blockage, string>> = {
   stalled: 'drops',
 };
 
-function advice(host: string, what: string): string {
-  return `Fix for ufw, firewalld and Docker, as root on ${host}: stellwerk setup. In another firewall, such as that of the provider, allow ${what} between the hosts (docs/firewalls.md).`;
-}
-
 function ports(own: string, { hostname, paths, way, isTunnelSilent, cause }: BlockedPeer): readonly Finding[] {
   const numbers = [...paths.keys()].filter((path) => typeof path === 'number').sort((a, b) => a - b);
   const door = isTunnelSilent || paths.get('door') === 'stalled' ? undefined : paths.get('door');
@@ -45,15 +40,14 @@ function ports(own: string, { hostname, paths, way, isTunnelSilent, cause }: Blo
     ...ofAgent,
     ...(door === undefined ? [] : [`the doors of apps${way?.isTunnel ? ` (tunnel, ${doors})` : ''}`]),
   ].join(' and ');
+  const closed = [...ofAgent, ...(door === undefined ? [] : [doors])].join(' and ');
   const firewall = cause === null ? `a firewall on ${hostname} or between the hosts` : `${cause} on that host`;
   return [
     {
-      kind: 'path-blocked',
-      severity: 'error',
+      ...declared('path-blocked', { where: hostname, ports: closed }),
       host: hostname,
       subject: `${own} ports`,
       message: `${own} cannot connect to ${what} on ${hostname}: ${firewall} ${verbs[how]} the packets`,
-      advice: advice(hostname, [...ofAgent, ...(door === undefined ? [] : [doors])].join(' and ')),
     },
   ];
 }
@@ -62,12 +56,10 @@ function tunnel(own: string, { hostname, paths, isTunnelSilent }: BlockedPeer): 
   if (!isTunnelSilent || !paths.has('door')) return [];
   return [
     {
-      kind: 'path-blocked',
-      severity: 'error',
+      ...declared('path-blocked', { where: 'both hosts', ports: `UDP ${tunnelPort}` }),
       host: hostname,
       subject: `${own} tunnel`,
       message: `${own} cannot connect to the doors of apps on ${hostname}: the tunnel gets no handshake, so a firewall probably blocks UDP ${tunnelPort}`,
-      advice: advice('both hosts', `UDP ${tunnelPort}`),
     },
   ];
 }
@@ -76,12 +68,10 @@ function mtu(own: string, { hostname, paths }: BlockedPeer): readonly Finding[] 
   if (paths.get('door') !== 'stalled') return [];
   return [
     {
-      kind: 'path-mtu',
-      severity: 'error',
+      ...declared('path-mtu'),
       host: hostname,
       subject: own,
       message: `Small packets pass between ${own} and ${hostname}, but large ones are lost: the MTU of the network is smaller than that of the hosts' interfaces`,
-      advice: `Find the MTU with tracepath, and set it on the interfaces of both hosts. Or let the network pass the ICMP message "fragmentation needed".`,
     },
   ];
 }
@@ -90,11 +80,9 @@ function gossip(own: string, { hostname, paths, gossipPort }: BlockedPeer): read
   if (!paths.has('gossip')) return [];
   return [
     {
-      kind: 'path-blocked',
-      severity: 'error',
+      ...declared('path-blocked', { where: 'both hosts', ports: `UDP ${gossipPort}` }),
       subject: `${hostname} gossip`,
       message: `${own} gets no gossip directly from ${hostname}, whose agent answers over TCP: a firewall probably blocks UDP ${gossipPort}`,
-      advice: advice('both hosts', `UDP ${gossipPort}`),
     },
   ];
 }

@@ -1,12 +1,13 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { redactCredentials } from '../../base/credentials.ts';
 import { bySeverity, type Severity, severities } from '../../base/severity.ts';
+import type { ProblemKind, ReportedKind, RuleName } from './kinds/all.ts';
 import { isPage } from './pages.ts';
 
 /** Something in the cluster that needs attention, as GET /v1/problems shows it. */
 export interface Problem {
   /** Stable, for programs: docs/verwalter-api.md lists all, except for the names of alert rules. */
-  readonly kind: string;
+  readonly kind: ReportedKind;
   readonly severity: Severity;
   /** What is wrong, in one sentence. */
   readonly message: string;
@@ -39,12 +40,11 @@ export interface Problem {
   readonly silencedUntil?: number;
 }
 
-/** The result of a check. Omitted fields become null or empty. */
+/** The result of a check. `declared` provides the fields that follow from the kind. Omitted ones become null or empty. */
 export interface Finding
-  extends Pick<Problem, 'kind' | 'severity' | 'message' | 'advice'>,
-    Partial<
-      Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'app' | 'page' | 'output' | 'nextStartAt' | 'lostHosts'>
-    > {
+  extends Pick<Problem, 'severity' | 'message' | 'advice'>,
+    Partial<Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'app' | 'output' | 'nextStartAt' | 'lostHosts'>> {
+  readonly kind: ProblemKind | RuleName;
   /** Default: the node that runs the check; null: the whole cluster. */
   readonly host?: string | null;
   /** Distinguishes findings of one kind and host, such as by process or receiver. Unlike the message, it is stable. */

@@ -1,8 +1,6 @@
 import type { NodeFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
-
-/** Allows for a restart of the receiver, during which data is queued. */
-const patienceMs = 15_000;
 
 /** Receivers of metrics that cannot be reached or refuse what they get. */
 export function receiverFindings({ receivers }: Pick<NodeFacts, 'receivers'>): readonly Finding[] {
@@ -12,13 +10,10 @@ export function receiverFindings({ receivers }: Pick<NodeFacts, 'receivers'>): r
     const file = `${receiver.name}.${receiver.kind}.yaml`;
     return [
       {
-        kind: 'receiver-failing',
-        severity: 'warning',
+        ...declared('receiver-failing'),
         subject: file,
         message: `The receiver ${receiver.name} does not accept metrics: ${trouble}`,
         file,
-        afterMs: patienceMs,
-        advice: 'Check the receiver and its file. What it has missed: GET /v1/sinks',
       },
     ];
   });

@@ -1,5 +1,6 @@
 import type { NodeReport } from '../overview/api.ts';
 import { instanceFindings } from './instances.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 import { errorFindings, heldFindings, renderFailed } from './scheduling.ts';
 import { treeSilent } from './tree.ts';
@@ -15,23 +16,28 @@ export interface AskedNode {
 
 /** A node that has just joined may still be starting. */
 const joiningMs = 15_000;
+/** A node that has answered within this time is only busy. */
+export const briefSilenceMs = 10_000;
+
+export function isJoining(knownSince: number, nowMs: number): boolean {
+  return nowMs - knownSince < joiningMs;
+}
 
 /** Findings derived from the reports of the nodes. */
 export function reportFindings(nodes: readonly AskedNode[], nowMs: number): readonly Finding[] {
   return nodes.flatMap(({ hostname, liveness, knownSince, report }): readonly Finding[] => {
     if (report !== null) return report.problems === undefined ? olderFindings(report, nowMs) : [];
     // Another check reports dead nodes.
-    if (liveness === 'dead' || nowMs - knownSince < joiningMs) return [];
-    return [
-      {
-        kind: 'agent-silent',
-        severity: 'error',
-        host: hostname,
-        message: `The agent of ${hostname} does not answer: its problems are not known`,
-        advice: 'If a firewall blocks its TCP ports, run stellwerk setup there. Its log: journalctl -u stellwerk-agent',
-      },
-    ];
+    return liveness === 'dead' || isJoining(knownSince, nowMs) ? [] : [agentSilent(hostname)];
   });
+}
+
+export function agentSilent(host: string): Finding {
+  return {
+    ...declared('agent-silent'),
+    host,
+    message: `The agent of ${host} does not answer: its problems are not known`,
+  };
 }
 
 /** Agents of version 0.1.0 send no problems, so these are derived from the other fields of the report. */
@@ -46,14 +52,6 @@ function olderFindings(report: NodeReport, nowMs: number): readonly Finding[] {
     ...failedRoles.map((role) => renderFailed(role, 'the reason is in its log, on the page Logs')),
     ...heldFindings({ verwalter: { errors: {}, roles: [], held: held ?? null } }),
     ...errorFindings({ verwalter: { errors: others, roles: [], held: null } }),
-    ...config.map(
-      ({ text = '' }): Finding => ({
-        kind: 'config-refused',
-        severity: 'error',
-        subject: text,
-        message: text,
-        advice: 'Correct the file, then reload the tree: systemctl reload lithos-tree',
-      }),
-    ),
+    ...config.map(({ text = '' }): Finding => ({ ...declared('config-refused'), subject: text, message: text })),
   ].map((finding) => ({ host: hostname, ...finding }));
 }

@@ -4,10 +4,8 @@ import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { storedNameOf } from '../alerts/api.ts';
 import type { NodeFacts } from './facts.ts';
+import { declared, type RuleName } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
-
-/** Allows for a restart of the receiver, during which notifications wait. */
-const patienceMs = 15_000;
 
 /** Alert rules that match, and faults of the alerting itself. */
 export function alertFindings({ alerts, apps }: Pick<NodeFacts, 'alerts' | 'apps'>): readonly Finding[] {
@@ -15,12 +13,10 @@ export function alertFindings({ alerts, apps }: Pick<NodeFacts, 'alerts' | 'apps
     ...alerts.results.flatMap((result) => ruleFindings(result, apps?.held ?? null)),
     ...alerts.mistakes.map(
       (mistake): Finding => ({
-        kind: 'alert-config-error',
-        severity: 'error',
+        ...declared('alert-config-error', { of: 'file' }),
         subject: `${mistake.file} ${mistake.key}`,
         message: formatProblem(mistake),
         file: mistake.file,
-        advice: 'Correct the file, then reload the agent (SIGHUP).',
       }),
     ),
     ...[...alerts.failures].map(([file, error]) => receiverFinding(file, error)),
@@ -30,13 +26,10 @@ export function alertFindings({ alerts, apps }: Pick<NodeFacts, 'alerts' | 'apps
 function receiverFinding(file: string, error: string): Finding {
   const name = storedNameOf(file);
   return {
-    kind: 'alert-receiver-failing',
-    severity: 'error',
+    ...declared('alert-receiver-failing', { storedName: name }),
     subject: file,
     message: `The receiver ${name ?? `in ${file}`} does not accept alerts: ${error}`,
     file: name === null ? file : null,
-    afterMs: patienceMs,
-    advice: `Check the receiver${name === null ? ' and its file' : `: stellwerk notify test ${name}`}. The agent tries again by itself.`,
   };
 }
 
@@ -45,7 +38,7 @@ function ruleFindings({ rule, matches, leftOut, error }: RuleResult, state: Apps
   const more = leftOut === 0 ? '' : ` (${matches.length} of ${matches.length + leftOut} matching series are listed)`;
   const findings = matches.map(
     (match): Finding => ({
-      kind: name,
+      kind: name as RuleName,
       severity,
       subject: JSON.stringify(match.labels),
       labels: match.labels,
@@ -58,8 +51,7 @@ function ruleFindings({ rule, matches, leftOut, error }: RuleResult, state: Apps
   );
   if (error === null) return findings;
   const message = `The alert rule ${name} cannot be evaluated: ${error}`;
-  const advice = 'Correct its expression, then reload the agent (SIGHUP).';
-  return [...findings, { kind: 'alert-config-error', severity: 'error', subject: name, message, file, advice }];
+  return [...findings, { ...declared('alert-config-error', { of: 'expression' }), subject: name, message, file }];
 }
 
 /** Any program can export a label of this name. */

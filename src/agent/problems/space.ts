@@ -4,6 +4,7 @@ import type { SeriesSource } from '../../cantal/query/source.ts';
 import { isBelow } from '../../config/paths.ts';
 import type { VolumeDisk } from '../../lithos/tree/status.ts';
 import type { NodeFacts, Space } from './facts.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
 /** The trend is computed only below this share, so that a short burst on an empty disk is no alarm. */
@@ -24,16 +25,15 @@ export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly F
     if (!isLow && leftMs > soonMs[what]) return [];
     const left = `${what === 'inodes' ? free : formatBytes(free)} of ${what === 'inodes' ? all : formatBytes(all)} left`;
     const until = leftMs <= soonMs[what] ? `, full in about ${durationText(leftMs)}` : '';
+    const isNearlyEmpty = isLow && share < emptyShare;
     return [
       {
-        kind: what === 'memory' ? 'memory-low' : 'disk-full',
-        severity: isLow && share < emptyShare ? 'error' : 'warning',
+        ...(what === 'memory'
+          ? declared('memory-low', { isNearlyEmpty })
+          : declared('disk-full', { isNearlyEmpty, hasVolumes: volumes.length > 0 })),
         subject: `${what} ${mount}`,
         message: `${names[what]}${mount === '' ? '' : ` on ${mount}`} run${what === 'inodes' ? '' : 's'} out: ${left}${until}${volumesText(volumes)}`,
         file: mount === '' ? null : mount,
-        // A short peak of memory is normal.
-        afterMs: what === 'memory' ? 10_000 : 0,
-        advice: adviceFor(space),
       },
     ];
   });
@@ -48,12 +48,6 @@ function volumesText(volumes: readonly string[]): string {
   const named = volumes.slice(0, maxNamedVolumes).map((name) => appOfSandbox(name) ?? name);
   const more = volumes.length > named.length ? ` and ${volumes.length - named.length} more` : '';
   return `. It has the volume${volumes.length === 1 ? '' : 's'} ${named.join(', ')}${more}`;
-}
-
-function adviceFor({ what, volumes = [] }: Space): string {
-  if (what === 'memory') return 'Set memory limits, move instances to other hosts, or add memory.';
-  const risk = volumes.length === 0 ? '' : 'Programs cannot save their data on a full disk. ';
-  return `${risk}Delete what is not needed, such as unused images (stellwerk lithos clean --unused), or enlarge the disk.`;
 }
 
 /** Names the volumes of each scanned file system, and adds the disks of volumes that the scan does not know. */

@@ -1,5 +1,6 @@
 import { type ImageView, isPending, needsAttention, stateText } from '../../sync/api.ts';
 import type { NodeFacts } from './facts.ts';
+import { type Declared, declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
 /** Shares with mistakes, and images that do not arrive. */
@@ -9,12 +10,9 @@ export function syncFindings({ sync }: Pick<NodeFacts, 'sync'>): readonly Findin
   return [
     ...[...problems].map(
       (problem): Finding => ({
-        kind: 'sync-failing',
-        severity: 'error',
+        ...declared('sync-failing'),
         subject: problem,
         message: `The distribution of images has a problem: ${problem}`,
-        afterMs: 10_000,
-        advice: 'Check the shares on this host: stellwerk sync check',
       }),
     ),
     ...sync.shares.flatMap(({ images }) => images.flatMap(imageFindings)),
@@ -22,17 +20,13 @@ export function syncFindings({ sync }: Pick<NodeFacts, 'sync'>): readonly Findin
 }
 
 function imageFindings(image: ImageView): readonly Finding[] {
-  const { path, state, reason } = image;
-  if (!needsAttention(state) && (!isPending(state) || reason === null)) return [];
-  return [
-    {
-      kind: isPending(state) ? 'image-waits' : `image-${state}`,
-      severity: isPending(state) ? 'warning' : 'error',
-      subject: path,
-      message: `The image ${path} is not ready: ${stateText(image)}`,
-      // Short waits for a source or a turn are normal.
-      afterMs: isPending(state) && state !== 'waits: disk' ? 60_000 : 0,
-      advice: `See all hosts: stellwerk sync status ${path}. To give the image up: stellwerk sync remove ${path}`,
-    },
-  ];
+  const about = kindOf(image);
+  if (about === null) return [];
+  return [{ ...about, subject: image.path, message: `The image ${image.path} is not ready: ${stateText(image)}` }];
+}
+
+function kindOf({ path, state, reason }: ImageView): Declared | null {
+  if (state === 'refused' || state === 'conflict') return declared(`image-${state}`, { path });
+  const waits = needsAttention(state) || (isPending(state) && reason !== null);
+  return waits ? declared('image-waits', { path, lacksSpace: state === 'waits: disk' }) : null;
 }

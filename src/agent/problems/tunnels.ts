@@ -1,11 +1,8 @@
 import { isIPv4 } from 'node:net';
 import type { AppsState, HostState } from '../../apps/model/state.ts';
-import { tunnelPort } from '../../lithos/tunnel/api.ts';
 import type { NodeFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
-
-/** A switch takes a few seconds if all is well. */
-const afterMs = 20_000;
 
 /** The leader reports the hosts whose connections to others do not use the tunnel, although they should. */
 export function tunnelFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
@@ -13,28 +10,20 @@ export function tunnelFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Find
   if (state === null || Object.keys(state.hosts).length < 2) return [];
   return Object.entries(state.hosts).flatMap(([host, entry]) => {
     const found = findingOf(entry, state);
-    return found === null ? [] : [{ kind: 'tunnel-unused', host, afterMs, ...found }];
+    return found === null ? [] : [{ ...found, host }];
   });
 }
 
-function findingOf(host: HostState, { hosts }: AppsState): Pick<Finding, 'severity' | 'message' | 'advice'> | null {
-  const severity = isIPv4(host.address) ? 'warning' : 'error';
-  const effect = isIPv4(host.address)
+function findingOf(host: HostState, { hosts }: AppsState): Finding | null {
+  const [hasIPv4, hasTunnel] = [isIPv4(host.address), host.tunnel !== undefined];
+  if (hasTunnel && host.tunnel?.stage !== 'trying') return null;
+  if (hasIPv4 && Object.values(hosts).every(({ tunnel }) => tunnel === undefined)) return null;
+  const effect = hasIPv4
     ? 'Connections between its apps and other hosts are not encrypted.'
     : 'Its apps and other hosts cannot reach each other, because its address is not IPv4.';
-  if (host.tunnel === undefined) {
-    if (severity === 'warning' && Object.values(hosts).every(({ tunnel }) => tunnel === undefined)) return null;
-    const advice = 'Run stellwerk setup --tunnel there. See docs/tunnel.md.';
-    return { severity, message: `This host has no tunnel. ${effect}`, advice };
-  }
-  if (host.tunnel.stage !== 'trying') return null;
-  const old = Object.keys(hosts).filter((name) => hosts[name]?.level === undefined);
+  const outdated = Object.keys(hosts).filter((name) => hosts[name]?.level === undefined);
   return {
-    severity,
-    message: `This host has not switched to its tunnel yet. ${effect}`,
-    advice:
-      old.length > 0
-        ? `Upgrade ${old.join(', ')} first.`
-        : `Let UDP ${tunnelPort} pass between all hosts. "wg show" there lists the last handshake with each.`,
+    ...declared('tunnel-unused', { hasIPv4, hasTunnel, outdated }),
+    message: `This host ${hasTunnel ? 'has not switched to its tunnel yet' : 'has no tunnel'}. ${effect}`,
   };
 }

@@ -13,7 +13,9 @@ import { NoMaster } from '../containers/tree.ts';
 import { groupByCause } from './causes.ts';
 import { clusterFindings, nodeFindings } from './checks.ts';
 import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
+import { isKind } from './kinds/all.ts';
 import { type Memory, remember } from './memory.ts';
+import { pageOf } from './pages.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from './problem.ts';
 import { type AskedNode, reportFindings } from './reports.ts';
 import { readSpaces, withVolumes } from './space.ts';
@@ -99,7 +101,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     });
     // A cluster that only monitors never has a leader.
     const needsLeader = verwalter !== null || election.last_stable_timestamp !== null;
-    return findings.filter(({ kind }) => needsLeader || kind !== 'no-leader');
+    return findings.filter((finding) => needsLeader || !isKind(finding, 'no-leader'));
   };
 
   const observe = (findings: readonly Finding[], origin: string | null) =>
@@ -127,7 +129,10 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
   return {
     ofNode: (tree) => sortProblems(known(ofNode(tree)).problems).slice(0, maxOfNode),
     ofAll(nodes) {
-      const told = nodes.flatMap(({ report }) => readProblems(report?.problems));
+      // Version 0.2.0 names no page. That of any other version stays, because its notifications lead there.
+      const told = nodes
+        .flatMap(({ report }) => readProblems(report?.problems))
+        .map((problem) => ({ ...problem, page: problem.page ?? pageOf(problem) }));
       const { problems } = known([...ofCluster(), ...reportFindings(nodes, nowMs())]);
       const silences = options.silences();
       return sortProblems(

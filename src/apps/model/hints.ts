@@ -1,5 +1,6 @@
 // Derives from a failed start the keys of stellwerk.yaml that may fix it.
 import { stripVTControlCharacters } from 'node:util';
+import { type AdvisedCommand, adviceText, stellwerk } from '../../base/advice.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { memoryLimitOf } from './process-text.ts';
 
@@ -195,8 +196,12 @@ function missingProgram(_: FailedStart, [, name]: RegExpExecArray): string {
   return `The image lacks ${name} or its interpreter. Install it there, or correct run, args or PATH in environ.`;
 }
 
-function unset({ app }: FailedStart, [, name]: RegExpExecArray): string {
-  return `The program needs the variable ${name}. Set it in environ, or with \`stellwerk secret ${app} ${name}\`.`;
+export function secretCommand(app: string, name: string): AdvisedCommand {
+  return stellwerk('secret', app, name);
+}
+
+function unset({ app }: FailedStart, [, name = '']: RegExpExecArray): string {
+  return `The program needs the variable ${name}. Set it in environ, or with \`${adviceText(secretCommand(app, name))}\`.`;
 }
 
 function refused({ name, processes, program }: FailedStart, { input: line }: RegExpExecArray): string | null {

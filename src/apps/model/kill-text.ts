@@ -6,10 +6,15 @@ import { appOfSandbox, parseInstance } from './names.ts';
 export function describeKill({ sandbox, process, timeoutMs }: Kill): Record<'subject' | 'text' | 'advice', string> {
   const app = appOfSandbox(sandbox);
   const subject = app === null ? `${sandbox}/${process}` : `${app}/${parseInstance(process)?.process ?? process}`;
-  const keys = app === null ? 'kill-timeout in the container config' : 'stop-within in stellwerk.yaml';
   return {
     subject,
     text: `${subject} did not end within ${formatDuration(timeoutMs)} after its stop signal and was killed`,
-    advice: `It may have lost unsaved work. Set stop-signal or ${keys}.`,
+    advice: killAdvice(sandbox),
   };
+}
+
+export function killAdvice(sandbox: string): string {
+  const keys =
+    appOfSandbox(sandbox) === null ? 'kill-timeout in the container config' : 'stop-within in stellwerk.yaml';
+  return `It may have lost unsaved work. Set stop-signal or ${keys}.`;
 }

@@ -1,4 +1,5 @@
-import type { AlertRule } from './rule.ts';
+import { advice, command } from '../../base/advice.ts';
+import type { BuiltInRule } from './rule.ts';
 
 const minuteMs = 60_000;
 
@@ -6,14 +7,14 @@ const minuteMs = 60_000;
  * These rules run on the control loop, so each selects a few series by name. Full disks, clocks and lost hosts need no
  * rule: the agent's own checks report them.
  */
-export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
+export const builtInRules: readonly BuiltInRule[] = [
   {
     name: 'memory-pressure',
     expr: 'rate(cantal_psi_memory_full_total{cgroup=""}[1m]) / 1e6 > 0.1',
     forMs: 5 * minuteMs,
     severity: 'warning',
     message: 'All tasks wait for memory {{ $value | humanizePercentage }} of the time',
-    advice: 'Find the largest processes: cantal top',
+    advice: advice`Find the largest processes: ${command('cantal', 'top')}`,
   },
   {
     name: 'io-pressure',
@@ -21,7 +22,7 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     forMs: 15 * minuteMs,
     severity: 'warning',
     message: 'All tasks wait for disks {{ $value | humanizePercentage }} of the time',
-    advice: 'Find the busiest processes: cantal top --by disk',
+    advice: advice`Find the busiest processes: ${command('cantal', 'top', '--by', 'disk')}`,
   },
   {
     name: 'cpu-pressure',
@@ -29,7 +30,7 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     forMs: 30 * minuteMs,
     severity: 'warning',
     message: 'Tasks wait for a processor {{ $value | humanizePercentage }} of the time',
-    advice: 'Find the busiest processes: cantal top --by cpu',
+    advice: advice`Find the busiest processes: ${command('cantal', 'top', '--by', 'cpu')}`,
   },
   {
     name: 'swapping',
@@ -46,7 +47,7 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     forMs: 2 * minuteMs,
     severity: 'warning',
     message: 'The kernel killed a process for lack of memory in the last 15 minutes',
-    advice: 'Find the process: journalctl -k -g oom-kill',
+    advice: advice`Find the process: ${command('journalctl', '-k', '-g', 'oom-kill')}`,
   },
   {
     name: 'restart-loop',
@@ -55,7 +56,7 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     forMs: 15 * minuteMs,
     severity: 'error',
     message: 'Instances keep failing: about {{ $value }} times in 10 minutes',
-    advice: 'Find the instances with restarts: lithos ps',
+    advice: advice`Find the instances with restarts: ${command('lithos', 'ps')}`,
   },
   {
     name: 'process-limit',
@@ -79,7 +80,7 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     forMs: minuteMs,
     severity: 'error',
     message: 'The array {{ $labels.device }} lacks {{ $value }} of its disks',
-    advice: 'Find the failed disk: mdadm --detail /dev/{{ $labels.device }}',
+    advice: advice`Find the failed disk: ${command('mdadm', '--detail', '/dev/{{ $labels.device }}')}`,
   },
   {
     name: 'network-errors',
@@ -95,7 +96,7 @@ export const builtInRules: readonly Omit<AlertRule, 'file'>[] = [
     forMs: 5 * minuteMs,
     severity: 'warning',
     message: 'Servers miss {{ $value }} connections per second because their queues are full',
-    advice: 'Find the full queue: ss -ltnp',
+    advice: advice`Find the full queue: ${command('ss', '-ltnp')}`,
   },
   {
     name: 'metrics-refused',

@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { adviceText } from '../../base/advice.ts';
 import { type Severity, severities } from '../../base/severity.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { loadConfig } from '../../config/load.ts';
@@ -36,7 +37,7 @@ interface FileContent extends AlertConfig {
 export const alertNamePattern = /^[A-Za-z][\w-]{0,63}$/;
 const fileKinds = ['alerts', 'webhook', 'alertmanager'] as const;
 export const alertSuffixes: readonly string[] = fileKinds.map((kind) => `.${kind}.yaml`);
-const included = [...trafficRules, ...builtInRules];
+const included = [...trafficRules, ...builtInRules].map((rule) => ({ ...rule, advice: adviceText(rule.advice) }));
 const empty: FileContent = { rules: [], receivers: [], problems: [], disable: [] };
 
 const duration = checked<string, number>(text, (written) => {

@@ -1,3 +1,4 @@
+import type { Advice } from '../../base/advice.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { Severity } from '../../base/severity.ts';
 import type { Labels } from '../query/dataset.ts';
@@ -20,6 +21,10 @@ export interface AlertRule {
   readonly advice: string;
   /** Null: built in. */
   readonly file: string | null;
+}
+
+export interface BuiltInRule extends Omit<AlertRule, 'file' | 'advice'> {
+  readonly advice: Advice;
 }
 
 const placeholder = /\{\{([^{}]*)\}\}/g;

@@ -1,10 +1,11 @@
 // The built-in rules for the requests of apps. PromQL would read minutes of samples for each idle app, and could not
 // keep the usual response time while an app is slow.
+import { advice, stellwerk } from '../../base/advice.ts';
 import type { SeriesSource } from '../query/source.ts';
-import type { AlertRule, Match } from './rule.ts';
+import type { BuiltInRule, Match } from './rule.ts';
 import { type Interval, noTraffic, type Traffic, trafficAfter } from './traffic.ts';
 
-interface TrafficRule extends Omit<AlertRule, 'file'> {
+interface TrafficRule extends BuiltInRule {
   readonly match: (app: string, traffic: Traffic) => Match | null;
 }
 
@@ -15,8 +16,7 @@ const rules: readonly TrafficRule[] = [
     forMs: 30_000,
     severity: 'error',
     message: '{{ $labels.app }} answers {{ $value | humanizePercentage }} of its requests with a status of 500 or more',
-    advice:
-      'Read its log: stellwerk logs {{ $labels.app }}. If a release caused it: stellwerk rollback {{ $labels.app }}',
+    advice: advice`Read its log: ${stellwerk('logs', '{{ $labels.app }}')}. If a release caused it: ${stellwerk('rollback', '{{ $labels.app }}')}`,
     match: (app, { errorShare }) => (errorShare === null ? null : { labels: { app }, value: errorShare }),
   },
   {
@@ -30,7 +30,7 @@ const rules: readonly TrafficRule[] = [
   },
 ];
 
-export const trafficRules: readonly Omit<AlertRule, 'file'>[] = rules.map(({ match: _, ...rule }) => rule);
+export const trafficRules: readonly BuiltInRule[] = rules.map(({ match: _, ...rule }) => rule);
 
 const fields = { 'http.requests': 'requests', 'http.errors': 'errors', 'http.time': 'timeMs' } as const;
 

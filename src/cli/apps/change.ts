@@ -1,5 +1,6 @@
 // Commands that send an action and wait for its effect.
 
+import { isKind } from '../../agent/problems/kinds/all.ts';
 import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
 import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
@@ -197,6 +198,6 @@ export async function settle(
 
 /** The scheduler waits for an image without a limit, also if nobody can send it. */
 async function missingImageText(cluster: Session['cluster'], app: string): Promise<string | null> {
-  const found = (await overviewOf(cluster)).problems.find(({ kind, role }) => kind === 'image-missing' && role === app);
+  const found = (await overviewOf(cluster)).problems.find((each) => isKind(each, 'image-missing') && each.role === app);
   return found === undefined ? null : `The change is made, but ${found.message} ${found.advice}`;
 }

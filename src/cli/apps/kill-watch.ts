@@ -1,4 +1,5 @@
 import { ungrouped } from '../../agent/problems/causes.ts';
+import { isKind } from '../../agent/problems/kinds/all.ts';
 import { readProblems } from '../../agent/problems/problem.ts';
 import type { AppView } from '../../apps/model/api.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -23,7 +24,7 @@ export class KillWatch {
     const reply = await cluster.get('/v1/problems').catch(() => null);
     const listed = (reply?.value as { readonly problems?: unknown } | null | undefined)?.problems;
     return ungrouped(readProblems(listed))
-      .filter(({ kind }) => kind === 'instance-killed')
+      .filter((problem) => isKind(problem, 'instance-killed'))
       .filter(({ host, instance }) => ended.some((each) => each.host === host && each.container === instance))
       .map(({ host, message, advice }) => `On ${host}, ${message}. ${advice}`);
   }

@@ -1,5 +1,6 @@
 // Decides whether a cluster is as healthy as before an upgrade.
 import { ungrouped } from '../../agent/problems/causes.ts';
+import { isKind } from '../../agent/problems/kinds/all.ts';
 import type { ClusterStatus } from './status.ts';
 
 export interface Fault {
@@ -30,7 +31,7 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
       .map(({ name, ready, wanted }) => error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`)),
     // Older agents do not group problems, and a group can change while its members stay.
     ...ungrouped(problems)
-      .filter(({ kind }) => kind !== 'version-difference')
+      .filter((problem) => !isKind(problem, 'version-difference'))
       .map(({ kind, severity, message, host, sandbox, role }) => ({
         key: [kind, severity, host, sandbox, role].join(' '),
         text: `${host === null ? '' : `${host}: `}${message} (${kind})`,

@@ -4,7 +4,6 @@ import { groupByCause, type Member, symptomLines, ungrouped } from '../../../src
 import type { ContainerFacts } from '../../../src/agent/problems/facts.ts';
 import { instanceFindings } from '../../../src/agent/problems/instances.ts';
 import { remember } from '../../../src/agent/problems/memory.ts';
-import { isPage, pageOf } from '../../../src/agent/problems/pages.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 
 function member(kind: string, part: Partial<Member> = {}): Member {
@@ -53,6 +52,11 @@ describe('problems are grouped', () => {
       ['node-gone n3', 'also: volume-lost', 'also on n1: app-errors', 'also on n3: path-blocked', 'also: app-degraded'],
       ['app-errors n2'],
     ]);
+  });
+
+  it('not under a lost host whose name happens to be a word of their message', () => {
+    const refused = member('metrics-missing', { host: 'n1', app: null, message: 'n3: unknown function' });
+    expect(shown(gone, refused)).toEqual([['node-gone n3'], ['metrics-missing n1']]);
   });
 
   it('under the failing containers of a host, if they belong to no app', () => {
@@ -136,10 +140,4 @@ describe('an app', () => {
     const processes = { web: { release: 2, wanted: 2, unplaced: { n1: 'full', n2: 'lost' } } };
     expect(ofLeader({ instances, processes })).toMatchObject([{ kind: 'app-degraded', lostHosts: ['n3', 'n2'] }]);
   });
-});
-
-it('the page of a problem is on a host that answers, and never on another site', () => {
-  const pages = ['disk-full', 'node-gone'].map((kind) => pageOf({ kind, app: null, host: 'db1' }));
-  expect(pages).toEqual(['/on/db1/local/status', '/']);
-  expect([...pages, '//example.com', '/\\example.com', 'https://example.com'].filter(isPage)).toEqual(pages);
 });

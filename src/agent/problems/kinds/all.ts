@@ -1,0 +1,75 @@
+// Each kind of problem is declared once, in a file of this folder. The checks only find and describe the cases.
+import { adviceText } from '../../../base/advice.ts';
+import type { Severity } from '../../../base/severity.ts';
+import { appKinds } from './apps.ts';
+import { clusterKinds } from './cluster.ts';
+import { containerKinds } from './containers.ts';
+import { datacenterKinds } from './datacenters.ts';
+import type { Causes, Declaration } from './declaration.ts';
+import { hostKinds } from './hosts.ts';
+import { imageKinds } from './images.ts';
+import { monitoringKinds, ruleCauses } from './monitoring.ts';
+import { networkKinds } from './network.ts';
+import { schedulingKinds } from './scheduling.ts';
+
+export const problemKinds = {
+  ...clusterKinds,
+  ...hostKinds,
+  ...networkKinds,
+  ...containerKinds,
+  ...schedulingKinds,
+  ...appKinds,
+  ...imageKinds,
+  ...datacenterKinds,
+  ...monitoringKinds,
+};
+
+export type ProblemKind = keyof typeof problemKinds;
+
+/** The kind of the problems of an alert rule. The rule declares their severity, delay and advice. */
+export type RuleName = string & { readonly brand: 'rule' };
+
+/** Also the name of a rule, or a kind that only another version has. Compare it with `isKind`. */
+export type ReportedKind = ProblemKind | (string & {});
+
+export type DetailsOf<Kind extends ProblemKind> = {
+  readonly [Each in Kind]: (typeof problemKinds)[Each] extends Declaration<infer Details> ? Details : never;
+}[Kind];
+
+/** The part of a finding that follows from its kind. */
+export interface Declared {
+  readonly kind: ProblemKind;
+  readonly severity: Severity;
+  readonly afterMs: number;
+  readonly advice: string;
+}
+
+export function declared<Kind extends ProblemKind>(
+  kind: Kind,
+  ...[details]: DetailsOf<Kind> extends undefined ? [] : [DetailsOf<Kind>]
+): Declared {
+  const { severity, afterMs = 0, except, advice } = problemKinds[kind] as Declaration<unknown>;
+  const other = except?.applies(details) ? except : undefined;
+  return {
+    kind,
+    severity: other?.severity ?? severity,
+    afterMs: other?.afterMs ?? afterMs,
+    advice: adviceText(typeof advice === 'function' ? advice(details) : advice),
+  };
+}
+
+const declarations = new Map<string, Declaration<never>>(Object.entries(problemKinds));
+
+/** Undefined: it is the name of a rule, or a kind of another version. */
+export function declarationOf(kind: ReportedKind): Declaration<never> | undefined {
+  return declarations.get(kind);
+}
+
+export function causesOf(kind: ReportedKind): Causes {
+  return declarationOf(kind)?.causes ?? ruleCauses.get(kind) ?? {};
+}
+
+/** Unlike `===`, it does not compile with a misspelled kind. */
+export function isKind(problem: { readonly kind: ReportedKind }, kind: ProblemKind): boolean {
+  return problem.kind === kind;
+}

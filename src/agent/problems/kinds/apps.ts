@@ -1,0 +1,100 @@
+import { advice, stellwerk } from '../../../base/advice.ts';
+import { kind } from './declaration.ts';
+
+interface OfApp {
+  readonly app: string;
+}
+
+interface BackupTask {
+  /** The subcommand of `backups` that performs it. */
+  readonly action: 'run' | 'verify' | 'prune';
+  /** A sentence about its last success, without the full stop. */
+  readonly age: string;
+}
+
+/** Doors, nginx, instances and copies need a moment to follow a change of the schedule. */
+const afterMs = 10_000;
+
+const seeApp = ({ app }: OfApp) => advice`See ${stellwerk('status', app)} and ${stellwerk('logs', app)}`;
+
+const ofCopy = {
+  severity: 'warning',
+  afterMs,
+  page: 'app',
+  advice: ({ app }: OfApp) => advice`See ${stellwerk('status', app)} and docs/copies.md.`,
+} as const;
+
+const ofBackup = {
+  severity: 'error',
+  except: { applies: ({ action }: BackupTask) => action === 'prune', severity: 'warning', manual: 'for pruning' },
+  page: 'app',
+  causes: { followsOutage: true },
+} as const;
+
+export const appKinds = {
+  'app-degraded': kind<OfApp & { readonly ready: number }>({
+    severity: 'warning',
+    afterMs,
+    except: { applies: ({ ready }) => ready === 0, severity: 'error', manual: 'if no instance is ready' },
+    page: 'app',
+    causes: { appFailureRank: 6 },
+    advice: seeApp,
+    manual: 'a process of an [app](deploy.md) lacks ready instances',
+  }),
+  'app-regression': kind<OfApp>({
+    severity: 'error',
+    page: 'app',
+    causes: { appFailureRank: 7 },
+    advice: seeApp,
+    manual: 'the errors of an app have [risen after an update](deploy-scaling.md#errors-after-an-update)',
+  }),
+  'job-failing': kind<OfApp>({
+    severity: 'warning',
+    page: 'app',
+    advice: seeApp,
+    manual: 'a job has failed twice in a row, or no host can take it',
+  }),
+  'app-host': kind({
+    severity: 'error',
+    afterMs,
+    page: 'host',
+    advice: advice`Run ${stellwerk('doctor')} there.`,
+    manual: 'a host that is set up for apps has no working doors, or cannot create or delete a volume',
+  }),
+  router: kind({
+    severity: 'warning',
+    afterMs,
+    page: 'host',
+    advice: 'See docs/deploy-routing.md.',
+    manual: 'nginx or a certificate has a problem',
+  }),
+  'volume-lost': kind<OfApp>({
+    severity: 'error',
+    page: 'app',
+    causes: { appFailureRank: 4 },
+    advice: seeApp,
+    manual:
+      'a [volume](volumes.md#when-a-volume-is-lost) of an app is missing, is an outdated or unconfirmed copy, or is on a lost host',
+  }),
+  'copy-behind': kind<OfApp>({
+    ...ofCopy,
+    manual: 'the [copy of a volume](copies.md#copies) has lacked writes for more than a minute',
+  }),
+  'copy-missing': kind<OfApp>({
+    ...ofCopy,
+    manual: 'the host of a copy is lost, or a volume cannot have the copies that its manifest asks for',
+  }),
+  'backup-failed': kind<BackupTask>({
+    ...ofBackup,
+    advice: ({ age, action }) =>
+      advice`${age}. It is repeated every few minutes. Correct the cause, then try it at once with: ${stellwerk('backups', action)}`,
+    manual: 'the last [backup](backups.md), test restore or pruning has failed',
+  }),
+  'backup-overdue': kind<BackupTask>({
+    ...ofBackup,
+    // After a downtime or a change of the schedule, the hosts need a moment to catch up.
+    afterMs: 60_000,
+    advice: ({ age }) => advice`${age}. See: ${stellwerk('backups', 'status')}`,
+    manual: 'the last success of such a task is older than one and a half periods, and at least 15 minutes late',
+  }),
+};

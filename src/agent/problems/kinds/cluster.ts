@@ -1,0 +1,60 @@
+import { advice, command, stellwerk } from '../../../base/advice.ts';
+import { reloadTree } from './containers.ts';
+import { kind } from './declaration.ts';
+
+export const clusterKinds = {
+  'no-leader': kind<{ readonly lacksHosts: boolean; readonly away: readonly string[] }>({
+    severity: 'critical',
+    // An election takes a few seconds.
+    afterMs: 10_000,
+    page: 'election',
+    advice: ({ lacksHosts, away }) =>
+      lacksHosts
+        ? advice`All hosts keep what they run. Start the missing hosts${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: ${stellwerk('forget', 'HOST')}`
+        : 'All hosts keep what they run. Correct the problems below, and see the page Election.',
+    manual: 'no host leads; the message says how many hosts are seen and how many are needed',
+  }),
+  'node-gone': kind<{ readonly host: string }>({
+    severity: 'critical',
+    page: 'peers',
+    // By then the leader has reported which apps miss the host, and the notification can name them.
+    notifyAfterRounds: 3,
+    hasOwnEvent: true,
+    advice: ({ host }) =>
+      advice`Check its power, its network and its agent. If it will not return: ${stellwerk('forget', host)}`,
+    manual: 'gossip considers a host dead',
+  }),
+  'agent-silent': kind({
+    severity: 'error',
+    page: 'peers',
+    // By then an agent has restarted, and gossip has noticed a host that is lost.
+    notifyAfterRounds: 4,
+    advice: advice`If a firewall blocks its TCP ports, run ${stellwerk('setup')} there. Its log: ${command('journalctl', '-u', 'stellwerk-agent')}`,
+    manual: 'a host takes part in gossip, but its agent does not answer HTTP',
+  }),
+  'machine-id-twice': kind({
+    severity: 'error',
+    page: 'peers',
+    advice: advice`Give one of them a new id: ${command('rm', '/etc/machine-id')} && ${command('systemd-machine-id-setup')}, then restart its agent`,
+    manual: 'two machines have the same id',
+  }),
+  'clock-difference': kind({
+    severity: 'warning',
+    // One slow packet looks like a wrong clock.
+    afterMs: 10_000,
+    page: 'peers',
+    advice: advice`Set up time synchronisation on both hosts, for example with chrony. To check it: ${command('timedatectl')}`,
+    manual: 'the clock of a host differs by more than 1 s',
+  }),
+  'version-difference': kind<{ readonly of: 'hosts' | 'tree' }>({
+    severity: 'warning',
+    // Packages restart the tree and the agent one after the other.
+    except: { applies: ({ of }) => of === 'tree', afterMs: 60_000, manual: 'for the tree' },
+    page: 'peers',
+    advice: ({ of }) =>
+      of === 'tree'
+        ? advice`Reload the tree, which does not disturb instances: ${reloadTree}`
+        : 'Upgrade the older ones. The cluster works meanwhile.',
+    manual: 'hosts, or the tree and the agent of a host, have different versions',
+  }),
+};

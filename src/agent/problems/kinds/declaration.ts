@@ -1,0 +1,63 @@
+import type { Advice } from '../../../base/advice.ts';
+import type { Severity } from '../../../base/severity.ts';
+
+/** All that holds for every problem of a kind. `Details` is what a check must say about one of them. */
+export interface Declaration<Details> {
+  readonly severity: Severity;
+  /** It is a problem only if it lasts for longer. Default: at once. */
+  readonly afterMs?: number;
+  readonly except?: Exception<Details>;
+  /** Shows the cause. The problem of an app always leads to the page of that app. */
+  readonly page: PageName;
+  readonly causes?: Causes;
+  /** Its notification waits for this many rounds of the sender. A round takes 5 s. */
+  readonly notifyAfterRounds?: number;
+  /** The timeline records it as an event of another kind than `problem`. */
+  readonly hasOwnEvent?: true;
+  readonly advice: Advice | ((details: Details) => Advice);
+  /** Markdown for docs/verwalter-api.md that continues "reported when". */
+  readonly manual: string;
+}
+
+/** The problems of a kind that have another severity or delay. */
+export interface Exception<Details> {
+  readonly applies: (details: Details) => boolean;
+  readonly severity?: Severity;
+  readonly afterMs?: number;
+  /** Follows the severity or the delay in the manual: "for pruning". */
+  readonly manual: string;
+}
+
+/** pages.ts has their addresses. A host that is lost or cut off cannot show `host`, so its problems use `peers`. */
+export type PageName =
+  | 'app'
+  | 'host'
+  | 'instance-log'
+  | 'render-log'
+  | 'peers'
+  | 'election'
+  | 'why'
+  | 'roles'
+  | 'alerts'
+  | 'datacenters';
+
+/** How a kind relates to others. A lost host also explains each problem on it, and each that has it in `lostHosts`. */
+export interface Causes {
+  /** It is a way in which an app fails to serve, and explains those of the same app that have a higher number. */
+  readonly appFailureRank?: number;
+  /** A lost host that has stopped the app explains it. */
+  readonly followsOutage?: true;
+  /** It is a cause of its own, also while the app misses a host. */
+  readonly isCrash?: true;
+  /** Each router reports it, with its own figures for the same requests. */
+  readonly isPerRouter?: true;
+  /** It names a container that keeps failing. Outside of apps, that explains `followsCrashLoop` on the same host. */
+  readonly isCrashLoop?: true;
+  /** It counts the failures of all containers of a host that belong to no app. */
+  readonly followsCrashLoop?: true;
+}
+
+/** Infers the type of the details. */
+export function kind<Details = undefined>(declaration: Declaration<Details>): Declaration<Details> {
+  return declaration;
+}

@@ -1,0 +1,119 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { type DetailsOf, type ProblemKind, problemKinds } from '../../../src/agent/problems/kinds/all.ts';
+import type { Declaration } from '../../../src/agent/problems/kinds/declaration.ts';
+import { secretCommand } from '../../../src/apps/model/hints.ts';
+import { type Advice, type AdvisedCommand, adviceText, command, partsOf, stellwerk } from '../../../src/base/advice.ts';
+import { builtInRules } from '../../../src/cantal/alerts/built-in.ts';
+import { expand } from '../../../src/cantal/alerts/rule.ts';
+import { trafficRules } from '../../../src/cantal/alerts/traffic-rules.ts';
+import { allOf, programLine } from '../../../src/cli/program/command-lines.ts';
+import { commandNames, isProgramName, programNames } from '../../../src/cli/program/names.ts';
+
+type KindWithDetails = { [Kind in ProblemKind]: DetailsOf<Kind> extends undefined ? never : Kind }[ProblemKind];
+
+const [app, site, image] = [{ app: 'shop' }, { name: 'west' }, { path: '/apps/shop/a1' }];
+const tasks = (['run', 'verify', 'prune'] as const).map((action) => ({ action, age: 'It has never succeeded' }));
+
+/** Details for each branch of an advice that has a command. */
+const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] } = {
+  'no-leader': [{ lacksHosts: true, away: ['web2'] }],
+  'node-gone': [{ host: 'web2' }],
+  'version-difference': [{ of: 'tree' }],
+  'host-fault': [{ fix: 'boot another kernel', stopsApps: true }],
+  'disk-full': [{ isNearlyEmpty: true, hasVolumes: true }],
+  'memory-low': [{ isNearlyEmpty: true }],
+  'storage-error': [{ of: 'records' }],
+  'records-unverified': [{ file: '/records-unverified.json' }],
+  'file-damaged': [{ originalName: 'schedule.json', keptPath: '/schedule.json.damaged' }],
+  firewall: [{ fix: 'accept the packets' }],
+  'path-blocked': [{ where: 'web2', ports: 'TCP 8379' }],
+  'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel, outdated: [] })),
+  'instance-failing': [{ name: 'shop/web', end: 'other', hints: [] }],
+  'out-of-memory': [{ hints: [] }],
+  'instance-missing': [{ waitsFor: undefined }],
+  'instance-killed': [{ sandbox: 'app@shop' }],
+  'render-failed': [{ hasLeft: false }],
+  'scheduler-error': [{ step: 'load' }],
+  'scheduler-note': [{ list: 'errors' }],
+  'app-degraded': [{ ...app, ready: 0 }],
+  'app-regression': [app],
+  'job-failing': [app],
+  'volume-lost': [app],
+  'copy-behind': [app],
+  'copy-missing': [app],
+  'backup-failed': tasks,
+  'backup-overdue': tasks,
+  'image-missing': [app],
+  'image-key-revoked': [app],
+  'image-refused': [image],
+  'image-conflict': [image],
+  'image-waits': [{ ...image, lacksSpace: true }],
+  'datacenter-silent': [site],
+  'datacenter-leaderless': [site],
+  'datacenter-stale': [site],
+  'alert-config-error': [{ of: 'file' }],
+  'alert-receiver-failing': [{ storedName: 'slack' }],
+};
+
+const advices: readonly Advice[] = [
+  ...Object.entries(problemKinds).flatMap(([kind, declaration]) => {
+    const { advice } = declaration as Declaration<unknown>;
+    return typeof advice === 'function' ? samples[kind as KindWithDetails].map(advice) : [advice];
+  }),
+  ...[...builtInRules, ...trafficRules].map(({ advice }) => advice),
+  secretCommand('shop', 'DATABASE_URL'),
+];
+const ownCommands = new Map(
+  partsOf(advices)
+    .filter((part) => typeof part !== 'string')
+    .filter(({ program }) => isProgramName(program))
+    .map(({ program, args }) => command(program, ...args.map((arg) => expand(arg, { labels: app, value: 1 }))))
+    .map((each) => [adviceText(each), each]),
+);
+
+/** Parses it as the program does, without running it. Rejects for a usage error. */
+async function parse({ program, args }: AdvisedCommand): Promise<void> {
+  if (!isProgramName(program)) throw new Error(`${program} is another program`);
+  const line = await programLine(program);
+  for (const each of allOf(line)) {
+    each.exitOverride().configureOutput({ writeErr: () => {} });
+    // A command without an action only groups others. With one, it would accept being called alone.
+    if (Reflect.get(each, '_actionHandler') !== null) each.action(() => {});
+  }
+  await line.parseAsync(args, { from: 'user' });
+}
+
+describe('the command line', { timeout: 60_000 }, () => {
+  it.each([...ownCommands])('accepts the advice %s', async (_, advised) => {
+    await expect(parse(advised)).resolves.toBeUndefined();
+  });
+
+  it.each([
+    [stellwerk('forgett', 'web2'), 'unknown command'],
+    [stellwerk('forget'), 'missing required argument'],
+    [stellwerk('lithos', 'clean', '--useless'), 'unknown option'],
+    [stellwerk('doctor', 'web2'), 'too many arguments'],
+    [command('cantal', 'top', '--by', 'colour'), 'invalid'],
+  ])('would refuse %j', async (advised, error) => {
+    await expect(parse(advised)).rejects.toThrow(error);
+  });
+});
+
+describe('the declarations', () => {
+  const folder = join(import.meta.dirname, '../../../src/agent/problems/kinds');
+  const lines = readdirSync(folder).flatMap((name) => readFileSync(join(folder, name), 'utf8').split('\n'));
+
+  it('have no command that the samples miss', () => {
+    const calls = [...lines.join('\n').matchAll(/\bstellwerk\(((?:'[^']*',? ?)+)/g)];
+    const starts = calls.map(([, words = '']) => `stellwerk ${words.replace(/[',]/g, '').trim()}`);
+    expect(starts).toContain('stellwerk lithos clean --unused');
+    expect(starts.filter((start) => ![...ownCommands.keys()].some((each) => each.startsWith(start)))).toEqual([]);
+  });
+
+  it('have no command as plain text', () => {
+    const plain = new RegExp(`stellwerk (${commandNames.join('|')})\\b|: (${programNames.join('|')}) [a-z]`);
+    expect(partsOf(advices).filter((part) => typeof part === 'string' && plain.test(part))).toEqual([]);
+  });
+});
