@@ -64,7 +64,10 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     expect(await crash?.textContent()).toMatch(
       /error: node2 1 of 2 instances.*exit code 1worker: cannot read.*For 1 min 05 s\. Correct the program/s,
     );
-    expect(await crash?.getByRole('link').first().getAttribute('href')).toBe('/role?name=quickstart');
+    expect(await crash?.getByRole('link').first().getAttribute('href')).toBe(
+      '/container-log?name=quickstart%2Fworker.0&host=node2',
+    );
+    expect(await crash?.getByRole('link').nth(1).getAttribute('href')).toBe('/role?name=quickstart');
     expect(await disk?.getByRole('link').first().getAttribute('href')).toBe('/on/node3/local/status');
     await page.close();
   });

@@ -66,7 +66,7 @@ export function simulatedOverview(now: number, loadFactor: number): Overview {
         role: null,
         file: '/var',
         app: null,
-        page: '/',
+        page: '/on/node3/local/status',
         symptoms: [],
         since: now - 4_000_000,
         output: [],

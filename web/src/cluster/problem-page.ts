@@ -1,42 +1,45 @@
-import { appHref } from '../apps/address.ts';
 import type { Overview, Problem } from '../client/api.ts';
 import { eventsHref } from '../events/address.ts';
-import { hostHref } from '../navigation/host-href.ts';
-import { logsHref, roleHref } from '../verwalter/roles/links.ts';
+import { splitPath } from '../navigation/shown-host.ts';
+import { roleHref } from '../verwalter/roles/links.ts';
 
 export interface ProblemPage {
   readonly href: string;
   readonly title: string;
 }
 
-/** Pages about the whole cluster, by kind of problem. */
-const pages: Readonly<Record<string, ProblemPage>> = {
-  'no-leader': { href: '/election', title: 'Election' },
-  'schedule-held': { href: '/roles', title: 'Decide' },
-  'node-gone': { href: '/local/peers', title: 'Peers' },
-  'agent-silent': { href: '/local/peers', title: 'Peers' },
-  'clock-difference': { href: '/local/peers', title: 'Peers' },
-  'machine-id-twice': { href: '/local/peers', title: 'Peers' },
-  'version-difference': { href: '/local/peers', title: 'Peers' },
+/** The address of a page on another host. */
+type HostHref = (host: Overview['nodes'][number], href: string) => string;
+
+/** By path. The agent chooses the page, so that a notification leads to the same one. */
+const titles: Readonly<Record<string, string>> = {
+  '/local/peers': 'Peers',
+  '/election': 'Election',
+  '/roles': 'Decide',
+  '/why': 'Why',
+  '/logs': 'Render log',
+  '/container-log': 'Log',
+  '/alerts': 'Alerts',
+  '/datacenters': 'Data centres',
 };
 
-/** The page with details on a problem, and the events around its start. */
-export function pagesOf(problem: Problem, overview: Overview): readonly ProblemPage[] {
-  const { app = null, host, since } = problem;
-  const own = app === null ? pageOf(problem, overview) : { href: appHref(app), title: `App ${app}` };
-  const events = { href: eventsHref(app === null ? { host } : { app }, since), title: 'What happened then' };
-  return own === null ? [events] : [own, events];
+/** The page with details on a problem, its role, and the events around its start. */
+export function pagesOf(problem: Problem, overview: Overview, hostHref: HostHref): readonly ProblemPage[] {
+  const { app = null, role, host, since } = problem;
+  return [
+    causePage(problem, overview, hostHref) ?? [],
+    app === null && role !== null ? { href: roleHref(role), title: `Role ${role}` } : [],
+    { href: eventsHref(app === null ? { host } : { app }, since), title: 'What happened then' },
+  ].flat();
 }
 
-function pageOf({ kind, role, host }: Problem, { self, nodes }: Overview): ProblemPage | null {
-  if (role !== null) {
-    if (kind === 'render-failed') return { href: logsHref(role), title: 'Render log' };
-    return { href: roleHref(role), title: `Role ${role}` };
-  }
-  const known = Object.hasOwn(pages, kind) ? pages[kind] : undefined;
-  if (known !== undefined) return known;
-  const node = nodes.find(({ hostname }) => hostname === host);
-  if (node === undefined || !node.reachable) return null;
-  const path = '/local/status';
-  return { href: node.id === self ? path : hostHref(node, path), title: `Host ${node.hostname}` };
+function causePage({ page, app, host }: Problem, { self, nodes }: Overview, hostHref: HostHref): ProblemPage | null {
+  // The home page only lists the problem again, and `pagesOf` adds the role.
+  if (!page || page === '/' || page.startsWith('/role?')) return null;
+  const { host: shown, path: href } = splitPath(page);
+  const [path = ''] = href.split('?');
+  const title = app ? `App ${app}` : path === '/local/status' ? `Host ${host}` : (titles[path] ?? 'Details');
+  if (shown === null) return { href, title };
+  const node = nodes.find(({ hostname, reachable }) => reachable && encodeURIComponent(hostname) === shown);
+  return node === undefined ? null : { href: node.id === self ? href : hostHref(node, href), title };
 }

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { Overview, Problem } from '../client/api.ts';
 import { formatAge } from '../common/format.ts';
 import { Mark, type Tone } from '../common/mark.tsx';
+import { hostHref } from '../navigation/host-href.ts';
 import { Link } from '../navigation/link.tsx';
 import { pagesOf } from './problem-page.ts';
 
@@ -58,7 +59,7 @@ export function Problems({ problems, overview, now }: Props) {
 function Entry({ problem, overview, now }: { problem: Problem; overview: Overview; now: number }) {
   const { severity, message, host, since, output, advice, app = null, symptoms = [] } = problem;
   const here = location.pathname + location.search;
-  const pages = pagesOf(problem, overview).filter(({ href }) => href !== here);
+  const pages = pagesOf(problem, overview, hostHref).filter(({ href }) => href !== here);
   return (
     <li class={severity}>
       <p>
