@@ -13,6 +13,7 @@ import type { Delivery, Ledger } from './ledger.ts';
 import { noPatience, patienceAfter } from './patience.ts';
 import { isForPeople, type Receiver } from './receivers/receiver.ts';
 import type { Silence } from './silence.ts';
+import { noAnswers, silentAgents } from './silent-agents.ts';
 
 /** The alert state that agents exchange. */
 export interface PeerAlerts extends NodeAlerts {
@@ -26,14 +27,14 @@ export interface PeerAlerts extends NodeAlerts {
 export interface NotifierOptions {
   readonly id: string;
   readonly own: () => Pick<NodeAlerts, 'firing' | 'active' | 'complete'>;
-  readonly members: () => readonly Pick<Member, 'id' | 'addr' | 'liveness'>[];
+  readonly members: () => readonly Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness' | 'knownSince'>[];
   readonly receivers: () => readonly Receiver[];
   readonly silences: () => readonly Silence[];
   /** Those that have ended recently. */
   readonly deployments: () => readonly Alert[];
   readonly ledger: Ledger;
-  /** Null: no answer. */
-  readonly ask: (addr: string) => Promise<PeerAlerts | null>;
+  /** Null: no answer. `unreadable`: it answers, but as another version does. */
+  readonly ask: (addr: string) => Promise<PeerAlerts | 'unreadable' | null>;
   /** Passes new deliveries to another node. Never rejects. */
   readonly share: (addr: string, deliveries: readonly Delivery[]) => Promise<void>;
   /** Returns the error; null: accepted. */
@@ -79,6 +80,7 @@ export function notifier(options: NotifierOptions): Notifier {
   /** By receiver: when it last accepted a heartbeat of this node. */
   const beats = new Map<string, number>();
   let patience = noPatience;
+  let answers = noAnswers;
   let round = 0;
 
   const living = () => options.members().filter(({ liveness }) => liveness !== 'dead');
@@ -90,16 +92,32 @@ export function notifier(options: NotifierOptions): Notifier {
     deliveries: ledger.all(),
     failures: Object.fromEntries(failures),
   });
-  const ask = async (addr: string): Promise<readonly PeerAlerts[]> => {
+  const ask = async (addr: string): ReturnType<NotifierOptions['ask']> => {
     const answer = await options.ask(addr);
-    if (answer === null) return [];
+    if (!isReadable(answer)) return answer;
     if (answer.id < id) for (const receiver of answer.receivers) offers.set(receiver, { node: answer.id, round });
     void ledger.merge(answer.deliveries);
-    return [answer];
+    return answer;
   };
   const gather: Notifier['gather'] = async () => {
-    const others = (await Promise.all(living().map(({ addr }) => ask(addr)))).flat();
-    return { own: state(), others, members: options.members().map((member) => member.id) };
+    const asked = await Promise.all(
+      options.members().map(async (member) => ({
+        member,
+        answer: member.liveness === 'dead' ? null : await ask(member.addr),
+      })),
+    );
+    const silent = silentAgents(
+      answers,
+      asked.map(({ member, answer }) => ({ ...member, hasAnswered: answer !== null })),
+      nowMs(),
+    );
+    answers = silent.next;
+    const own = state();
+    return {
+      own: { ...own, firing: [...own.firing, ...silent.firing], active: [...own.active, ...silent.active] },
+      others: asked.map(({ answer }) => answer).filter(isReadable),
+      members: options.members().map((member) => member.id),
+    };
   };
   /** The address of the node that serves the receiver; undefined: this node does. */
   const otherSender = (receiver: Receiver): string | undefined => {
@@ -176,6 +194,10 @@ export function notifier(options: NotifierOptions): Notifier {
     gather,
     failures: () => failures,
   };
+}
+
+function isReadable(answer: PeerAlerts | 'unreadable' | null): answer is PeerAlerts {
+  return answer !== null && answer !== 'unreadable';
 }
 
 /** A hash, because the URL of a webhook is often its secret. */

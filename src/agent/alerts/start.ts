@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { isObject } from '../../base/json.ts';
 import { keptFilesIn } from '../../base/stored-file.ts';
 import { version } from '../../base/version.ts';
+import { PeerError } from '../../http/peers/peer-http.ts';
 import { json, type Route } from '../../http/route.ts';
 import type { Stops } from '../daemon.ts';
 import type { CantalPart } from '../parts/cantal.ts';
@@ -98,7 +99,7 @@ export function startAlerting(
     silences,
     ledger,
     nowMs,
-    ask: (addr) => http.getJson(addr, peerPath, peerTimeoutMs, maxPeerBytes).then(readPeerAlerts, () => null),
+    ask: (addr) => http.getJson(addr, peerPath, peerTimeoutMs, maxPeerBytes).then(readPeerAlerts, failedAnswer),
     async share(addr, deliveries) {
       // A node that misses them gets them with its next question.
       await http.postJson(addr, peerPath, { deliveries }, peerTimeoutMs, maxPeerBytes).catch(() => {});
@@ -155,10 +156,14 @@ export function startAlerting(
   return { problems, routes, firing: async () => firingIn(await notifier.gather()) };
 }
 
-/** Null: not understood, as the answer of another version. */
-function readPeerAlerts(value: unknown): PeerAlerts | null {
+/** Version 0.1.0 has no such route, but it is not silent. */
+function failedAnswer(error: unknown): 'unreadable' | null {
+  return error instanceof PeerError && error.status === 404 ? 'unreadable' : null;
+}
+
+function readPeerAlerts(value: unknown): PeerAlerts | 'unreadable' {
   const answer = (value ?? {}) as PeerAlerts;
   const { id, firing, active, away, receivers } = answer;
-  if (typeof id !== 'string' || ![firing, active, away, receivers].every(Array.isArray)) return null;
+  if (typeof id !== 'string' || ![firing, active, away, receivers].every(Array.isArray)) return 'unreadable';
   return { ...answer, firing: firing.filter(isAlert).map(redactedAlert) };
 }

@@ -27,6 +27,7 @@ function cluster(receiver = hook, configured = 'abc') {
     requests: [] as (readonly Notification[])[],
     dead: '',
     starting: '',
+    unreadable: '',
     error: null as string | null,
     now: 0,
   };
@@ -45,11 +46,14 @@ function cluster(receiver = hook, configured = 'abc') {
       members: () =>
         world.ids
           .filter((other) => other !== id)
-          .map((other) => ({ id: other, addr: other, liveness: world.dead.includes(other) ? 'dead' : 'alive' })),
+          .map((other) => ({
+            ...{ id: other, addr: other, hostname: other, knownSince: 0 },
+            liveness: world.dead.includes(other) ? 'dead' : 'alive',
+          })),
       receivers: () => (configured.includes(id) ? [receiver] : []),
       silences: () => world.silences,
       deployments: () => world.deployments,
-      ask: async (addr) => running.get(addr)?.state() ?? null,
+      ask: async (addr) => (world.unreadable === addr ? 'unreadable' : (running.get(addr)?.state() ?? null)),
       share: async (addr, deliveries) => running.get(addr)?.merge(deliveries),
       async send(_, all) {
         world.requests.push(all);
@@ -90,14 +94,59 @@ it.each(['dies', 'stops answering'])(
     running.delete('a');
     world.dead = how === 'dies' ? 'a' : '';
     world.alerts.push(alert('new', 'c'));
-    expect(await run()).toEqual(['b: firing new']);
+    const isSilent = how === 'stops answering';
+    expect(await run()).toEqual(['b: firing new', ...(isSilent ? ['b: firing agent-silent'] : [])]);
     world.dead = '';
     start('a');
-    expect(await run()).toEqual([]);
+    expect(await run()).toEqual(isSilent ? ['b: resolved agent-silent'] : []);
     world.alerts.pop();
     expect(await run()).toEqual(['a: resolved new']);
   },
 );
+
+describe('an agent that does not answer', () => {
+  it('is sent once, also if the sender changes, and ends when it answers', async () => {
+    const { world, running, start, run } = cluster();
+    await run();
+    running.delete('c');
+    expect(await run()).toEqual(['a: firing agent-silent']);
+    expect(world.requests[0]?.[0]?.alert).toMatchObject({ host: 'c', severity: 'error', page: '/local/peers' });
+    running.delete('a');
+    world.dead = 'a';
+    expect(await run()).toEqual([]);
+    start('c');
+    expect(await run()).toEqual(['b: resolved agent-silent']);
+  });
+
+  it('is not sent if it only restarts, or if its host turns out to be lost', async () => {
+    const { world, running, start, run } = cluster();
+    await run();
+    running.delete('c');
+    expect(await run(5)).toEqual([]);
+    start('c');
+    expect(await run()).toEqual([]);
+    running.delete('c');
+    expect(await run(5)).toEqual([]);
+    world.dead = 'c';
+    expect(await run()).toEqual([]);
+  });
+
+  it('does not count as resolved when its host is lost', async () => {
+    const { world, running, run } = cluster();
+    running.delete('c');
+    expect(await run()).toEqual(['a: firing agent-silent']);
+    world.dead = 'c';
+    expect(await run()).toEqual([]);
+    world.ids.pop();
+    expect(await run()).toEqual(['a: resolved agent-silent']);
+  });
+
+  it('is not one whose version has no alerts', async () => {
+    const { world, run } = cluster();
+    world.unreadable = 'c';
+    expect(await run(20)).toEqual([]);
+  });
+});
 
 it('sends without a majority, and from the only node that has the receiver', async () => {
   const { world, run } = cluster(hook, 'c');
@@ -232,6 +281,7 @@ describe('an app', () => {
       'shop was rolled back from r2 to r1',
     ]);
     asked.running.delete('a');
+    asked.world.dead = 'a';
     expect([...(await asked.run()), ...(await other.run())]).toEqual([]);
   });
 });
