@@ -33,7 +33,7 @@ export interface NotifierOptions {
   /** Those that have ended recently. */
   readonly deployments: () => readonly Alert[];
   readonly ledger: Ledger;
-  /** Null: no answer. `unreadable`: it answers, but as another version does. */
+  /** Null: no answer. `unreadable`: it answers, but without alerts. */
   readonly ask: (addr: string) => Promise<PeerAlerts | 'unreadable' | null>;
   /** Passes new deliveries to another node. Never rejects. */
   readonly share: (addr: string, deliveries: readonly Delivery[]) => Promise<void>;

@@ -1,4 +1,5 @@
 // No host can report that its own agent does not answer. The host that collects the alerts notices it instead.
+import { PeerError } from '../../http/peers/peer-http.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import { type Memory, remember } from '../problems/memory.ts';
 import { agentSilent, briefSilenceMs, isJoining } from '../problems/reports.ts';
@@ -17,6 +18,11 @@ export interface Answers {
 }
 
 export const noAnswers: Answers = { answeredMs: new Map(), memory: new Map() };
+
+/** Such an agent is not silent: one without a cluster key answers no peers, and version 0.1.0 has no alerts. */
+export function isRefusal(error: unknown): boolean {
+  return error instanceof PeerError && (error.status === 403 || error.status === 404);
+}
 
 /**
  * An alert is active from the first missed answer until the next answer, so that neither a new sender nor the loss of the

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { isObject } from '../../base/json.ts';
 import { keptFilesIn } from '../../base/stored-file.ts';
 import { version } from '../../base/version.ts';
-import { PeerError } from '../../http/peers/peer-http.ts';
 import { json, type Route } from '../../http/route.ts';
 import type { Stops } from '../daemon.ts';
 import type { CantalPart } from '../parts/cantal.ts';
@@ -22,6 +21,7 @@ import { pacedSender, sendOnce } from './receivers/send.ts';
 import { storedReceivers } from './receivers/stored.ts';
 import { alertRoutes, withFailuresOf } from './routes.ts';
 import { activeSilences } from './silence.ts';
+import { isRefusal } from './silent-agents.ts';
 
 export interface AlertingOptions
   extends Pick<
@@ -99,7 +99,10 @@ export function startAlerting(
     silences,
     ledger,
     nowMs,
-    ask: (addr) => http.getJson(addr, peerPath, peerTimeoutMs, maxPeerBytes).then(readPeerAlerts, failedAnswer),
+    ask: (addr) =>
+      http
+        .getJson(addr, peerPath, peerTimeoutMs, maxPeerBytes)
+        .then(readPeerAlerts, (error) => (isRefusal(error) ? 'unreadable' : null)),
     async share(addr, deliveries) {
       // A node that misses them gets them with its next question.
       await http.postJson(addr, peerPath, { deliveries }, peerTimeoutMs, maxPeerBytes).catch(() => {});
@@ -154,11 +157,6 @@ export function startAlerting(
     ...(cluster === null ? [] : forPeers),
   ];
   return { problems, routes, firing: async () => firingIn(await notifier.gather()) };
-}
-
-/** Version 0.1.0 has no such route, but it is not silent. */
-function failedAnswer(error: unknown): 'unreadable' | null {
-  return error instanceof PeerError && error.status === 404 ? 'unreadable' : null;
 }
 
 function readPeerAlerts(value: unknown): PeerAlerts | 'unreadable' {

@@ -9,7 +9,9 @@ import { openLedger } from '../../../src/agent/alerts/ledger.ts';
 import { type Notifier, notifier } from '../../../src/agent/alerts/notifier.ts';
 import type { Receiver } from '../../../src/agent/alerts/receivers/receiver.ts';
 import type { Silence } from '../../../src/agent/alerts/silence.ts';
+import { isRefusal } from '../../../src/agent/alerts/silent-agents.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
+import { PeerError } from '../../../src/http/peers/peer-http.ts';
 
 const hook: Receiver = { kind: 'webhook', file: 'f', url: 'u', tokenFile: null, minSeverity: 'warning' };
 
@@ -141,7 +143,9 @@ describe('an agent that does not answer', () => {
     expect(await run()).toEqual(['a: resolved agent-silent']);
   });
 
-  it('is not one whose version has no alerts', async () => {
+  it('is not one that has no key, or whose version has no alerts', async () => {
+    const errors = [403, 404, 503, null].map((status) => new PeerError('c', '/', 'failed', status));
+    expect(errors.map(isRefusal)).toEqual([true, true, false, false]);
     const { world, run } = cluster();
     world.unreadable = 'c';
     expect(await run(20)).toEqual([]);
