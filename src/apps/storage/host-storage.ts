@@ -5,7 +5,8 @@ import { type AppsState, appsOf, storageOf } from '../model/state.ts';
 import { duePromotions, dueSnapshots, ownIdentities } from './claims.ts';
 import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './pool/api.ts';
 import { cleanupOf, dueOrders, replicasOf } from './replication/plan.ts';
-import type { CopyProgress, Sender } from './replication/sender.ts';
+import type { Sender } from './replication/sender/shell.ts';
+import type { CopyProgress } from './replication/sender/state.ts';
 
 export interface HostStorageOptions {
   readonly keeper: Keeper;

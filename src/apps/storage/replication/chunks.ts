@@ -1,10 +1,11 @@
 import { finished, type Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { type Clock, systemClock, within } from './clock.ts';
 import { answerMs, chunkBytes } from './wire.ts';
 
 /** Cuts a stream into chunks. It reads one chunk ahead, so that the source works while the last one travels. */
 export class ChunkReader {
   readonly #stream: Readable;
+  readonly #clock: Clock;
   #pieces: Buffer[] = [];
   #bytes = 0;
   #end: { readonly error: Error | null } | null = null;
@@ -12,7 +13,8 @@ export class ChunkReader {
   /** Of the next chunk. */
   offset: number;
 
-  constructor(stream: Readable, offset: number) {
+  constructor(stream: Readable, offset: number, clock = systemClock) {
+    this.#clock = clock;
     this.#stream = stream;
     this.offset = offset;
     stream.on('data', (piece: Buffer) => {
@@ -31,13 +33,10 @@ export class ChunkReader {
   /** The answer to a `ChunkRequest`. It has no data if the source is slow. */
   async next(max: number): Promise<Buffer> {
     if (this.#bytes < max && this.#end === null) {
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, answerMs);
-        this.#wake = () => {
-          clearTimeout(timer);
-          resolve();
-        };
+      const woken = new Promise<void>((resolve) => {
+        this.#wake = resolve;
       });
+      await within(this.#clock, answerMs, woken);
     }
     if (this.#end?.error) throw this.#end.error;
     const all = Buffer.concat([Buffer.alloc(1), ...this.#pieces]);
@@ -51,28 +50,5 @@ export class ChunkReader {
 
   close(): void {
     this.#stream.destroy();
-  }
-}
-
-/** Shares one rate among all transfers of a host. */
-export class Pace {
-  readonly #rate: () => number | null;
-  #freeAtMs = 0;
-
-  /** `rate` is in bytes per second. Null: no limit. */
-  constructor(rate: () => number | null) {
-    this.#rate = rate;
-  }
-
-  /** Waits for the turn of a chunk, and returns its size. 0: its turn has not come within the time for an answer. */
-  async admit(): Promise<number> {
-    const rate = this.#rate();
-    if (rate === null) return chunkBytes;
-    const nowMs = performance.now();
-    const waitMs = Math.max(0, this.#freeAtMs - nowMs);
-    const bytes = waitMs > answerMs ? 0 : Math.min(chunkBytes, Math.ceil(rate / 10));
-    this.#freeAtMs = nowMs + waitMs + (1_000 * bytes) / rate;
-    await sleep(Math.min(waitMs, answerMs));
-    return bytes;
   }
 }

@@ -1,15 +1,14 @@
+import { randomUUID } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import { repeater } from '../../../base/repeater.ts';
+import { replaceFile } from '../../../base/replace-file.ts';
 import type { AppFacts } from '../../host/facts.ts';
 import type { StorageContext } from '../context.ts';
-import { HostStorage } from '../host-storage.ts';
-import { Pace } from './chunks.ts';
-import { Inbox } from './inbox.ts';
-import { LeaseOffice } from './lease-office.ts';
-import { Outbox } from './outbox.ts';
-import { Sender } from './sender.ts';
+import { systemClock } from './clock.ts';
+import { replicationParts } from './parts.ts';
 import { encryptedChannel } from './wire.ts';
 
 const idleMs = 10_000;
@@ -19,32 +18,22 @@ const burstMs = 5;
 /** Connects the keeper with the schedule and with the keepers of other hosts. */
 export function startReplication(context: StorageContext) {
   const { verwalter, cluster: peers, http, tree, keeper, state, onChange, stops, warn } = context;
-  const hostId = peers.self.id;
-  const addrOf = (id: string | undefined) =>
-    peers.members().find((member) => member.id === id && member.liveness !== 'dead')?.addr;
   const wake = (): void => loop.wake();
-
-  const channel = encryptedChannel(context.keys, context.connector);
-  const outbox = new Outbox(keeper, channel, new Pace(() => rateOf(verwalter.metadata().machine)));
-  const inbox = new Inbox({ keeper, channel, hostId, state, addrOf, onReceived: wake });
-  const sender = new Sender({
-    keeper,
-    outbox,
-    target(name) {
-      const known = state()?.hosts[name];
-      const addr = addrOf(known?.id);
-      return addr === undefined ? undefined : { addr, hasPool: known?.pool === true };
-    },
-    lastUse(volume) {
-      const folder = context.folders()?.[volume];
-      return folder?.busy ? undefined : folder?.used;
-    },
-    onChange: wake,
-  });
   const isConfirmed = (): boolean => verwalter.status().scheduleStatus === 'ok';
-  const storage = new HostStorage({ keeper, sender, hostId, state, isConfirmed, onChange });
+  const channel = encryptedChannel(context.keys, context.connector);
   const file = join(context.storageDir, 'lease-votes.json');
-  const office = new LeaseOffice({ peers, http, state, tree: tree.client, file, onChange });
+  const { storage, office, routes, stop } = replicationParts({
+    ...{ peers, http, channel, keeper, state, isConfirmed, wake, onChange },
+    clock: systemClock,
+    tree: tree.client,
+    folders: () => context.folders(),
+    rate: () => rateOf(verwalter.metadata().machine),
+    newTicket: randomUUID,
+    votesFile: {
+      read: () => readFileSync(file, 'utf8'),
+      write: (text) => replaceFile(file, text, { durable: true }),
+    },
+  });
 
   const every = (pass: () => Promise<number | null>) =>
     repeater(async () => {
@@ -66,8 +55,7 @@ export function startReplication(context: StorageContext) {
     loop.stop,
     leaseLoop.stop,
     verwalter.onChange(() => queueMicrotask(follow)),
-    () => sender.stop(),
-    () => inbox.stop(),
+    stop,
     () => channel.stop(),
   );
   return {
@@ -76,7 +64,7 @@ export function startReplication(context: StorageContext) {
     notes: () => storage.notes(),
     facts: (): Pick<AppFacts, 'keeper' | 'leases'> => ({ keeper: storage.facts, leases: office.facts() }),
     problems: (): readonly string[] => [...storage.problems, ...office.problems],
-    routes: [inbox.route, ...outbox.routes, ...office.routes],
+    routes,
   };
 }
 

@@ -1,13 +1,13 @@
 // The receiver's end of transfers.
 import { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText } from '../../../base/error-text.ts';
-import { isObject } from '../../../base/json.ts';
-import { PeerError } from '../../../http/peers/peer-http.ts';
-import { type HttpReply, json, problem, type Route } from '../../../http/route.ts';
-import type { AppsState } from '../../model/state.ts';
-import { type Keeper, KeeperError, type Snapshot } from '../pool/api.ts';
-import { awaitedIdentity, holds, replicasOf } from './plan.ts';
+import { errorText } from '../../../../base/error-text.ts';
+import { isObject } from '../../../../base/json.ts';
+import { PeerError } from '../../../../http/peers/peer-http.ts';
+import { type HttpReply, json, problem, type Route } from '../../../../http/route.ts';
+import type { AppsState } from '../../../model/state.ts';
+import { type Keeper, KeeperError } from '../../pool/api.ts';
+import { type Clock, within } from '../clock.ts';
+import { holds } from '../plan.ts';
 import {
   answerMs,
   type Channel,
@@ -20,9 +20,20 @@ import {
   type Part,
   paths,
   requestMs,
-} from './wire.ts';
+} from '../wire.ts';
+import {
+  emptyInbox,
+  holderOf,
+  type InboxEffect,
+  type InboxEvent,
+  parentOf,
+  type stepInbox,
+  unawaitedOf,
+} from './step.ts';
 
 export interface InboxOptions {
+  readonly step: typeof stepInbox;
+  readonly clock: Clock;
   readonly keeper: Keeper;
   readonly channel: Channel;
   readonly hostId: string;
@@ -31,21 +42,17 @@ export interface InboxOptions {
   readonly onReceived: () => void;
 }
 
-interface Job extends Offer {
+interface Job {
   readonly abort: AbortController;
   /** Resolves with the failure, or null. */
   readonly outcome: Promise<string | null>;
 }
 
-/** A keeper that restarts also fails once, and a full stream may be very large. */
-const failuresPerParent = 2;
-
 export class Inbox {
   readonly #options: InboxOptions;
-  /** The last one of each volume. */
-  readonly #jobs = new Map<string, Job>();
-  /** By volume: how often the keepers have failed in a row with an incremental stream. */
-  readonly #failures = new Map<string, number>();
+  #state = emptyInbox;
+  /** By id: those that the state names. */
+  readonly #jobs = new Map<number, Job>();
 
   readonly route: Route = encryptedRoute(paths.offer, 'a copy of volumes that their holder offers', ({ body }) => {
     const { ticket, volumes } = isObject(body) ? body : {};
@@ -62,28 +69,37 @@ export class Inbox {
     for (const { abort } of this.#jobs.values()) abort.abort();
   }
 
+  #handle(event: InboxEvent): readonly InboxEffect[] {
+    const { state, effects } = this.#options.step(this.#state, event);
+    this.#state = state;
+    return effects;
+  }
+
   async #answer(offer: Offer): Promise<HttpReply> {
-    const { state, hostId, addrOf } = this.#options;
-    const holders = new Set(offer.volumes.map((volume) => awaitedIdentity(state(), hostId, volume)?.host_id));
-    const [holder] = holders;
-    const addr = holders.size === 1 && holder !== undefined ? addrOf(holder) : undefined;
+    const { clock, state, hostId, addrOf } = this.#options;
+    const holder = holderOf(state(), hostId, offer.volumes);
+    const addr = holder === undefined ? undefined : addrOf(holder);
     if (addr === undefined) return problem(409, `the schedule of this host has no copy of ${offer.volumes.join(', ')}`);
-    const earlier = offer.volumes.flatMap((volume) => this.#jobs.get(volume) ?? []);
-    const job = earlier.find(({ ticket }) => ticket === offer.ticket) ?? this.#start(addr, offer, earlier);
-    const failure = await Promise.race([job.outcome, sleep(answerMs, undefined, { ref: false })]);
+    let job: Job | undefined;
+    for (const effect of this.#handle({ kind: 'offer', offer })) {
+      if (effect.kind === 'fetch') this.#start(addr, offer, effect.id, effect.replaces);
+      else if (effect.kind === 'answer') job = this.#jobs.get(effect.id);
+    }
+    const failure = job && (await within(clock, answerMs, job.outcome));
     if (typeof failure === 'string') return problem(409, failure);
     return json({ state: failure === null ? 'done' : 'running' } satisfies OfferAnswer);
   }
 
-  #start(addr: string, offer: Offer, earlier: readonly Job[]): Job {
+  #start(addr: string, offer: Offer, id: number, replaces: readonly number[]): void {
     const abort = new AbortController();
+    const earlier = replaces.flatMap((each) => this.#jobs.get(each) ?? []);
     for (const each of earlier) each.abort.abort();
     const outcome = Promise.all(earlier.map((each) => each.outcome))
       .then(() => this.#fetch(addr, offer, abort.signal))
       .then(() => null, errorText);
-    const job = { ...offer, abort, outcome };
-    for (const volume of offer.volumes) this.#jobs.set(volume, job);
-    return job;
+    this.#jobs.set(id, { abort, outcome });
+    const named = new Set([...this.#state.jobs.values()].map((job) => job.id));
+    for (const each of replaces) if (!named.has(each)) this.#jobs.delete(each);
   }
 
   async #fetch(addr: string, { ticket, volumes }: Offer, signal: AbortSignal): Promise<void> {
@@ -92,42 +108,33 @@ export class Inbox {
     if (parts.map(({ volume }) => volume).join() !== volumes.join() || !Number.isSafeInteger(atMs))
       throw new Error('the holder has offered other volumes');
     const kept = (await keeper.list()).volumes;
-    const owner = holds.copy(atMs);
     const check = (): void => {
       signal.throwIfAborted();
-      for (const { volume, meta } of parts) {
-        const { id, generation } = awaitedIdentity(state(), hostId, volume) ?? {};
-        if (id === undefined || meta.volume?.id !== id || meta.volume.generation !== generation)
-          throw new Error(`the schedule of this host has another generation of ${volume}`);
-      }
+      const other = unawaitedOf(state(), hostId, parts);
+      if (other !== undefined) throw new Error(`the schedule of this host has another generation of ${other.volume}`);
     };
     check();
     for (const part of parts) {
-      await this.#receive(part, kept[part.volume]?.snapshots ?? [], (request) =>
+      await this.#receive(part, parentOf(this.#state, part, kept), (request) =>
         this.#chunks(addr, { ticket, volume: part.volume, ...request }, signal),
       );
       // The keeper would thin it while the other parts arrive.
       await keeper.hold(part.volume, holds.arriving, [part.meta.id]);
     }
     check();
-    // The former copy stays held until the new one is complete.
-    for (const { volume, meta } of parts) await keeper.hold(volume, owner, [meta.id]);
-    for (const { volume } of parts) {
-      const former = replicasOf(kept[volume]?.snapshots ?? []).map(({ at }) => holds.copy(at));
-      for (const each of [...former, holds.arriving]) if (each !== owner) await keeper.release(volume, each);
+    for (const effect of this.#handle({ kind: 'complete', contents: { atMs, parts }, kept })) {
+      if (effect.kind === 'hold') await keeper.hold(effect.volume, effect.owner, [effect.snapshot]);
+      else if (effect.kind === 'release') await keeper.release(effect.volume, effect.owner);
     }
     onReceived();
   }
 
   async #receive(
     { volume, meta, parents }: Part,
-    present: readonly Snapshot[],
+    parent: string | undefined,
     chunks: (request: Pick<ChunkRequest, 'parent' | 'offset'>) => AsyncGenerator<Buffer>,
   ): Promise<void> {
     const { keeper } = this.#options;
-    const failures = this.#failures.get(volume) ?? 0;
-    const usable = failures < failuresPerParent ? (parents ?? []) : [];
-    const parent = usable.find((id) => present.some((each) => each.id === id && each.kind === 'subvolume'));
     const base = parent === undefined ? {} : { parent };
     const offset = parents === null ? 0 : await keeper.received(volume, { snapshot: meta.id, ...base });
     const stream = Readable.from(chunks({ parent, offset }), { objectMode: false, highWaterMark: chunkBytes });
@@ -135,11 +142,12 @@ export class Inbox {
       await (parents === null
         ? keeper.import(volume, { meta }, stream)
         : keeper.receive(volume, { meta, offset, ...base }, stream));
-      this.#failures.delete(volume);
+      this.#handle({ kind: 'stream-stored', volume });
     } catch (error) {
       const cause = stream.errored ?? error;
       const isOfKeeper = cause instanceof KeeperError && (cause.code === 'missing' || cause.code === 'failed');
-      if (isOfKeeper || (cause instanceof PeerError && cause.status === 404)) this.#failures.set(volume, failures + 1);
+      if (isOfKeeper || (cause instanceof PeerError && cause.status === 404))
+        this.#handle({ kind: 'stream-failed', volume });
       throw cause;
     } finally {
       stream.destroy();

@@ -1,0 +1,152 @@
+// Asks for this host's leases, votes on those of others, and collects the votes while it leads.
+import { errorText } from '../../../../base/error-text.ts';
+import { isObject } from '../../../../base/json.ts';
+import type { PeerClient } from '../../../../http/peers/peer-http.ts';
+import { json, problem, type Route } from '../../../../http/route.ts';
+import type { TreeClient } from '../../../../lithos/tree/client.ts';
+import type { Peers } from '../../../../verwalter/ports.ts';
+import type { AppsState } from '../../../model/state.ts';
+import type { Clock } from '../clock.ts';
+import { granted, type Leases, leasesOf, votersOf } from '../lease.ts';
+import {
+  type HolderEffect,
+  type HolderEvent,
+  type LeaseRequest,
+  noLeases,
+  parseVotes,
+  type stepHolder,
+  type stepVoter,
+  usableLeases,
+  type Votes,
+} from './step.ts';
+
+export interface LeaseOptions {
+  readonly steps: { readonly holder: typeof stepHolder; readonly voter: typeof stepVoter };
+  readonly clock: Clock;
+  readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
+  readonly http: Pick<PeerClient, 'postJson'>;
+  readonly state: () => AppsState | null;
+  readonly tree: () => Pick<TreeClient, 'extendLeases'>;
+  /** Keeps the votes across a restart. Both calls throw if they fail, and a write is durable. */
+  readonly votesFile: { read(): string; write(text: string): void };
+  readonly onChange: () => void;
+}
+
+const paths = { lease: '/v1/peer/lease', vote: '/v1/peer/lease-vote' } as const;
+const voteMs = 2_000;
+const maxBytes = 2 ** 20;
+
+export class LeaseOffice {
+  readonly #options: LeaseOptions;
+  #votes: Votes;
+  #holder = noLeases;
+
+  readonly routes: readonly Route[] = [
+    route(paths.lease, 'extends the leases of volumes with failover: auto', (request) => this.#grant(request)),
+    route(paths.vote, 'the vote of this host on leases of volumes', async (request) => this.#vote(request)),
+  ];
+
+  constructor(options: LeaseOptions) {
+    this.#options = options;
+    this.#votes = storedVotes(options);
+  }
+
+  get problems(): readonly string[] {
+    return this.#holder.problems;
+  }
+
+  /** The leases with which a container can start. */
+  facts(): Readonly<Record<string, true>> | undefined {
+    return usableLeases(this.#holder, this.#options.clock.bootMs());
+  }
+
+  /** Returns the time until the next pass, or null if this host needs no lease. Passes must not overlap. */
+  async pass(): Promise<number | null> {
+    const { peers, state, onChange } = this.#options;
+    const before = JSON.stringify(this.facts());
+    let effect = this.#handle({ kind: 'pass', leases: leasesOf(state(), peers.self.id) });
+    while (effect.kind !== 'rest') effect = this.#handle(await this.#perform(effect));
+    if (JSON.stringify(this.facts()) !== before) onChange();
+    return effect.ms;
+  }
+
+  #handle(event: HolderEvent): HolderEffect {
+    const { steps, clock } = this.#options;
+    const { state, effect } = steps.holder(this.#holder, event, clock.bootMs());
+    this.#holder = state;
+    return effect;
+  }
+
+  async #perform(effect: Exclude<HolderEffect, { readonly kind: 'rest' }>): Promise<HolderEvent> {
+    const { peers, tree } = this.#options;
+    try {
+      if (effect.kind === 'ask')
+        return { kind: 'granted', volumes: await this.#ask({ hostId: peers.self.id, leases: effect.leases }) };
+      await tree().extendLeases(effect.ends);
+      return { kind: 'extended', ends: effect.ends };
+    } catch (error) {
+      return { kind: 'failed', reason: errorText(error) };
+    }
+  }
+
+  async #ask(request: LeaseRequest): Promise<readonly string[]> {
+    const leadership = this.#options.peers.leadership();
+    if (leadership.role === 'none') throw new Error('the cluster has no leader');
+    if (leadership.role === 'leader') return this.#grant(request);
+    return this.#post(leadership.leaderId, paths.lease, request, voteMs + 1_000);
+  }
+
+  async #post(hostId: string, path: string, request: LeaseRequest, timeoutMs: number): Promise<readonly string[]> {
+    const { peers, http } = this.#options;
+    const addr = peers.members().find(({ id }) => id === hostId)?.addr;
+    const answer = addr === undefined ? null : await http.postJson(addr, path, request, timeoutMs, maxBytes);
+    return Array.isArray(answer) ? answer : [];
+  }
+
+  /** It answers as soon as a majority has voted, so a lost host does not delay it. */
+  async #grant(request: LeaseRequest): Promise<readonly string[]> {
+    const { peers, state } = this.#options;
+    const own = peers.leadership().role === 'leader' ? this.#vote(request) : [];
+    const voters = own.length === 0 ? [] : votersOf(state());
+    const ballots: (readonly string[])[] = [];
+    const result = (): readonly string[] => granted(own, ballots, voters.length);
+    await new Promise<unknown>((resolve) => {
+      const counted = voters.map(async (id) => {
+        ballots.push(id === peers.self.id ? own : await this.#post(id, paths.vote, request, voteMs));
+        if (result().length === own.length) resolve(null);
+      });
+      void Promise.allSettled(counted).then(resolve);
+    });
+    return result();
+  }
+
+  #vote(request: LeaseRequest): readonly string[] {
+    const { steps, clock, state, votesFile } = this.#options;
+    const { votes, store, ballot } = steps.voter(this.#votes, { schedule: state(), request }, clock.nowMs());
+    if (store !== null) votesFile.write(store);
+    this.#votes = votes;
+    return ballot;
+  }
+}
+
+function storedVotes({ votesFile, clock }: LeaseOptions): Votes {
+  try {
+    return parseVotes(votesFile.read(), clock.nowMs());
+  } catch {
+    return new Map();
+  }
+}
+
+function route(path: string, summary: string, answer: (request: LeaseRequest) => Promise<readonly string[]>): Route {
+  return {
+    method: 'POST',
+    path,
+    access: 'cluster',
+    summary,
+    async handle({ body }) {
+      const { hostId, leases } = isObject(body) ? body : {};
+      if (typeof hostId !== 'string' || !isObject(leases)) return problem(400, 'the body is {hostId, leases}');
+      return json(await answer({ hostId, leases: leases as Leases }));
+    },
+  };
+}

@@ -1,0 +1,125 @@
+// The holder's end of transfers.
+import type { Readable } from 'node:stream';
+import { errorText } from '../../../../base/error-text.ts';
+import { isObject } from '../../../../base/json.ts';
+import { type HttpReply, json, problem, type Route } from '../../../../http/route.ts';
+import { type Keeper, KeeperError } from '../../pool/api.ts';
+import { ChunkReader } from '../chunks.ts';
+import type { Clock } from '../clock.ts';
+import {
+  type Channel,
+  type ChunkRequest,
+  type Contents,
+  chunkBytes,
+  encryptedRoute,
+  type Offer,
+  type OfferAnswer,
+  paths,
+  requestMs,
+} from '../wire.ts';
+import { sourceOf, turnOf } from './decide.ts';
+
+export interface OutboxOptions {
+  readonly clock: Clock;
+  readonly keeper: Pick<Keeper, 'send'>;
+  readonly channel: Channel;
+  /** In bytes per second. Null: no limit. */
+  readonly rate: () => number | null;
+  /** It admits to the data, so nobody must be able to guess it. */
+  readonly newTicket: () => string;
+}
+
+export interface Delivery extends Contents {
+  /** The streams of the parts without `parents`, by volume. */
+  readonly archives: ReadonlyMap<string, Readable>;
+  /** A stopped program waits for it, so the rate limit does not apply. */
+  readonly isUrgent: boolean;
+  readonly signal: AbortSignal;
+  readonly onBytes: (count: number) => void;
+}
+
+interface Open {
+  readonly delivery: Delivery;
+  reading?: Pick<ChunkRequest, 'volume' | 'parent'> & { readonly reader: ChunkReader };
+}
+
+export class Outbox {
+  readonly #options: OutboxOptions;
+  #freeAtMs = 0;
+  readonly #open = new Map<string, Open>();
+
+  readonly routes: readonly Route[] = [
+    this.#route(paths.contents, 'the snapshots of a copy that this host has offered', async ({ delivery }) =>
+      json({ atMs: delivery.atMs, parts: delivery.parts } satisfies Contents),
+    ),
+    this.#route(paths.chunk, 'a part of a copy that this host has offered', (open, body) => this.#chunk(open, body)),
+  ];
+
+  constructor(options: OutboxOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when the other host has stored all parts. */
+  async deliver(addr: string, delivery: Delivery): Promise<void> {
+    const { channel, newTicket } = this.#options;
+    const offer: Offer = { ticket: newTicket(), volumes: delivery.parts.map(({ volume }) => volume) };
+    const open: Open = { delivery };
+    this.#open.set(offer.ticket, open);
+    try {
+      for (;;) {
+        delivery.signal.throwIfAborted();
+        const { state } = (await channel.postOnce(addr, paths.offer, offer, requestMs, 4096)) as OfferAnswer;
+        if (state === 'done') return;
+      }
+    } finally {
+      this.#open.delete(offer.ticket);
+      open.reading?.reader.close();
+    }
+  }
+
+  #route(path: string, summary: string, handle: (open: Open, body: ChunkRequest) => Promise<HttpReply>): Route {
+    return encryptedRoute(path, summary, ({ body }) => {
+      const open = isObject(body) ? this.#open.get(String(body.ticket)) : undefined;
+      if (open === undefined || open.delivery.signal.aborted) return problem(410, 'the offer has ended');
+      return handle(open, body as ChunkRequest).catch((error) =>
+        problem(error instanceof KeeperError && error.code === 'missing' ? 404 : 409, errorText(error)),
+      );
+    });
+  }
+
+  async #chunk(open: Open, request: ChunkRequest): Promise<HttpReply> {
+    const reader = await this.#reader(open, request);
+    const text = await reader.next(open.delivery.isUrgent ? chunkBytes : await this.#admit());
+    open.delivery.onBytes(text.length - 1);
+    return { status: 200, text, contentType: 'application/octet-stream' };
+  }
+
+  async #reader(open: Open, request: ChunkRequest): Promise<ChunkReader> {
+    const { keeper, clock } = this.#options;
+    const { ticket, volume, parent, offset } = request;
+    const { delivery, reading } = open;
+    const archive = delivery.archives.get(volume);
+    const position = reading && { volume: reading.volume, parent: reading.parent, offset: reading.reader.offset };
+    const isArchiveUsed = archive?.readableDidRead ?? false;
+    const source = sourceOf({ parts: delivery.parts, position, isArchiveUsed }, request);
+    if (source.kind === 'refused') throw new Error(source.reason);
+    if (source.kind === 'open' && reading) return reading.reader;
+    const stream = source.kind === 'keeper' ? await keeper.send(volume, source.request) : (archive as Readable);
+    const reader = new ChunkReader(stream, offset, clock);
+    open.reading?.reader.close();
+    open.reading = { volume, parent, reader };
+    if (!this.#open.has(ticket)) reader.close();
+    return reader;
+  }
+
+  /** Waits for the turn of a chunk, and returns its size. */
+  async #admit(): Promise<number> {
+    const { clock } = this.#options;
+    const rate = this.#options.rate();
+    if (rate === null) return chunkBytes;
+    const { waitMs, bytes, freeAtMs } = turnOf(this.#freeAtMs, rate, clock.nowMs());
+    this.#freeAtMs = freeAtMs;
+    await new Promise<void>((resolve) => clock.after(waitMs, resolve));
+    return bytes;
+  }
+}

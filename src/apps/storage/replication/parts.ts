@@ -1,0 +1,62 @@
+// Connects the shells of one host. All that they know of the outside is passed in, so a simulation runs the same code.
+import type { AppFacts } from '../../host/facts.ts';
+import type { AppsState } from '../../model/state.ts';
+import { HostStorage } from '../host-storage.ts';
+import type { Keeper } from '../pool/api.ts';
+import { Inbox } from './inbox/shell.ts';
+import { stepInbox } from './inbox/step.ts';
+import { LeaseOffice, type LeaseOptions } from './lease-office/shell.ts';
+import { stepHolder, stepVoter } from './lease-office/step.ts';
+import { Outbox, type OutboxOptions } from './outbox/shell.ts';
+import { Sender } from './sender/shell.ts';
+import { stepSender } from './sender/step.ts';
+
+export interface ReplicationPorts extends Omit<LeaseOptions, 'steps'>, OutboxOptions {
+  readonly keeper: Keeper;
+  readonly state: () => AppsState | null;
+  /** Whether a leader has confirmed the state. */
+  readonly isConfirmed: () => boolean;
+  readonly folders: () => AppFacts['volumes'];
+  /** Asks for a pass of `storage`. */
+  readonly wake: () => void;
+}
+
+export const replicationSteps = { sender: stepSender, inbox: stepInbox, holder: stepHolder, voter: stepVoter };
+
+/** The caller repeats the passes of `storage` and `office`. Tests of the simulation's checks pass broken steps. */
+export function replicationParts(ports: ReplicationPorts, steps = replicationSteps) {
+  const { clock, keeper, channel, peers, state, isConfirmed, wake, onChange } = ports;
+  const hostId = peers.self.id;
+  const addrOf = (id: string | undefined) =>
+    peers.members().find((member) => member.id === id && member.liveness !== 'dead')?.addr;
+
+  const outbox = new Outbox(ports);
+  const inbox = new Inbox({ step: steps.inbox, clock, keeper, channel, hostId, state, addrOf, onReceived: wake });
+  const sender = new Sender({
+    step: steps.sender,
+    clock,
+    keeper,
+    outbox,
+    target(name) {
+      const known = state()?.hosts[name];
+      const addr = addrOf(known?.id);
+      return addr === undefined ? undefined : { addr, hasPool: known?.pool === true };
+    },
+    lastUse(volume) {
+      const folder = ports.folders()?.[volume];
+      return folder?.busy ? undefined : folder?.used;
+    },
+    onChange: wake,
+  });
+  const storage = new HostStorage({ keeper, sender, hostId, state, isConfirmed, onChange });
+  const office = new LeaseOffice({ ...ports, steps });
+  return {
+    storage,
+    office,
+    routes: [inbox.route, ...outbox.routes, ...office.routes],
+    stop(): void {
+      inbox.stop();
+      sender.stop();
+    },
+  };
+}

@@ -1,0 +1,43 @@
+// Decides which snapshots an attempt sends, and which may serve as their parents.
+import type { Snapshot } from '../../pool/api.ts';
+import { holds, type Order } from '../plan.ts';
+import type { Attempt, Batch, SenderState } from './state.ts';
+
+export type BatchPlan =
+  | { readonly kind: 'resume'; readonly batch: Batch }
+  /** `abandoned`: the volumes that still have the hold of an earlier attempt. */
+  | { readonly kind: 'take'; readonly volumes: readonly string[]; readonly abandoned: readonly string[] };
+
+/** An interrupted transfer continues with its snapshots, also after a restart of the agent. */
+export function planBatch({ progress }: SenderState, { order, list }: Attempt, hasPool: boolean): BatchPlan {
+  const { target, move } = order;
+  const volumes = order.volumes.flatMap(({ volume }) =>
+    hasPool && !list.volumes[volume]?.live?.obstacle ? volume : [],
+  );
+  const heldOf = (volume: string) =>
+    list.volumes[volume]?.snapshots.filter((each) => each.holds.includes(holds.sending(target))) ?? [];
+  const begun = volumes.flatMap((volume) => {
+    const snapshot = heldOf(volume).findLast((each) => isOrdered(order, volume, each));
+    return snapshot === undefined ? [] : [{ volume, snapshot, known: progress.get(volume)?.get(target) }];
+  });
+  // The list may be older than the end of the last transfer.
+  const isOld = begun.every(({ snapshot, known }) => known?.snapshot === snapshot.id);
+  if (move?.phase === 'stop' || begun.length < volumes.length || isOld)
+    return { kind: 'take', volumes, abandoned: volumes.filter((volume) => heldOf(volume).length > 0) };
+  const snapshots = new Map(begun.map(({ volume, snapshot }) => [volume, snapshot]));
+  const atMs = Math.max(...begun.map(({ snapshot }) => snapshot.atMs));
+  return { kind: 'resume', batch: { snapshots, atMs, isResumed: true } };
+}
+
+export function isOrdered({ volumes }: Order, volume: string, { volume: identity }: Snapshot): boolean {
+  return volumes.some(
+    (each) => each.volume === volume && each.id === identity?.id && each.generation === identity.generation,
+  );
+}
+
+/** The one that the target is known to have comes first, so that a repeated transfer has the same bytes. */
+export function parentsOf({ order, list }: Attempt, volume: string, { id }: Snapshot): readonly string[] {
+  const others = (list.volumes[volume]?.snapshots ?? []).filter((each) => each.kind === 'subvolume' && each.id !== id);
+  const known = others.filter((each) => each.holds.includes(holds.parent(order.target)));
+  return [...new Set([...known, ...others.toReversed()])].map((each) => each.id);
+}

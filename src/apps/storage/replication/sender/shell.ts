@@ -1,0 +1,148 @@
+// Carries out the orders of a holder: it keeps copies current, and sends the data of moves.
+import type { Readable } from 'node:stream';
+import { errorText } from '../../../../base/error-text.ts';
+import type { SentFacts } from '../../../host/facts.ts';
+import type { Keeper, KeeperList, Snapshot } from '../../pool/api.ts';
+import type { Clock } from '../clock.ts';
+import type { Outbox } from '../outbox/shell.ts';
+import { holds, type Order } from '../plan.ts';
+import type { Part } from '../wire.ts';
+import { isOrdered, parentsOf, planBatch } from './batch.ts';
+import {
+  type Attempt,
+  type Batch,
+  behindOf,
+  type CopyProgress,
+  idleSender,
+  type SenderEvent,
+  sentOf,
+} from './state.ts';
+import type { stepSender } from './step.ts';
+
+export interface SenderOptions {
+  readonly step: typeof stepSender;
+  readonly clock: Clock;
+  readonly keeper: Keeper;
+  readonly outbox: Pick<Outbox, 'deliver'>;
+  /** Undefined: the host is lost. */
+  readonly target: (name: string) => { readonly addr: string; readonly hasPool: boolean } | undefined;
+  /** The last use of a folder, as the tree reports it. Undefined while a container has it. */
+  readonly lastUse: (volume: string) => number | undefined;
+  readonly onChange: () => void;
+}
+
+export class Sender {
+  readonly #options: SenderOptions;
+  #state = idleSender;
+  /** By the id of the attempt. */
+  readonly #running = new Map<number, AbortController>();
+
+  constructor(options: SenderOptions) {
+    this.#options = options;
+  }
+
+  /** Starts the transfers that are due, and ends those that are no longer ordered. */
+  follow(orders: readonly Order[], list: KeeperList): void {
+    const volumes = orders.flatMap((order) => order.volumes);
+    const uses = new Map(volumes.map(({ volume }) => [volume, this.#options.lastUse(volume)]));
+    this.#handle({ kind: 'orders', orders, list, uses });
+  }
+
+  progress(volume: string): ReadonlyMap<string, CopyProgress> {
+    return this.#state.progress.get(volume) ?? new Map();
+  }
+
+  behind(volume: string): readonly string[] {
+    return behindOf(this.#state, volume, this.#options.clock.nowMs());
+  }
+
+  sent(volume: string): SentFacts | undefined {
+    return sentOf(this.#state, volume);
+  }
+
+  stop(): void {
+    for (const abort of this.#running.values()) abort.abort();
+  }
+
+  #handle(event: SenderEvent): void {
+    const { step, clock } = this.#options;
+    const { state, effects } = step(this.#state, event, { nowMs: clock.nowMs(), wallMs: clock.wallMs() });
+    this.#state = state;
+    for (const effect of effects) {
+      if (effect.kind === 'send') void this.#attempt(effect.attempt);
+      else this.#running.get(effect.id)?.abort();
+    }
+  }
+
+  async #attempt(attempt: Attempt): Promise<void> {
+    const abort = new AbortController();
+    this.#running.set(attempt.id, abort);
+    try {
+      await this.#send(attempt, abort.signal);
+    } catch (error) {
+      this.#handle({ kind: 'failed', attempt, failure: errorText(error) });
+    }
+    this.#running.delete(attempt.id);
+    this.#options.onChange();
+  }
+
+  async #send(attempt: Attempt, signal: AbortSignal): Promise<void> {
+    const { keeper } = this.#options;
+    const { order } = attempt;
+    const target = this.#options.target(order.target);
+    if (target === undefined) throw new Error(`${order.target} is lost`);
+    const batch = await this.#batch(attempt, target.hasPool);
+    const parts = await this.#deliver(attempt, batch, target.addr, signal);
+    for (const [volume, { id }] of batch.snapshots) {
+      await keeper.hold(volume, holds.parent(order.target), [id]);
+      await keeper.release(volume, holds.sending(order.target));
+      this.#handle({ kind: 'stored', attempt, batch, volume });
+    }
+    this.#handle({ kind: 'done', attempt, batch, parts });
+  }
+
+  async #batch(attempt: Attempt, hasPool: boolean): Promise<Batch> {
+    const { keeper, clock } = this.#options;
+    const plan = planBatch(this.#state, attempt, hasPool);
+    if (plan.kind === 'resume') return plan.batch;
+    const hold = holds.sending(attempt.order.target);
+    for (const volume of plan.abandoned) await keeper.release(volume, hold);
+    const atMs = clock.wallMs();
+    const taken = plan.volumes.length === 0 ? [] : await keeper.snapshot(plan.volumes, { reason: 'copy', hold });
+    const snapshots = new Map(plan.volumes.map((volume, index) => [volume, taken[index] as Snapshot]));
+    for (const [volume, snapshot] of snapshots) {
+      if (!isOrdered(attempt.order, volume, snapshot))
+        throw new Error(`the folder of ${volume} is not the volume that the schedule names`);
+    }
+    return { snapshots, atMs, isResumed: false };
+  }
+
+  async #deliver(attempt: Attempt, batch: Batch, addr: string, signal: AbortSignal): Promise<readonly Part[]> {
+    const { keeper, outbox } = this.#options;
+    const isFinal = attempt.order.move?.phase === 'stop';
+    const archives = new Map<string, Readable>();
+    const parts: Part[] = [];
+    try {
+      for (const { volume } of attempt.order.volumes) {
+        const meta = batch.snapshots.get(volume);
+        if (meta !== undefined) parts.push({ volume, meta, parents: parentsOf(attempt, volume, meta) });
+        else if (isFinal) {
+          const exported = await keeper.export(volume);
+          // The outbox reports the error of a stream when the receiver asks for it.
+          archives.set(
+            volume,
+            exported.stream.on('error', () => {}),
+          );
+          parts.push({ volume, meta: { ...exported.meta, reason: 'move' }, parents: null });
+        }
+      }
+      this.#handle({ kind: 'offered', attempt, batch });
+      const onBytes = (count: number): void => this.#handle({ kind: 'bytes', attempt, count });
+      const delivery = { atMs: batch.atMs, parts, archives, isUrgent: isFinal, signal, onBytes };
+      if (parts.length > 0) await outbox.deliver(addr, delivery);
+      return parts;
+    } finally {
+      for (const stream of archives.values()) stream.destroy();
+    }
+  }
+}

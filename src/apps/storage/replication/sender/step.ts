@@ -1,0 +1,157 @@
+// Decides when a holder sends, and what it reports about its copies and moves.
+import type { Env } from '../../../../base/env.ts';
+import type { SentFacts } from '../../../host/facts.ts';
+import type { Order } from '../plan.ts';
+import type { Attempt, Lane, LastUses, Progress, SenderEffect, SenderEvent, SenderState } from './state.ts';
+
+/** With the 2 s between two looks and a transfer of a few seconds, a copy is at most 15 s behind. */
+const intervalMs = 6_000;
+const retryMs = { copy: 5_000, move: 500 } as const;
+/** How often an idle volume is offered while the schedule misses its copy. */
+const remindMs = 30_000;
+/** A move fails if its transfer has not succeeded this long after an error. */
+const giveUpMs = 15_000;
+/** A program is stopped for a move after a pass this short, or after this many. */
+const [shortPassMs, maxPasses] = [2_000, 5];
+
+type EventOf<Kind> = Extract<SenderEvent, { readonly kind: Kind }>;
+
+interface SenderStep {
+  readonly state: SenderState;
+  readonly effects: readonly SenderEffect[];
+}
+
+export function stepSender(state: SenderState, event: SenderEvent, env: Pick<Env, 'nowMs' | 'wallMs'>): SenderStep {
+  switch (event.kind) {
+    case 'orders':
+      return follow(state, event, env.nowMs);
+    case 'offered':
+      return { state: withProgress(state, event.attempt.order, () => ({ bytes: 0 })), effects: [] };
+    case 'bytes':
+      return {
+        state: withProgress(state, event.attempt.order, ({ bytes }) => ({ bytes: bytes + event.count })),
+        effects: [],
+      };
+    case 'stored':
+      return { state: stored(state, event, env), effects: [] };
+    case 'done':
+      return { state: done(state, event, env.nowMs), effects: [] };
+    case 'failed':
+      return { state: failed(state, event, env.nowMs), effects: [] };
+    default:
+      return event satisfies never;
+  }
+}
+
+/** Starts the transfers that are due, and ends those that are no longer ordered. */
+function follow(state: SenderState, { orders, list, uses }: EventOf<'orders'>, nowMs: number): SenderStep {
+  const effects: SenderEffect[] = [];
+  for (const [key, { running }] of state.lanes)
+    if (running !== null && !orders.some((order) => order.key === key)) effects.push({ kind: 'abort', id: running });
+  const [lanes, progress] = [new Map<string, Lane>(), new Map<string, Map<string, Progress>>()];
+  let { attempts } = state;
+  for (const order of orders) {
+    const lane: Lane = { ...(state.lanes.get(order.key) ?? newLane), order };
+    const isWatched = order.move === undefined || (order.move.phase === 'copy' && lane.sent !== null);
+    let hasChanged = false;
+    for (const { volume } of order.volumes) {
+      const known = state.progress.get(volume)?.get(order.target) ?? { ...noProgress, freshAtMs: nowMs };
+      const live = list.volumes[volume]?.live;
+      // The copy of an idle volume is still current.
+      const isIdle = isWatched && live && !live.obstacle && !live.changed && live.last === known.snapshot;
+      const next = isIdle ? { ...known, upTo: Math.max(known.upTo ?? 0, live.checkedAtMs), freshAtMs: nowMs } : known;
+      progress.set(volume, (progress.get(volume) ?? new Map()).set(order.target, next));
+      hasChanged ||= !isIdle && !live?.obstacle;
+    }
+    const starts = lane.running === null && nowMs >= lane.dueAtMs && isDue(lane, hasChanged, uses, nowMs);
+    if (starts) effects.push({ kind: 'send', attempt: { id: ++attempts, order, list, uses, startMs: nowMs } });
+    lanes.set(order.key, starts ? { ...lane, running: attempts } : lane);
+  }
+  return { state: { lanes, progress, attempts }, effects };
+}
+
+const newLane = { running: null, dueAtMs: 0, offeredAtMs: 0, failingSinceMs: null, passes: 0, sent: null } as const;
+const noProgress = { upTo: null, problem: null, bytes: 0, snapshot: null } as const;
+
+function isDue(lane: Lane, hasChanged: boolean, uses: LastUses, nowMs: number): boolean {
+  const { order, sent, offeredAtMs } = lane;
+  const { volumes, move } = order;
+  if (move?.phase === 'stop') {
+    const all = volumes.map(({ volume }) => [uses.get(volume), sent?.get(volume)] as const);
+    return (
+      all.every(([used, last]) => used !== undefined && !last?.failure) &&
+      all.some(([used, last]) => used !== last?.used)
+    );
+  }
+  if (move !== undefined) return hasChanged || sent === null;
+  return hasChanged || (volumes.some(({ isMissing }) => isMissing) && nowMs - offeredAtMs >= remindMs);
+}
+
+function stored(
+  state: SenderState,
+  { attempt, batch, volume }: EventOf<'stored'>,
+  { nowMs, wallMs }: Pick<Env, 'nowMs' | 'wallMs'>,
+): SenderState {
+  const { snapshots, atMs, isResumed } = batch;
+  const freshAtMs = isResumed ? nowMs - (wallMs - atMs) : attempt.startMs;
+  const change = { snapshot: snapshots.get(volume)?.id ?? null, upTo: atMs, freshAtMs, problem: null };
+  return withProgress(state, attempt.order, (_, each) => (each === volume ? change : {}));
+}
+
+function done(state: SenderState, { attempt, batch, parts }: EventOf<'done'>, nowMs: number): SenderState {
+  const { order, uses, startMs } = attempt;
+  const lane = laneOf(state, attempt);
+  if (lane === undefined) return state;
+  const passes = lane.passes + 1;
+  const isFinal = order.move?.phase === 'stop';
+  const isShort = !batch.isResumed && nowMs - startMs < shortPassMs;
+  const finalFacts = (volume: string) => ({
+    snapshot: parts.find((part) => part.volume === volume)?.meta.id,
+    used: uses.get(volume),
+  });
+  const isAnswered = isFinal || isShort || passes >= maxPasses;
+  const sent = isAnswered ? answerOf(order, isFinal ? finalFacts : () => ({})) : lane.sent;
+  const dueAtMs = isFinal || (order.move && sent === null) ? 0 : startMs + intervalMs;
+  return withLane(state, { ...lane, running: null, offeredAtMs: startMs, failingSinceMs: null, passes, sent, dueAtMs });
+}
+
+function failed(state: SenderState, { attempt, failure }: EventOf<'failed'>, nowMs: number): SenderState {
+  const { order, startMs } = attempt;
+  const lane = laneOf(state, attempt);
+  if (lane === undefined) return state;
+  // A long copy has made progress, and the next attempt continues it.
+  const hasProgressed = order.move?.phase === 'copy' && nowMs - startMs > giveUpMs;
+  const failingSinceMs = hasProgressed ? nowMs : (lane.failingSinceMs ?? nowMs);
+  const sent = nowMs - failingSinceMs >= giveUpMs ? answerOf(order, () => ({ failure })) : lane.sent;
+  const dueAtMs = nowMs + retryMs[order.move ? 'move' : 'copy'];
+  const noted = withProgress(state, order, () => ({ problem: failure }));
+  return withLane(noted, { ...lane, running: null, failingSinceMs, sent, dueAtMs });
+}
+
+/** Only a move has an answer for the scheduler. */
+function answerOf({ move, volumes }: Order, facts: (volume: string) => Partial<SentFacts>): Lane['sent'] {
+  return move ? new Map(volumes.map(({ volume }) => [volume, { ...move, ...facts(volume) }])) : null;
+}
+
+/** Undefined: the attempt was aborted. */
+function laneOf({ lanes }: SenderState, { id, order }: Attempt): Lane | undefined {
+  const lane = lanes.get(order.key);
+  return lane?.running === id ? lane : undefined;
+}
+
+function withLane(state: SenderState, lane: Lane): SenderState {
+  return { ...state, lanes: new Map(state.lanes).set(lane.order.key, lane) };
+}
+
+function withProgress(
+  state: SenderState,
+  { volumes, target }: Order,
+  change: (known: Progress, volume: string) => Partial<Progress>,
+): SenderState {
+  const progress = new Map(state.progress);
+  for (const { volume } of volumes) {
+    const known = progress.get(volume)?.get(target);
+    if (known) progress.set(volume, new Map(progress.get(volume)).set(target, { ...known, ...change(known, volume) }));
+  }
+  return { ...state, progress };
+}
