@@ -40,6 +40,8 @@ export interface Delivery extends Contents {
 
 interface Open {
   readonly delivery: Delivery;
+  /** Resolves when all requests for chunks have been answered. */
+  answered: Promise<unknown>;
   reading?: Pick<ChunkRequest, 'volume' | 'parent'> & { readonly reader: ChunkReader };
 }
 
@@ -63,7 +65,7 @@ export class Outbox {
   async deliver(addr: string, delivery: Delivery): Promise<void> {
     const { channel, newTicket } = this.#options;
     const offer: Offer = { ticket: newTicket(), volumes: delivery.parts.map(({ volume }) => volume) };
-    const open: Open = { delivery };
+    const open: Open = { delivery, answered: Promise.resolve() };
     this.#open.set(offer.ticket, open);
     try {
       for (;;) {
@@ -87,7 +89,14 @@ export class Outbox {
     });
   }
 
-  async #chunk(open: Open, request: ChunkRequest): Promise<HttpReply> {
+  /** A client may repeat a request that still waits here. Side by side, the two would get consecutive chunks. */
+  #chunk(open: Open, request: ChunkRequest): Promise<HttpReply> {
+    const reply = open.answered.then(() => this.#read(open, request));
+    open.answered = reply.catch(() => {});
+    return reply;
+  }
+
+  async #read(open: Open, request: ChunkRequest): Promise<HttpReply> {
     const reader = await this.#reader(open, request);
     const text = await reader.next(open.delivery.isUrgent ? chunkBytes : await this.#admit());
     open.delivery.onBytes(text.length - 1);
