@@ -1,7 +1,7 @@
 // Decides which snapshots an attempt sends, and which may serve as their parents.
-import type { Snapshot } from '../../pool/api.ts';
+import type { LiveFolder, Snapshot } from '../../pool/api.ts';
 import { holds, type Order } from '../plan.ts';
-import type { Attempt, Batch, SenderState } from './state.ts';
+import type { Attempt, Batch, Progress, SenderState } from './state.ts';
 
 export type BatchPlan =
   | { readonly kind: 'resume'; readonly batch: Batch }
@@ -25,8 +25,21 @@ export function planBatch({ progress }: SenderState, { order, list }: Attempt, h
   if (move?.phase === 'stop' || begun.length < volumes.length || isOld)
     return { kind: 'take', volumes, abandoned: volumes.filter((volume) => heldOf(volume).length > 0) };
   const snapshots = new Map(begun.map(({ volume, snapshot }) => [volume, snapshot]));
-  const atMs = Math.max(...begun.map(({ snapshot }) => snapshot.atMs));
+  const atMs = Math.min(
+    Math.max(...begun.map(({ snapshot }) => snapshot.atMs)),
+    ...begun.map(({ volume, snapshot, known }) => completeUpTo(snapshot, list.volumes[volume]?.live, known)),
+  );
   return { kind: 'resume', batch: { snapshots, atMs, isResumed: true } };
+}
+
+/** A snapshot stands for its volume for as long as that is idle. */
+function completeUpTo(
+  { id, atMs }: Snapshot,
+  live: LiveFolder | null | undefined,
+  known: Progress | undefined,
+): number {
+  const idleUpTo = live?.last === id && !live.changed ? live.checkedAtMs : 0;
+  return Math.max(atMs, idleUpTo, known?.offered?.snapshot === id ? known.offered.atMs : 0);
 }
 
 export function isOrdered({ volumes }: Order, volume: string, { volume: identity }: Snapshot): boolean {

@@ -26,7 +26,7 @@ export function stepSender(state: SenderState, event: SenderEvent, env: Pick<Env
     case 'orders':
       return follow(state, event, env.nowMs);
     case 'offered':
-      return { state: withProgress(state, event.attempt.order, () => ({ bytes: 0 })), effects: [] };
+      return { state: offered(state, event), effects: [] };
     case 'bytes':
       return {
         state: withProgress(state, event.attempt.order, ({ bytes }) => ({ bytes: bytes + event.count })),
@@ -53,7 +53,7 @@ function follow(state: SenderState, { orders, list, uses }: EventOf<'orders'>, n
   for (const order of orders) {
     const lane: Lane = { ...(state.lanes.get(order.key) ?? newLane), order };
     const isWatched = order.move === undefined || (order.move.phase === 'copy' && lane.sent !== null);
-    let hasChanged = false;
+    let hasWork = false;
     for (const { volume } of order.volumes) {
       const known = state.progress.get(volume)?.get(order.target) ?? { ...noProgress, freshAtMs: nowMs };
       const live = list.volumes[volume]?.live;
@@ -61,9 +61,10 @@ function follow(state: SenderState, { orders, list, uses }: EventOf<'orders'>, n
       const isIdle = isWatched && live && !live.obstacle && !live.changed && live.last === known.snapshot;
       const next = isIdle ? { ...known, upTo: Math.max(known.upTo ?? 0, live.checkedAtMs), freshAtMs: nowMs } : known;
       progress.set(volume, (progress.get(volume) ?? new Map()).set(order.target, next));
-      hasChanged ||= !isIdle && !live?.obstacle;
+      // Only a success clears a problem, and the holds of the attempt that had it.
+      hasWork ||= (!isIdle || known.problem !== null) && !live?.obstacle;
     }
-    const starts = lane.running === null && nowMs >= lane.dueAtMs && isDue(lane, hasChanged, uses, nowMs);
+    const starts = lane.running === null && nowMs >= lane.dueAtMs && isDue(lane, hasWork, uses, nowMs);
     if (starts) effects.push({ kind: 'send', attempt: { id: ++attempts, order, list, uses, startMs: nowMs } });
     lanes.set(order.key, starts ? { ...lane, running: attempts } : lane);
   }
@@ -71,9 +72,9 @@ function follow(state: SenderState, { orders, list, uses }: EventOf<'orders'>, n
 }
 
 const newLane = { running: null, dueAtMs: 0, offeredAtMs: 0, failingSinceMs: null, passes: 0, sent: null } as const;
-const noProgress = { upTo: null, problem: null, bytes: 0, snapshot: null } as const;
+const noProgress = { upTo: null, problem: null, bytes: 0, snapshot: null, offered: null } as const;
 
-function isDue(lane: Lane, hasChanged: boolean, uses: LastUses, nowMs: number): boolean {
+function isDue(lane: Lane, hasWork: boolean, uses: LastUses, nowMs: number): boolean {
   const { order, sent, offeredAtMs } = lane;
   const { volumes, move } = order;
   if (move?.phase === 'stop') {
@@ -83,8 +84,15 @@ function isDue(lane: Lane, hasChanged: boolean, uses: LastUses, nowMs: number): 
       all.some(([used, last]) => used !== last?.used)
     );
   }
-  if (move !== undefined) return hasChanged || sent === null;
-  return hasChanged || (volumes.some(({ isMissing }) => isMissing) && nowMs - offeredAtMs >= remindMs);
+  if (move !== undefined) return hasWork || sent === null;
+  return hasWork || (volumes.some(({ isMissing }) => isMissing) && nowMs - offeredAtMs >= remindMs);
+}
+
+function offered(state: SenderState, { attempt, batch }: EventOf<'offered'>): SenderState {
+  return withProgress(state, attempt.order, (_, volume) => ({
+    bytes: 0,
+    offered: { snapshot: batch.snapshots.get(volume)?.id, atMs: batch.atMs },
+  }));
 }
 
 function stored(
