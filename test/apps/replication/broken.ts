@@ -1,0 +1,106 @@
+// Variants of the product with one mistake each. They show that the checks of the simulation can fail.
+import { replicationSteps as steps } from '../../../src/apps/storage/replication/parts.ts';
+import type { Variant } from './host.ts';
+import type { Invariant } from './world.ts';
+
+interface Mistake extends Variant {
+  readonly name: string;
+  readonly breaks: Invariant;
+  /** The search begins with this seed, which has shown the mistake. */
+  readonly seed: number;
+}
+
+type Effects = ReturnType<typeof steps.inbox>['effects'];
+
+const withSteps = (broken: Partial<typeof steps>): Variant => ({ steps: { ...steps, ...broken } });
+
+const withInboxEffects = (change: (effects: Effects) => Effects): Variant =>
+  withSteps({
+    inbox(before, event) {
+      const { state, effects } = steps.inbox(before, event);
+      return { state, effects: event.kind === 'complete' ? change(effects) : effects };
+    },
+  });
+
+export const mistakes: readonly Mistake[] = [
+  {
+    name: 'a voter does not store its votes',
+    breaks: 'leases never overlap',
+    seed: 5,
+    ...withSteps({ voter: (...values) => ({ ...steps.voter(...values), store: null }) }),
+  },
+  {
+    name: 'a holder extends its lease without a majority',
+    breaks: 'leases never overlap',
+    seed: 3,
+    ...withSteps({
+      holder(state, event, bootMs) {
+        const isRefused = event.kind === 'granted' && event.volumes.length === 0;
+        return steps.holder(state, isRefused ? { ...event, volumes: Object.keys(state.leases) } : event, bootMs);
+      },
+    }),
+  },
+  {
+    name: 'the votes for a lease never end',
+    breaks: 'the holder gets its leases',
+    seed: 1,
+    ...withSteps({ voter: (votes, event) => steps.voter(votes, event, 0) }),
+  },
+  {
+    name: 'a sender reports the time at which a copy has arrived',
+    breaks: 'a copy has every write before its time',
+    seed: 1,
+    ...withSteps({
+      sender: (state, event, env) =>
+        steps.sender(
+          state,
+          event.kind === 'stored' ? { ...event, batch: { ...event.batch, atMs: env.wallMs } } : event,
+          env,
+        ),
+    }),
+  },
+  {
+    name: 'a sender does not try again after a failure',
+    breaks: 'copies catch up',
+    seed: 3,
+    ...withSteps({
+      sender: (state, event, env) =>
+        event.kind === 'failed' ? { state, effects: [] } : steps.sender(state, event, env),
+    }),
+  },
+  {
+    name: 'a move ends with the snapshot before the last',
+    breaks: 'a move loses no write',
+    seed: 1,
+    ...withSteps({
+      sender(state, event, env) {
+        if (event.kind !== 'done') return steps.sender(state, event, env);
+        const parts = event.parts.map((part) => ({
+          ...part,
+          meta: { ...part.meta, id: part.parents?.[0] ?? part.meta.id },
+        }));
+        return steps.sender(state, { ...event, parts }, env);
+      },
+    }),
+  },
+  {
+    name: 'a receiver takes a lost chunk for the end of the stream',
+    breaks: 'a stream that ends is complete',
+    seed: 2,
+    ports: ({ channel }) => ({
+      channel: { ...channel, postForBytes: (...values) => channel.postForBytes(...values).catch(() => Buffer.of(1)) },
+    }),
+  },
+  {
+    name: 'a receiver releases the former copy first',
+    breaks: 'a target keeps a complete copy',
+    seed: 2,
+    ...withInboxEffects((effects) => effects.toReversed()),
+  },
+  {
+    name: 'a receiver keeps the former copy',
+    breaks: 'holds are released',
+    seed: 1,
+    ...withInboxEffects((effects) => effects.filter(({ kind }) => kind !== 'release')),
+  },
+];

@@ -1,0 +1,217 @@
+// A simulated host: the product's replication and leases, a program that writes, and what the tree does for them.
+import { type AppsState, identityOf } from '../../../src/apps/model/state.ts';
+import type { VolumeState } from '../../../src/apps/storage/model/state.ts';
+import type { Keeper } from '../../../src/apps/storage/pool/api.ts';
+import type { Clock } from '../../../src/apps/storage/replication/clock.ts';
+import { leaseStopMs } from '../../../src/apps/storage/replication/lease.ts';
+import {
+  type ReplicationPorts,
+  replicationParts,
+  type replicationSteps,
+} from '../../../src/apps/storage/replication/parts.ts';
+import type { Leadership, Member } from '../../../src/verwalter/ports.ts';
+import { Disk } from './disk.ts';
+import { KeeperProcess } from './keeper.ts';
+import { simulatedChannel } from './requests.ts';
+import { volumes, type World } from './world.ts';
+
+/** Replaces steps or ports of the product with broken ones. */
+export interface Variant {
+  readonly steps?: typeof replicationSteps;
+  readonly ports?: (ports: ReplicationPorts) => Partial<ReplicationPorts>;
+}
+
+export class Host {
+  readonly index: number;
+  readonly name: string;
+  readonly disk: Disk;
+  readonly keeper: KeeperProcess;
+  /** Null: it is down. */
+  agent: ReturnType<typeof replicationParts> | null = null;
+  /** The last one that it has fetched. It is stored. */
+  schedule: AppsState | null = null;
+  /** By name: the time of the simulation at which the knot ends each lease. */
+  readonly leases = new Map<string, number>();
+  readonly #world: World;
+  readonly #hosts: readonly Host[];
+  readonly #variant: Variant;
+  readonly #clockRate: number;
+  readonly #skewMs: number;
+  #bootedAtMs = 0;
+  #life = 0;
+  #votesText: string | null = null;
+  #isConfirmed = false;
+  #wakes: readonly (() => void)[] = [];
+  #program = { busy: false, used: 0 };
+
+  constructor(world: World, hosts: readonly Host[], hasPool: boolean, variant: Variant) {
+    [this.#world, this.#hosts, this.#variant] = [world, hosts, variant];
+    [this.index, this.name] = [hosts.length, `web${hosts.length + 1}`];
+    [this.#clockRate, this.#skewMs] = [world.between(0.995, 1.005), world.between(-3_000, 3_000)];
+    this.disk = new Disk(world, () => this.wallMs(), hasPool);
+    this.keeper = new KeeperProcess(world, this.disk);
+  }
+
+  wallMs(): number {
+    return Math.floor(1e12 + this.#world.time.nowMs() + this.#skewMs);
+  }
+
+  /** By its own schedule. */
+  identity(volume: string = volumes[0]): VolumeState | undefined {
+    const app = this.schedule?.apps.shop;
+    return app && identityOf(app, volume.slice('shop/'.length));
+  }
+
+  /** The running agents on its side of a partition, including its own. */
+  neighbours(): readonly Host[] {
+    const { groups } = this.#world.net;
+    return this.#hosts.filter(({ agent, index }) => agent !== null && groups?.[index] === groups?.[this.index]);
+  }
+
+  learn(schedule: AppsState): void {
+    if (this.#isConfirmed && this.schedule === schedule) return;
+    [this.schedule, this.#isConfirmed] = [schedule, true];
+    for (const wake of this.#wakes) wake();
+  }
+
+  /** Starts or stops the program as the schedule and the leases allow, and lets it write. */
+  work(isWriting: boolean): void {
+    const { time, random } = this.#world;
+    const busy = volumes.every((volume) => {
+      const { host, claim, moving, generation, lease = '' } = this.identity(volume) ?? {};
+      const isOwn = host === this.name && this.disk.folders.get(volume)?.identity.generation === generation;
+      return isOwn && !claim && moving?.phase !== 'stop' && (this.leases.get(lease) ?? 0) > time.nowMs();
+    });
+    this.#program = { busy, used: busy ? this.wallMs() : this.#program.used };
+    if (!busy || !isWriting || this.disk.isFull) return;
+    for (const [index, volume] of volumes.entries())
+      if (random() < (index === 0 ? 0.6 : 0.04)) this.disk.folders.get(volume)?.writes.push(this.wallMs());
+  }
+
+  killAgent(): void {
+    [this.agent, this.#isConfirmed, this.#wakes] = [null, false, []];
+    this.#life += 1;
+  }
+
+  powerOff(): void {
+    this.killAgent();
+    this.keeper.stop();
+    this.leases.clear();
+    this.#bootedAtMs = this.#world.time.nowMs();
+  }
+
+  startAgent(): void {
+    if (this.agent !== null) return;
+    const ports = this.#ports();
+    const agent = replicationParts({ ...ports, ...this.#variant.ports?.(ports) }, this.#variant.steps);
+    this.agent = agent;
+    this.#wakes = [agent.storage, agent.office].map((part) => repeated(ports.clock, () => part.pass()));
+    for (const wake of this.#wakes) wake();
+  }
+
+  #ports(): ReplicationPorts {
+    const [world, life, startMs] = [this.#world, this.#life, this.#world.time.nowMs()];
+    const { time } = world;
+    const isAlive = (): boolean => life === this.#life;
+    const channel = whileAlive(
+      simulatedChannel(world, this.index, (index) => this.#hosts[index]?.agent?.routes),
+      isAlive,
+    );
+    const tree = whileAlive({ extendLeases: (ends: Readonly<Record<string, number>>) => this.#extend(ends) }, isAlive);
+    return {
+      clock: {
+        nowMs: () => (time.nowMs() - startMs) * this.#clockRate,
+        wallMs: () => this.wallMs(),
+        bootMs: () => Math.floor((time.nowMs() - this.#bootedAtMs) * this.#clockRate),
+        after: (ms, act) => time.after(ms / this.#clockRate, () => isAlive() && act()),
+      },
+      peers: {
+        self: { id: this.name, addr: `${this.index}`, hostname: this.name, name: this.name },
+        members: () =>
+          this.#hosts.flatMap(({ name, index }) =>
+            index === this.index ? [] : ({ id: name, addr: `${index}`, liveness: 'alive' } as Member),
+          ),
+        leadership: () => this.#leadership(),
+      },
+      http: channel,
+      channel,
+      keeper: whileAlive(this.keeper.calls, isAlive) as Keeper,
+      tree: () => tree,
+      votesFile: {
+        read: () => {
+          if (this.#votesText === null) throw new Error('no such file');
+          return this.#votesText;
+        },
+        write: (text) => {
+          this.disk.needRoom();
+          this.#votesText = text;
+        },
+      },
+      state: () => this.schedule,
+      isConfirmed: () => this.#isConfirmed,
+      folders: () => Object.fromEntries(volumes.map((volume) => [volume, this.#program as never])),
+      // The chunks then have 100 bytes.
+      rate: () => 1_000,
+      newTicket: () => world.unique('ticket'),
+      wake: () => this.#wakes[0]?.(),
+      onChange() {},
+    };
+  }
+
+  /** Even a minority has a leader here, because the leases must not depend on the election. */
+  #leadership(): Leadership {
+    const [leader = this] = this.neighbours();
+    if (leader === this) return { role: 'leader', epoch: 1 };
+    return { role: 'follower', epoch: 1, leaderId: leader.name, schedule: null };
+  }
+
+  /** The name of a lease is `VOLUME:NUMBER`. */
+  async #extend(ends: Readonly<Record<string, number>>): Promise<void> {
+    const nowMs = this.#world.time.nowMs();
+    for (const [name, bootMs] of Object.entries(ends)) {
+      const endMs = this.#bootedAtMs + bootMs / this.#clockRate;
+      this.leases.set(name, Math.max(endMs, this.leases.get(name) ?? 0));
+      for (const host of this.#hosts) {
+        for (const [other, otherEndMs] of host.leases) {
+          if (other === name || other.split(':')[0] !== name.split(':')[0]) continue;
+          const hasEnded = otherEndMs + leaseStopMs / host.#clockRate <= nowMs;
+          this.#world.check('leases never overlap', hasEnded, `${this.name} has ${name}, and ${host.name} ${other}`);
+        }
+      }
+    }
+  }
+}
+
+/** A killed process makes no more calls and gets no more answers. Calls that it has made still have their effect. */
+function whileAlive<T extends object>(calls: T, isAlive: () => boolean): T {
+  const entries = Object.entries(calls).map(([name, call]) => [
+    name,
+    (...values: unknown[]) =>
+      new Promise((resolve, reject) => {
+        if (!isAlive()) return;
+        Promise.resolve(call(...values)).then(
+          (value) => isAlive() && resolve(value),
+          (error) => isAlive() && reject(error),
+        );
+      }),
+  ]);
+  return Object.fromEntries(entries);
+}
+
+/** `repeater` on a virtual clock. Returns its `wake`. */
+function repeated(clock: Clock, pass: () => Promise<number | null>): () => void {
+  let [isRunning, isWanted] = [false, false];
+  let cancel = (): void => {};
+  const run = async (): Promise<void> => {
+    [isRunning, isWanted] = [true, false];
+    const pauseMs = await pass();
+    isRunning = false;
+    if (isWanted || pauseMs !== null) cancel = clock.after(isWanted ? 5 : (pauseMs as number), run);
+  };
+  return () => {
+    isWanted = true;
+    if (isRunning) return;
+    cancel();
+    cancel = clock.after(5, run);
+  };
+}
