@@ -18,7 +18,7 @@ const asleep = { ...ready, asleep: 5 };
 
 async function shopOf(release = sleepy('a'), hosts = 2, memory?: number): Promise<Shop> {
   const shop = new Shop(hosts, memory);
-  for (const host of shop.hosts.values()) host.more = { sleeps: true };
+  for (const host of shop.hosts.values()) host.more = { level: 2 };
   await shop.deploy(release);
   return shop;
 }

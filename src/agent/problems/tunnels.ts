@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import type { AppsState, HostState } from '../../apps/model/state.ts';
+import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
@@ -21,7 +22,7 @@ function findingOf(host: HostState, { hosts }: AppsState): Finding | null {
   const effect = hasIPv4
     ? 'Connections between its apps and other hosts are not encrypted.'
     : 'Its apps and other hosts cannot reach each other, because its address is not IPv4.';
-  const outdated = Object.keys(hosts).filter((name) => hosts[name]?.level === undefined);
+  const outdated = Object.keys(hosts).filter((name) => !can(levelOfHost(hosts[name]), 'tunnel'));
   return {
     ...declared('tunnel-unused', { hasIPv4, hasTunnel, outdated }),
     message: `This host ${hasTunnel ? 'has not switched to its tunnel yet' : 'has no tunnel'}. ${effect}`,

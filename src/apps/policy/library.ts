@@ -3,6 +3,7 @@ import actions from './apps/actions.lua';
 import after from './apps/after.lua';
 import autoscale from './apps/autoscale.lua';
 import avoid from './apps/avoid.lua';
+import capabilities from './apps/capabilities.lua';
 import copies from './apps/copies.lua';
 import domains from './apps/domains.lua';
 import doors from './apps/doors.lua';
@@ -52,6 +53,7 @@ const steps = {
   after,
   autoscale,
   avoid,
+  capabilities,
   copies,
   domains,
   doors,

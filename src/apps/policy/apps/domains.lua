@@ -1,4 +1,5 @@
 --- Decides which app has an address: who may claim it, and which app serves it after a move.
+local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local domains = {}
@@ -234,7 +235,9 @@ local function givers_of(round, app, sender)
   for _, name in ipairs(type(sender.take_from) == 'table' and sender.take_from or {}) do
     if type(name) ~= 'string' or not round.apps[name] or name == app.name then return nil, ('--take-from: there is no other app %s.'):format(tostring(name)) end
     for host, known in pairs(round.state.hosts) do
-      if not known.level then return nil, ('--take-from needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(host) end
+      if not capabilities.has(known, 'take-from') then
+        return nil, ('--take-from needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(host)
+      end
     end
     if not may_act(sender, name) then return nil, ('--take-from needs the right to act on both %s and %s.'):format(name, app.name) end
     givers[name] = true
@@ -278,7 +281,7 @@ local function stage_problem(round, app, spec, sender)
   local name = domains.production_of(app.name)
   if not name then return nil end
   for host, known in pairs(round.state.hosts) do
-    if not known.level then return ('A stage needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(host) end
+    if not capabilities.has(known, 'stages') then return ('A stage needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(host) end
   end
   for _, giver in ipairs(type(sender.take_from) == 'table' and sender.take_from or {}) do
     if giver == name then return 'A stage cannot take addresses from production.' end

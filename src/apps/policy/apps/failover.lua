@@ -1,6 +1,7 @@
 --- `failover: auto`: a copy takes over when the host of its volume is lost. A container with such a volume runs only
 -- while its host has a lease, and a failover begins a new one. src/apps/storage/replication/lease.ts ensures that two leases
 -- never overlap, so safety does not depend on the times in this module.
+local capabilities = require 'stellwerk/apps/capabilities'
 local copies = require 'stellwerk/apps/copies'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
@@ -26,7 +27,7 @@ function failover.refusal(round, spec)
       return ('The volume "%s" has failover: auto, which needs at least %d hosts. The cluster has %d.'):format(name, least_hosts, round.host_count)
     end
     for host, known in pairs(is_auto and round.state.hosts or {}) do
-      if not known.level then return ('The volume "%s" has failover: auto. Upgrade %s first.'):format(name, host) end
+      if not capabilities.has(known, 'failover') then return ('The volume "%s" has failover: auto. Upgrade %s first.'):format(name, host) end
     end
     for _, other in ipairs(is_auto and promote.group(spec, { name }).volumes or {}) do
       if not stored.settings(spec, other).failover then

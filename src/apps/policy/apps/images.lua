@@ -1,5 +1,6 @@
 --- In a large cluster, a host has only the images of some apps. This module writes `state.images`, from which each host
 -- computes what it needs (src/apps/host/image-needs.ts).
+local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local images = {}
 
@@ -50,7 +51,7 @@ function images.begin(round)
   ---@type ImagesState
   local state = { zones = {}, unable = {}, refusing = {}, awaited = before.awaited }
   for name, known in pairs(round.state.hosts) do
-    if not known.level then return end
+    if not capabilities.has(known, 'image-holders') then return end
     local host = round.hosts[name]
     -- A host that does not report keeps its zone, so that its images stay where they are.
     state.zones[name] = host.labels.zone and tostring(host.labels.zone) or not host.has_reported and (before.zones or {})[name] or nil

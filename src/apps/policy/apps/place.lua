@@ -1,4 +1,5 @@
 --- Chooses the host for one more instance, or gives the reason of each host that cannot take it.
+local capabilities = require 'stellwerk/apps/capabilities'
 local images = require 'stellwerk/apps/images'
 local place = {}
 
@@ -58,7 +59,7 @@ function place.obstacle(app, program, host)
   if needed and own and needed ~= own and needed ~= host.facts.emulated then
     found[#found + 1] = ('its processor is %s, but the program is built for %s'):format(own, needed)
   end
-  if program.imageMode and (host.facts.strict or not host.facts.level) then
+  if program.imageMode and (host.facts.strict or not capabilities.has(host.facts, 'image-mode')) then
     found[#found + 1] = 'does not allow the image mode: run stellwerk setup --image-mode there'
   end
   for label, value in pairs(program.labels) do

@@ -1,4 +1,5 @@
 --- Decides whether a release can have the ports that it publishes, and describes them.
+local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local publish = {}
@@ -45,7 +46,8 @@ end
 local function host_problem(host, app, wish)
   local facts = host.facts.publishing
   if not facts then
-    return not host.facts.level and ('%s needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(wish.text, host.name) or nil
+    if capabilities.has(host.facts, 'publish') then return nil end
+    return ('%s needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(wish.text, host.name)
   end
   local is_allowed, texts = false, {}
   for index, range in ipairs(facts.allowed['app@' .. app.name] or facts.allowed['app@'] or {}) do

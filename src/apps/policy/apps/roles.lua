@@ -1,4 +1,5 @@
 --- Turns the state into a schedule: a role for each app with the process configs of lithos, the router, and the reasons.
+local capabilities = require 'stellwerk/apps/capabilities'
 local cron = require 'stellwerk/cron'
 local doors = require 'stellwerk/apps/doors'
 local explain = require 'stellwerk/explain'
@@ -57,7 +58,7 @@ local function process_config(round, app, instance)
     ['secret-words'] = next(program.sealedWords or {}) and program.sealedWords,
     reaches = reaches[1] and reaches,
     -- A tree of version 0.2.0 would refuse the key.
-    ['own-name'] = spec.processes[instance.process] and (round.state.hosts[instance.host] or {}).level and instance.process or nil,
+    ['own-name'] = spec.processes[instance.process] and capabilities.has(round.state.hosts[instance.host], 'names') and instance.process or nil,
     aliases = aliases_of(app, instance),
     restart = not instance.kind and program.restart or nil,
     volumes = volumes.expected(app, program, spec),

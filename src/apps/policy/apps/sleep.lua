@@ -1,4 +1,5 @@
 --- Decides which instances may sleep. Their hosts stop and start them, so that waking needs no leader.
+local capabilities = require 'stellwerk/apps/capabilities'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
@@ -14,7 +15,7 @@ local function older_host(round, known)
   for _, host in ipairs(round.host_list) do
     local facts = host.facts
     local told = facts and facts.instances and facts
-    if host.alive and (told and not told.sleeps or not told and host.name == known) then return host.name end
+    if host.alive and (told and not capabilities.has(told, 'sleep') or not told and host.name == known) then return host.name end
   end
   return nil
 end

@@ -1,5 +1,6 @@
 --- Moves volumes with their data. The phases are `copy` while the programs run, `stop` to send the rest, and `promote`.
 -- The source keeps its folders until the last phase has ended, so every failure can return to them.
+local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local promote = require 'stellwerk/apps/promote'
@@ -24,7 +25,7 @@ function transfer.obstacle(round, app, names)
   end
   for name, known in pairs(round.state.hosts) do
     -- As the leader, it would start the programs before their data has arrived.
-    if not known.level then return ('%s has version 0.2.0'):format(name) end
+    if not capabilities.has(known, 'moves') then return ('%s has version 0.2.0'):format(name) end
   end
   return not stored.keeper(home) and ('no keeper runs on %s'):format(home.name) or nil
 end

@@ -1,4 +1,5 @@
 --- Gives hosts their addresses in the WireGuard tunnel, and switches running hosts to it in steps that break no connection.
+local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local tunnels = {}
 
@@ -54,7 +55,7 @@ function tunnels.step(round)
   local hosts, may_switch = round.state.hosts, true
   assign_addresses(hosts)
   -- As a leader, version 0.2.0 would drop the tunnels from the schedule, and with them all connections.
-  for _, host in pairs(hosts) do may_switch = may_switch and host.level ~= nil end
+  for _, host in pairs(hosts) do may_switch = may_switch and capabilities.has(host, 'tunnel') end
   for name, host in pairs(hosts) do
     local tunnel, facts = host.tunnel, round:host(name).facts
     if tunnel and tunnel.stage == 'trying' and may_switch and facts and facts.tunnel.ready == tunnel.address then

@@ -1,0 +1,27 @@
+// Writes the table of src/base/host-capabilities.ts as a module of the scheduler.
+
+/**
+ * @param {Readonly<Record<string, { readonly level: number }>>} capabilities
+ * @param {number} usualLevel Of a host that reports none.
+ * @returns {string}
+ */
+export function luaCapabilities(capabilities, usualLevel) {
+  const all = Object.entries(capabilities);
+  return `--- What a host can do. Generated from src/base/host-capabilities.ts by npm run generate; do not edit.
+local capabilities = {}
+
+---@alias Capability
+${all.map(([name]) => `---| '${name}'`).join('\n')}
+
+local levels = {
+${all.map(([name, { level }]) => `  ['${name}'] = ${level},`).join('\n')}
+}
+
+---@param host { level: number? }? Its facts, or its entry in the state.
+---@param capability Capability
+---@return boolean
+function capabilities.has(host, capability) return (host and host.level or ${usualLevel}) >= levels[capability] end
+
+return capabilities
+`;
+}

@@ -1,0 +1,68 @@
+--- What a host can do. Generated from src/base/host-capabilities.ts by npm run generate; do not edit.
+local capabilities = {}
+
+---@alias Capability
+---| 'alerts'
+---| 'apps'
+---| 'exec'
+---| 'invitations'
+---| 'logs'
+---| 'restart'
+---| 'top'
+---| 'acme'
+---| 'backups'
+---| 'encrypted-gossip'
+---| 'events'
+---| 'failover'
+---| 'forward'
+---| 'image-holders'
+---| 'image-mode'
+---| 'log-search'
+---| 'manifest-keys'
+---| 'moves'
+---| 'names'
+---| 'notify'
+---| 'publish'
+---| 'sleep'
+---| 'snapshots'
+---| 'stages'
+---| 'take-from'
+---| 'tunnel'
+---| 'ui'
+
+local levels = {
+  ['alerts'] = 1,
+  ['apps'] = 1,
+  ['exec'] = 1,
+  ['invitations'] = 1,
+  ['logs'] = 1,
+  ['restart'] = 1,
+  ['top'] = 1,
+  ['acme'] = 2,
+  ['backups'] = 2,
+  ['encrypted-gossip'] = 2,
+  ['events'] = 2,
+  ['failover'] = 2,
+  ['forward'] = 2,
+  ['image-holders'] = 2,
+  ['image-mode'] = 2,
+  ['log-search'] = 2,
+  ['manifest-keys'] = 2,
+  ['moves'] = 2,
+  ['names'] = 2,
+  ['notify'] = 2,
+  ['publish'] = 2,
+  ['sleep'] = 2,
+  ['snapshots'] = 2,
+  ['stages'] = 2,
+  ['take-from'] = 2,
+  ['tunnel'] = 2,
+  ['ui'] = 2,
+}
+
+---@param host { level: number? }? Its facts, or its entry in the state.
+---@param capability Capability
+---@return boolean
+function capabilities.has(host, capability) return (host and host.level or 1) >= levels[capability] end
+
+return capabilities
