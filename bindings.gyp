@@ -31,7 +31,7 @@
     {
       "target_name": "container",
       "dependencies": ["container_core"],
-      "sources": ["<!@(node scripts/batches.mjs container native/container --only addon)"]
+      "sources": ["<!@(node scripts/batches.mjs container native/container/addon)"]
     },
     {
       "target_name": "hash",

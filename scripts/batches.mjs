@@ -1,6 +1,6 @@
 // Combines the sources of a target into batches for bindings.gyp. Compiling a batch takes half the time of compiling its
 // sources separately. Writes the batches to `build/batches` and prints their names. CMake does not use them.
-//   node scripts/batches.mjs TARGET FOLDER... [--only NAME] [--without NAME]    NAME: how file names begin
+//   node scripts/batches.mjs TARGET FOLDER... [--only NAME] [--without NAME]    NAME: how paths in a folder begin
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -15,7 +15,8 @@ const { values, positionals } = parseArgs({
 const [target, ...folders] = positionals;
 
 const sources = folders.flatMap((folder) =>
-  readdirSync(folder)
+  readdirSync(folder, { recursive: true })
+    .filter((name) => !/^(fuzz|test)\//.test(name))
     .filter((name) => name.endsWith('.cc') && !name.endsWith('_test.cc') && name.startsWith(values.only))
     .filter((name) => !values.without.some((beginning) => name.startsWith(beginning)))
     .sort()

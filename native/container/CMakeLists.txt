@@ -1,8 +1,7 @@
-# Starts containers. This library does not use Node-API; node-gyp builds addon.cc from the same sources (bindings.gyp).
-add_library(container_core STATIC
-  bridge.cc capabilities.cc cgroup.cc channel.cc child.cc clone.cc descriptors.cc ending.cc fill.cc first_process.cc folder.cc guest.cc identity.cc
-  image_root.cc init.cc own_sys.cc layers.cc limits.cc listening.cc mount_point.cc mounts.cc namespaces.cc netlink.cc network.cc overlay.cc packet_filter.cc path.cc replace.cc seccomp.cc sockets.cc
-  spawn.cc special.cc spec_words.cc start.cc test_network.cc tree.cc)
+# Starts containers. This library does not use Node-API; node-gyp builds addon/ from the same sources (bindings.gyp).
+file(GLOB_RECURSE container_sources CONFIGURE_DEPENDS *.cc)
+list(FILTER container_sources EXCLUDE REGEX "/container/(addon|test)/[^/]*$")
+add_library(container_core STATIC ${container_sources})
 target_compile_options(container_core PRIVATE -fno-rtti)
 
 if(STELLWERK_TESTS)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/fd.hpp"
-#include "container/bridge.hpp"
+#include "container/network/bridge.hpp"
 
 #include <array>
 #include <csignal>
@@ -37,7 +37,7 @@ struct Mount {
   unsigned mode = 01777;       // tmpfs, secret, folder, file
   bool sealed = false;         // tmpfs: read-only. bind: read-only once the mounts below it have their mount points
   bool noExec = false;         // tmpfs
-  bool makesPoint = false;     // bind, tmpfs, image, secret: a missing target is created, see mount_point.hpp
+  bool makesPoint = false;     // bind, tmpfs, image, secret: a missing target is created, see mounts/mount_point.hpp
   bool unmasked = false;       // proc: without the masks that hide information about the host
   bool overlay = false;        // copy: onto a separate file system, use an overlay instead if the kernel allows it
   std::optional<std::string> text;        // file, secret: its content; std::nullopt keeps an existing file as it is
@@ -107,7 +107,7 @@ struct Spec {
   // If set, the root is writable. Changes go to this folder, which must be on the same file system as the work folder.
   std::string overlayUpper;
   std::string overlayWork;
-  // If set, the container has the image mode, see image_root.hpp. Its changes to the root may take this many bytes. It
+  // If set, the container has the image mode, see mounts/image_root.hpp. Its changes to the root may take this many bytes. It
   // also gets a writable /dev, its own /sys, and may use all ports of its own network.
   std::optional<std::uint64_t> overlayBytes;
   bool sealedRoot = false; // in the image mode: the root becomes read-only after the mounts
@@ -158,8 +158,8 @@ struct Started {
   pid_t pid = -1;        // pid of the first process on the host
   pid_t programPid = -1; // pid of the program on the host
   Fd pidfd;
-  Fd programStatus; // with an init: receives the program's wait status, see init.hpp
-  Fd restarts;      // with restartAfterMs: receives a message of each restarted program, see channel.hpp
+  Fd programStatus; // with an init: receives the program's wait status, see process/init.hpp
+  Fd restarts;      // with restartAfterMs: receives a message of each restarted program, see process/channel.hpp
   Fd stops;         // with ownGroup and an init: receives a wait status (int) for each stop of the program
   bool changedOwners = false; // in the image mode: see ImageOwners::changed
   std::vector<Limit> loweredLimits; // with the hard limits that the program has got

@@ -1,9 +1,9 @@
 #include "container/spec_words.hpp"
 
 #include "base/private_arguments.hpp"
-#include "container/capabilities.hpp"
-#include "container/limits.hpp"
-#include "container/seccomp.hpp"
+#include "container/isolation/capabilities.hpp"
+#include "container/isolation/limits.hpp"
+#include "container/isolation/seccomp.hpp"
 
 #include <algorithm>
 

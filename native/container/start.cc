@@ -1,14 +1,14 @@
 #include "container/start.hpp"
 
-#include "container/capabilities.hpp"
-#include "container/cgroup.hpp"
-#include "container/channel.hpp"
-#include "container/child.hpp"
-#include "container/clone.hpp"
-#include "container/identity.hpp"
-#include "container/image_root.hpp"
+#include "container/isolation/capabilities.hpp"
+#include "container/isolation/cgroup.hpp"
+#include "container/process/channel.hpp"
+#include "container/process/child.hpp"
+#include "container/process/clone.hpp"
+#include "container/isolation/identity.hpp"
+#include "container/mounts/image_root.hpp"
 #include "container/kernel.hpp"
-#include "container/seccomp.hpp"
+#include "container/isolation/seccomp.hpp"
 
 #include <algorithm>
 #include <fcntl.h>

@@ -3,7 +3,7 @@
 
 #include "base/failure.hpp"
 #include "container/spec.hpp"
-#include "container/tree.hpp"
+#include "container/mounts/tree.hpp"
 
 namespace stellwerk {
 

@@ -2,8 +2,8 @@
 
 #include "base/clock.hpp"
 #include "base/failure_text.hpp"
-#include "container/ending.hpp"
-#include "container/identity.hpp"
+#include "container/process/ending.hpp"
+#include "container/isolation/identity.hpp"
 #include "container/spec_words.hpp"
 #include "container/start.hpp"
 #include "knot/frames.hpp"

@@ -2,9 +2,9 @@
 
 #include "base/clock.hpp"
 #include "base/failure_text.hpp"
-#include "container/channel.hpp"
-#include "container/ending.hpp"
-#include "container/identity.hpp"
+#include "container/process/channel.hpp"
+#include "container/process/ending.hpp"
+#include "container/isolation/identity.hpp"
 #include "container/kernel.hpp"
 #include "container/start.hpp"
 #include "knot/confine.hpp"

@@ -1,6 +1,6 @@
 #include "knot/terminal.hpp"
 
-#include "container/path.hpp"
+#include "container/mounts/path.hpp"
 
 #include <fcntl.h>
 #include <linux/magic.h>

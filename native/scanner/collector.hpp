@@ -1,7 +1,7 @@
 // The interface of all collectors. Each reads one kernel file per scan into the table of series.
 #pragma once
 
-#include "scanner/kept_file.hpp"
+#include "scanner/files/kept_file.hpp"
 #include "scanner/notes.hpp"
 #include "scanner/scan_options.hpp"
 #include "scanner/series_table.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "history/history.hpp"
-#include "scanner/processes.hpp"
+#include "scanner/processes/processes.hpp"
 
 #include <array>
 #include <atomic>

@@ -5,7 +5,7 @@
 #include "history/snapshot.hpp"
 #include "history/watch.hpp"
 #include "scanner/own_metrics.hpp"
-#include "scanner/processes.hpp"
+#include "scanner/processes/processes.hpp"
 #include "scanner/publication.hpp"
 #include "scanner/scan_options.hpp"
 

@@ -1,6 +1,6 @@
 #include "vagga/job.hpp"
 
-#include "container/ending.hpp"
+#include "container/process/ending.hpp"
 #include "container/start.hpp"
 
 #include <cerrno>

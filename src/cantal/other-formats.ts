@@ -10,7 +10,7 @@ const listName = '"metrics":[';
 const between = '},{"name":';
 
 /**
- * Converts the JSON of native/scanner/export_json.cc to another format, with the same result as a conversion of the
+ * Converts the JSON of native/scanner/export/json.cc to another format, with the same result as a conversion of the
  * whole. It works in slices, because 100 000 series take a second.
  */
 export async function inFormat(json: Buffer, format: Exclude<Format, 'json'>): Promise<Buffer> {

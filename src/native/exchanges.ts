@@ -1,4 +1,4 @@
-// Short TCP connections in native code (native/scanner/tcp_exchanges.hpp).
+// Short TCP connections in native code (native/scanner/network/tcp_exchanges.hpp).
 import { getSystemErrorName } from 'node:util';
 import { loadAddon } from './load.ts';
 

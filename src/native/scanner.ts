@@ -266,7 +266,7 @@ export interface SocketRow {
   readonly uid: number;
 }
 
-/** Of native/scanner/socket_table.hpp. */
+/** Of native/scanner/network/socket_table.hpp. */
 const socketRecordBytes = 56;
 const ipprotoUdp = 17;
 

@@ -3,7 +3,7 @@ import { nameAll, sampleName } from '../../src/cantal/openmetrics/named.ts';
 import type { MetricTip } from '../../src/cantal/shell.ts';
 
 /**
- * Writes the same text as native/scanner/export_exposition.cc, with the names that PromQL and remote write use. Both
+ * Writes the same text as native/scanner/export/exposition.cc, with the names that PromQL and remote write use. Both
  * must agree.
  */
 

@@ -1,8 +1,8 @@
-#include "container/bridge.hpp"
+#include "container/network/bridge.hpp"
 
 #include "base/failure_text.hpp"
-#include "container/listening.hpp"
-#include "container/netlink.hpp"
+#include "container/network/listening.hpp"
+#include "container/network/netlink.hpp"
 #include "container/test/new_network.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 #include "base/failure_text.hpp"
-#include "container/fill.hpp"
+#include "container/mounts/fill.hpp"
 
 #include <fcntl.h>
 #include <filesystem>

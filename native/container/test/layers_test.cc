@@ -1,4 +1,4 @@
-#include "container/layers.hpp"
+#include "container/mounts/layers.hpp"
 
 #include "base/failure_text.hpp"
 

@@ -1,6 +1,6 @@
 #include "base/failure_text.hpp"
-#include "container/ending.hpp"
-#include "container/namespaces.hpp"
+#include "container/process/ending.hpp"
+#include "container/isolation/namespaces.hpp"
 #include "container/start.hpp"
 
 #include <fcntl.h>

@@ -1,10 +1,10 @@
-#include "container/packet_filter.hpp"
+#include "container/network/packet_filter.hpp"
 
 #include "base/failure_text.hpp"
 #include "base/fd.hpp"
-#include "container/bridge.hpp"
+#include "container/network/bridge.hpp"
 #include "container/test/new_network.hpp"
-#include "container/test_network.hpp"
+#include "container/network/test_network.hpp"
 
 #include <arpa/inet.h>
 #include <cstdio>

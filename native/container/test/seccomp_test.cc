@@ -1,4 +1,4 @@
-#include "container/seccomp.hpp"
+#include "container/isolation/seccomp.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "container/spawn.hpp"
+#include "container/process/spawn.hpp"
 
 #include <csignal>
 #include <fcntl.h>

@@ -1,9 +1,9 @@
 #include "base/failure_text.hpp"
-#include "container/capabilities.hpp"
-#include "container/cgroup.hpp"
-#include "container/ending.hpp"
-#include "container/identity.hpp"
-#include "container/path.hpp"
+#include "container/isolation/capabilities.hpp"
+#include "container/isolation/cgroup.hpp"
+#include "container/process/ending.hpp"
+#include "container/isolation/identity.hpp"
+#include "container/mounts/path.hpp"
 #include "container/start.hpp"
 
 #include <fcntl.h>

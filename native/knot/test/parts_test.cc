@@ -1,6 +1,6 @@
 // Tests parts of a knot that read or change state of the host.
-#include "container/folder.hpp"
-#include "container/sockets.hpp"
+#include "container/mounts/folder.hpp"
+#include "container/network/sockets.hpp"
 #include "knot/confine.hpp"
 #include "knot/log.hpp"
 #include "knot/memory_events.hpp"

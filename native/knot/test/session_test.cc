@@ -1,7 +1,7 @@
 #include "knot/session.hpp"
 
 #include "base/failure_text.hpp"
-#include "container/ending.hpp"
+#include "container/process/ending.hpp"
 #include "container/start.hpp"
 #include "knot/frames.hpp"
 #include "knot/status.hpp"

@@ -1,6 +1,6 @@
-// The description of exported values, and the JSON in it: scanner/meta.hpp, scanner/labels_json.hpp.
-#include "scanner/labels_json.hpp"
-#include "scanner/meta.hpp"
+// The description of exported values, and the JSON in it: scanner/processes/meta.hpp, scanner/processes/labels_json.hpp.
+#include "scanner/processes/labels_json.hpp"
+#include "scanner/processes/meta.hpp"
 
 using namespace stellwerk;
 

@@ -1,8 +1,8 @@
 // Files of /proc and of cgroups. Programs choose their names, arguments and variables, so they control a part of the text.
-#include "scanner/cgroup_mounts.hpp"
-#include "scanner/cgroup_name.hpp"
-#include "scanner/pressure_line.hpp"
-#include "scanner/process_files.hpp"
+#include "scanner/cgroups/mounts.hpp"
+#include "scanner/cgroups/name.hpp"
+#include "scanner/host/pressure_line.hpp"
+#include "scanner/processes/files.hpp"
 
 using namespace stellwerk;
 

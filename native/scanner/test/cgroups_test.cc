@@ -1,6 +1,6 @@
 // Metrics of cgroups, read from folders that imitate the kernel's.
 #include "fixture.hpp"
-#include "scanner/cgroups.hpp"
+#include "scanner/cgroups/cgroups.hpp"
 
 #include <bit>
 

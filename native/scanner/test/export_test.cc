@@ -1,7 +1,7 @@
 // Other threads read while scans run: they see consistent data and never delay a scan.
 #include "fixture.hpp"
-#include "scanner/export_labels.hpp"
-#include "scanner/export_metrics.hpp"
+#include "scanner/export/labels.hpp"
+#include "scanner/export/metrics.hpp"
 #include "scanner/scan_thread.hpp"
 
 #include <atomic>

@@ -1,6 +1,6 @@
 #include "fixture.hpp"
 
-#include "scanner/file_systems.hpp"
+#include "scanner/host/file_systems.hpp"
 
 #include <condition_variable>
 #include <random>

@@ -1,7 +1,7 @@
 // Tests the collectors of machine-wide metrics. `recorded` contains files of real hosts. Files for other hardware (disk
 // arrays, sensors, device-mapper) follow the kernel's documentation.
 #include "fixture.hpp"
-#include "scanner/disk_alias.hpp"
+#include "scanner/host/disk_alias.hpp"
 
 #include <bit>
 #include <sstream>

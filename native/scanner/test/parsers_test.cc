@@ -1,14 +1,14 @@
 // Parsers of untrusted input: valid examples, then the same bytes with random changes.
 #include "base/number.hpp"
 #include "fixture.hpp"
-#include "scanner/cgroup_mounts.hpp"
-#include "scanner/cgroup_identity.hpp"
-#include "scanner/cgroup_name.hpp"
-#include "scanner/labels_json.hpp"
-#include "scanner/meta.hpp"
-#include "scanner/pressure_line.hpp"
-#include "scanner/memory_share.hpp"
-#include "scanner/process_files.hpp"
+#include "scanner/cgroups/mounts.hpp"
+#include "scanner/cgroups/identity.hpp"
+#include "scanner/cgroups/name.hpp"
+#include "scanner/processes/labels_json.hpp"
+#include "scanner/processes/meta.hpp"
+#include "scanner/host/pressure_line.hpp"
+#include "scanner/processes/memory_share.hpp"
+#include "scanner/processes/files.hpp"
 
 using namespace stellwerk;
 using namespace stellwerk::test;

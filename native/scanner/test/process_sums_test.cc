@@ -1,4 +1,4 @@
-// Sums of process metrics: native/scanner/process_sums.hpp.
+// Sums of process metrics: native/scanner/processes/sums.hpp.
 #include "fixture.hpp"
 
 using namespace stellwerk;

@@ -1,4 +1,4 @@
-#include "scanner/socket_table.hpp"
+#include "scanner/network/socket_table.hpp"
 
 #include "base/failure_text.hpp"
 #include "base/fd.hpp"

@@ -142,7 +142,7 @@ export function compile(root: Node, groups: boolean): readonly Instruction[] {
 const assertions: readonly Assertion[] = ['start', 'end', 'wordBoundary', 'noWordBoundary'];
 
 /**
- * The number of instructions, three numbers for each, and the ranges of the sets. native/scanner/export_pattern.cc runs
+ * The number of instructions, three numbers for each, and the ranges of the sets. native/scanner/export/pattern.cc runs
  * this program.
  */
 function programOf(program: readonly Instruction[]): Int32Array {

@@ -60,7 +60,7 @@ export function findForest(rows: readonly ProcessRow[]): Forest {
   return { trees: trees.sort((a, b) => a.row.pid - b.row.pid), knots: knots.sort(byName) };
 }
 
-/** An init keeps the command line of its knot and takes this name (native/container/init.cc). */
+/** An init keeps the command line of its knot and takes this name (native/container/process/init.cc). */
 const initName = 'init';
 
 function byName(a: KnotProcess, b: KnotProcess): number {
