@@ -19,9 +19,13 @@ const order: Order = {
 };
 
 /** Each volume has one snapshot, which is on its way to web2. The keeper has looked at 9000. */
-function listOf(volumes: Readonly<Record<string, { readonly atMs: number; readonly changed: boolean }>>): KeeperList {
-  const entries = Object.entries(volumes).map(([name, { atMs, changed }]) => {
-    const snapshots = [{ id: name, atMs, volume: identity, holds: ['sending web2'] }];
+function listOf(
+  volumes: Readonly<Record<string, { readonly atMs: number; readonly changed: boolean; readonly isCopied?: true }>>,
+): KeeperList {
+  const entries = Object.entries(volumes).map(([name, { atMs, changed, isCopied }]) => {
+    const snapshots = [
+      { id: name, atMs, volume: identity, holds: ['sending web2', ...(isCopied ? ['parent web2'] : [])] },
+    ];
     return [`shop/${name}`, { live: { obstacle: null, last: name, changed, checkedAtMs: 9_000 }, snapshots }];
   });
   return { volumes: Object.fromEntries(entries) } as KeeperList;
@@ -53,6 +57,17 @@ describe('the time of a resumed copy', () => {
     const list = listOf({ data: { atMs: 5_000, changed: true }, logs: { atMs: 10, changed: false } });
     const { state, attempt } = begin(list, 4_900);
     expect(planBatch(state, attempt, true)).toMatchObject(resumed(5_000));
+  });
+
+  it('is never that of a snapshot in the former copy: new snapshots are taken instead', () => {
+    const list = listOf({ data: { atMs: 5_000, changed: true }, logs: { atMs: 10, changed: true, isCopied: true } });
+    const { state, attempt, batch } = begin(list, 4_900);
+    expect(planBatch(state, attempt, true)).toMatchObject({ kind: 'take' });
+    const offered = step(state, { kind: 'offered', attempt, batch }).state;
+    expect(planBatch(offered, attempt, true)).toMatchObject(resumed(4_900));
+    // The time of a transfer that was completed says nothing about a later one.
+    const stored = step(offered, { kind: 'stored', attempt, batch, volume: 'shop/logs' }).state;
+    expect(planBatch(stored, attempt, true)).toMatchObject({ kind: 'take' });
   });
 
   it('stays that of the first attempt if a volume was idle until then', () => {

@@ -18,28 +18,34 @@ export function planBatch({ progress }: SenderState, { order, list }: Attempt, h
     list.volumes[volume]?.snapshots.filter((each) => each.holds.includes(holds.sending(target))) ?? [];
   const begun = volumes.flatMap((volume) => {
     const snapshot = heldOf(volume).findLast((each) => isOrdered(order, volume, each));
-    return snapshot === undefined ? [] : [{ volume, snapshot, known: progress.get(volume)?.get(target) }];
+    if (snapshot === undefined) return [];
+    const known = progress.get(volume)?.get(target);
+    return [{ volume, snapshot, known, upToMs: completeUpTo(snapshot, list.volumes[volume]?.live, known) }];
   });
   // The list may be older than the end of the last transfer.
   const isOld = begun.every(({ snapshot, known }) => known?.snapshot === snapshot.id);
-  if (move?.phase === 'stop' || begun.length < volumes.length || isOld)
+  // The own time of a snapshot that the target has already would date the new copy before the one that it replaces.
+  const isUndated = begun.some(
+    ({ snapshot, upToMs }) => upToMs === null && snapshot.holds.includes(holds.parent(target)),
+  );
+  if (move?.phase === 'stop' || begun.length < volumes.length || isOld || isUndated)
     return { kind: 'take', volumes, abandoned: volumes.filter((volume) => heldOf(volume).length > 0) };
   const snapshots = new Map(begun.map(({ volume, snapshot }) => [volume, snapshot]));
   const atMs = Math.min(
     Math.max(...begun.map(({ snapshot }) => snapshot.atMs)),
-    ...begun.map(({ volume, snapshot, known }) => completeUpTo(snapshot, list.volumes[volume]?.live, known)),
+    ...begun.map(({ snapshot, upToMs }) => Math.max(snapshot.atMs, upToMs ?? 0)),
   );
   return { kind: 'resume', batch: { snapshots, atMs, isResumed: true } };
 }
 
-/** A snapshot stands for its volume for as long as that is idle. */
+/** A snapshot stands for its volume for as long as that is idle. Null: it is unknown when that ended. */
 function completeUpTo(
-  { id, atMs }: Snapshot,
+  { id }: Snapshot,
   live: LiveFolder | null | undefined,
   known: Progress | undefined,
-): number {
-  const idleUpTo = live?.last === id && !live.changed ? live.checkedAtMs : 0;
-  return Math.max(atMs, idleUpTo, known?.offered?.snapshot === id ? known.offered.atMs : 0);
+): number | null {
+  if (known?.offered?.snapshot === id) return known.offered.atMs;
+  return live?.last === id && !live.changed ? live.checkedAtMs : null;
 }
 
 export function isOrdered({ volumes }: Order, volume: string, { volume: identity }: Snapshot): boolean {

@@ -34,6 +34,7 @@ export interface SenderOptions {
 export class Sender {
   readonly #options: SenderOptions;
   #state = idleSender;
+  #isStopped = false;
   /** By the id of the attempt. */
   readonly #running = new Map<number, AbortController>();
 
@@ -43,6 +44,8 @@ export class Sender {
 
   /** Starts the transfers that are due, and ends those that are no longer ordered. */
   follow(orders: readonly Order[], list: KeeperList): void {
+    // A pass may still have been waiting for the keeper.
+    if (this.#isStopped) return;
     const volumes = orders.flatMap((order) => order.volumes);
     const uses = new Map(volumes.map(({ volume }) => [volume, this.#options.lastUse(volume)]));
     this.#handle({ kind: 'orders', orders, list, uses });
@@ -61,6 +64,7 @@ export class Sender {
   }
 
   stop(): void {
+    this.#isStopped = true;
     for (const abort of this.#running.values()) abort.abort();
   }
 

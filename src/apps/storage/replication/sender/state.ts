@@ -15,7 +15,7 @@ export interface CopyProgress {
 
 export interface Progress extends CopyProgress {
   readonly snapshot: string | null;
-  /** The snapshot that was last offered. It has all writes up to `atMs`, which may be long after it was taken. */
+  /** The snapshot of the transfer that has not been completed. It has all writes up to `atMs`, which may be long after it was taken. */
   readonly offered: { readonly snapshot: string | undefined; readonly atMs: number } | null;
   /** `upTo` on the monotonic clock, or else when the copy was ordered. */
   readonly freshAtMs: number;

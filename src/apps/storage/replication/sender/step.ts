@@ -102,7 +102,7 @@ function stored(
 ): SenderState {
   const { snapshots, atMs, isResumed } = batch;
   const freshAtMs = isResumed ? nowMs - (wallMs - atMs) : attempt.startMs;
-  const change = { snapshot: snapshots.get(volume)?.id ?? null, upTo: atMs, freshAtMs, problem: null };
+  const change = { snapshot: snapshots.get(volume)?.id ?? null, upTo: atMs, freshAtMs, problem: null, offered: null };
   return withProgress(state, attempt.order, (_, each) => (each === volume ? change : {}));
 }
 
