@@ -139,7 +139,7 @@ export class Host {
       tree: () => tree,
       votesFile: {
         read: () => {
-          if (this.#votesText === null) throw new Error('no such file');
+          if (this.#votesText === null) throw Object.assign(new Error('no such file'), { code: 'ENOENT' });
           return this.#votesText;
         },
         write: (text) => {

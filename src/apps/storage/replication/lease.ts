@@ -20,6 +20,9 @@ export interface Vote {
   readonly atMs: number;
 }
 
+/** Stands for all volumes without a known vote, after the stored votes were lost. */
+export const anyVolume = '*';
+
 /** The leases that the schedule gives to a host. */
 export function leasesOf(state: AppsState | null, hostId: string): Leases {
   const entries = Object.values(state?.apps ?? {}).flatMap((app) =>
@@ -39,7 +42,7 @@ export function approved(
   nowMs: number,
 ): readonly string[] {
   return Object.entries(leasesOf(state, hostId)).flatMap(([volume, lease]) => {
-    const last = votes.get(volume);
+    const last = votes.get(volume) ?? votes.get(anyVolume);
     const isFree = last === undefined || last.lease === lease || nowMs - last.atMs >= leaseMs + leaseStopMs + marginMs;
     return leases[volume] === lease && isFree ? volume : [];
   });

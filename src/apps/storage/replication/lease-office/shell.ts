@@ -13,9 +13,9 @@ import {
   type HolderEvent,
   type LeaseRequest,
   noLeases,
-  parseVotes,
   type stepHolder,
   type stepVoter,
+  storedVotes,
   usableLeases,
   type Votes,
 } from './step.ts';
@@ -48,7 +48,7 @@ export class LeaseOffice {
 
   constructor(options: LeaseOptions) {
     this.#options = options;
-    this.#votes = storedVotes(options);
+    this.#votes = storedVotes(() => options.votesFile.read(), options.clock.nowMs());
   }
 
   get problems(): readonly string[] {
@@ -126,14 +126,6 @@ export class LeaseOffice {
     if (store !== null) votesFile.write(store);
     this.#votes = votes;
     return ballot;
-  }
-}
-
-function storedVotes({ votesFile, clock }: LeaseOptions): Votes {
-  try {
-    return parseVotes(votesFile.read(), clock.nowMs());
-  } catch {
-    return new Map();
   }
 }
 

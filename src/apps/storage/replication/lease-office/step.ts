@@ -1,6 +1,6 @@
 // Decides when a holder renews its leases, and what a voter answers and stores. ../lease.ts has the rules.
 import type { AppsState } from '../../../model/state.ts';
-import { approved, type Leases, leaseMs, renewMs, type Vote } from '../lease.ts';
+import { anyVolume, approved, type Leases, leaseMs, renewMs, type Vote } from '../lease.ts';
 
 export interface LeaseRequest {
   readonly hostId: string;
@@ -103,11 +103,23 @@ export function stepVoter(
   for (const volume of ballot) votes.set(volume, { lease: request.leases[volume] as string, atMs: nowMs });
   if (ballot.every((volume) => before.get(volume)?.lease === request.leases[volume]))
     return { votes, store: null, ballot };
-  const names = Object.fromEntries([...votes].map(([volume, { lease }]) => [volume, lease]));
+  const names = Object.fromEntries(
+    [...votes].flatMap(([volume, { lease }]) => (volume === anyVolume ? [] : [[volume, lease]])),
+  );
   return { votes, store: JSON.stringify(names), ballot };
 }
 
-/** The file has no times, so each vote counts as given now. Throws if the text is damaged. */
-export function parseVotes(text: string, nowMs: number): Votes {
-  return new Map(Object.entries(JSON.parse(text) as Leases).map(([volume, lease]) => [volume, { lease, atMs: nowMs }]));
+/**
+ * The file has no times, so each vote counts as given now. If `read` fails for another reason than a missing file, this host
+ * may have voted for any lease.
+ */
+export function storedVotes(read: () => string, nowMs: number): Votes {
+  try {
+    return new Map(
+      Object.entries(JSON.parse(read()) as Leases).map(([volume, lease]) => [volume, { lease, atMs: nowMs }]),
+    );
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    return new Map(isMissing ? [] : [[anyVolume, { lease: '', atMs: nowMs }]]);
+  }
 }
