@@ -78,6 +78,9 @@ describe('a peer with the key', () => {
     expect(await unsigned.postJson(there, '/v1/ask', {}, 5000, 1000)).toBe(true);
     await expect(unsigned.postOnce(there, '/v1/act', {}, 5000, 1000)).rejects.toBeInstanceOf(PeerError);
     expect(heard).toBe(1);
+    expect(await unsigned.postJson(there, '/v1/ask', {}, 5000, 1000)).toBe(true);
+    await expect(unsigned.postForBytes(there, '/v1/act', {}, 5000, 1000)).rejects.toBeInstanceOf(PeerError);
+    expect(heard).toBe(2);
     unsigned.stop();
     await new Promise((resolve) => breaking.close(resolve));
   });

@@ -26,7 +26,7 @@ export interface PeerClient {
 }
 
 export interface PeerBytes {
-  /** Like `postJson`, for an answer of any type. */
+  /** For the next part of a stream. It is never repeated, because version 0.3.0 could then answer with the part after it. */
   postForBytes(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<Buffer>;
 }
 
@@ -109,7 +109,8 @@ export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient & Pee
     },
     async postForBytes(addr, path, body, timeoutMs, maxBytes) {
       const sent = Buffer.from(JSON.stringify(body));
-      return (await call({ method: 'POST', addr, path, body: sent, timeoutMs, maxBytes, wanted: 'bytes' })) as Buffer;
+      const what: Call = { method: 'POST', addr, path, body: sent, timeoutMs, maxBytes, wanted: 'bytes' };
+      return (await once(agent, keys, what, performance.now() + timeoutMs, false)) as Buffer;
     },
     async postOnce(addr, path, body, timeoutMs, maxBytes) {
       const what: Call = { method: 'POST', addr, path, body: Buffer.from(JSON.stringify(body)), timeoutMs, maxBytes };
