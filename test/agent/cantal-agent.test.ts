@@ -244,3 +244,10 @@ describe('cantal-agent', () => {
     });
   });
 });
+
+it('cantal top says that nothing is recorded for a time, instead of blaming the agent', async () => {
+  const { port } = await launch([]);
+  const words = [program, 'cantal', 'top', '--at', '2020-01-01 12:00', '--to', `127.0.0.1:${port}`];
+  const { status, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' });
+  expect([status, stderr]).toEqual([1, expect.stringContaining('nothing is recorded')]);
+});
