@@ -11,7 +11,7 @@
 
 namespace stellwerk::knot {
 
-// From the end of a lease to SIGKILL, whatever the kill timeout is. src/apps/volumes/copies/lease.ts relies on it.
+// From the end of a lease to SIGKILL, whatever the kill timeout is. src/apps/storage/replication/lease.ts relies on it.
 inline constexpr std::uint64_t kLeaseStopMs = 10'000;
 
 class Lease {

@@ -1,8 +1,10 @@
 // Opens or creates a repository, proves that the hosts can use it, and makes it that of the cluster.
+
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
+import { can, levelOfHost } from '../../../base/host-capabilities.ts';
 import { RequestFailure } from '../../../http/route.ts';
 import { type Access, locationOf, openAccess, sealAccess } from './access.ts';
 import type { SetupAnswer, SetupRequest } from './api.ts';
@@ -17,7 +19,9 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
   const { records, secretsKeyFile } = context;
   const { target: before, policy } = readShared(records);
   const changed = changedPolicy(policy, request.policy ?? {});
-  const outdated = Object.entries(context.state()?.hosts ?? {}).flatMap(([name, { level }]) => (level ? [] : name));
+  const outdated = Object.entries(context.state()?.hosts ?? {}).flatMap(([name, host]) =>
+    can(levelOfHost(host), 'backups') ? [] : name,
+  );
   if (outdated.length > 0) throw new Error(`version 0.2.0 makes no such backups; upgrade ${outdated.join(', ')} first`);
   const given = openAccess(request.sealed, secretsKeyFile);
   const stored = before?.sealed && before.repository === given.repository && openAccess(before.sealed, secretsKeyFile);
