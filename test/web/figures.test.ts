@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { endCause, endedBadly, endedWords } from '../../web/src/containers/ended.ts';
 import { formatBytes, formatCount, formatCpu, formatDuration, formatMs } from '../../web/src/common/format.ts';
+import { endCause, endedBadly, endedWords } from '../../web/src/containers/ended.ts';
 
 describe('number formatting', () => {
   it('writes bytes with three digits in binary units and never as 1024 of a unit', () => {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { containerGroups, nextSort } from '../../web/src/containers/container-list.ts';
 import { readDecision } from '../../web/src/cluster/decision.ts';
 import { fitOf, scheduleMatrix } from '../../web/src/cluster/matrix.ts';
+import { containerGroups, nextSort } from '../../web/src/containers/container-list.ts';
 import { simulatedOverview } from './simulated.ts';
 
 const overview = simulatedOverview(1_764_000_000_000, 1);

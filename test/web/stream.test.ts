@@ -1,8 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { PlotAnswer } from '../../web/src/client/api.ts';
-import { type Connection, connecting, retryDelayMs, stalledAfterMs, stepConnection } from '../../web/src/client/connection.ts';
 import { emptyPlots, mergePlots, nextSince, plotWindowMs } from '../../web/src/charts/plot-merge.ts';
+import type { PlotAnswer } from '../../web/src/client/api.ts';
+import {
+  type Connection,
+  connecting,
+  retryDelayMs,
+  stalledAfterMs,
+  stepConnection,
+} from '../../web/src/client/connection.ts';
 
 describe('the live connection', () => {
   it('backs off up to four seconds and resets after a successful connection', () => {
