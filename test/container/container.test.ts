@@ -173,7 +173,8 @@ describe.skipIf(noBusybox)('a container', () => {
   it('reports its program’s pid on the host', async () => {
     const started = addon.start(fullSpec(root.path, ['/bin/sleep', '1000']));
     if (isFailure(started)) throw new Error(started.message);
-    expect(readFileSync(`/proc/${started.programPid}/cmdline`, 'utf8')).toBe('/bin/sleep\x001000\0');
+    // execve(2) closes the channel of the start before it fills in the command line.
+    await expect.poll(() => readFileSync(`/proc/${started.programPid}/cmdline`, 'utf8')).toBe('/bin/sleep\x001000\0');
     expect(addon.pidfdSendSignal(started.pidfd, 15)).toBe(true);
     expect(await addon.waitPidfd(started.pidfd)).toEqual({ exitCode: null, signal: 15 });
     addon.closeFd(started.pidfd);
