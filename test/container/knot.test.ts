@@ -26,7 +26,7 @@ describe.skipIf(skipped(hasBusybox, 'knot', busyboxMissing))('knot', () => {
     const { pid, ended } = run.start(['/bin/sleep', '1000']);
     const now = await run.running();
     expect(now.knotPid).toBe(pid);
-    expect(readFileSync(`/proc/${now.pid}/cmdline`, 'utf8')).toBe('/bin/sleep\x001000\0');
+    await expect.poll(() => readFileSync(`/proc/${now.pid}/cmdline`, 'utf8')).toBe('/bin/sleep\x001000\0');
     expect(readFileSync(`/proc/${now.pid}/stat`, 'utf8').split(' ')[21]).toBe(String(now.startTime));
     process.kill(pid, 'SIGTERM');
     expect(await ended).toBe(0);
