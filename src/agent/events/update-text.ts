@@ -25,7 +25,7 @@ export function updateWords(app: AppState, update: UpdateState): UpdateWords {
   const way = `${from === undefined || from === release ? '' : `from r${from} `}to r${release}${update.with_data ? ' with its data' : ''}`;
   const what = [kept?.commit?.slice(0, 7), kept?.note].filter(Boolean).join(' ');
   const success = isRollback
-    ? `was rolled back ${way}`
+    ? `was rolled back ${way}${by ? `, by ${by}` : ''}`
     : `r${release} was deployed${by ? ` by ${by}` : ''}${what && `: ${what}`}`;
   return {
     isRollback,

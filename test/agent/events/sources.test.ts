@@ -58,7 +58,7 @@ describe('the events of an app', { timeout: 60_000 }, () => {
     ]);
     expect(await wordsAfter('rollback', { to: 2 })).toEqual([
       'Rollback from r1 to r2',
-      'shop was rolled back from r1 to r2',
+      'shop was rolled back from r1 to r2, by ben',
     ]);
   });
 
