@@ -101,25 +101,19 @@ export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient & Pee
   const agent = connector === undefined ? new Agent(persistent) : new ConnectorAgent(connector, persistent);
   const single = connector === undefined ? new Agent(separate) : new ConnectorAgent(connector, separate);
   const call = (what: Call) => once(agent, keys, what, performance.now() + what.timeoutMs, true);
+  const callOnce = (through: Agent, what: Call) => once(through, keys, what, performance.now() + what.timeoutMs, false);
   return {
     getJson: (addr, path, timeoutMs, maxBytes) =>
       call({ method: 'GET', addr, path, body: Buffer.alloc(0), timeoutMs, maxBytes }),
-    async postJson(addr, path, body, timeoutMs, maxBytes) {
-      return call({ method: 'POST', addr, path, body: Buffer.from(JSON.stringify(body)), timeoutMs, maxBytes });
+    postJson: async (...request) => call(postOf(...request)),
+    async postForBytes(...request) {
+      return (await callOnce(agent, { ...postOf(...request), wanted: 'bytes' })) as Buffer;
     },
-    async postForBytes(addr, path, body, timeoutMs, maxBytes) {
-      const sent = Buffer.from(JSON.stringify(body));
-      const what: Call = { method: 'POST', addr, path, body: sent, timeoutMs, maxBytes, wanted: 'bytes' };
-      return (await once(agent, keys, what, performance.now() + timeoutMs, false)) as Buffer;
-    },
-    async postOnce(addr, path, body, timeoutMs, maxBytes) {
-      const what: Call = { method: 'POST', addr, path, body: Buffer.from(JSON.stringify(body)), timeoutMs, maxBytes };
-      return once(single, keys, what, performance.now() + timeoutMs, false);
-    },
+    postOnce: async (...request) => callOnce(single, postOf(...request)),
     async relay(addr, { method, path, body, range }, timeoutMs, maxBytes) {
       const sent = method === 'POST' ? Buffer.from(JSON.stringify(body ?? {})) : Buffer.alloc(0);
       const what: Call = { method, addr, path, body: sent, timeoutMs, maxBytes, range, wanted: 'answer' };
-      return (await once(single, keys, what, performance.now() + timeoutMs, false)) as RelayedAnswer;
+      return (await callOnce(single, what)) as RelayedAnswer;
     },
     stop() {
       agent.destroy();
@@ -218,6 +212,10 @@ function once(
     });
     sent.end(body.length > 0 ? body : undefined);
   });
+}
+
+function postOf(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Call {
+  return { method: 'POST', addr, path, body: Buffer.from(JSON.stringify(body)), timeoutMs, maxBytes };
 }
 
 function collect(reply: IncomingMessage, maxBytes: number): Promise<Buffer> {
