@@ -1,18 +1,9 @@
 import { splitAddr } from '../base/address.ts';
+import type { Clock } from '../base/clock.ts';
 import type { ElectionConfig } from './election/config.ts';
 import type { GossipConfig } from './gossip/config.ts';
 import type { InterfaceAddress } from './own-addresses.ts';
 import { isNodeId, type Text, textProblem } from './wire/bounds.ts';
-
-/** Time and randomness. Tests replace them. */
-export interface Clock {
-  /** Milliseconds on a monotonic clock. */
-  nowMs(): number;
-  /** Milliseconds since the epoch. */
-  wallMs(): number;
-  /** Uniform in [0, 1). */
-  random(): number;
-}
 
 export interface ClusterOptions {
   /** The address on which this node listens; 0.0.0.0 and `::` mean all addresses of the host. */
@@ -61,12 +52,6 @@ export class ClusterOptionError extends Error {
     this.option = option;
   }
 }
-
-export const systemClock: Clock = {
-  nowMs: () => performance.now(),
-  wallMs: () => Date.now(),
-  random: () => Math.random(),
-};
 
 export function checkOptions(options: ClusterOptions): void {
   if (!isNodeId(options.machineId)) throw new ClusterOptionError('machineId', 'not 32 hex digits');

@@ -1,8 +1,8 @@
+import type { Clock } from '../base/clock.ts';
 import { stillRemembered } from './election/quorum.ts';
 import { addressesOf } from './gossip/addresses.ts';
 import type { Memory } from './memory.ts';
 import type { NodeState } from './node.ts';
-import type { Clock } from './options.ts';
 
 /** A changing cluster has several updates a second, so the file is written only after a pause. */
 const rememberAfterMs = 2_000;

@@ -1,4 +1,5 @@
 import { splitAddr } from '../base/address.ts';
+import { type Clock, systemClock } from '../base/clock.ts';
 import type { Env } from '../base/env.ts';
 import { version } from '../base/version.ts';
 import { election } from './election/config.ts';
@@ -8,7 +9,7 @@ import { type Leadership, leadershipOf } from './leadership.ts';
 import type { ScheduleStamp } from './member.ts';
 import { openMemory } from './memory.ts';
 import { type NodeEvent, nodeWakeMs, startNode, stepNode } from './node.ts';
-import { type Clock, type ClusterOptions, checkOptions, systemClock } from './options.ts';
+import { type ClusterOptions, checkOptions } from './options.ts';
 import { advertising, isWildcardAddr, type OwnAddresses, ownAddresses, systemAddresses } from './own-addresses.ts';
 import type { PacketCounts } from './packet-counts.ts';
 import { peerRememberer } from './remember-peers.ts';

@@ -1,3 +1,4 @@
+import type { Clock } from '../base/clock.ts';
 import { errorText } from '../base/error-text.ts';
 import { can, levelOfVersion } from '../base/host-capabilities.ts';
 import { createClearText } from './clear-text.ts';
@@ -5,7 +6,7 @@ import { addressesOf } from './gossip/addresses.ts';
 import { isLive } from './gossip/edit.ts';
 import type { GossipState } from './gossip/state.ts';
 import type { NodeEvent } from './node.ts';
-import type { Clock, ClusterOptions } from './options.ts';
+import type { ClusterOptions } from './options.ts';
 import type { Packet } from './packet.ts';
 import { packetCounter, type Refusal } from './packet-counts.ts';
 import { createReplayGuard } from './replay.ts';

@@ -1,3 +1,4 @@
+import { type Clock, systemClock } from '../../base/clock.ts';
 import type { Env } from '../../base/env.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket, type PeerSocket } from '../../http/peers/peer-socket.ts';
@@ -18,7 +19,7 @@ export interface StreamsOptions {
   readonly announce: (on: boolean) => void;
   /** Called with a message if a peer sends invalid data. */
   readonly log: (line: string) => void;
-  readonly clock?: { nowMs(): number; wallMs(): number; random(): number };
+  readonly clock?: Clock;
   readonly connect?: typeof openPeerSocket;
   /** Opens the connections to the peers; default: without TLS. */
   readonly connector?: PeerConnector | undefined;
@@ -54,7 +55,6 @@ interface Kept {
   socket: number;
 }
 
-const systemClock = { nowMs: () => performance.now(), wallMs: () => Date.now(), random: () => Math.random() };
 /** The limit of setTimeout is 31 bits. */
 const longestTimerMs = 2 ** 30;
 
