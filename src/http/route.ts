@@ -87,6 +87,8 @@ export interface Route {
   readonly byRole?: boolean;
   /** Users of this host never need a token for it, as for health checks. */
   readonly localAlways?: boolean;
+  /** No event announces the changes of its answer, so equal requests must not share one. */
+  readonly unshared?: boolean;
   /** One line for the index at /v1. */
   readonly summary: string;
   /** Also accepts a body of type application/x-www-form-urlencoded; its parameters are added to `query`. */

@@ -346,8 +346,8 @@ function readerData(own: unknown, routes: readonly Route[], streams: readonly St
 }
 
 /** Answers of the reader thread depend only on the scan, even if the question is too long for a GET request. */
-function isShared({ method, access }: Route, place: Place): boolean {
-  return access === 'read' && (method === 'GET' || place === 'reader');
+function isShared({ method, access, unshared }: Route, place: Place): boolean {
+  return access === 'read' && !unshared && (method === 'GET' || place === 'reader');
 }
 
 async function toldBy(route: Route): Promise<Told> {

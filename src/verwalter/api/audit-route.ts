@@ -10,6 +10,7 @@ export function auditRoute(audit: Pick<AuditLog, 'read' | 'problem'>): Route {
     method: 'GET',
     path: '/v1/audit',
     access: 'read',
+    unshared: true,
     summary: 'who changed what on this host: ?from=MS&limit=N; remote clients need an admin token',
     handle({ query, grant, principal }) {
       const mayRead = grant === undefined ? principal === 'loopback' : grant.role === 'admin';

@@ -5,8 +5,12 @@ import { BroadcastChannel } from 'node:worker_threads';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { type FrontOptions, startFront } from '../../../src/agent/http-threads/front.ts';
 import { json, type Route, type Stream } from '../../../src/http/route.ts';
+import { auditRoute } from '../../../src/verwalter/api/audit-route.ts';
+import { openAuditLog } from '../../../src/verwalter/log/audit-log.ts';
+import { defaultLogKeep } from '../../../src/verwalter/log/retention.ts';
 import { ask } from '../../http/ask.ts';
 import { WebSocket } from '../../http/websocket.ts';
+import { scratchFolder } from '../../support/scratch.ts';
 import { untilPasses } from '../../support/until.ts';
 import { bundleThread } from './bundle.ts';
 
@@ -67,6 +71,18 @@ describe('equal requests', () => {
       expect((await ask({ port, path: '/v1/value' })).text).toBe(expected);
       await ask({ port, method: 'POST', path: '/v1/set', headers: { authorization: 'Bearer secret' } });
     }
+  });
+
+  test('for the audit log show an entry that no change has announced', async () => {
+    const { dir, remove } = scratchFolder('audit-', 'disk');
+    stops.push(remove);
+    const log = openAuditLog({ dir, keep: defaultLogKeep, nowMs: Date.now });
+    const { port } = await start({ onChange: changing().onChange, routes: [auditRoute(log)] });
+    const paths = async () => JSON.parse((await ask({ port, path: '/v1/audit' })).text).entries.map(({ path }) => path);
+    expect(await paths()).toEqual([]);
+    const entry = { principal: 'vera', address: '::1', method: 'POST', error: null, action: null, tookMs: 0 };
+    log.note({ ...entry, path: '/v1/ui', status: 200 });
+    expect(await paths()).toEqual(['/v1/ui']);
   });
 });
 
