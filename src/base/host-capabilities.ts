@@ -1,7 +1,7 @@
 // What a host can do. Hosts one version apart form one cluster, and a command may be newer than the agent that it asks.
 
 /** The released versions. The index is their level. A version that adds a capability adds the next level. */
-const releases = ['0.1.0', '0.2.0', '0.3.0'] as const;
+const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const;
 
 export const ownLevel = releases.length - 1;
 
@@ -34,6 +34,8 @@ export const capabilities = {
   'take-from': { level: 2, what: 'moves of domains' },
   tunnel: { level: 2, what: 'the tunnel' },
   ui: { level: 2, what: 'the web UI through this command' },
+  'backup-stops': { level: 3, what: 'stops for backups that the scheduler orders' },
+  'volume-orders': { level: 3, what: 'renames and removals of volumes that the scheduler completes' },
 } as const satisfies Record<string, { readonly level: number; readonly what: string }>;
 
 export type Capability = keyof typeof capabilities;

@@ -29,6 +29,8 @@ local capabilities = {}
 ---| 'take-from'
 ---| 'tunnel'
 ---| 'ui'
+---| 'backup-stops'
+---| 'volume-orders'
 
 local levels = {
   ['alerts'] = 1,
@@ -58,6 +60,8 @@ local levels = {
   ['take-from'] = 2,
   ['tunnel'] = 2,
   ['ui'] = 2,
+  ['backup-stops'] = 3,
+  ['volume-orders'] = 3,
 }
 
 ---@param host { level: number? }? Its facts, or its entry in the state.
