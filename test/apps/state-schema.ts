@@ -18,7 +18,7 @@ import type {
   TunnelState,
   UpdateState,
 } from '../../src/apps/model/state.ts';
-import type { MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
+import type { BackupStop, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import {
   boolean,
@@ -347,6 +347,9 @@ const app = record<AppState>({
   regression: optional(regression),
   volumes: table(text),
   identities: optional(table(volume)),
+  backup_stops: optional(
+    table(record<BackupStop>({ token: text, volumes: list(text), granted: flag, obstacle: optional(text) })),
+  ),
   survey: optional(mark),
   taken: optional(table(taking)),
   moved: optional(table(text)),

@@ -3,6 +3,7 @@
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
+import type { StopRequest } from '../storage/model/state.ts';
 import type { ProcessLoad } from './load/series.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
@@ -49,6 +50,8 @@ export interface AppFacts {
   readonly volumes: Table<VolumeCopy> | undefined;
   /** Absent while no keeper answers. */
   readonly keeper?: KeeperFacts | undefined;
+  /** Present until the backup has read the volumes, or has given up. */
+  readonly backup_stop?: StopRequest | undefined;
   /** The leases of volumes with `failover: auto` that its tree has now. */
   readonly leases?: Table<true> | undefined;
   /** By `APP/PROCESS`, while an update watches the app. */

@@ -2,7 +2,7 @@
 // `npm run generate` makes the classes for the Lua modules from these types.
 
 import { isObject, type JsonObject } from '../../base/json.ts';
-import type { VolumeState } from '../storage/model/state.ts';
+import type { BackupStop, VolumeState } from '../storage/model/state.ts';
 import type { AppView, JobView, UpdateView } from './api.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
 import type { FeedbackState, RegressionState } from './feedback.ts';
@@ -137,6 +137,8 @@ export interface AppState {
   readonly volumes: Table<string>;
   /** By the name of the volume. Absent until a leader newer than version 0.2.0 has run a round. */
   readonly identities?: Table<VolumeState>;
+  /** By the host that has asked. */
+  readonly backup_stops?: Table<BackupStop>;
   /** The next `move` waits until the hosts have read their volumes for this mark. */
   readonly survey?: Mark;
   /** The addresses that it has taken from other apps, as `DOMAIN` or `DOMAIN/PATH`. */

@@ -1,6 +1,7 @@
 --- Schedules the apps of `stellwerk deploy`. Each step in apps/ changes only the `round` that it gets.
 local actions = require 'stellwerk/apps/actions'
 local autoscale = require 'stellwerk/apps/autoscale'
+local backups = require 'stellwerk/apps/backups'
 local copies = require 'stellwerk/apps/copies'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
@@ -28,6 +29,7 @@ function apps.schedule(input)
   for _, app in pairs(round.apps) do
     volumes.observe(round, app)
     instances.observe(round, app)
+    backups.observe(round, app)
   end
   domains.settle(round)
   rebalance.observe(round)
@@ -49,6 +51,7 @@ function apps.schedule(input)
     end
   end
   domains.settle(round)
+  backups.decide(round)
   images.finish(round)
   doors.assign(round)
   tunnels.step(round)

@@ -3,6 +3,7 @@ import actions from './apps/actions.lua';
 import after from './apps/after.lua';
 import autoscale from './apps/autoscale.lua';
 import avoid from './apps/avoid.lua';
+import backups from './apps/backups.lua';
 import capabilities from './apps/capabilities.lua';
 import copies from './apps/copies.lua';
 import domains from './apps/domains.lua';
@@ -53,6 +54,7 @@ const steps = {
   after,
   autoscale,
   avoid,
+  backups,
   capabilities,
   copies,
   domains,

@@ -17,7 +17,7 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
   const tar = tarStreams({ peers, keys, connector, keeper, audit: (entry) => audit.note(entry) });
   return {
     notes: replication.notes,
-    facts: replication.facts,
+    facts: () => ({ ...replication.facts(), backup_stop: backups.stopRequest() }),
     problems: replication.problems,
     backups: backups.view,
     routes: [

@@ -78,7 +78,8 @@ describe('equal requests', () => {
     stops.push(remove);
     const log = openAuditLog({ dir, keep: defaultLogKeep, nowMs: Date.now });
     const { port } = await start({ onChange: changing().onChange, routes: [auditRoute(log)] });
-    const paths = async () => JSON.parse((await ask({ port, path: '/v1/audit' })).text).entries.map(({ path }) => path);
+    const paths = async () =>
+      JSON.parse((await ask({ port, path: '/v1/audit' })).text).entries.map(({ path }: { path: string }) => path);
     expect(await paths()).toEqual([]);
     const entry = { principal: 'vera', address: '::1', method: 'POST', error: null, action: null, tookMs: 0 };
     log.note({ ...entry, path: '/v1/ui', status: 200 });

@@ -14,7 +14,6 @@ import {
 import { isTaskOf, planTasks, type Task } from '../../../src/apps/storage/backup/plan.ts';
 import { changedPolicy, type Result, type Shared } from '../../../src/apps/storage/backup/records.ts';
 import { expiredBackups, snapshotsToForget } from '../../../src/apps/storage/backup/retention.ts';
-import { MustWait, usersOf } from '../../../src/apps/storage/backup/sources.ts';
 import { chooseState } from '../../../src/cli/host/backup/recover.ts';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
@@ -210,13 +209,6 @@ describe('the tasks', () => {
     expect(problems(late, lost)).toEqual([
       'backup-overdue: The backup of the volume wiki/data is overdue: its host is lost',
     ]);
-  });
-
-  it('stop the processes of a plain volume, but wait for a job or an update', () => {
-    expect(usersOf(wiki(), ['wiki/data'])).toEqual({ containers: ['app@wiki/db-r1-0.0'], stopMs: minute });
-    const job = { 'dump-r1-1': { kind: 'job', process: 'dump', release: 1 } };
-    expect(() => usersOf(wiki({}, { instances: job }), ['wiki/data'])).toThrow(MustWait);
-    expect(() => usersOf(wiki({}, { updates: [{ outcome: 'running' }] }), ['wiki/data'])).toThrow(MustWait);
   });
 });
 

@@ -42,6 +42,8 @@ export class LocalHost {
       machineId: basename(this.dir),
       firstIdOf: () => this.firstId,
       isBusy: async (volume) => this.busy.has(volume),
+      restart: async () => {},
+      startWaiting: async () => {},
       nowMs: () => Date.now() + this.aheadMs,
       log: () => {},
     };

@@ -5,7 +5,7 @@ import { metaFields } from '../../../src/apps/storage/pool/requests.ts';
 import type { Disk } from './disk.ts';
 import type { World } from './world.ts';
 
-export type ReplicationKeeper = Omit<Keeper, 'limit' | 'rename' | 'remove' | 'unremove'>;
+export type ReplicationKeeper = Omit<Keeper, 'suspend' | 'limit' | 'rename' | 'remove' | 'unremove'>;
 
 export class KeeperProcess {
   readonly #world: World;

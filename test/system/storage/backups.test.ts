@@ -224,13 +224,19 @@ it.skipIf(obstacle !== null)(
     const cluster = new DeployCluster(1);
     onTestFinished(() => cluster.stop());
     await cluster.start({ pool: 'none' });
-    const script = 'trap "echo ended >> /data/log; exit" TERM; echo started >> /data/log; while :; do sleep 0.1; done';
+    const end = 'until [ -e /data/go ]; do sleep 0.1; done; echo ended >> /data/log; exit';
+    const script = `trap "${end}" TERM; echo started >> /data/log; while :; do sleep 0.1; done`;
     const cwd = cluster.sample('diary', {
       manifest: 'config: /config/web.yaml\nport: none\nhttp: none\nupdate: {watch: 0s}\nvolumes: {/data: data}',
     });
     writeFileSync(
       join(cwd, 'config/web.yaml'),
-      JSON.stringify({ executable: '/bin/sh', arguments: ['-c', script], environ: { PATH: '/bin' } }),
+      JSON.stringify({
+        executable: '/bin/sh',
+        arguments: ['-c', script],
+        environ: { PATH: '/bin' },
+        'kill-timeout': 200,
+      }),
     );
     await succeed(cluster.run(['deploy'], { cwd }));
     const repository = join(cluster.dir, 'shared');
@@ -241,7 +247,11 @@ it.skipIf(obstacle !== null)(
     const log = () => readFileSync(cluster.entry.path('data/volumes/diary/data/log'), 'utf8');
     const task = async () => (await cluster.entry.get<BackupsView>('/v1/cluster-backups')).tasks['diary/data'];
 
-    await backups('setup', repository);
+    const setup = backups('setup', repository);
+    const status = async () => (await cluster.run(['status', 'diary'])).output;
+    await expect.poll(status, patiently).toContain('is stopped for a backup');
+    writeFileSync(cluster.entry.path('data/volumes/diary/data/go'), '');
+    await setup;
     await cluster.until('the backup', async () => {
       const { last, failure } = (await task()) ?? {};
       return last ?? failure;

@@ -172,6 +172,23 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     await until(() => !existsSync(lockPathOf(plain.path(volume))));
   });
 
+  it('keeps suspended volumes locked until the caller leaves, and breaks the exports that are unfinished then', async () => {
+    const volumes = ['shop/small', 'shop/large'];
+    await plain.create('shop/small', 'echo 1 > file');
+    await plain.create('shop/large', 'head -c 8000000 /dev/zero > file');
+    const locked = () => volumes.filter((volume) => existsSync(lockPathOf(plain.path(volume))));
+    const suspension = (await plain.keeper.suspend(volumes, [])).on('error', () => {});
+    await buffer((await plain.keeper.export('shop/small', { suspended: true })).stream);
+    await expect(plain.keeper.suspend(['shop/small'], [])).rejects.toMatchObject({ code: 'busy' });
+    expect(locked()).toEqual(volumes);
+    const { stream } = await plain.keeper.export('shop/large', { suspended: true });
+    suspension.destroy();
+    stream.on('error', () => {});
+    await until(() => locked().length === 0);
+    await expect(buffer(stream)).rejects.toThrow();
+    await expect(plain.keeper.export('shop/small', { suspended: true })).rejects.toThrow('not suspended');
+  });
+
   it('exports one path with the ids of the container, and follows no link', async () => {
     await a.create('shop/fetched', 'mkdir dir; echo 1 > dir/file; echo 2 > other; ln -s dir link');
     const { id: snapshot } = await a.snapshot('shop/fetched');

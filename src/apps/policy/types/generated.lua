@@ -42,6 +42,8 @@
 ---@field volumes? table<string, VolumeCopy>
 --- Absent while no keeper answers.
 ---@field keeper? KeeperFacts
+--- Present until the backup has read the volumes, or has given up.
+---@field backup_stop? StopRequest
 --- The leases of volumes with `failover: auto` that its tree has now.
 ---@field leases? table<string, true>
 --- By `APP/PROCESS`, while an update watches the app.
@@ -129,6 +131,8 @@
 ---@field volumes table<string, string>
 --- By the name of the volume. Absent until a leader newer than version 0.2.0 has run a round.
 ---@field identities? table<string, VolumeState>
+--- By the host that has asked.
+---@field backup_stops? table<string, BackupStop>
 --- The next `move` waits until the hosts have read their volumes for this mark.
 ---@field survey? Mark
 --- The addresses that it has taken from other apps, as `DOMAIN` or `DOMAIN/PATH`.
@@ -184,6 +188,16 @@
 ---@field metric? MetricTarget
 --- Present exactly if `min` is 0.
 ---@field sleepAfterMs? number
+
+--- The scheduler's answer. It lasts until the host withdraws its request or is lost.
+---@class BackupStop
+--- The host may have stopped the programs. No instance starts with the volumes.
+---@field granted? true
+--- Why the programs must not stop, or must start again at once.
+---@field obstacle? string
+--- Identifies the request in the scheduler's answer.
+---@field token string
+---@field volumes string[]
 
 ---@class BalanceState
 ---@field hosts table<string, Presence>
@@ -795,6 +809,13 @@
 ---@field yields? string
 --- Until then it leaves the free room to that process.
 ---@field resumes? number
+
+--- A host asks to stop the users of volumes without snapshots, so that it can read them for a backup.
+---@class StopRequest
+---@field app string
+--- Identifies the request in the scheduler's answer.
+---@field token string
+---@field volumes string[]
 
 ---@class StoredFacts
 --- Why its live folder cannot have snapshots.

@@ -1,7 +1,6 @@
 // What the tasks and the routes of backups need from the agent.
 import { join } from 'node:path';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
-import type { TreeClient } from '../../../lithos/tree/client.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { Records } from '../../certificates/catalog.ts';
 import type { HostSettings } from '../../model/host-settings.ts';
@@ -10,6 +9,7 @@ import { openAccess } from './access.ts';
 import { readShared, type Target } from './records.ts';
 import { type Restic, type ResticOptions, withRestic } from './restic.ts';
 import type { StateSources } from './save-state.ts';
+import type { Stops } from './stops.ts';
 
 export interface BackupContext extends Omit<StateSources, 'agents'> {
   readonly settings: () => HostSettings | null;
@@ -17,7 +17,7 @@ export interface BackupContext extends Omit<StateSources, 'agents'> {
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
   readonly http: Pick<PeerClient, 'postOnce'>;
   readonly keeper: Keeper;
-  readonly tree: () => Pick<TreeClient, 'status' | 'restart'>;
+  readonly stops: Pick<Stops, 'obtain'>;
   readonly secretsKeyFile: string;
   /** Aborts when the agent stops. */
   readonly signal: AbortSignal;

@@ -10,7 +10,8 @@ import { readRecovery } from './recovery-file.ts';
 import { repositoryId } from './repository.ts';
 import { ResticError } from './restic.ts';
 import { saveState, type Writer } from './save-state.ts';
-import { MustWait, Sources } from './sources.ts';
+import { Sources } from './sources.ts';
+import { MustWait } from './stops.ts';
 import { pruneBackups, verifyBackups } from './upkeep.ts';
 import { saveVolume } from './volumes.ts';
 
@@ -106,13 +107,14 @@ async function attempt(
       });
     });
     return { ...task.stamp, last: { ...last, ...stop() } };
-  } catch (error) {
+  } catch (thrown) {
     if (signal.aborted) return null;
+    const error = sources?.revocation ?? thrown;
     const text = `on ${host}: ${errorText(error)}`.slice(0, maxFailureLetters);
     if (text !== task.failure?.text) log(`backups: ${task.name} ${text}`);
     const before = readShared(records).results.get(task.name);
     const { series, request } = task.stamp;
-    const isWaiting = (isLocked(error) || error instanceof MustWait) && !stop();
+    const isWaiting = error instanceof MustWait || (isLocked(error) && !stop());
     return {
       ...(before?.series === series && before),
       series,

@@ -1,44 +1,40 @@
 // Captures the volumes of an app at one moment, because its programs may write to several.
-import { createReadStream, createWriteStream, lstatSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
-import { join } from 'node:path';
+import { createReadStream, createWriteStream, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { addAbortSignal, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { lockPathOf } from '../../../lithos/volumes/pool.ts';
-import { usualStopMs } from '../../model/release.ts';
-import { type AppState, containerName, specOf, volumesOf } from '../../model/state.ts';
 import type { Exported, KeeperList } from '../pool/api.ts';
 import type { BackupContext } from './context.ts';
 import type { Task } from './plan.ts';
 import { proveAccess } from './repository.ts';
 import type { Writer } from './save-state.ts';
 
-/** The task cannot run now, and nothing is wrong. */
-export class MustWait extends Error {}
-
 export type Source = { readonly atMs: number } & ({ readonly snapshot: string } | { readonly exported: Exported });
 
 const holdOwner = 'backup';
-const lookMs = 50;
 /** In addition to the time that a program gets to stop. */
 const stopMarginMs = 30_000;
 /** A local copy must leave this much of the disk. */
 const spareBytes = 2 ** 30;
 
-/**
- * Volumes with snapshots cause no interruption. For the others, the keeper's lock keeps the containers from starting
- * again, so they return by themselves if the agent dies.
- */
+/** Volumes with snapshots cause no interruption. For the others, the keeper stops the containers. */
 export class Sources {
   /** Set once containers were stopped. */
   hasStopped = false;
   readonly #context: BackupContext;
   readonly #tasks: readonly Task[];
   readonly #ends: (() => unknown)[] = [];
+  #revoked: AbortSignal | undefined;
   #taken: Promise<ReadonlyMap<string, Source>> | null = null;
 
   constructor(context: BackupContext, tasks: readonly Task[]) {
     this.#context = context;
     this.#tasks = tasks;
+  }
+
+  /** Why the scheduler has ended the stop early. That explains the failure of the streams. */
+  get revocation(): unknown {
+    return this.#revoked?.reason;
   }
 
   /** The first call captures all volumes. */
@@ -74,40 +70,27 @@ export class Sources {
   }
 
   async #exportStopped(volumes: readonly string[], { restic, cluster }: Writer): Promise<readonly Exported[]> {
-    const { keeper, tree, state, settings } = this.#context;
+    const { keeper, stops } = this.#context;
     // A repository that is locked or full must not cost an interruption.
     await proveAccess(restic, cluster);
-    const app = state()?.apps[volumes[0]?.split('/')[0] ?? ''];
-    const { containers, stopMs } = app === undefined ? { containers: [], stopMs: 0 } : usersOf(app, volumes);
-    const asked = volumes.map((name) => keeper.export(name, { waitMs: stopMs + stopMarginMs }));
-    let isSettled = false;
-    const settled = Promise.allSettled(asked).finally(() => {
-      isSettled = true;
+    const stop = await stops.obtain(
+      dirname(volumes[0] ?? ''),
+      volumes.map((name) => basename(name)),
+    );
+    const suspension = await keeper.suspend(volumes, stop.containers).catch((error: unknown) => {
+      stop.end();
+      throw error;
     });
-    const ended = asked.map(async (each) => {
-      // Reading the stream throws its error.
-      const { stream } = await each;
-      await new Promise((resolve) => stream.on('error', resolve).on('close', resolve));
-    });
-    // access(2), and so existsSync, ignores the capability with which the agent enters the folder of the app.
-    const isLocked = (name: string): boolean =>
-      lstatSync(lockPathOf(join(settings()?.volumes ?? '', name)), { throwIfNoEntry: false }) !== undefined;
-    const released = Promise.allSettled(ended).then(async () => {
-      for (let tries = 0; tries < 100 && volumes.some(isLocked); tries++) await sleep(lookMs);
-      // Their refused starts have lengthened the pause before the next one.
-      for (const { name, phase } of this.hasStopped ? (await tree().status()).containers : [])
-        if (containers.includes(name) && phase === 'waiting') await tree().restart(name, 'backup');
-    });
-    released.catch(() => {});
+    [this.hasStopped, this.#revoked] = [stop.containers.length > 0, stop.revoked];
+    const resume = (): void => void suspension.destroy();
+    const resumed = closeOf(addAbortSignal(stop.revoked, suspension)).then(stop.end);
+    const asked = volumes.map((name) => keeper.export(name, { suspended: true, waitMs: stop.stopMs + stopMarginMs }));
+    Promise.all(asked.map(async (each) => closeOf((await each).stream))).then(resume, resume);
     this.#ends.push(async () => {
-      for (const each of await settled) if (each.status === 'fulfilled') each.value.stream.destroy();
-      await released;
+      resume();
+      for (const each of await Promise.allSettled(asked)) if (each.status === 'fulfilled') each.value.stream.destroy();
+      await resumed;
     });
-    while (!isSettled && !volumes.every(isLocked)) await sleep(lookMs);
-    if (!isSettled) {
-      this.hasStopped = containers.length > 0;
-      await Promise.all(containers.map((name) => tree().restart(name, 'backup')));
-    }
     return Promise.all(asked);
   }
 
@@ -127,22 +110,9 @@ export class Sources {
   }
 }
 
-/** Throws MustWait if a stop would break a job or an update. */
-export function usersOf(
-  app: AppState,
-  volumes: readonly string[],
-): { readonly containers: readonly string[]; readonly stopMs: number } {
-  const users = Object.entries(app.instances).filter(
-    ([, instance]) =>
-      !instance.finished &&
-      instance.result === undefined &&
-      volumesOf(app, instance).some((name) => volumes.includes(`${app.name}/${name}`)),
-  );
-  const busy = users.find(([, { kind }]) => kind !== undefined)?.[1].process;
-  if (busy !== undefined || app.updates[0]?.outcome === 'running')
-    throw new MustWait(`a backup without snapshots needs a stop, and ${busy ?? 'an update'} is running`);
-  const times = users.map(([, { release, process }]) => specOf(app, release)?.processes[process]?.stopWithinMs ?? 0);
-  return { containers: users.map(([name]) => containerName(app.name, name)), stopMs: Math.max(usualStopMs, ...times) };
+/** Never rejects, because reading the stream throws its error. */
+function closeOf(stream: Readable): Promise<unknown> {
+  return new Promise((resolve) => stream.on('error', resolve).on('close', resolve));
 }
 
 function hasRoom(dir: string, names: readonly string[], volumes: KeeperList['volumes']): boolean {

@@ -6,12 +6,15 @@ import { withBorrowedImage } from '../../host/borrowed-image.ts';
 import { routerPath } from '../../router/layout.ts';
 import { keyFileOf } from '../../setup/keys.ts';
 import type { StorageContext } from '../context.ts';
+import type { StopRequest } from '../model/state.ts';
 import type { BackupsView } from './api.ts';
 import type { BackupContext } from './context.ts';
 import { backupRoutes, backupsView } from './routes.ts';
 import { runNext } from './runner.ts';
+import { Stops } from './stops.ts';
 
 export interface Backups {
+  readonly stopRequest: () => StopRequest | undefined;
   readonly routes: readonly Route[];
   /** Null unless this node leads, so that one node reports the problems. */
   readonly view: () => BackupsView | null;
@@ -19,14 +22,15 @@ export interface Backups {
 
 /** Starts the backups to a restic repository. Nothing runs until one is configured. */
 export function startBackups(storage: StorageContext): Backups {
-  const { records, cluster, http, tree, keeper, sync, images, settings, state, stops, warn } = storage;
+  const { records, cluster, http, verwalter, keeper, sync, images, settings, state, onChange, stops, warn } = storage;
   const { configDir, syncDir, storageDir, lithosMaster } = storage;
   const stopped = new AbortController();
+  const backupStops = new Stops({ peers: cluster, state, signal: stopped.signal, onChange });
   const context: BackupContext = {
     ...{ records, http, peers: cluster, settings, state, keeper, signal: stopped.signal, log: warn },
     sync: () => sync.summary,
     withImage: (path, use) => withBorrowedImage({ images, sync, signal: stopped.signal }, path, use),
-    tree: tree.client,
+    stops: backupStops,
     secretsKeyFile: keyFileOf(configDir, 'secrets'),
     folders() {
       const current = settings();
@@ -42,8 +46,14 @@ export function startBackups(storage: StorageContext): Backups {
     (problem) => warn(`backups: ${problem}`),
   );
   loop.wake();
-  stops.push(loop.stop, () => stopped.abort(), records.onChange(loop.wake));
+  stops.push(
+    loop.stop,
+    () => stopped.abort(),
+    records.onChange(loop.wake),
+    verwalter.onChange(() => queueMicrotask(() => backupStops.follow())),
+  );
   return {
+    stopRequest: () => backupStops.request,
     routes: backupRoutes(context),
     view: () => (cluster.leadership().role === 'leader' ? backupsView(context, Date.now()) : null),
   };

@@ -114,6 +114,22 @@ export interface VolumeState extends VolumeIdentity {
   readonly lease?: string;
 }
 
+/** A host asks to stop the users of volumes without snapshots, so that it can read them for a backup. */
+export interface StopRequest {
+  readonly app: string;
+  /** Identifies the request in the scheduler's answer. */
+  readonly token: string;
+  readonly volumes: readonly string[];
+}
+
+/** The scheduler's answer. It lasts until the host withdraws its request or is lost. */
+export interface BackupStop extends Omit<StopRequest, 'app'> {
+  /** The host may have stopped the programs. No instance starts with the volumes. */
+  readonly granted?: true;
+  /** Why the programs must not stop, or must start again at once. */
+  readonly obstacle?: string;
+}
+
 /** All volumes of one move have the same value. */
 export interface MoveState {
   /** Identifies the move in the reports of the source. */

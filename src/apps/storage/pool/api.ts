@@ -142,6 +142,8 @@ export interface ExportRequest {
   readonly path?: string;
   /** For the live folder: no container starts with it from now on, and those that have it get this long to end. */
   readonly waitMs?: number;
+  /** For the live folder: the caller has suspended it. The stream fails if the suspension ends first. */
+  readonly suspended?: true;
 }
 
 export interface Exported {
@@ -209,6 +211,11 @@ export interface Keeper {
   receive(volume: string, request: ReceiveRequest, stream: Readable): Promise<Snapshot>;
   /** An uncompressed tar stream with the ids of the container. It also works without btrfs. */
   export(volume: string, request?: ExportRequest): Promise<Exported>;
+  /**
+   * Stops the containers, and lets none start with these volumes while the returned empty stream is open. They start
+   * again when it closes, so also if the caller dies. It returns before they have ended.
+   */
+  suspend(volumes: readonly string[], containers: readonly string[]): Promise<Readable>;
   /** Makes a snapshot of an uncompressed tar stream. It also works without btrfs. */
   import(volume: string, request: ImportRequest, stream: Readable): Promise<Snapshot>;
   /** Makes a snapshot the live folder. Does nothing if the record has this id, and this generation or a later one. */

@@ -62,6 +62,7 @@ export function keeperClient(socketPath: string): Keeper {
       const stream = await post(socketPath, 'export', [volume, asked]);
       return { meta: JSON.parse(decodeURIComponent(String(stream.headers[metaHeader]))), stream };
     },
+    suspend: (...values) => post(socketPath, 'suspend', values),
     import: call('import'),
     promote: call('promote'),
     hold: call('hold'),

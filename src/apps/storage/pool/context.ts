@@ -16,6 +16,10 @@ export interface KeeperHost {
   firstIdOf(app: string): number;
   /** Whether a container has the volume. Rejects if that is not known. */
   isBusy(volume: string): Promise<boolean>;
+  /** Ends the containers. lithos starts each again, and repeats that while one of its volumes is locked. */
+  restart(containers: readonly string[]): Promise<void>;
+  /** Starts those of the containers that wait for their next attempt. */
+  startWaiting(containers: readonly string[]): Promise<void>;
   nowMs(): number;
   log(text: string): void;
 }
@@ -27,6 +31,8 @@ export function appOf(volume: string): string {
 export class Context {
   readonly host: KeeperHost;
   readonly store: Store;
+  /** By volume. A signal aborts when its suspension ends. */
+  readonly suspensions = new Map<string, AbortSignal>();
   readonly #queues = new Map<string, Promise<unknown>>();
   /** `VOLUME/ID` of the snapshots that streams are using, once for each stream. */
   readonly #pins: string[] = [];

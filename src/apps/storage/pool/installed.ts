@@ -25,6 +25,11 @@ export function volumesRootOf(master: MasterConfig): string {
 
 export function installedHost(master: MasterConfig, machineId: string, log: (text: string) => void): KeeperHost {
   const tree = treeClient(join(master.runtimeDir, 'tree.sock'), 30_000);
+  const restart = async (names: readonly string[], phase?: 'waiting'): Promise<void> => {
+    const { containers } = await tree.status();
+    const found = containers.filter((each) => names.includes(each.name) && each.phase === (phase ?? each.phase));
+    await Promise.all(found.map(({ name }) => tree.restart(name, 'backup')));
+  };
   return {
     root: volumesRootOf(master),
     runtimeDir: master.runtimeDir,
@@ -41,6 +46,8 @@ export function installedHost(master: MasterConfig, machineId: string, log: (tex
       });
       return copies[sandboxOf(appOf(volume))]?.[basename(volume)]?.busy === true;
     },
+    restart: (containers) => restart(containers),
+    startWaiting: (containers) => restart(containers, 'waiting'),
     nowMs: Date.now,
     log,
   };

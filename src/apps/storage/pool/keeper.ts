@@ -10,6 +10,7 @@ import { promote, remove, rename, retire, unremove } from './promote.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
 import { metaFields } from './requests.ts';
 import { surveyor } from './survey.ts';
+import { suspend } from './suspend.ts';
 import { takeSnapshot } from './take.ts';
 import { exportTar, importTar } from './tar.ts';
 import { Receiver, send } from './transfer.ts';
@@ -68,6 +69,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     receive: (volume, request, input) =>
       after(() => receiver.receive(volume, { ...request, meta: metaFields(request.meta) }, input)),
     export: (volume, request = {}) => inTurn(volume, () => exportTar(context, volume, request)),
+    suspend: (volumes, containers) => after(() => suspend(context, volumes, containers)),
     import: (volume, request, input) =>
       after(() =>
         importTar(context, volume, { ...request, ...(request.meta && { meta: metaFields(request.meta) }) }, input),

@@ -31,8 +31,8 @@ export type Plan =
     }
   | { readonly kind: 'rename'; readonly to: string };
 
-/** Refuses if a container still has the volume after `waitMs`. Call it in the turn of the volume. */
-export async function lock(context: Context, volume: string, waitMs = 0): Promise<void> {
+/** From now on, lithos starts no container with the volume. Call it in the turn of the volume. */
+export async function forbidStarts(context: Context, volume: string): Promise<void> {
   const path = context.live(volume);
   // An earlier plan may have failed, for example on a full disk.
   await completePlan(context, volume);
@@ -41,14 +41,21 @@ export async function lock(context: Context, volume: string, waitMs = 0): Promis
   // The files may have set-id bits. lithos opens the folder to the app at each start.
   chmodSync(dirname(path), statSync(dirname(path)).mode & 0o710);
   replaceFile(lockPathOf(path), '', { durable: false });
-  // The lock comes first, so that no container can start after this answer.
-  try {
-    for (const endMs = performance.now() + waitMs; await context.host.isBusy(volume); await sleep(100))
-      if (performance.now() >= endMs) throw new KeeperError('busy', `a container is using ${volume}`);
-  } catch (error) {
-    unlock(path);
+}
+
+/** Refuses if a container still has the volume after `waitMs`. Only `forbidStarts` makes the answer last. */
+export async function untilUnused({ host }: Context, volume: string, waitMs = 0, signal?: AbortSignal): Promise<void> {
+  for (const endMs = performance.now() + waitMs; await host.isBusy(volume); await sleep(100, undefined, { signal }))
+    if (performance.now() >= endMs) throw new KeeperError('busy', `a container is using ${volume}`);
+}
+
+/** Takes the volume from lithos until `unlock`. Call it in the turn of the volume. */
+export async function lock(context: Context, volume: string, waitMs = 0): Promise<void> {
+  await forbidStarts(context, volume);
+  await untilUnused(context, volume, waitMs).catch((error: unknown) => {
+    unlock(context.live(volume));
     throw error;
-  }
+  });
 }
 
 export function unlock(path: string): void {

@@ -66,8 +66,14 @@ const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
   receive: [volume, fields({ meta, ...transfer })],
   export: [
     volume,
-    fields({ snapshot: optional(id), waitMs: optional(whole(0)), path: optional(text(/^[^\0]{0,4096}$/)) }),
+    fields({
+      snapshot: optional(id),
+      waitMs: optional(whole(0)),
+      suspended: flag,
+      path: optional(text(/^[^\0]{0,4096}$/)),
+    }),
   ],
+  suspend: [list(volume), list(line)],
   import: [volume, fields({ meta: optional(meta), label: optional(line) })],
   promote: [volume, fields({ snapshot: id, ...identity, keepAs: optional(oneOf('restore', 'diverged')), plain: flag })],
   hold: [volume, line, list(id)],

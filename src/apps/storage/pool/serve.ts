@@ -42,12 +42,14 @@ async function answer(operations: Operations, asked: IncomingMessage, reply: Ser
   checkCall(method, values);
   const operation = operations[method] as (...values: readonly unknown[]) => Promise<unknown>;
   const value = await operation(...(values as readonly unknown[]), () => bodyOf(asked, reply));
-  if (method !== 'send' && method !== 'export') return void reply.end(JSON.stringify({ value }));
+  if (!['send', 'export', 'suspend'].includes(method)) return void reply.end(JSON.stringify({ value }));
   if (method === 'export') reply.setHeader(metaHeader, encodeURIComponent(JSON.stringify((value as Exported).meta)));
   const stream = method === 'export' ? (value as Exported).stream : (value as Readable);
   if (reply.destroyed) return void stream.destroy();
   reply.flushHeaders();
-  await pipeline(stream, reply);
+  // A suspension has no other end than that of its connection.
+  if (method === 'suspend') reply.on('close', () => stream.destroy());
+  else await pipeline(stream, reply);
 }
 
 /** `users` may use it, besides root. */

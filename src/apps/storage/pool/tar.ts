@@ -1,7 +1,7 @@
 // Exports and imports tar streams with the ids of the container. This works on any file system.
 import { existsSync, lstatSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Readable } from 'node:stream';
+import { addAbortSignal, type Readable } from 'node:stream';
 import { inspectVolume } from '../../../lithos/volumes/record.ts';
 import { appIdCount } from '../../model/app-sandbox.ts';
 import {
@@ -14,7 +14,7 @@ import {
 } from './api.ts';
 import { createSubvolume } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
-import { lock, unlock } from './live.ts';
+import { lock, unlock, untilUnused } from './live.ts';
 import { poolObstacle } from './pool.ts';
 import { confined, feed, outputOf, run, start, syncDisk } from './programs.ts';
 import { metaFields } from './requests.ts';
@@ -62,7 +62,7 @@ function pack({ host }: Context, folder: string, path: string, firstId: number):
 export async function exportTar(
   context: Context,
   volume: string,
-  { snapshot, path = '', waitMs }: ExportRequest,
+  { snapshot, path = '', waitMs, suspended }: ExportRequest,
 ): Promise<Exported> {
   const { store } = context;
   if (snapshot !== undefined) {
@@ -73,12 +73,25 @@ export async function exportTar(
   const live = context.live(volume);
   if (['missing', undefined].includes(inspectVolume(live)?.state) || !existsSync(live))
     throw new KeeperError('missing', `${volume} has no folder on this host`);
-  await lock(context, volume, waitMs);
+  const suspension = suspended && context.suspensions.get(volume);
+  if (suspended && !suspension) throw new KeeperError('busy', `${volume} is not suspended`);
+  await (suspension ? untilUnused(context, volume, waitMs, suspension) : lock(context, volume, waitMs));
+  const release = (): void => (suspension ? undefined : unlock(live));
   try {
     const meta = metaOf(context, volume, { reason: 'move' });
-    return { meta, stream: pack(context, live, path, meta.firstId).on('close', () => unlock(live)) };
+    const stream = pack(context, live, path, meta.firstId).on('close', release);
+    // An error that nobody awaits yet must not end the keeper.
+    return {
+      meta,
+      stream: suspension
+        ? addAbortSignal(
+            suspension,
+            stream.on('error', () => {}),
+          )
+        : stream,
+    };
   } catch (error) {
-    unlock(live);
+    release();
     throw error;
   }
 }

@@ -1,0 +1,118 @@
+// Asks the scheduler for the stop that a backup without snapshots needs. apps/backups.lua answers.
+import { randomUUID } from 'node:crypto';
+import { can, levelOfVersion } from '../../../base/host-capabilities.ts';
+import type { Peers } from '../../../verwalter/ports.ts';
+import { usualStopMs } from '../../model/release.ts';
+import { type AppState, type AppsState, containerName, specOf, volumesOf } from '../../model/state.ts';
+import type { StopRequest } from '../model/state.ts';
+
+/** The task cannot run now, and nothing is wrong. */
+export class MustWait extends Error {}
+
+export interface Stop {
+  readonly containers: readonly string[];
+  /** The longest time that one of them may take to end. */
+  readonly stopMs: number;
+  /** Aborts with a `MustWait` when the scheduler needs the volumes. */
+  readonly revoked: AbortSignal;
+  /** Call it once the containers can start again. */
+  end(): void;
+}
+
+export interface StopsOptions {
+  readonly peers: Pick<Peers, 'members' | 'leadership'>;
+  readonly state: () => AppsState | null;
+  /** Aborts when the agent stops. */
+  readonly signal: AbortSignal;
+  /** `request` has changed. */
+  readonly onChange: () => void;
+}
+
+const answerMs = 30_000;
+
+/** The runner does one task at a time, so a host has at most one request. */
+export class Stops {
+  /** Part of the host's facts. */
+  request: StopRequest | undefined;
+  readonly #options: StopsOptions;
+  #follow = (): void => {};
+
+  constructor(options: StopsOptions) {
+    this.#options = options;
+  }
+
+  /** Must be called after each change of the schedule. */
+  follow(): void {
+    this.#follow();
+  }
+
+  /** Rejects with a `MustWait` unless the users of these volumes may stop now. */
+  async obtain(app: string, volumes: readonly string[]): Promise<Stop> {
+    const { state, signal, onChange } = this.#options;
+    const revocation = new AbortController();
+    const revoke = (obstacle: string): void =>
+      revocation.abort(new MustWait(`a backup without snapshots needs a stop, and ${obstacle}`));
+    const end = (): void => {
+      [this.request, this.#follow] = [undefined, () => {}];
+      onChange();
+    };
+    if (this.#hasOlderLeader()) {
+      const obstacle = localObstacle(state()?.apps[app], volumes);
+      if (obstacle !== null) revoke(obstacle);
+    } else {
+      const request = { app, volumes, token: randomUUID() };
+      const timer = setTimeout(() => revoke('the scheduler has not answered'), answerMs);
+      let isGranted = false;
+      const stopWaiting = (): void => revoke('the agent stops');
+      await new Promise<unknown>((resolve) => {
+        revocation.signal.addEventListener('abort', resolve);
+        signal.addEventListener('abort', stopWaiting);
+        if (signal.aborted) stopWaiting();
+        this.#follow = () => {
+          const stops = Object.values(state()?.apps[app]?.backup_stops ?? {});
+          const answer = stops.find(({ token }) => token === request.token);
+          if (answer?.obstacle !== undefined) revoke(answer.obstacle);
+          else if (answer === undefined && isGranted) revoke('the scheduler has ended it');
+          isGranted ||= answer !== undefined;
+          if (isGranted) resolve(null);
+        };
+        this.request = request;
+        onChange();
+      });
+      clearTimeout(timer);
+      signal.removeEventListener('abort', stopWaiting);
+    }
+    if (revocation.signal.aborted) end();
+    revocation.signal.throwIfAborted();
+    return { ...containersOf(state()?.apps[app], volumes), revoked: revocation.signal, end };
+  }
+
+  #hasOlderLeader(): boolean {
+    const { peers } = this.#options;
+    const leadership = peers.leadership();
+    const leader = peers.members().find(({ id }) => leadership.role === 'follower' && id === leadership.leaderId);
+    return !can(levelOfVersion(leader?.version), 'backup-stops');
+  }
+}
+
+function usersOf(app: AppState, volumes: readonly string[]) {
+  return Object.entries(app.instances).filter(
+    ([, instance]) =>
+      !instance.finished &&
+      instance.result === undefined &&
+      volumesOf(app, instance).some((name) => volumes.includes(name)),
+  );
+}
+
+/** A leader of version 0.3.0 answers no request, so the host applies the rule of that version. */
+function localObstacle(app: AppState | undefined, volumes: readonly string[]): string | null {
+  const job = app && usersOf(app, volumes).find(([, { kind }]) => kind !== undefined)?.[1].process;
+  return job !== undefined || app?.updates[0]?.outcome === 'running' ? `${job ?? 'an update'} is running` : null;
+}
+
+function containersOf(app: AppState | undefined, volumes: readonly string[]): Pick<Stop, 'containers' | 'stopMs'> {
+  if (app === undefined) return { containers: [], stopMs: 0 };
+  const users = usersOf(app, volumes).filter(([, { kind }]) => kind === undefined);
+  const times = users.map(([, { release, process }]) => specOf(app, release)?.processes[process]?.stopWithinMs ?? 0);
+  return { containers: users.map(([name]) => containerName(app.name, name)), stopMs: Math.max(usualStopMs, ...times) };
+}
