@@ -46,7 +46,6 @@ const hour = 3_600_000;
 /** In each hour, a node is down for half an hour, and another one reports increasing errors for five minutes. */
 function planOf(nodes: number, hours: number): Plan {
   return {
-    app: null,
     start: 1_799_971_200_000,
     datacenters: new Map(),
     metrics: new Map([

@@ -1,15 +1,16 @@
 import type { Configuration } from './configuration/configuration.ts';
 import type { State } from './decide/state.ts';
 import type { ErrorBoard } from './error-board.ts';
+import type { Policy } from './policy.ts';
 import type { Peers } from './ports.ts';
 import { planRoles } from './render/plan.ts';
 import { nameInSchedule } from './render/variables.ts';
-import { includedScheduler } from './scheduler/library.ts';
 import type { Services } from './services.ts';
 import type { Shell } from './shell.ts';
 import type { Verwalter, VerwalterStatus } from './verwalter.ts';
 
 export interface NodeParts {
+  readonly policy: Policy;
   readonly peers: Peers;
   readonly shell: Shell;
   readonly services: Services;
@@ -20,11 +21,12 @@ export interface NodeParts {
 
 /** What the agent and its routes can ask of a running node. */
 export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'stop'> {
-  const { peers, shell, configuration, errors, log } = parts;
+  const { policy, peers, shell, configuration, errors, log } = parts;
   const { renderer, queries, timeTravel } = parts.services;
   const { state, dispatch, desk } = shell;
   const ownRound = () => (state().leadership.role === 'leader' ? shell.rounds.last() : null);
   return {
+    policy,
     timeTravel,
     status: () => statusOf(parts),
     counts: () => ({ ...shell.counts(), errorsOccurred: errors.occurred(), rolesFailed: renderer.status().failures }),
@@ -71,7 +73,7 @@ export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'st
     schedulerKind() {
       const main = configuration.sources()?.files['main.lua'];
       if (main === undefined) return null;
-      return main === includedScheduler ? 'included' : 'own';
+      return main === policy.library.main ? 'included' : 'own';
     },
     hurry: (kind = 'ready') => dispatch({ kind }),
     standAside() {

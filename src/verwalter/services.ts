@@ -30,7 +30,8 @@ export function startServices(
   options: VerwalterOptions,
   { configuration, errors, log, changed }: ServiceHooks,
 ): Services {
-  const { configDir, storageDir, library } = options;
+  const { configDir, storageDir } = options;
+  const { library } = options.policy;
   const { hostname, id } = options.peers.self;
   const worker = options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl };
   const limits = options.schedulerLimits === undefined ? {} : { limits: options.schedulerLimits };

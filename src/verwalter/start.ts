@@ -6,7 +6,7 @@ import { startShell } from './shell.ts';
 import type { Verwalter, VerwalterOptions } from './verwalter.ts';
 
 export function startVerwalter(options: VerwalterOptions): Verwalter {
-  const { peers } = options;
+  const { peers, policy } = options;
   const log = options.log ?? (() => {});
   const listeners = new Set<() => void>();
   let announced = '';
@@ -33,7 +33,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   peers.mayLead(false);
   const configuration: Configuration = openConfiguration({
     configDir: options.configDir,
-    library: options.library,
+    library: policy.library,
     runner: services.runner,
     strictScheduler: options.strictScheduler ?? false,
     setError(kind, text) {
@@ -57,7 +57,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   changed();
 
   return {
-    ...operationsOf({ peers, shell, services, configuration, errors, log }),
+    ...operationsOf({ policy, peers, shell, services, configuration, errors, log }),
     onChange(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);

@@ -2,6 +2,7 @@ import type { Json, JsonObject } from '../base/json.ts';
 import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
 import type { QueuedAction, State } from './decide/state.ts';
 import type { LogKeep } from './log/retention.ts';
+import type { Policy } from './policy.ts';
 import type { Datacenters, Leadership, MetricSource, PeerHttp, Peers, ScheduleStamp } from './ports.ts';
 import type { RecordKeep } from './recording/record-keep.ts';
 import type { RoleStatus } from './render/renderer.ts';
@@ -10,7 +11,6 @@ import type { Counts } from './round/counts.ts';
 import type { RoundSummary } from './round/round.ts';
 import type { Schedule } from './schedule/schedule.ts';
 import type { SchedulerLimits } from './scheduler/engine.ts';
-import type { Library } from './scheduler/library.ts';
 import type { TimeTravel } from './time-travel/time-travel.ts';
 
 // Options and interface of a node's running verwalter.
@@ -20,8 +20,7 @@ export interface VerwalterOptions {
   readonly metrics: MetricSource;
   readonly peerHttp: PeerHttp;
   readonly datacenters?: Datacenters;
-  /** What schedulers can require. */
-  readonly library: Library;
+  readonly policy: Policy;
   readonly configDir: string;
   readonly storageDir: string;
   readonly logDir: string;
@@ -101,6 +100,7 @@ export interface VerwalterCounts extends Counts {
 export type ActionReply = DeskReply | { readonly leader: string };
 
 export interface Verwalter {
+  readonly policy: Policy;
   /** Recorded rounds and the operations on them. */
   readonly timeTravel: TimeTravel;
   status(): VerwalterStatus;

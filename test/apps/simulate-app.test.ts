@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { readManifest } from '../../src/apps/project/manifest/read.ts';
-import { simulateApp } from '../../src/apps/simulate/simulate-app.ts';
+import { appSimulation } from '../../src/apps/simulate/simulate-app.ts';
 import { readConfig } from '../../src/config/load.ts';
 import { includedSources } from '../../src/verwalter/scheduler/sources.ts';
-import { planSchema } from '../../src/verwalter/simulate/plan.ts';
+import { planSchemaWith } from '../../src/verwalter/simulate/plan.ts';
 import { runWithApps } from '../support/run-with-apps.ts';
 
 async function simulated(trace: string, minutes: number) {
@@ -17,11 +17,14 @@ async function simulated(trace: string, minutes: number) {
   writeFileSync(join(folder, 'trace.csv'), trace);
   const text = `app: {manifest: stellwerk.yaml, requests: {web: !Trace {file: trace.csv, every: 10m}}}
 events: [!Load {at: 5m, for: 2m, factor: 4}]`;
-  const plan = readConfig('plan.yaml', Buffer.from(text), planSchema);
-  if (plan.kind === 'refused') throw new Error(JSON.stringify(plan.problems));
+  const read = readConfig('plan.yaml', Buffer.from(text), planSchemaWith(appSimulation));
+  if (read.kind === 'refused') throw new Error(JSON.stringify(read.problems));
+  const { plan, settings } = read.value;
+  if (settings === null) throw new Error('the plan has no app');
   const scheduler = { sources: includedSources(appsLibrary), runtime: {}, runner: { run: runWithApps } };
-  const story = simulateApp(
-    { ...scheduler, plan: plan.value, nodes: 3, seed: 1, durationMs: minutes * 60_000 },
+  const story = appSimulation.play(
+    { ...scheduler, plan, nodes: 3, seed: 1, durationMs: minutes * 60_000 },
+    settings,
     folder,
   );
   for (;;) {

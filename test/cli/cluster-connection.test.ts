@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { Duplex, PassThrough } from 'node:stream';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import { appView, sendAction } from '../../src/cli/apps/requests.ts';
 import { serveTunnel } from '../../src/cli/host/ssh/serve.ts';
 import { agentClient } from '../../src/client/agent.ts';
@@ -140,7 +141,11 @@ describe('an action', () => {
     ['bert', {}, 200],
   ])('of %s for the role hosts, with the state %j, gets %d', async (secret, state, status) => {
     const routes = actionRoutes(
-      { act: async () => ({ status: 200, value: {} }), schedule: () => ({ data: { state } }) as never },
+      {
+        policy: appsPolicy,
+        act: async () => ({ status: 200, value: {} }),
+        schedule: () => ({ data: { state } }) as never,
+      },
       null,
     );
     const client = agentClient(`http://${(await server(...routes)).addr}`, secret);

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
@@ -67,7 +67,7 @@ const follow = (first: unknown): void => {
     errors: 0,
   };
   verwalter = startVerwalter({
-    library: appsLibrary,
+    policy: appsPolicy,
     peers: {
       self: { id: 'a'.repeat(32), addr: '127.0.0.1:1', hostname: 'a', name: 'a' },
       members: () => [leader],

@@ -1,7 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import { baseLibrary, libraryWith } from '../../src/verwalter/scheduler/library.ts';
-import { includedSources } from '../../src/verwalter/scheduler/sources.ts';
+import { includedSources, sourcesOf } from '../../src/verwalter/scheduler/sources.ts';
 import { startOneNode } from './one-node.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -21,7 +22,7 @@ it('gives the modules of the caller to rounds, queries, the shadow and trials', 
       'config/scheduler/v1-shadow/main.lua': main,
     },
     workerUrl: worker.url,
-    verwalter: { library },
+    verwalter: { policy: { ...appsPolicy, library } },
     routes: () => [],
   });
   onTestFinished(stop);
@@ -35,7 +36,13 @@ it('gives the modules of the caller to rounds, queries, the shadow and trials', 
 }, 120_000);
 
 it('includes the modules in the hash of a scheduler', () => {
-  expect(includedSources(library).hash).not.toBe(includedSources(baseLibrary).hash);
+  const files = { 'main.lua': main };
+  expect(sourcesOf(files, library).hash).not.toBe(sourcesOf(files, baseLibrary).hash);
+});
+
+it('has an included scheduler only if the caller adds one', () => {
+  expect(() => includedSources(baseLibrary)).toThrow('main.lua: there is no such file');
+  expect(includedSources(libraryWith({}, main)).files).toEqual({ 'main.lua': main });
 });
 
 it('has the modules of apps only if the caller adds them', () => {

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import type { Route, Stream } from '../../src/http/route.ts';
 import { type HttpOptions, type HttpServer, startHttp } from '../../src/http/server.ts';
 import type { Leadership, Peers } from '../../src/verwalter/ports.ts';
@@ -59,7 +59,7 @@ export const startOneNode = async (options: OneNodeOptions): Promise<OneNode> =>
   };
   const said: string[] = [];
   const verwalter = startVerwalter({
-    library: appsLibrary,
+    policy: appsPolicy,
     peers,
     metrics: { queryByHost: () => Promise.resolve({ byHost: {}, missing: [] }) },
     peerHttp: { getJson: () => Promise.reject(new Error('there is nobody')) },

@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { appSimulation } from '../../src/apps/simulate/simulate-app.ts';
 import { readConfig } from '../../src/config/load.ts';
 import { openRecordings, roundsOf } from '../../src/verwalter/recording/recordings.ts';
 import { replay } from '../../src/verwalter/replay/replay.ts';
 import { type ReplayCommandOptions, replayCommand } from '../../src/verwalter/replay/replay-command.ts';
 import type { ReplayedRound } from '../../src/verwalter/replay/replay-rounds.ts';
 import { libraryWith } from '../../src/verwalter/scheduler/library.ts';
-import { planSchema } from '../../src/verwalter/simulate/plan.ts';
+import { planSchemaWith } from '../../src/verwalter/simulate/plan.ts';
 import { simulateCommand } from '../../src/verwalter/simulate/simulate-command.ts';
 import { bundleEntry, bundleWorker } from './worker-bundle.ts';
 
@@ -57,7 +58,7 @@ const putScheduler = (name: string, text: string): string => {
   writeFileSync(join(root, name, 'scheduler/v1/main.lua'), text);
   return join(root, name);
 };
-const simulated = { library: appsLibrary, nodes: 4, hours: 0.25, seed: 7, json: false };
+const simulated = { library: appsLibrary, added: appSimulation, nodes: 4, hours: 0.25, seed: 7, json: false };
 
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), 'verwalter-replay-'));
@@ -154,8 +155,8 @@ describe('the plan in the documentation', () => {
   it('is one', () => {
     const docs = readFileSync(join(import.meta.dirname, '../../docs/verwalter-time-travel.md'), 'utf8');
     const [, yaml = ''] = /```yaml\n([\s\S]*?)```/.exec(docs) ?? [];
-    const read = readConfig('plan.yaml', Buffer.from(yaml), planSchema);
-    expect(read.kind === 'refused' ? read.problems : [...read.value.metrics.keys()]).toEqual([
+    const read = readConfig('plan.yaml', Buffer.from(yaml), planSchemaWith(appSimulation));
+    expect(read.kind === 'refused' ? read.problems : [...read.value.plan.metrics.keys()]).toEqual([
       'rpm',
       'errors',
       'running',

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { isResting, longestRestMs, type RestParts, restAfter } from '../../src/verwalter/round/rest.ts';
 import type { RoundResult } from '../../src/verwalter/round/round.ts';
@@ -45,7 +46,7 @@ it('ends a rest at the time that the scheduler has asked for, and if the clock i
   };
   const restsAt = (state: JsonObject, times: readonly number[]): readonly boolean[] => {
     const outcome = { ok: true, hash: 'h', data: { state: { 'stellwerk/apps': state } } };
-    const rest = restAfter(parts, { atMs: 100, outcome } as unknown as RoundResult);
+    const rest = restAfter(parts, { atMs: 100, outcome } as unknown as RoundResult, appsPolicy);
     return times.map((nowMs) => rest !== null && isResting(rest, parts, nowMs));
   };
   expect(restsAt({ wake: 500 }, [99, 499, 500])).toEqual([false, true, false]);

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import type { HttpReply } from '../../src/http/route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
@@ -143,7 +143,7 @@ const peersOf = (name: Name): Peers => ({
 
 const start = (name: Name): Node => {
   const verwalter = startVerwalter({
-    library: appsLibrary,
+    policy: appsPolicy,
     peers: peersOf(name),
     metrics: {
       queryByHost: (rules) =>

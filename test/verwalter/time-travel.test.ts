@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import type { HttpReply } from '../../src/http/route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
@@ -56,7 +56,7 @@ const peers: Peers = {
 
 const start = (): Verwalter => {
   verwalter = startVerwalter({
-    library: appsLibrary,
+    policy: appsPolicy,
     peers,
     metrics: { queryByHost: () => Promise.resolve({ byHost: {}, missing: [] }) },
     peerHttp: { getJson: () => Promise.reject(new Error('nobody')) },

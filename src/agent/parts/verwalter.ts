@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { appsLibrary } from '../../apps/policy/library.ts';
+import { appsPolicy } from '../../apps/policy/policy.ts';
 import { version } from '../../base/version.ts';
 import type { Route } from '../../http/route.ts';
 import { packageRoot } from '../../native/load.ts';
@@ -40,7 +40,7 @@ export function startScheduling(
 ): Verwalter {
   const { options } = node;
   const verwalter = startVerwalter({
-    library: appsLibrary,
+    policy: appsPolicy,
     datacenters,
     peers: node.cluster,
     metrics: node.remote,

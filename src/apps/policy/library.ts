@@ -1,4 +1,4 @@
-import { type Library, libraryWith, modulesIn } from '../../verwalter/scheduler/library.ts';
+import { includedScheduler, type Library, libraryWith, modulesIn } from '../../verwalter/scheduler/library.ts';
 import actions from './apps/actions.lua';
 import after from './apps/after.lua';
 import autoscale from './apps/autoscale.lua';
@@ -101,7 +101,10 @@ const steps = {
 };
 
 /** The modules of verwalter and `stellwerk/apps`. The agent and the commands give them to every scheduler. */
-export const appsLibrary: Library = libraryWith({
-  ...modulesIn('stellwerk', { apps }),
-  ...modulesIn('stellwerk/apps', steps),
-});
+export const appsLibrary: Library = libraryWith(
+  {
+    ...modulesIn('stellwerk', { apps }),
+    ...modulesIn('stellwerk/apps', steps),
+  },
+  includedScheduler,
+);

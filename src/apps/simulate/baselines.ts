@@ -1,5 +1,5 @@
 // Other ways to size a process, and the measures by which all are compared.
-import type { SizingResult } from '../../verwalter/simulate/simulate.ts';
+import type { SizingResult } from './sizing.ts';
 
 /** What all ways of sizing have in common. */
 export interface Workload {

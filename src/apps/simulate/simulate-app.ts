@@ -1,15 +1,23 @@
 // `verwalter simulate` for a plan with an app: the real scheduler and meter, with virtual hosts and traffic.
+
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { seeded } from '../../base/random.ts';
-import type { Plan, PlanApp } from '../../verwalter/simulate/plan.ts';
-import { eventsAt, type Happening, type Simulated, type SimulateOptions } from '../../verwalter/simulate/simulate.ts';
+import type { Plan } from '../../verwalter/simulate/plan.ts';
+import {
+  type AddedSimulation,
+  eventsAt,
+  type Happening,
+  type SimulateOptions,
+} from '../../verwalter/simulate/simulate.ts';
 import { SimulatedSite } from '../../verwalter/simulate/site.ts';
 import type { Release } from '../model/release.ts';
 import { type AppState, appsStateOf } from '../model/state.ts';
 import { readManifest } from '../project/manifest/read.ts';
 import { baselines, Score, type Workload } from './baselines.ts';
+import { type PlanApp, planApp } from './plan.ts';
+import { type SimulatedApp, sizingText } from './sizing.ts';
 import { sketchImage, sketchRelease } from './sketch.ts';
 import { arrivals, ratesOf } from './traffic.ts';
 import { VirtualHost } from './virtual-host.ts';
@@ -27,10 +35,16 @@ interface Traffic {
   readonly score: Score;
 }
 
-export function simulateApp(options: SimulateOptions, folder: string): AsyncGenerator<Happening, Simulated> {
+export const appSimulation: AddedSimulation<PlanApp, SimulatedApp> = {
+  key: 'app',
+  schema: planApp,
+  unit: 'seconds',
+  play: simulateApp,
+  resultText: sizingText,
+};
+
+function simulateApp(options: SimulateOptions, app: PlanApp, folder: string): AsyncGenerator<Happening, SimulatedApp> {
   const { plan, seed, durationMs } = options;
-  const { app } = plan;
-  if (app === null) throw new Error('the plan has no app');
   const manifest = readManifest(readFileSync(resolve(folder, app.manifest)));
   const release = sketchRelease(manifest, manifest.keys.name ?? 'app');
   const random = seeded(seed);
@@ -53,7 +67,7 @@ async function* play(
   settings: PlanApp,
   release: Release,
   traffic: readonly Traffic[],
-): AsyncGenerator<Happening, Simulated> {
+): AsyncGenerator<Happening, SimulatedApp> {
   const { plan, durationMs } = options;
   const site = new SimulatedSite(null, options.nodes, withDeployment(options, release));
   const hosts = site.nodes.map((node) => new VirtualHost(node, release.app, settings));

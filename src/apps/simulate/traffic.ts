@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Random } from '../../base/random.ts';
 import { loadAt, withLoadEvents } from '../../verwalter/simulate/cluster.ts';
-import type { Plan, PlanApp } from '../../verwalter/simulate/plan.ts';
+import type { Plan } from '../../verwalter/simulate/plan.ts';
+import type { PlanApp } from './plan.ts';
 
 type Model = PlanApp['requests'] extends ReadonlyMap<string, infer Each> ? Each : never;
 

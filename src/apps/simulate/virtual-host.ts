@@ -2,10 +2,10 @@
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { rolesOfNode } from '../../verwalter/render/variables.ts';
 import type { VirtualNode } from '../../verwalter/simulate/cluster.ts';
-import type { PlanApp } from '../../verwalter/simulate/plan.ts';
 import type { HostFacts } from '../host/facts.ts';
 import { LoadMeter } from '../host/load/meter.ts';
 import { appsStateOf } from '../model/state.ts';
+import type { PlanApp } from './plan.ts';
 
 /** Longer than the meter looks back for one sample. */
 const keptSeconds = 10;

@@ -140,7 +140,7 @@ async function verwalterDefinition(): Promise<Command> {
   return addSchedulerCommands(
     verwalterCommand({
       library: async () => (await import('../../apps/policy/library.ts')).appsLibrary,
-      appSimulation: async () => (await import('../../apps/simulate/simulate-app.ts')).simulateApp,
+      simulation: async () => (await import('../../apps/simulate/simulate-app.ts')).appSimulation,
     }),
   );
 }

@@ -1,8 +1,8 @@
 import type { Library } from '../scheduler/library.ts';
-import type { AppSimulation } from '../simulate/simulate.ts';
+import type { AddedSimulation } from '../simulate/simulate.ts';
 
 /** Loads what the commands need from parts that verwalter cannot import. */
 export interface Loaders {
   library(): Promise<Library>;
-  appSimulation(): Promise<AppSimulation>;
+  simulation(): Promise<AddedSimulation>;
 }

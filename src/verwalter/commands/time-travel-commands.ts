@@ -60,7 +60,7 @@ export function addTimeTravelCommands(command: Command, load: Loaders): void {
     .option('--json', 'print the whole simulation as JSON', false)
     .action(async (options) => {
       const { simulateCommand } = await import('../simulate/simulate-command.ts');
-      const library = await load.library();
-      process.exitCode = await simulateCommand({ ...options, library, loadApps: load.appSimulation }, terminal);
+      const [library, added] = await Promise.all([load.library(), load.simulation()]);
+      process.exitCode = await simulateCommand({ ...options, library, added }, terminal);
     });
 }

@@ -1,6 +1,7 @@
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { baseLibrary, includedScheduler, type Library } from '../scheduler/library.ts';
+import { baseLibrary, type Library } from '../scheduler/library.ts';
+import { includedFiles } from '../scheduler/sources.ts';
 import { includedTemplates } from './template-folders.ts';
 
 /**
@@ -9,7 +10,7 @@ import { includedTemplates } from './template-folders.ts';
  */
 export function writeDefaults(configDir: string, library: Library): readonly string[] {
   const modules = Object.entries(library.files).filter(([path]) => !(path in baseLibrary.files));
-  const files = [['main.lua', includedScheduler] as const, ...modules].map(([path, text]) => ({
+  const files = [...Object.entries(includedFiles(library)), ...modules].map(([path, text]) => ({
     path: join(configDir, 'scheduler', 'v1', path),
     text,
   }));

@@ -31,7 +31,7 @@ export const sitOutMs = 60_000;
 export const debounceMs = 200;
 export const betweenRoundsMs = 1000;
 
-/** An update of an app takes several rounds, and a user waits for it. Short rounds may follow each other sooner. */
+/** An update takes several rounds, and a user waits for it. Short rounds may follow each other sooner. */
 export function betweenReadyRoundsMs(lastRoundMs: number): number {
   return Math.min(200, Math.max(40, 4 * lastRoundMs));
 }
@@ -165,7 +165,7 @@ export interface State {
 export type Event =
   | { readonly kind: 'tick' }
   | { readonly kind: 'cluster'; readonly leadership: Leadership; readonly members: readonly Member[] }
-  /** The facts of a host have changed, or an update of an app can proceed for another reason. */
+  /** The facts of a host have changed, or an update can proceed for another reason. */
   | { readonly kind: 'ready' }
   /** The state, a request or a grant of another data centre has changed. */
   | { readonly kind: 'datacenters' }

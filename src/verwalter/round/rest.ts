@@ -1,7 +1,6 @@
 // Decides when a round of the included scheduler may repeat the last outcome instead of running Lua.
 import { isDeepStrictEqual } from 'node:util';
-import { isObject, type JsonObject } from '../../base/json.ts';
-import { includedScheduler } from '../scheduler/library.ts';
+import type { Policy } from '../policy.ts';
 import type { RoundParts, RoundResult } from './round.ts';
 
 /** The input of a round, without the times and metrics. The included scheduler asks for no metrics. */
@@ -20,14 +19,15 @@ export interface Rest {
 /** Rules that do not ask `round:reached`, such as the expiry of old static files, apply this late at most. */
 export const longestRestMs = 600_000;
 
-/** Null: the next round must run. Only the included scheduler is known to say in `wake` when the time matters. */
-export function restAfter(parts: RestParts, result: RoundResult): Rest | null {
+/** Null: the next round must run. Only the included scheduler is known to say when the time matters. */
+export function restAfter(parts: RestParts, result: RoundResult, policy: Policy): Rest | null {
   const { outcome, atMs } = result;
   const { parents, actions } = parts.effect;
   const { files } = parts.sources;
-  if (files['main.lua'] !== includedScheduler || Object.keys(files).length > 1) return null;
+  if (files['main.lua'] !== policy.library.main || Object.keys(files).length > 1) return null;
   if (!outcome.ok || actions.length > 0 || parents.length !== 1 || parents[0]?.hash !== outcome.hash) return null;
-  return { result, grounds: groundsOf(parts), untilMs: Math.min(atMs + longestRestMs, wakeOf(outcome.data)) };
+  const wakeMs = policy.wakeMs(outcome.data) ?? Number.POSITIVE_INFINITY;
+  return { result, grounds: groundsOf(parts), untilMs: Math.min(atMs + longestRestMs, wakeMs) };
 }
 
 /** Whether a round with these parts would have the result of `rest`. */
@@ -42,9 +42,4 @@ function groundsOf({ effect, sources, members, runtime, drained, images, hostFac
   const peers = members.map(({ id, hostname, liveness }) => [id, hostname, liveness]);
   const parents = effect.parents.map(({ hash }) => hash);
   return [effect.epoch, parents, sources.hash, peers, runtime, drained, images, hostFacts, datacenters];
-}
-
-function wakeOf({ state }: JsonObject): number {
-  const apps = isObject(state) ? state['stellwerk/apps'] : undefined;
-  return isObject(apps) && typeof apps.wake === 'number' ? apps.wake : Number.POSITIVE_INFINITY;
 }

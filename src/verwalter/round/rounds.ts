@@ -79,7 +79,7 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
       if (rest !== null && parts.timeTravel.shadow() === null && isResting(rest, given, Date.now()))
         return report(effect, rest.result);
       const result = await performRound(given);
-      rest = restAfter(given, result);
+      rest = restAfter(given, result, options.policy);
       const { input, durationMs, ok, atMs } = result;
       last = { input, log: result.log, summary: { durationMs, ok, atMs } };
       report(effect, result);

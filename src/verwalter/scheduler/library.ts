@@ -43,7 +43,10 @@ const modules = {
 export interface Library {
   /** Path → text. */
   readonly files: Readonly<Record<string, string>>;
+  /** Of `files`. */
   readonly hash: string;
+  /** The included scheduler: the main.lua of a configuration without one. */
+  readonly main: string | null;
 }
 
 export function modulesIn(folder: string, texts: Readonly<Record<string, string>>): Library['files'] {
@@ -51,13 +54,13 @@ export function modulesIn(folder: string, texts: Readonly<Record<string, string>
 }
 
 /** The modules of verwalter, and those that the caller adds. */
-export function libraryWith(added: Library['files']): Library {
+export function libraryWith(added: Library['files'], main: string | null = null): Library {
   const files = {
     ...modulesIn('stellwerk', modules),
     ...modulesIn('stellwerk/datacenters', datacenterSteps),
     ...added,
   };
-  return { files, hash: hashText(JSON.stringify(Object.entries(files))) };
+  return { files, hash: hashText(JSON.stringify(Object.entries(files))), main };
 }
 
 export const baseLibrary: Library = libraryWith({});

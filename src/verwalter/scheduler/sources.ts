@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashText } from '../../base/canonical-json.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { includedScheduler, type Library } from './library.ts';
+import type { Library } from './library.ts';
 
 export interface SchedulerSources {
   /** Path within scheduler/v1, as `a/b.lua` → text. */
@@ -25,11 +25,15 @@ export function readSources(configDir: string, library: Library): SchedulerSourc
   const files = existsSync(root) || !existsSync(configDir) ? readFiles(root) : {};
   // Copies of our modules need no main.lua. Other files without one are a mistake.
   const hasOwn = Object.keys(files).some((path) => !path.startsWith('stellwerk/'));
-  return withMain(root, hasOwn ? files : { 'main.lua': includedScheduler, ...files }, library);
+  return withMain(root, hasOwn ? files : { ...includedFiles(library), ...files }, library);
 }
 
 export function includedSources(library: Library): SchedulerSources {
-  return withMain('', { 'main.lua': includedScheduler }, library);
+  return withMain('', includedFiles(library), library);
+}
+
+export function includedFiles({ main }: Library): SchedulerSources['files'] {
+  return main === null ? {} : { 'main.lua': main };
 }
 
 /** Reads all sources in the folder of a main.lua. Errors name the file. */

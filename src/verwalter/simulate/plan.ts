@@ -1,13 +1,13 @@
 import { parseJson } from '../../base/json.ts';
 import { parseDuration } from '../../config/duration.ts';
-import { list, mapping, optional, record, required } from '../../config/record.ts';
-import { boolean, checked, decimal, integer, matching, path, scalar, type ValueOf } from '../../config/schema.ts';
+import { list, mapping, optional, type RecordOf, record, required } from '../../config/record.ts';
+import { boolean, checked, decimal, integer, matching, type Schema, scalar } from '../../config/schema.ts';
 import { tagged } from '../../config/tagged.ts';
 import { siteNamePattern } from '../../datacenters/report.ts';
 
 // The scenario of a simulation. docs/verwalter-time-travel.md shows a complete plan.
 
-const duration = scalar('a duration such as 2h, 30m or 1d12h', (text) => {
+export const duration = scalar('a duration such as 2h, 30m or 1d12h', (text) => {
   const parsed = parseDuration(text);
   return 'ms' in parsed ? parsed.ms : null;
 });
@@ -15,7 +15,7 @@ const amount = decimal({ min: 0, max: 1e12 });
 const share = decimal({ min: 0, max: 1 }, 'a share');
 const hostname = matching(/^[a-z0-9][a-z0-9-]{0,62}$/, 'a short host name');
 const site = matching(siteNamePattern, 'the name of a data centre');
-const name = matching(/^.{1,200}$/, 'a name');
+export const name = matching(/^.{1,200}$/, 'a name');
 const instant = scalar('a time such as 2027-01-15T00:00:00Z', (text) => {
   const ms = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d)?Z$/.test(text) ? Date.parse(text) : Number.NaN;
   return Number.isNaN(ms) ? null : ms;
@@ -35,45 +35,23 @@ const json = checked(
 const defaultStartMs = 1_799_971_200_000;
 
 /** Cluster-wide load per second. It follows a daily curve from `base` to `peak`. */
-const load = record('a load', {
+export const load = record('a load', {
   base: required(amount),
   peak: required(amount),
   'peak-at': optional(duration, 14 * 3_600_000),
   noise: optional(share, 0),
 });
 
-const app = record('a simulated app', {
-  manifest: required(path),
-  /** By process. */
-  requests: optional(
-    mapping(
-      name,
-      tagged({
-        Load: load,
-        /** The last column of each line has the number of requests in one interval. */
-        Trace: record('a trace', { file: required(path), every: optional(duration, 60_000) }),
-      }),
-    ),
-    new Map(),
-  ),
-  /** From the start of an instance until it is ready. */
-  'start-up': optional(duration, 10_000),
-  /** An instance is overloaded above this multiple of its target. */
-  overload: optional(decimal({ min: 1, max: 100 }, 'a factor'), 1.25),
-  /** Of each host. */
-  cores: optional(decimal({ min: 0.1, max: 4096 }, 'cores'), 4),
-  gibibytes: optional(decimal({ min: 0.5, max: 1e6 }, 'the memory in GiB'), 16),
-});
-
-const planFields = record('a simulation plan', {
+const firstFields = {
   start: optional(instant, defaultStartMs),
   /** Each one is a cluster with the same configuration. Empty: one cluster without links. */
   datacenters: optional(
     mapping(site, record('a data centre', { nodes: required(integer({ min: 1, max: 10_000 })) })),
     new Map(),
   ),
-  /** An app that is deployed at the start. */
-  app: optional(app, null),
+};
+
+const laterFields = {
   /** By rule id, as in the schedule's query_metrics. */
   metrics: optional(
     mapping(
@@ -148,29 +126,36 @@ const planFields = record('a simulation plan', {
     ),
     [],
   ),
-});
+};
 
-export const planSchema = checked(planFields, (plan) => {
-  const named = plan.events.flatMap(({ value }) => {
-    if ('from' in value) return [value.from, value.to];
-    return 'datacenter' in value ? (value.datacenter ?? []) : [];
+/** A plan may have one more key. `settings` is its value, or null. */
+export function planSchemaWith<Settings>(added: {
+  readonly key: string;
+  readonly schema: Schema<Settings>;
+}): Schema<{ readonly plan: Plan; readonly settings: Settings | null }> {
+  const { key, schema } = added;
+  const fields = record('a simulation plan', { ...firstFields, ...{ [key]: optional(schema, null) }, ...laterFields });
+  return checked(fields, (plan) => {
+    const settings = Reflect.get(plan, key) as Settings | null;
+    const named = plan.events.flatMap(({ value }) => {
+      if ('from' in value) return [value.from, value.to];
+      return 'datacenter' in value ? (value.datacenter ?? []) : [];
+    });
+    if (settings !== null && plan.datacenters.size > 0) return { problem: `a plan has either ${key} or datacenters` };
+    const unknown = named.find((each) => !plan.datacenters.has(each));
+    return unknown === undefined
+      ? { value: { plan, settings } }
+      : { problem: `an event names ${unknown}, which is not in datacenters` };
   });
-  if (plan.app !== null && plan.datacenters.size > 0) return { problem: 'a plan has either app or datacenters' };
-  const unknown = named.find((each) => !plan.datacenters.has(each));
-  return unknown === undefined
-    ? { value: plan }
-    : { problem: `an event names ${unknown}, which is not in datacenters` };
-});
+}
 
 export const emptyPlan: Plan = {
   start: defaultStartMs,
   datacenters: new Map(),
-  app: null,
   metrics: new Map(),
   events: [],
 };
 
-export type Plan = ValueOf<typeof planFields>;
-export type PlanApp = ValueOf<typeof app>;
+export type Plan = RecordOf<typeof firstFields & typeof laterFields>;
 export type PlanEvent = Plan['events'][number];
 export type MetricModel = Plan['metrics'] extends ReadonlyMap<string, infer Model> ? Model : never;

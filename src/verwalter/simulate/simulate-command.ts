@@ -1,7 +1,6 @@
 import { dirname, join } from 'node:path';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
-import { aligned } from '../../terminal/table.ts';
 import { readMetadata } from '../configuration/metadata.ts';
 import { problemText } from '../configuration/yaml-text.ts';
 import { openRecorder } from '../recording/recorder.ts';
@@ -11,8 +10,8 @@ import type { Library } from '../scheduler/library.ts';
 import { startRunner } from '../scheduler/runner.ts';
 import { includedSources, readSources } from '../scheduler/sources.ts';
 import type { PlanEvent } from './plan.ts';
-import { emptyPlan, planSchema } from './plan.ts';
-import { type AppSimulation, type Happening, type Simulated, type SimulateOptions, simulate } from './simulate.ts';
+import { emptyPlan, planSchemaWith } from './plan.ts';
+import { type AddedSimulation, type Happening, type Simulated, type SimulateOptions, simulate } from './simulate.ts';
 
 export interface SimulateCommandOptions {
   readonly library: Library;
@@ -24,8 +23,7 @@ export interface SimulateCommandOptions {
   readonly seed: number;
   readonly record?: string;
   readonly json: boolean;
-  /** Loads the code for a plan with an app, which this part cannot import. */
-  readonly loadApps?: (() => Promise<AppSimulation>) | undefined;
+  readonly added: AddedSimulation;
 }
 
 const maxLines = 40;
@@ -36,15 +34,16 @@ export async function simulateCommand(
   { print, complain, progress }: Terminal,
   workerUrl?: URL,
 ): Promise<number> {
-  const plan = options.plan === undefined ? null : loadConfig(options.plan, planSchema);
-  if (plan?.kind === 'refused') {
-    for (const problem of plan.problems) complain(`${formatProblem(problem)}\n`);
+  const { configDir, library, added } = options;
+  const read = options.plan === undefined ? null : loadConfig(options.plan, planSchemaWith(added));
+  if (read?.kind === 'refused') {
+    for (const problem of read.problems) complain(`${formatProblem(problem)}\n`);
     return 2;
   }
-  const { configDir, library } = options;
-  const simulateApp = plan?.value.app ? await options.loadApps?.() : undefined;
-  if (configDir === undefined && simulateApp === undefined) {
-    complain('--config-dir is missing. Only a plan with the key app works without it.\n');
+  const { plan, settings } = read?.value ?? { plan: emptyPlan, settings: null };
+  const isAdded = settings !== null;
+  if (configDir === undefined && !isAdded) {
+    complain(`--config-dir is missing. Only a plan with the key ${added.key} works without it.\n`);
     return 2;
   }
   let sources: ReturnType<typeof readSources>;
@@ -58,7 +57,7 @@ export async function simulateCommand(
   for (const problem of metadata.problems) complain(`${problemText(problem)}\n`);
   let clock = 0;
   const { record: folder } = options;
-  const names = [...(plan?.value.datacenters.keys() ?? [])];
+  const names = [...plan.datacenters.keys()];
   const recorders = new Map(
     (folder === undefined ? [] : names.length > 0 ? names : [null]).map((site) => [
       site,
@@ -76,7 +75,7 @@ export async function simulateCommand(
   const told: Happening[] = [];
   try {
     const given: SimulateOptions = {
-      plan: plan?.value ?? emptyPlan,
+      plan,
       nodes: options.nodes,
       durationMs: options.hours * 3_600_000,
       seed: options.seed,
@@ -89,12 +88,12 @@ export async function simulateCommand(
         await recorders.get(site)?.written();
       },
       progress(done, all) {
-        if (done % 100 === 0) progress?.(`${done} of ${all} ${simulateApp ? 'seconds' : 'rounds'}`);
+        if (done % 100 === 0) progress?.(`${done} of ${all} ${isAdded ? added.unit : 'rounds'}`);
       },
     };
-    let story: ReturnType<AppSimulation>;
+    let story: ReturnType<typeof simulate>;
     try {
-      story = simulateApp?.(given, dirname(options.plan ?? '')) ?? simulate(given);
+      story = isAdded ? added.play(given, settings, dirname(options.plan ?? '')) : simulate(given);
     } catch (error) {
       complain(`${(error as Error).message}\n`);
       return 2;
@@ -104,7 +103,8 @@ export async function simulateCommand(
       if (step.done === true) {
         progress?.('');
         const wallMs = performance.now() - started;
-        print(options.json ? `${JSON.stringify({ ...step.value, told }, null, 2)}\n` : summaryText(step.value, wallMs));
+        if (options.json) print(`${JSON.stringify({ ...step.value, told }, null, 2)}\n`);
+        else print((isAdded ? added.resultText(step.value) : '') + summaryText(step.value, wallMs));
         return step.value.failed > 0 ? 1 : 0;
       }
       if (options.json) told.push(step.value);
@@ -175,23 +175,11 @@ function eventText(event: PlanEvent, ends: boolean): string {
   }
 }
 
-function sizingText({ sizing = [] }: Simulated): string {
-  const rows = sizing.map(({ process, rule, instanceHours, overloadedMinutes, changes }) => [
-    process,
-    rule,
-    instanceHours.toFixed(1),
-    overloadedMinutes.toFixed(1),
-    String(changes),
-  ]);
-  const head = ['process', 'sized by', 'instance-hours', 'overloaded minutes', 'changes'];
-  return rows.length === 0 ? '' : `\n${aligned([head, ...rows]).join('\n')}\n\n`;
-}
-
 function summaryText(result: Simulated, wallMs: number): string {
   const warnings = result.warnings.map((warning) => `warning: ${warning}\n`).join('');
   const perMinute = (result.rounds / wallMs) * 60_000;
   return (
-    `${sizingText(result)}${warnings}${result.rounds} rounds, ${result.failed} failed, ${result.differing} gave another schedule: ` +
+    `${warnings}${result.rounds} rounds, ${result.failed} failed, ${result.differing} gave another schedule: ` +
     `${countsText(result.moves)}; ${result.elections} leader(s); ` +
     `${(wallMs / 1000).toFixed(1)} s, ${perMinute.toFixed(0)} rounds a minute\n`
   );

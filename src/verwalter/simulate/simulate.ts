@@ -1,3 +1,4 @@
+import type { Schema } from '../../config/schema.ts';
 import { countMoves, type Move, type MoveCounts } from '../schedule/diff.ts';
 import { SimulatedLinks } from './links.ts';
 import type { Plan, PlanEvent } from './plan.ts';
@@ -16,7 +17,7 @@ export type Happening = { readonly atMs: number; readonly datacenter?: string } 
   | { readonly kind: 'event'; readonly event: PlanEvent; readonly ends: boolean }
   | { readonly kind: 'leader'; readonly hostname: string | null }
   | { readonly kind: 'moves'; readonly round: number; readonly moves: readonly Move[] }
-  /** The schedule's `changes`. Only with data centres, where many decisions move no instance, and with an app. */
+  /** The schedule's `changes`. Only with data centres, where many decisions move no instance, and in added simulations. */
   | { readonly kind: 'changes'; readonly round: number; readonly changes: readonly string[] }
   | { readonly kind: 'failed'; readonly round: number; readonly error: string }
 );
@@ -30,20 +31,19 @@ export interface Simulated {
   readonly elections: number;
   readonly schedulerMs: number;
   readonly warnings: readonly string[];
-  /** With an app: how each way of sizing has done, for the processes with a target for requests. */
-  readonly sizing?: readonly SizingResult[];
 }
 
-export interface SizingResult {
-  readonly process: string;
-  readonly rule: string;
-  readonly instanceHours: number;
-  readonly overloadedMinutes: number;
-  readonly changes: number;
+/** A simulation of the included scheduler that the caller adds. It plays the plans that have `key`. */
+export interface AddedSimulation<Settings = unknown, Result extends Simulated = Simulated> {
+  readonly key: string;
+  readonly schema: Schema<Settings>;
+  /** What its progress counts. */
+  readonly unit: string;
+  /** `folder` has the files of the plan. It throws before it returns if one of them is wrong. */
+  play(options: SimulateOptions, settings: Settings, folder: string): AsyncGenerator<Happening, Result>;
+  /** It precedes the summary. */
+  resultText(result: Result): string;
 }
-
-/** Plays a plan with the key `app`. `folder` has its files. It throws before it returns if one of them is wrong. */
-export type AppSimulation = (options: SimulateOptions, folder: string) => AsyncGenerator<Happening, Simulated>;
 
 /** Matches a leader's pause between rounds. A virtual round takes no time. */
 const roundMs = 5000;

@@ -1,0 +1,19 @@
+import type { Json, JsonObject } from '../base/json.ts';
+import type { HttpRequest } from '../http/route.ts';
+import type { Library } from './scheduler/library.ts';
+
+/**
+ * What verwalter must know about the Lua modules that its caller adds. Any scheduler may use them, so the rules for
+ * actions get the last known schedule. It is undefined while there is none.
+ */
+export interface Policy {
+  readonly library: Library;
+  /** When the included scheduler must run again, although its input stays the same. */
+  wakeMs(schedule: JsonObject): number | undefined;
+  /** Whether a token for the role `web` may also act on this role, if it has a name such as `web_staging`. */
+  mayInheritRights(role: string, schedule: JsonObject | undefined): boolean;
+  /** Why the sender may not request this action. Null: it may. */
+  refusal(request: HttpRequest, schedule: JsonObject | undefined): string | null;
+  /** The action that the scheduler gets. */
+  actionOf(request: HttpRequest, schedule: JsonObject | undefined): Json;
+}
