@@ -48,11 +48,16 @@ interface Job {
   readonly outcome: Promise<string | null>;
 }
 
+const stopping = 'the agent of this host is stopping';
+
 export class Inbox {
   readonly #options: InboxOptions;
   #state = emptyInbox;
   /** By id: those that the state names. */
   readonly #jobs = new Map<number, Job>();
+  /** Each ends the wait of one offer with a failure. */
+  readonly #waits = new Set<(failure: string) => void>();
+  #isStopped = false;
 
   readonly route: Route = encryptedRoute(paths.offer, 'a copy of volumes that their holder offers', ({ body }) => {
     const { ticket, volumes } = isObject(body) ? body : {};
@@ -66,7 +71,10 @@ export class Inbox {
   }
 
   stop(): void {
+    this.#isStopped = true;
     for (const { abort } of this.#jobs.values()) abort.abort();
+    // An aborted job may still wait for the keeper or the holder, and the timer of its offer would delay the exit.
+    for (const end of this.#waits) end(stopping);
   }
 
   #handle(event: InboxEvent): readonly InboxEffect[] {
@@ -76,7 +84,8 @@ export class Inbox {
   }
 
   async #answer(offer: Offer): Promise<HttpReply> {
-    const { clock, state, hostId, addrOf } = this.#options;
+    if (this.#isStopped) return problem(409, stopping);
+    const { state, hostId, addrOf } = this.#options;
     const holder = holderOf(state(), hostId, offer.volumes);
     const addr = holder === undefined ? undefined : addrOf(holder);
     if (addr === undefined) return problem(409, `the schedule of this host has no copy of ${offer.volumes.join(', ')}`);
@@ -85,9 +94,22 @@ export class Inbox {
       if (effect.kind === 'fetch') this.#start(addr, offer, effect.id, effect.replaces);
       else if (effect.kind === 'answer') job = this.#jobs.get(effect.id);
     }
-    const failure = job && (await within(clock, answerMs, job.outcome));
+    const failure = job && (await this.#outcomeOf(job));
     if (typeof failure === 'string') return problem(409, failure);
     return json({ state: failure === null ? 'done' : 'running' } satisfies OfferAnswer);
+  }
+
+  /** Undefined: the job still runs. */
+  async #outcomeOf({ outcome }: Job): Promise<string | null | undefined> {
+    let end = (_failure: string | null): void => {};
+    const ended = new Promise<string | null>((resolve) => {
+      end = resolve;
+    });
+    void outcome.then(end);
+    this.#waits.add(end);
+    const failure = await within(this.#options.clock, answerMs, ended);
+    this.#waits.delete(end);
+    return failure;
   }
 
   #start(addr: string, offer: Offer, id: number, replaces: readonly number[]): void {
@@ -146,6 +168,7 @@ export class Inbox {
     } catch (error) {
       const cause = stream.errored ?? error;
       const isOfKeeper = cause instanceof KeeperError && (cause.code === 'missing' || cause.code === 'failed');
+      // The holder answers 404 if its keeper lacks the snapshot or the parent.
       if (isOfKeeper || (cause instanceof PeerError && cause.status === 404))
         this.#handle({ kind: 'stream-failed', volume });
       throw cause;

@@ -1,0 +1,43 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import type { AppsState } from '../../../src/apps/model/state.ts';
+import type { Keeper } from '../../../src/apps/storage/pool/api.ts';
+import { systemClock } from '../../../src/apps/storage/replication/clock.ts';
+import { Inbox } from '../../../src/apps/storage/replication/inbox/shell.ts';
+import { stepInbox } from '../../../src/apps/storage/replication/inbox/step.ts';
+import type { Channel } from '../../../src/apps/storage/replication/wire.ts';
+import type { HttpRequest } from '../../../src/http/route.ts';
+
+const data = { id: 'v', generation: 1, host: 'web1', host_id: 'web1', copies: { web2: 'new' } };
+const shop = { name: 'shop', volumes: { data: 'web1' }, identities: { data } };
+const state = { hosts: { web1: { id: 'web1' }, web2: { id: 'web2' } }, apps: { shop } } as unknown as AppsState;
+
+it('a stopped inbox answers the offers that wait, and leaves no timer that would delay the exit', async () => {
+  const timers = new Set<() => void>();
+  const after = (_ms: number, act: () => void) => {
+    timers.add(act);
+    return () => void timers.delete(act);
+  };
+  const inbox = new Inbox({
+    step: stepInbox,
+    clock: { ...systemClock, after },
+    keeper: {} as Keeper,
+    // The holder never answers.
+    channel: { postJson: () => new Promise(() => {}) } as unknown as Channel,
+    hostId: 'web2',
+    state: () => state,
+    addrOf: (id) => id,
+    onReceived() {},
+  });
+  const offer = (ticket: string) =>
+    inbox.route.handle({ encrypted: true, body: { ticket, volumes: ['shop/data'] } } as HttpRequest);
+  const waiting = offer('first');
+  await setImmediate();
+  expect(timers.size).toBe(1);
+  inbox.stop();
+  const late = offer('second');
+  await setImmediate();
+  expect(timers.size).toBe(0);
+  const refusal = { status: 409, json: { error: 'the agent of this host is stopping' } };
+  expect(await Promise.all([waiting, late])).toEqual([refusal, refusal]);
+});
