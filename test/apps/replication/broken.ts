@@ -60,6 +60,21 @@ export const mistakes: readonly Mistake[] = [
     }),
   },
   {
+    name: 'a sender leaves the time of an idle volume at its last transfer',
+    breaks: 'the time of a copy advances',
+    seed: 1,
+    ...withSteps({
+      sender(state, event, env) {
+        if (event.kind !== 'orders') return steps.sender(state, event, env);
+        const unchecked = Object.entries(event.list.volumes).map(([name, volume]) => [
+          name,
+          { ...volume, live: volume.live && { ...volume.live, checkedAtMs: 0 } },
+        ]);
+        return steps.sender(state, { ...event, list: { ...event.list, volumes: Object.fromEntries(unchecked) } }, env);
+      },
+    }),
+  },
+  {
     name: 'a sender does not try again after a failure',
     breaks: 'copies catch up',
     seed: 3,

@@ -5,6 +5,8 @@ import { volumes, type World } from './world.ts';
 
 /** A cleanup that began under an earlier schedule has ended after this time. */
 const cleanupMs = 20_000;
+/** The interval of the sender is chosen for this age. */
+const maxAgeMs = 15_000;
 
 /** Returns the check for every moment of a run. */
 export function steadyCheck(world: World, hosts: readonly Host[]): () => void {
@@ -47,11 +49,13 @@ export function checkRest(world: World, hosts: readonly Host[], scheduler: Sched
   for (const [index, volume] of volumes.entries()) {
     for (const target of targets) {
       const copied = world.contents.get(completeCopyOn(target, generation)?.[index] ?? '');
-      const { problem } = holder.agent?.storage.notes()[volume]?.sent[target.name] ?? {};
+      const { problem, upTo } = holder.agent?.storage.notes()[volume]?.sent[target.name] ?? {};
       const isBehind = holder.agent?.storage.facts?.volumes[volume]?.behind?.[target.name];
       const isCurrent = copied?.length === holder.disk.folders.get(volume)?.writes.length;
       const text = `${volume} on ${target.name}: ${JSON.stringify({ isCurrent, isBehind, problem })}`;
       world.check('copies catch up', isCurrent && !isBehind && problem === null, text);
+      const ageMs = holder.wallMs() - (upTo ?? 0);
+      world.check('the time of a copy advances', ageMs <= maxAgeMs, `${volume} on ${target.name} is ${ageMs} ms old`);
     }
     for (const host of hosts) {
       const held = host.disk.snapshots(volume).flatMap(({ holds }) => holds.map((each) => each.replace(/ \d+$/, '')));

@@ -13,6 +13,7 @@ export type Invariant =
   | 'a target keeps a complete copy'
   | 'a move loses no write'
   | 'copies catch up'
+  | 'the time of a copy advances'
   | 'the holder gets its leases'
   | 'holds are released';
 
