@@ -1,4 +1,5 @@
 // A host for apps that starts what the schedule says, and measures its load with the meter of a real agent.
+import { ownLevel } from '../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { rolesOfNode } from '../../verwalter/render/variables.ts';
 import type { VirtualNode } from '../../verwalter/simulate/cluster.ts';
@@ -85,7 +86,7 @@ export class VirtualHost {
       apps: {
         address: hostname,
         router: 80,
-        level: 2,
+        level: ownLevel,
         problem: undefined,
         applied: { doors: serial, roles: serial, routes: serial },
         instances: Object.fromEntries(instances),
