@@ -15,7 +15,9 @@ export const capabilities = {
   restart: { level: 1, what: 'restarts of containers' },
   top: { level: 1, what: 'the record of consumers' },
   acme: { level: 2, what: 'the settings of ACME' },
+  'app-silences': { level: 2, what: 'silences for one app' },
   backups: { level: 2, what: 'backups to a repository' },
+  'call-back': { level: 2, what: 'the test of a connection to a new host' },
   'encrypted-gossip': { level: 2, what: 'encrypted gossip' },
   events: { level: 2, what: 'the timeline' },
   failover: { level: 2, what: 'the automatic failover' },
@@ -56,8 +58,9 @@ export function levelOfHost(host: { readonly level?: number | undefined } | unde
 }
 
 /**
- * What a host reports about itself. Its level is that of the older of agent and tree. A tree that does not answer (null)
- * starts again with the installed version. A leader of version 0.3.0 also needs `sleeps`, and takes any level as 2.
+ * What a host reports about itself. Its tree must have level 2; the later capabilities need nothing of the tree. A tree
+ * that does not answer (null) starts again with the installed version.
+ * A leader of version 0.3.0 also needs `sleeps`, and takes any level as 2.
  */
 export function reportedLevel(tree: { readonly knowsSleep?: true } | null): {
   readonly level: number | undefined;

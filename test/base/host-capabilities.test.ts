@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { can, levelOfHost, levelOfVersion, peerFailure, reportedLevel } from '../../src/base/host-capabilities.ts';
-import { offered } from '../../src/client/capabilities.ts';
+import { offered, requireCapability } from '../../src/client/capabilities.ts';
 
 it('derives the capabilities from the version of a host', () => {
   const lacks = (version: string) => !can(levelOfVersion(version), 'encrypted-gossip');
@@ -28,9 +28,21 @@ describe('a command', () => {
     ['cantal/0.1.0', 200, '<html>', 'has version 0.1.0, which lacks the timeline'],
     ['cantal/0.4.0', 404, null, 'does not offer the timeline: it probably only monitors'],
     ['nginx', 404, null, 'it is too old, or only monitors'],
+    ['cantal/0.4.0', 404, { error: 'nothing at /v1/events; all there is: GET /v1' }, 'it probably only monitors'],
+    ['cantal/0.4.0', 404, { error: 'there is no such day' }, /^there is no such day/],
+    ['nginx', 404, { error: 'there is no such day' }, /^there is no such day/],
     ['cantal/0.2.0', 401, null, 'name a token'],
   ])('explains the answer of %s with status %i', (server, status, value, text) => {
     expect(() => offered({ status, headers: { server }, value }, 'events')).toThrow(text);
+  });
+
+  it('sends no request that an older agent would misread, also behind a proxy', () => {
+    const check = (server: string, isAnnounced: boolean) => () =>
+      requireCapability({ status: 200, headers: { server }, value: {} }, 'app-silences', isAnnounced);
+    expect(check('cantal/0.2.0', false)).toThrow('has version 0.2.0, which lacks silences for one app; upgrade it');
+    expect(check('nginx', false)).toThrow('is too old for silences for one app');
+    expect(check('cantal/0.3.0', true)).not.toThrow();
+    expect(check('nginx', true)).not.toThrow();
   });
 
   it('takes the value of an agent that offers the route', () => {

@@ -19,7 +19,7 @@ export interface Answers {
 
 export const noAnswers: Answers = { answeredMs: new Map(), memory: new Map() };
 
-/** Such an agent is not silent: one without a cluster key answers no peers, and version 0.1.0 has no alerts. */
+/** An agent that refuses is not silent, whatever its version. It has no cluster key (403), or no alerts (404). */
 export function isRefusal(error: unknown): boolean {
   return error instanceof PeerError && (error.status === 403 || error.status === 404);
 }

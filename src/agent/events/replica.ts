@@ -1,4 +1,5 @@
 // Each host keeps all events. It sends its new ones to others at once, and regularly compares the digests of its days.
+import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
@@ -7,7 +8,7 @@ import type { Member } from '../../verwalter/ports.ts';
 import { bytesOf, type EventRecord } from './record.ts';
 import { keptDays, type Timeline } from './timeline.ts';
 
-type Peer = Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness' | 'schedule'>;
+type Peer = Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness' | 'schedule' | 'version'>;
 
 export interface ReplicaOptions {
   readonly id: string;
@@ -43,7 +44,8 @@ const maxSentBytes = 48 * 1024;
 const answerBytes = 512 * 1024;
 
 export function startReplica({ id, timeline, members, http, log }: ReplicaOptions): Replica {
-  const old = new Set<string>();
+  /** The hosts that lack the route, such as those that only monitor. */
+  const declining = new Set<string>();
   /** The hosts that may have events which this one lacks. */
   const due = new Set<string>();
   /** Those of `due` that have asked for it. */
@@ -56,17 +58,17 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
     members()
       .filter(({ liveness }) => liveness !== 'dead')
       .sort((a, b) => (a.id < b.id ? -1 : 1));
-  const able = (): readonly Peer[] => living().filter((peer) => !old.has(peer.id));
+  const able = (): readonly Peer[] => living().filter((peer) => !isOutdated(peer) && !declining.has(peer.id));
   const recorder = (): Peer | undefined => able().find((peer) => peer.id < id);
 
   /** Null: there is no answer. */
   async function ask(peer: Peer, body: object): Promise<unknown> {
     try {
       const answer = await http.postJson(peer.addr, path, { from: id, ...body }, timeoutMs, 8 * answerBytes);
-      old.delete(peer.id);
+      declining.delete(peer.id);
       return answer;
     } catch (error) {
-      if ((error as { readonly status?: number }).status === 404) old.add(peer.id);
+      if ((error as { readonly status?: number }).status === 404) declining.add(peer.id);
       return null;
     }
   }
@@ -143,7 +145,7 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
       handle({ body }) {
         const { from, events, digests, before, invites } = isObject(body) ? body : {};
         const sender = members().find((peer) => peer.id === from)?.id;
-        if (sender !== undefined) old.delete(sender);
+        if (sender !== undefined) declining.delete(sender);
         if (Array.isArray(events)) timeline.merge(events);
         if (invites === true && sender !== undefined) {
           for (const set of [due, inviters]) set.add(sender);
@@ -161,13 +163,17 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
     catchUp,
     isRecorder: () => recorder() === undefined,
     // An agent that only monitors has neither a timeline nor a schedule.
-    outdated: () => living().filter((peer) => old.has(peer.id) && peer.schedule !== null),
+    outdated: () => living().filter((peer) => isOutdated(peer) && peer.schedule !== null),
     stop() {
       clearInterval(timer);
       fetcher.stop();
       sender.stop();
     },
   };
+}
+
+function isOutdated({ version }: Peer): boolean {
+  return !can(levelOfVersion(version), 'events');
 }
 
 /** Newest days first. `before` in the answer is the day before which the next request continues. */

@@ -13,6 +13,7 @@ import type {
 import { workOn } from '../../base/at-once.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
+import { lackIn } from '../../client/capabilities.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
@@ -95,8 +96,8 @@ export async function appsView(cluster: Pick<Cluster, 'get'>, only: string | nul
   const reply = await patiently(() =>
     cluster.get(`/v1/apps${only === null ? '' : `?only=${encodeURIComponent(only)}`}`),
   );
-  // Older agents do not know the path.
-  return reply.status === 404 ? {} : (accepted(reply) as Partial<AppsView>);
+  // Commands such as `logs` and `drain` also work with an agent that has no apps.
+  return lackIn(reply, 'apps') === null ? (accepted(reply) as Partial<AppsView>) : {};
 }
 
 export async function allApps(cluster: Pick<Cluster, 'get'>): Promise<readonly AppView[]> {

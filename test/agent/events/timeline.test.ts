@@ -142,7 +142,14 @@ describe('hosts with a timeline', { timeout: 60_000 }, () => {
           .filter((other) => other !== id)
           .map((other) => {
             const liveness = dead.has(other) || dead.has(id) ? 'dead' : 'alive';
-            return { id: other, addr: other, hostname: other, liveness, schedule };
+            return {
+              id: other,
+              addr: other,
+              hostname: other,
+              liveness,
+              schedule,
+              version: other === 'a-old' ? '0.2.0' : '0.4.0',
+            };
           }),
       http: {
         async postJson(addr, _path, body, _timeoutMs, maxBytes) {
@@ -168,6 +175,14 @@ describe('hosts with a timeline', { timeout: 60_000 }, () => {
     expect(c.replica.outdated()).toMatchObject([{ hostname: 'a-old' }]);
     dead.add('b');
     expect(c.replica.isRecorder()).toBe(true);
+  });
+
+  it('know an older host by its version, and do not call another one without a timeline outdated', async () => {
+    const { replica } = start('c');
+    expect(replica.outdated()).toMatchObject([{ hostname: 'a-old' }]);
+    await replica.catchUp();
+    expect(replica.isRecorder()).toBe(true);
+    expect(replica.outdated()).toMatchObject([{ hostname: 'a-old' }]);
   });
 
   it('send new events at once, and give all days to a reinstalled host', async () => {

@@ -10,7 +10,9 @@ local capabilities = {}
 ---| 'restart'
 ---| 'top'
 ---| 'acme'
+---| 'app-silences'
 ---| 'backups'
+---| 'call-back'
 ---| 'encrypted-gossip'
 ---| 'events'
 ---| 'failover'
@@ -41,7 +43,9 @@ local levels = {
   ['restart'] = 1,
   ['top'] = 1,
   ['acme'] = 2,
+  ['app-silences'] = 2,
   ['backups'] = 2,
+  ['call-back'] = 2,
   ['encrypted-gossip'] = 2,
   ['events'] = 2,
   ['failover'] = 2,

@@ -3,7 +3,7 @@ import { type AlertsAnswer, storedNameOf } from '../../../agent/alerts/api.ts';
 import { isCovered, type Silence } from '../../../agent/alerts/silence.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { offered, requireCapability } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, unconfirmedExit } from '../../../client/exits.ts';
 import { plain } from '../../../terminal/plain.ts';
@@ -79,8 +79,9 @@ async function silence(
   options: SilenceOptions,
 ): Promise<number> {
   const { host, app, reason, undo } = options;
-  const { alerts, silencesApps } = await askAlerts(cluster);
-  if (app !== undefined && !silencesApps) throw new Error(`the agent at ${cluster.targets()[0]} is too old for --app`);
+  const listed = await cluster.get('/v1/alerts');
+  const { alerts, silencesApps } = offered(listed, 'alerts') as AlertsAnswer;
+  if (app !== undefined) requireCapability(listed, 'app-silences', silencesApps === true);
   const reply = await cluster.post('/v1/silence', { kind, host, app, reason, undo, for: `${options.for}ms` });
   const { silence: made, untold } = accepted(reply) as {
     readonly silence: Silence | null;

@@ -3,7 +3,6 @@ import { withNotes } from '../../../base/command-notes.ts';
 import type { Range } from '../../../cantal/top/answer.ts';
 import { type Resource, resources } from '../../../cantal/top/record.ts';
 import type { TopAnswer } from '../../../cantal/top/routes.ts';
-import { accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { attempt, exits } from '../../../client/exits.ts';
@@ -65,8 +64,7 @@ async function run(cluster: Cluster, { at: range, by, lines, json }: TopOptions)
   const query = new URLSearchParams({ by, limit: `${lines}` });
   if (range !== undefined) for (const [name, time] of Object.entries(range)) query.set(name, `${time}`);
   const reply = await cluster.get(`/v1/top?${query}`);
-  // This route has a 404 of its own, for a time without a record.
-  const answer = (reply.status === 404 ? accepted(reply) : offered(reply, 'top')) as TopAnswer;
+  const answer = offered(reply, 'top') as TopAnswer;
   if (json) process.stdout.write(`${JSON.stringify(answer)}\n`);
   else {
     const { topText } = await import('./text.ts');

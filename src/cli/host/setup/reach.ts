@@ -6,7 +6,7 @@ import type { Invitation } from '../../../agent/invitations/text.ts';
 import { readWelcome, type Welcome } from '../../../agent/invitations/welcome.ts';
 import { isLoopback, joinAddr } from '../../../base/address.ts';
 import { agentClient, errorOf } from '../../../client/agent.ts';
-import { lackIn } from '../../../client/capabilities.ts';
+import { lackIn, versionIn } from '../../../client/capabilities.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 
 /** A host of the cluster, as this host reaches it. */
@@ -79,7 +79,7 @@ function problemOf({ code, message }: NodeJS.ErrnoException, port: number): stri
 }
 
 export type Reply =
-  | { readonly kind: 'welcome'; readonly welcome: Welcome }
+  | { readonly kind: 'welcome'; readonly welcome: Welcome; readonly version: string | undefined }
   | { readonly kind: 'refused'; readonly status: number; readonly error: string };
 
 /** Proves possession of the invitation to the host and returns its response. */
@@ -93,7 +93,7 @@ export async function requestWelcome(addr: string, invitation: Invitation, joini
     return { kind: 'refused', status: reply.status, error: typeof error === 'string' ? error : errorOf(reply) };
   }
   const welcome = readWelcome(asking.open(reply.value));
-  if (welcome !== null) return { kind: 'welcome', welcome };
+  if (welcome !== null) return { kind: 'welcome', welcome, version: versionIn(reply) };
   const error = `the answer of ${addr} does not come from a host that knows the invitation. Check the address`;
   return { kind: 'refused', status: 200, error };
 }

@@ -158,7 +158,7 @@ async function joinCluster(
   const [key] = keys ?? [];
   const invitation = key === undefined ? await askInvitation() : memberInvitation(key);
   const reply = await requestWelcome(reached.addr, invitation, joiningAs(options));
-  if (reply.kind === 'welcome') return joinedBy(reached, reply.welcome);
+  if (reply.kind === 'welcome') return joinedBy(reached, reply.welcome, reply.version);
   if (key !== undefined && reply.status === 403) {
     throw new Error(
       `this host is already in another cluster than ${host}. To move it, put its key aside and run the same command again: mv ${keyFile} ${keyFile}.old`,
