@@ -1,5 +1,6 @@
 // Decides which of the host's firewalls can block containers. A packet must pass every table, so the rules of lithos
 // cannot override them.
+import { adviceText, stellwerk } from '../../base/advice.ts';
 import type { LocalBlockage } from './api.ts';
 
 /** A text is empty if its program is missing. */
@@ -28,7 +29,7 @@ interface Entry {
 }
 
 const mention = 'lithos';
-const setup = 'stellwerk setup';
+const setup = adviceText(stellwerk('setup'));
 
 /** The firewalls that drop or reject forwarded packets unless a rule accepts them. */
 export function firewallsIn({ nft, iptables, hasFirewalld }: Rules): readonly Firewall[] {

@@ -1,4 +1,5 @@
 // What keeps containers from working on this host. The tree lists it in its status, and the agent reports it.
+import { type Advice, advice, adviceText, command } from '../../base/advice.ts';
 import { isObject, type Json } from '../../base/json.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
@@ -42,10 +43,10 @@ type Master = Pick<MasterConfig, 'path' | 'cgroupName' | 'cgroupControllers'>;
 
 /** Explains why a tree cannot limit memory. `master` is null if no tree runs. */
 export function memoryFault(master: Master | null, kernel: KernelCgroups): HostFault {
-  const fault = (cause: string, fix: string): HostFault => ({
+  const fault = (cause: string, fix: Advice): HostFault => ({
     feature: 'memoryLimit',
     detail: `containers get no memory limit: ${cause}`,
-    fix,
+    fix: adviceText(fix),
     stopsApps: true,
   });
   if (master === null || !kernelHasMemoryController(kernel)) {
@@ -54,12 +55,13 @@ export function memoryFault(master: Master | null, kernel: KernelCgroups): HostF
       'add cgroup_enable=memory to the kernel command line (Raspberry Pi OS: /boot/firmware/cmdline.txt), remove cgroup_disable=memory if it is there, and reboot',
     );
   }
-  const restart = 'then run: systemctl restart lithos-tree';
-  if (master.cgroupName === null) return fault(`cgroup-name is null in ${master.path}`, `remove that key, ${restart}`);
+  const restart = advice`then run: ${command('systemctl', 'restart', 'lithos-tree')}`;
+  if (master.cgroupName === null)
+    return fault(`cgroup-name is null in ${master.path}`, advice`remove that key, ${restart}`);
   if (master.cgroupControllers.length > 0 && !master.cgroupControllers.includes('memory')) {
     return fault(
       `cgroup-controllers in ${master.path} omits the memory controller`,
-      `add memory to that list or remove the key, ${restart}`,
+      advice`add memory to that list or remove the key, ${restart}`,
     );
   }
   return fault(

@@ -1,5 +1,6 @@
 // What people are told about the copies of volumes.
 
+import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { CopyView, StorageView } from '../../model/api.ts';
 import { type AppState, type AppsState, identityOf, storageOf } from '../../model/state.ts';
@@ -52,11 +53,15 @@ function shortfall(state: AppsState, app: AppState, name: string, identity: Volu
   const subject = `The volume "${name}" has`;
   if (obstacle !== undefined) return `${subject} no snapshots and no copy on ${host}: ${obstacle}.`;
   if (!state.hosts[host]?.pool)
-    return `${subject} no snapshots and no copy: ${host} has no pool. Run stellwerk setup there.`;
-  const others = Object.keys(state.hosts).filter((each) => each !== host && !(each in copies));
+    return adviceText(
+      advice`${subject} no snapshots and no copy: ${host} has no pool. Run ${stellwerk('setup')} there.`,
+    );
+  const other = Object.keys(state.hosts).find((each) => each !== host && !(each in copies));
   const fix =
-    others.length === 0 ? 'Add a host' : `It needs a living host with a pool: see stellwerk doctor on ${others[0]}`;
-  return `${subject} ${count === 0 ? 'no copy on another host' : `${count} of ${wanted} copies`}. ${fix}.`;
+    other === undefined
+      ? 'Add a host'
+      : advice`It needs a living host with a pool: see ${stellwerk('doctor')} on ${other}`;
+  return `${subject} ${count === 0 ? 'no copy on another host' : `${count} of ${wanted} copies`}. ${adviceText(fix)}.`;
 }
 
 function isAsked(app: AppState, name: string): boolean {

@@ -1,5 +1,6 @@
 // What people are told about volumes: those that wait for the operator, and folders that no process uses.
 
+import { type Advice, advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
@@ -17,43 +18,50 @@ export function lostVolumes(app: AppState): readonly LostVolume[] {
   return Object.entries(app.processes).flatMap(([process, { release }]) => {
     const found = volumesOf(app, { process, release }).flatMap((volume) => {
       const text = lossText(app, `${app.name}/${process}`, volume);
-      return text === null ? [] : [{ process, volume, text }];
+      return text === null ? [] : [{ process, volume, text: adviceText(text) }];
     });
     return found.slice(0, 1);
   });
 }
 
-function lossText(app: AppState, subject: string, volume: string): string | null {
-  const [host, identity] = [app.volumes[volume], identityOf(app, volume)];
+function lossText(app: AppState, subject: string, volume: string): Advice | null {
+  const [host, identity] = [app.volumes[volume] ?? '', identityOf(app, volume)];
   const isAway = Object.values(app.instances).some(
     (each) => each.lost && each.host === host && volumesOf(app, each).includes(volume),
   );
   const hasCopy = Object.values(identity?.copies ?? {}).some((state) => state !== 'new');
-  const fromCopy = `continue from its copy: stellwerk move ${subject}`;
+  const fromCopy = advice`continue from its copy: ${stellwerk('move', subject)}`;
   if (isAway || identity?.away) {
-    const fromBackup = `continue from a backup: stellwerk backups restore ${app.name}/${volume} --host HOST. Or restore its folder on another host and run: stellwerk move ${subject} HOST`;
-    const advice = `If that host does not return, ${hasCopy ? fromCopy : fromBackup}`;
-    return `${subject} waits for ${host}, which is lost and has its volume "${volume}". ${advice}`;
+    const restore = stellwerk('backups', 'restore', `${app.name}/${volume}`, '--host', 'HOST');
+    const fromBackup = advice`continue from a backup: ${restore}. Or restore its folder on another host and run: ${stellwerk('move', subject, 'HOST')}`;
+    const next = advice`If that host does not return, ${hasCopy ? fromCopy : fromBackup}`;
+    return advice`${subject} waits for ${host}, which is lost and has its volume "${volume}". ${next}`;
   }
   if (identity?.lost === 'missing' && hasCopy)
-    return `${subject}: the volume "${volume}" is missing on ${host}. Mount its disk, or ${fromCopy}`;
-  return identity?.lost ? `${subject}: the volume "${volume}" ${reasonOf(identity.lost, identity, subject)}` : null;
+    return advice`${subject}: the volume "${volume}" is missing on ${host}. Mount its disk, or ${fromCopy}`;
+  return identity?.lost
+    ? advice`${subject}: the volume "${volume}" ${reasonOf(identity.lost, identity, subject)}`
+    : null;
 }
 
-function reasonOf(loss: NonNullable<VolumeState['lost']>, { host, rival }: VolumeState, subject: string): string {
-  const move = `stellwerk move ${subject} ${host}`;
-  const choice = `Mount its disk or restore it. To continue with these files: ${move} --use-copy`;
+function reasonOf(
+  loss: NonNullable<VolumeState['lost']>,
+  { host, rival = 'HOST' }: VolumeState,
+  subject: string,
+): Advice {
+  const move = (...options: readonly string[]) => stellwerk('move', subject, host, ...options);
+  const choice = advice`Mount its disk or restore it. To continue with these files: ${move('--use-copy')}`;
   switch (loss) {
     case 'missing':
-      return `is missing on ${host}. Mount its disk or restore it. To start without its data: ${move} --empty`;
+      return advice`is missing on ${host}. Mount its disk or restore it. To start without its data: ${move('--empty')}`;
     case 'copy':
-      return `has been replaced by a copy on ${host}. If that copy is complete, run: ${move}`;
+      return advice`has been replaced by a copy on ${host}. If that copy is complete, run: ${move()}`;
     case 'outdated':
-      return `has been replaced by an outdated copy on ${host}. ${choice}`;
+      return advice`has been replaced by an outdated copy on ${host}. ${choice}`;
     case 'other':
-      return `has been replaced on ${host} by another volume of that name. ${choice}`;
+      return advice`has been replaced on ${host} by another volume of that name. ${choice}`;
     case 'newer':
-      return `is older on ${host} than on ${rival}. To continue there: stellwerk move ${subject} ${rival}`;
+      return advice`is older on ${host} than on ${rival}. To continue there: ${stellwerk('move', subject, rival)}`;
     default:
       return loss satisfies never;
   }

@@ -6,6 +6,7 @@ import { readChoices } from '../../../apps/setup/choices.ts';
 import { findProgram } from '../../../apps/setup/find-program.ts';
 import { masterOf, readHostSettings } from '../../../apps/setup/host-files.ts';
 import { isLoopback } from '../../../base/address.ts';
+import { type Advice, advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
 import { type TreeClient, treeClient } from '../../../lithos/tree/client.ts';
 import type { TreeStatus } from '../../../lithos/tree/status.ts';
@@ -64,20 +65,25 @@ export function treeAt(lithosMaster: string): TreeClient {
 
 export function doorsFinding(tree: Pick<TreeStatus, 'doors'> | null): Finding {
   const feature = 'doors';
-  const missing = (reason: string, fix: string): Finding => ({
+  const missing = (reason: string, fix: Advice): Finding => ({
     feature,
     available: false,
     detail: `this host gets no apps: ${reason}`,
-    fix,
+    fix: adviceText(fix),
     required: true,
   });
-  if (tree === null) return missing('the tree does not answer', 'systemctl restart lithos-tree');
+  if (tree === null) return missing('the tree does not answer', command('systemctl', 'restart', 'lithos-tree'));
   if (tree.doors === undefined)
-    return missing('the tree has not loaded app@.yaml', 'lithos check && systemctl reload lithos-tree');
+    return missing(
+      'the tree has not loaded app@.yaml',
+      advice`${command('lithos', 'check')} && ${command('systemctl', 'reload', 'lithos-tree')}`,
+    );
   if (tree.doors.problem !== null)
     return missing(tree.doors.problem, 'apps need a kernel with nf_tables and a tree that runs as root');
   return { feature, available: true, detail: 'the tree has set up the network of apps' };
 }
+
+const disableNginx = command('systemctl', 'disable', '--now', 'nginx');
 
 /** Why a router cannot run on these ports; null: it can. */
 export async function routerObstacle(
@@ -88,7 +94,10 @@ export async function routerObstacle(
   const nginx = findProgram('nginx');
   const problem = nginx === null ? 'nginx is not installed' : nginxProblem(nginx);
   if (problem !== null)
-    return noRouter(problem, 'apt-get install nginx && systemctl disable --now nginx && stellwerk setup');
+    return noRouter(
+      problem,
+      advice`${command('apt-get', 'install', 'nginx')} && ${disableNginx} && ${stellwerk('setup')}`,
+    );
   for (const port of ports) {
     // The router outlives its tree, so without a tree the port counts as the router's.
     const isOurs =
@@ -97,14 +106,14 @@ export async function routerObstacle(
     if (isOurs || (await tcpIsFree(port, null))) continue;
     return noRouter(
       `another program uses port ${port} (ss -lntp 'sport = :${port}')`,
-      'stop it (systemctl disable --now nginx) and run stellwerk setup, or use other ports: stellwerk setup --http 8080 --https 8443',
+      advice`stop it (${disableNginx}) and run ${stellwerk('setup')}, or use other ports: ${stellwerk('setup', '--http', '8080', '--https', '8443')}`,
     );
   }
   return null;
 }
 
 function routerFinding(installed: RouterSettings | undefined): Finding {
-  if (installed === undefined) return noRouter('it is not set up', 'stellwerk setup');
+  if (installed === undefined) return noRouter('it is not set up', stellwerk('setup'));
   return {
     feature: 'router',
     available: true,
@@ -112,8 +121,8 @@ function routerFinding(installed: RouterSettings | undefined): Finding {
   };
 }
 
-function noRouter(reason: string, fix: string): Finding {
-  return { feature: 'router', available: false, detail: `the router cannot run: ${reason}`, fix };
+function noRouter(reason: string, fix: Advice): Finding {
+  return { feature: 'router', available: false, detail: `the router cannot run: ${reason}`, fix: adviceText(fix) };
 }
 
 export function addressFinding(ip: string, hasTunnel = false): Finding {
@@ -124,6 +133,6 @@ export function addressFinding(ip: string, hasTunnel = false): Finding {
     feature,
     available: false,
     detail: `${ip} is a public address, and requests to apps are not encrypted between hosts`,
-    fix: 'run on each host: stellwerk setup --tunnel',
+    fix: adviceText(advice`run on each host: ${stellwerk('setup', '--tunnel')}`),
   };
 }

@@ -1,3 +1,4 @@
+import { adviceText, stellwerk } from '../../../base/advice.ts';
 import { blockageText, type LocalBlockage } from '../../../lithos/paths/api.ts';
 import { blame, type Firewall } from '../../../lithos/paths/firewalls.ts';
 import { findFirewalls } from '../../../lithos/paths/read-rules.ts';
@@ -10,7 +11,9 @@ const feature = 'forwarding';
 export async function forwarding(tree: Pick<TreeClient, 'testPaths'>, maySetUp: boolean): Promise<Finding> {
   const finding = await tree.testPaths().then(testedFinding, async () => rulesFinding(await findFirewalls()));
   if (maySetUp || finding.fix === undefined) return finding;
-  return { ...finding, fix: finding.fix.replace('stellwerk setup', 'stellwerk setup --firewall') };
+  // The tree sends its fix as text.
+  const fix = finding.fix.replace(adviceText(stellwerk('setup')), adviceText(stellwerk('setup', '--firewall')));
+  return { ...finding, fix };
 }
 
 function testedFinding(blocked: LocalBlockage | null): Finding {

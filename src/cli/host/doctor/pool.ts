@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { masterOf } from '../../../apps/setup/host-files.ts';
 import { type KeeperList, keeperSocketOf } from '../../../apps/storage/pool/api.ts';
 import { keeperClient } from '../../../apps/storage/pool/client.ts';
+import { adviceText, command } from '../../../base/advice.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import type { Finding } from './finding.ts';
@@ -17,7 +18,7 @@ export async function poolFinding(lithosMaster: string): Promise<Finding> {
     return findingOf(await listKept(lithosMaster));
   } catch (error) {
     const detail = `volumes have no snapshots, copies or backups: ${errorText(error)}`;
-    return { feature, available: false, detail, fix: 'systemctl restart stellwerk-keeper' };
+    return { feature, available: false, detail, fix: adviceText(command('systemctl', 'restart', 'stellwerk-keeper')) };
   }
 }
 

@@ -1,5 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import { renameAtomically } from '../../../native/sync.ts';
 import { loadShares, type ShareConfig } from '../../../sync/placer/config.ts';
 import { codeOf } from '../../../sync/placer/folders.ts';
@@ -22,7 +23,7 @@ function findingOf({ name, share, problems }: ShareConfig): Finding {
       feature,
       available: false,
       detail: problems.join('; '),
-      fix: 'correct the files and run: stellwerk sync check',
+      fix: adviceText(advice`correct the files and run: ${stellwerk('sync', 'check')}`),
     };
   if (share.appendOnly || !lacksExchange(stateDirOf(share)))
     return { feature, available: true, detail: share.directory };

@@ -1,7 +1,9 @@
 // Starts a container through the tree, and tries its mount, its connections and its memory limit.
+
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { advice, adviceText, command } from '../../../base/advice.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { shortRequest } from '../../../http/short-request.ts';
 import type { MasterConfig } from '../../../lithos/config/master-config.ts';
@@ -43,7 +45,9 @@ export async function trial(master: MasterConfig, tree: TreeClient, stop: AbortS
     }
   } catch (error) {
     const detail = `a test container does not run: ${errorText(error)}`;
-    const fix = `correct what the message names; see also ${master.logFile} and "lithos check"`;
+    const fix = adviceText(
+      advice`correct what the message names; see also ${master.logFile} and "${command('lithos', 'check')}"`,
+    );
     return [{ feature: 'container', available: false, detail, fix, required: true }];
   }
 }

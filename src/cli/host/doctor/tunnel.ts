@@ -1,10 +1,12 @@
 import { existsSync } from 'node:fs';
 import { findProgram } from '../../../apps/setup/find-program.ts';
+import { advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
 import { type TunnelStatus, tunnelPort } from '../../../lithos/tunnel/api.ts';
 import { kernelHasWireGuard, networkConflict } from '../../../lithos/tunnel/obstacles.ts';
 import type { Finding } from './finding.ts';
 
 const feature = 'tunnel';
+const setup = stellwerk('setup');
 
 export interface TunnelObstacle {
   readonly reason: string;
@@ -14,7 +16,7 @@ export interface TunnelObstacle {
 /** Why this host cannot have a tunnel; null: it can. Needs root. */
 export function tunnelObstacle(): TunnelObstacle | null {
   const conflict = networkConflict();
-  if (conflict !== null) return { reason: conflict, fix: 'move that network, then run: stellwerk setup' };
+  if (conflict !== null) return { reason: conflict, fix: adviceText(advice`move that network, then run: ${setup}`) };
   const hasModule = kernelHasWireGuard();
   if (!hasModule && !existsSync('/dev/net/tun'))
     return { reason: 'the kernel has neither WireGuard nor TUN', fix: 'boot a kernel with WireGuard' };
@@ -25,7 +27,7 @@ export function tunnelObstacle(): TunnelObstacle | null {
   if (missing.length === 0) return null;
   return {
     reason: `${missing.join(' and ')} ${missing.length > 1 ? 'are' : 'is'} not installed`,
-    fix: `apt-get install ${missing.join(' ')} && stellwerk setup`,
+    fix: adviceText(advice`${command('apt-get', 'install', ...missing)} && ${setup}`),
   };
 }
 
@@ -36,7 +38,7 @@ export function tunnelFinding(
   status: TunnelStatus | undefined,
 ): Finding {
   if (!isSetUp) {
-    const { reason, fix } = obstacle ?? { reason: 'the tunnel is not set up', fix: 'stellwerk setup' };
+    const { reason, fix } = obstacle ?? { reason: 'the tunnel is not set up', fix: adviceText(setup) };
     return { feature, available: false, detail: `connections of apps between hosts are not encrypted: ${reason}`, fix };
   }
   const reason = obstacle?.reason ?? status?.problem ?? null;
@@ -45,7 +47,7 @@ export function tunnelFinding(
     feature,
     available: false,
     detail: `apps cannot reach other hosts: ${reason}`,
-    fix: obstacle?.fix ?? 'stellwerk setup; then see journalctl --unit stellwerk-tunnel',
+    fix: obstacle?.fix ?? adviceText(advice`${setup}; then see ${command('journalctl', '--unit', 'stellwerk-tunnel')}`),
     required: true,
   };
 }
