@@ -1,7 +1,7 @@
 // No host can report that its own agent does not answer. The host that collects the alerts notices it instead.
 import { PeerError } from '../../http/peers/peer-http.ts';
 import type { Member } from '../../verwalter/ports.ts';
-import { type Memory, remember } from '../problems/memory.ts';
+import { forget, type Memory, remember } from '../problems/memory.ts';
 import { agentSilent, briefSilenceMs, isJoining } from '../problems/reports.ts';
 import { alertOf } from './alert.ts';
 import type { NodeAlerts } from './decide.ts';
@@ -43,7 +43,10 @@ export function silentAgents(
     liveness === 'alive' && !isJoining(knownSince, nowMs) && nowMs - (answeredMs.get(id) ?? 0) >= briefSilenceMs;
   const due = new Set(silent.filter(isDue).map(({ hostname }) => hostname));
   const findings = [...new Set(silent.map(({ hostname }) => hostname))].map(agentSilent);
-  const { memory, observations } = remember(before.memory, findings, { hostname: '', nowMs });
+  const { memory, observations } = remember(forget(before.memory, 'agent-silent', heard), findings, {
+    hostname: '',
+    nowMs,
+  });
   const alerts = observations.map(({ key, problem }) => alertOf(key, problem, {}, null));
   return {
     firing: alerts.filter(({ host }) => host !== null && due.has(host)),

@@ -1,5 +1,6 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { redactCredentials } from '../../base/credentials.ts';
+import { declarationOf, type ProblemKind } from './kinds/all.ts';
 import { pageOf } from './pages.ts';
 import type { Finding, Problem } from './problem.ts';
 
@@ -27,6 +28,16 @@ const forgottenMs = 600_000;
 /** A gap of this length ends a period. It exceeds the interval of the checks. */
 const breakMs = 9_000;
 
+function keyOf(kind: string, host: string | null, subject?: string): string {
+  return [kind, host, subject].join('\0');
+}
+
+/** The finding of this kind has certainly ended on these hosts, so its return is another problem. */
+export function forget(memory: Memory, kind: ProblemKind, hosts: Iterable<string>): Memory {
+  const ended = new Set([...hosts].map((host) => keyOf(kind, host)));
+  return new Map([...memory].filter(([key]) => !ended.has(key)));
+}
+
 /** Adds to each finding when it began, and whether it has lasted long enough to be a problem. */
 export function remember(
   memory: Memory,
@@ -36,8 +47,10 @@ export function remember(
   const next = new Map([...memory].filter(([, { lastMs }]) => nowMs - lastMs < forgottenMs));
   const observations = findings.map((finding): Observation => {
     const host = finding.host === undefined ? hostname : finding.host;
-    const key = [finding.kind, host, finding.subject].join('\0');
-    const before = next.get(key);
+    const key = keyOf(finding.kind, host, finding.subject);
+    const known = next.get(key);
+    const hasBegunAgain = declarationOf(finding.kind)?.isOutage && (finding.sinceMs ?? 0) > (known?.lastMs ?? 0);
+    const before = hasBegunAgain ? undefined : known;
     const sinceMs = Math.min(finding.sinceMs ?? nowMs, nowMs);
     const goesOn = before !== undefined && nowMs - before.lastMs < breakMs;
     const seen = {

@@ -14,7 +14,7 @@ import { groupByCause } from './causes.ts';
 import { clusterFindings, nodeFindings } from './checks.ts';
 import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
 import { isKind } from './kinds/all.ts';
-import { type Memory, remember } from './memory.ts';
+import { forget, type Memory, remember } from './memory.ts';
 import { pageOf } from './pages.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from './problem.ts';
 import { type AskedNode, reportFindings } from './reports.ts';
@@ -114,6 +114,9 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     const tree = await treeFacts(options.treeStatus);
     if (stopped) return;
     const all = [...observe(ofCluster(), null), ...observe(ofNode(tree), options.id)];
+    // Only a request shows that an agent answers again, and none may come before its next outage.
+    const gone = all.flatMap(({ alert }) => (isKind(alert, 'node-gone') ? (alert.host ?? []) : []));
+    memory = forget(memory, 'agent-silent', gone);
     const firing = all
       .flatMap(({ alert, isDue }) => (isDue ? [alert] : []))
       .sort(bySeverity)
@@ -133,6 +136,8 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       const told = nodes
         .flatMap(({ report }) => readProblems(report?.problems))
         .map((problem) => ({ ...problem, page: problem.page ?? pageOf(problem) }));
+      const heard = nodes.flatMap(({ hostname, report }) => (report === null ? [] : hostname));
+      memory = forget(memory, 'agent-silent', heard);
       const { problems } = known([...ofCluster(), ...reportFindings(nodes, nowMs())]);
       const silences = options.silences();
       return sortProblems(

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { noAnswers, silentAgents } from '../../../src/agent/alerts/silent-agents.ts';
 import { type Memory, remember } from '../../../src/agent/problems/memory.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from '../../../src/agent/problems/problem.ts';
 
@@ -24,6 +25,32 @@ describe('the memory of problems', () => {
       [2_000_000, true],
     ] as const;
     expect(shown(times)).toEqual([1_000, 1_000, null, 1_000, 2_000_000]);
+  });
+
+  it.each(['node-gone', 'no-leader', 'datacenter-silent'] as const)('gives each outage of %s its own start', (kind) => {
+    let memory: Memory = new Map();
+    const sinceAt = (nowMs: number, sinceMs: number) => {
+      const done = remember(memory, [{ ...fault, kind, sinceMs }], { hostname: 'n1', nowMs });
+      memory = done.memory;
+      return done.problems[0]?.since;
+    };
+    const starts = [sinceAt(20_000, 5_000), sinceAt(25_000, 5_001), sinceAt(200_000, 190_000)];
+    expect(starts).toEqual([5_000, 5_000, 190_000]);
+  });
+
+  it('gives an agent that is silent again the start of its new silence', () => {
+    let answers = noAnswers;
+    const sinceAt = (nowMs: number, hasAnswered: boolean) => {
+      const member = { id: 'b', hostname: 'n2', liveness: 'alive', knownSince: 0, hasAnswered } as const;
+      const { firing, next } = silentAgents(answers, [member], nowMs);
+      answers = next;
+      return firing[0]?.since;
+    };
+    expect([sinceAt(60_000, false), sinceAt(90_000, true), sinceAt(120_000, false)]).toEqual([
+      60_000,
+      undefined,
+      120_000,
+    ]);
   });
 
   it('shows what must last only after it has lasted', () => {

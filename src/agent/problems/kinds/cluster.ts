@@ -7,6 +7,7 @@ export const clusterKinds = {
     severity: 'critical',
     // An election takes a few seconds.
     afterMs: 10_000,
+    isOutage: true,
     page: 'election',
     advice: ({ lacksHosts, away }) =>
       lacksHosts
@@ -16,6 +17,7 @@ export const clusterKinds = {
   }),
   'node-gone': kind<{ readonly host: string }>({
     severity: 'critical',
+    isOutage: true,
     page: 'peers',
     // By then the leader has reported which apps miss the host, and the notification can name them.
     notifyAfterRounds: 3,

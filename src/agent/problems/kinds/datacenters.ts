@@ -12,6 +12,7 @@ const lookThere = ({ name }: OfSite) => advice`Run ${stellwerk('status')} in ${n
 
 export const datacenterKinds = {
   'datacenter-silent': kind<OfSite>({
+    isOutage: true,
     ...common,
     severity: 'error',
     advice: ({ name }) =>

@@ -7,6 +7,8 @@ export interface Declaration<Details> {
   /** It is a problem only if it lasts for longer. Default: at once. */
   readonly afterMs?: number;
   readonly except?: Exception<Details>;
+  /** Its check knows when it began, and a return is another outage. Other problems keep their first time. */
+  readonly isOutage?: true;
   /** Shows the cause. The problem of an app always leads to the page of that app. */
   readonly page: PageName;
   readonly causes?: Causes;
