@@ -37,6 +37,17 @@ describe('copies', () => {
     );
   });
 
+  it('report a failed transfer unless the first one is still due', async () => {
+    const { cluster, home, copy } = await clusterWith();
+    const sent = { [copy.name]: { upTo: null, bytes: 0, problem: 'the schedule of this host has no copy' } };
+    const notes = new Map([[home.name, { volumes: {}, refused: [], copying: { 'shop/data': { sent, upTo: null } } }]]);
+    const problems = (['new', 'behind', 'current'] as const).map((state) => {
+      const app = { ...cluster.app!, identities: { data: { ...identity(cluster), copies: { [copy.name]: state } } } };
+      return storageViews(cluster.state, app, notes)[0]?.copies[0]?.problem;
+    });
+    expect(problems).toEqual([null, sent[copy.name]?.problem, sent[copy.name]?.problem]);
+  });
+
   it('leave the schedule as it is while they advance', async () => {
     const { cluster } = await clusterWith();
     await cluster.pass(3);
@@ -90,6 +101,7 @@ describe('copies', () => {
     [home.link, cluster.roundMs] = ['off', 10_000];
     await cluster.pass(10);
     expect(cluster.home('data')).toBe(home);
+    expect(cluster.lost()[0]?.text).toContain('stellwerk move shop/db');
     expect(await move(cluster)).toMatchObject({ host: copy.name, dataUpTo: expect.any(Number) });
     await until(cluster, () => copy.holds('data'));
   });
@@ -151,6 +163,15 @@ describe('failover: auto', () => {
   it('is refused unless all volumes that belong together have it', async () => {
     const answer = await new PoolCluster(1).deploy(['data', 'store'], { storage: { data: { failover: 'auto' } } });
     expect(answer.error).toContain('for both or for neither');
+  });
+
+  it('announces the failover instead of advising a move', async () => {
+    const { cluster, home, copy } = await clusterWith(['data'], { storage: { data: { failover: 'auto' } } });
+    home.link = 'off';
+    await until(cluster, () => cluster.lost().length > 0);
+    expect(cluster.lost()[0]?.text).toBe(
+      `shop/db waits for ${home.name}, which is lost and has its volume "data". It fails over automatically as soon as ${copy.name} can continue from its copy.`,
+    );
   });
 
   it('restarts the process under a lease when it is switched on', async () => {

@@ -215,7 +215,7 @@ export interface CopyView {
   readonly state: 'new' | 'current' | 'behind' | 'lost';
   /** It has all writes up to this time, which advances also while the volume is idle. Null: unknown, or no copy yet. */
   readonly upTo: number | null;
-  /** Why the last transfer has failed. */
+  /** Why the last transfer has failed. Null for a `new` copy. */
   readonly problem: string | null;
 }
 

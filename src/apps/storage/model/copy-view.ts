@@ -30,7 +30,8 @@ export function storageViews(
       host: each,
       state: state.hosts[each]?.lost === undefined ? copyState : 'lost',
       upTo: Math.max(sent[each]?.upTo ?? 0, notesOn(each)?.upTo ?? 0) || null,
-      problem: (!away && sent[each]?.problem) || null,
+      // The target refuses a first transfer until it has the same schedule. After a minute, the copy is `behind`.
+      problem: (!away && copyState !== 'new' && sent[each]?.problem) || null,
     });
     return {
       name,

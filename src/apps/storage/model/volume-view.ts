@@ -34,7 +34,11 @@ function lossText(app: AppState, subject: string, volume: string): Advice | null
   if (isAway || identity?.away) {
     const restore = stellwerk('backups', 'restore', `${app.name}/${volume}`, '--host', 'HOST');
     const fromBackup = advice`continue from a backup: ${restore}. Or restore its folder on another host and run: ${stellwerk('move', subject, 'HOST')}`;
-    const next = advice`If that host does not return, ${hasCopy ? fromCopy : fromBackup}`;
+    const target = failoverTarget(app, volume);
+    const next =
+      target === null
+        ? advice`If that host does not return, ${hasCopy ? fromCopy : fromBackup}`
+        : `It fails over automatically as soon as ${target} can continue from its copy.`;
     return advice`${subject} waits for ${host}, which is lost and has its volume "${volume}". ${next}`;
   }
   if (identity?.lost === 'missing' && hasCopy)
@@ -42,6 +46,16 @@ function lossText(app: AppState, subject: string, volume: string): Advice | null
   return identity?.lost
     ? advice`${subject}: the volume "${volume}" ${reasonOf(identity.lost, identity, subject)}`
     : null;
+}
+
+/** The hosts with a copy that failover.lua accepts. Null: the volume waits for the operator. */
+function failoverTarget(app: AppState, volume: string): string | null {
+  const { copies = {}, moving } = identityOf(app, volume) ?? {};
+  const holders = Object.values(app.instances).filter((each) => volumesOf(app, each).includes(volume));
+  const releases = [app.release, ...holders.map(({ release }) => release)];
+  const isAutomatic = releases.every((release) => specOf(app, release)?.storage?.[volume]?.failover === 'auto');
+  const current = Object.keys(copies).filter((host) => copies[host] === 'current');
+  return isAutomatic && moving === undefined && current.length > 0 ? current.sort().join(' or ') : null;
 }
 
 function reasonOf(
