@@ -7,6 +7,8 @@ export const eventKinds = [
   'deploy-failed',
   'scale',
   'move',
+  'failover',
+  'restore',
   'replace',
   'regression',
   'restart',

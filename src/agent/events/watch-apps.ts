@@ -1,6 +1,7 @@
 import type { AppState, AppsState } from '../../apps/model/state.ts';
 import type { Releases } from '../apps/releases.ts';
 import { appEvents, described, inferredEvents, updateEvent, withChanges } from './of-apps.ts';
+import { folderEvents, volumeEvents } from './of-volumes.ts';
 import type { Replica } from './replica.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -36,10 +37,12 @@ export function watchApps({ timeline, replica, compare, nowMs }: AppWatchOptions
     seen = state.apps;
     const changed = Object.values(state.apps).filter((app) => stampOf(app) !== stampOf(before[app.name]));
     // All hosts derive these, so they are not sent.
-    timeline.merge(changed.flatMap(appEvents).filter(({ id }) => timeline.get(id) === undefined));
+    const derived = changed.flatMap((app) => [...appEvents(app), ...volumeEvents(app)]);
+    timeline.merge(derived.filter(({ id }) => timeline.get(id) === undefined));
     for (const app of changed) {
       const old = before[app.name];
-      if (old !== undefined && replica.isRecorder()) replica.publish(inferredEvents(old, app));
+      if (old !== undefined && replica.isRecorder())
+        replica.publish([...inferredEvents(old, app), ...folderEvents(old, app, nowMs())]);
     }
     for (const app of changed) await describe(app);
   };
@@ -47,5 +50,10 @@ export function watchApps({ timeline, replica, compare, nowMs }: AppWatchOptions
 
 function stampOf(app: AppState | undefined): string {
   const [update] = app?.updates ?? [];
-  return `${app?.changed} ${update?.outcome} ${update?.failure !== undefined} ${app?.adjustments?.[0]?.at}`;
+  const volumes = Object.values(app?.identities ?? {}).map(({ generation, moving, stayed }) => [
+    generation,
+    moving?.done?.since,
+    stayed?.at,
+  ]);
+  return `${volumes} ${app?.changed} ${update?.outcome} ${update?.failure !== undefined} ${app?.adjustments?.[0]?.at}`;
 }

@@ -30,6 +30,8 @@ const marked: readonly EventKind[] = [
   'rollback',
   'deploy-failed',
   'scale',
+  'failover',
+  'restore',
   'replace',
   'restart',
   'pause',
