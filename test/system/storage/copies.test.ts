@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { bootClockMs } from '../../../src/lithos/tree/leases.ts';
 import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
@@ -235,6 +236,8 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       await cluster.until('the failover', hasStarted, { limitMs: 180_000 });
       expect(phase()).toBe('ended');
       expect(await lostWrites()).toEqual([]);
+      const { events } = await otherPool(lost).get<EventsAnswer>('/v1/events?kind=failover');
+      expect(events.at(-1)?.text).toContain(`of ${lost.name} continues from its copy on ${otherPool(lost).name}`);
 
       await lost.start('tree');
       const refusal = async () => (await lost.tree.status()).containers.find(({ name }) => name === container)?.lastEnd;
