@@ -33,6 +33,8 @@ const actions = members<AppAction['action']>({
   'rename-volume': 1,
   'remove-volume': 1,
   'reinstate-volume': 1,
+  'unremove-volume': 1,
+  'discard-snapshot': 1,
 });
 
 const phases = members<NonNullable<UpdateState['phase']>>({

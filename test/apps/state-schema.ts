@@ -18,6 +18,7 @@ import type {
   TunnelState,
   UpdateState,
 } from '../../src/apps/model/state.ts';
+import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/storage/model/orders.ts';
 import type { BackupStop, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import {
@@ -299,6 +300,20 @@ const volume = record<VolumeState>({
   lease: optional(text),
 });
 
+const order = record<VolumeOrder>({
+  token: text,
+  kind: oneOf('rename', 'remove', 'unremove', 'discard'),
+  volume: text,
+  id: optional(text),
+  names: table(number),
+  snapshot: optional(text),
+  awaits: optional(number),
+  pending: optional(mark),
+  hosts: table(
+    record<OrderedHost>({ name: text, silent: flag, failure: optional(text), busy: flag, since: optional(number) }),
+  ),
+});
+
 const app = record<AppState>({
   name: text,
   revision: number,
@@ -315,6 +330,8 @@ const app = record<AppState>({
   was_wiped: flag,
   renamed: optional(table(text)),
   dropped: optional(table(number)),
+  removals: optional(table(record<Removal>({ id: text, generation: number }))),
+  orders: optional(list(order)),
   removed: flag,
   releases: list(keptRelease),
   specs: table(release),

@@ -3,6 +3,7 @@
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
+import type { OrderReport } from '../storage/model/orders.ts';
 import type { StopRequest } from '../storage/model/state.ts';
 import type { ProcessLoad } from './load/series.ts';
 
@@ -84,6 +85,8 @@ export interface KeeperFacts {
   readonly obstacle?: string | undefined;
   /** By `APP/VOLUME`. */
   readonly volumes: Table<StoredFacts>;
+  /** By the token of an open order. */
+  readonly orders?: Table<OrderReport> | undefined;
 }
 
 export interface StoredFacts {
@@ -95,6 +98,8 @@ export interface StoredFacts {
   readonly replicas?: readonly Replica[] | undefined;
   /** The hosts whose copy of this host's volume has fallen behind. */
   readonly behind?: Table<true> | undefined;
+  /** The last volume that was removed under this name, while its snapshots are kept. */
+  readonly removed?: { readonly at: number; readonly id?: string; readonly generation?: number } | undefined;
   /** The answer to `saving` of an update. */
   readonly saved?: { readonly label: string; readonly snapshot?: string; readonly failure?: string } | undefined;
   /** The end of this host's work for a phase of a move. */

@@ -80,10 +80,11 @@ export interface PromoteAction {
   readonly ids?: Readonly<Record<string, string>>;
 }
 
-/** They change only the state. `stellwerk volume` asks the keepers to change the folders. */
+/** If the answer has no `order`, they change only the state, and the sender must ask the keepers to change the folders. */
 export type NamingAction = { readonly volume: string } & (
   | { readonly action: 'rename-volume'; readonly to: string }
-  | { readonly action: 'remove-volume' }
+  | { readonly action: 'remove-volume' | 'unremove-volume' }
+  | { readonly action: 'discard-snapshot'; readonly snapshot: string }
   | { readonly action: 'reinstate-volume'; readonly host: string }
 );
 
@@ -110,6 +111,8 @@ export type ActionAnswer =
       readonly moving?: readonly string[];
       /** Of a `move` to a copy, and of a rollback with data: later writes are not in the volumes. */
       readonly dataUpTo?: number;
+      /** Of a `NamingAction`: the token of its order in `GET /v1/volumes?app=APP`. */
+      readonly order?: string;
       /** Of `promote`, by the name of the volume. */
       readonly generations?: Readonly<Record<string, number>>;
       /** For the user. */

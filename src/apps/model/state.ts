@@ -2,6 +2,7 @@
 // `npm run generate` makes the classes for the Lua modules from these types.
 
 import { isObject, type JsonObject } from '../../base/json.ts';
+import type { Removal, VolumeOrder } from '../storage/model/orders.ts';
 import type { BackupStop, VolumeState } from '../storage/model/state.ts';
 import type { AppView, JobView, UpdateView } from './api.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
@@ -103,6 +104,10 @@ export interface AppState {
   readonly renamed?: Table<string>;
   /** By the name of a removed volume: the last release from before that. These releases do not get a new volume. */
   readonly dropped?: Table<number>;
+  /** By the name of a removed volume: the one that `volume remove --undo` brings back. */
+  readonly removals?: Table<Removal>;
+  /** What hosts have still to do with the folders and snapshots of its volumes. */
+  readonly orders?: readonly VolumeOrder[];
   readonly removed?: true;
   readonly releases: readonly KeptRelease[];
   /** The releases in use, by `rNUMBER`. */

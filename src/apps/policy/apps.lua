@@ -10,6 +10,7 @@ local feedback = require 'stellwerk/apps/feedback'
 local images = require 'stellwerk/apps/images'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
+local orders = require 'stellwerk/apps/orders'
 local rebalance = require 'stellwerk/apps/rebalance'
 local releases = require 'stellwerk/apps/releases'
 local replace = require 'stellwerk/apps/replace'
@@ -37,6 +38,7 @@ function apps.schedule(input)
   rebalance.step(round)
   sleep.relieve(round)
   for _, app in pairs(round.apps) do
+    orders.step(round, app)
     transfer.step(round, app)
     copies.step(round, app)
     failover.step(round, app)

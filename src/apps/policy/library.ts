@@ -18,6 +18,7 @@ import leftovers from './apps/leftovers.lua';
 import move from './apps/move.lua';
 import naming from './apps/naming.lua';
 import once from './apps/once.lua';
+import orders from './apps/orders.lua';
 import place from './apps/place.lua';
 import plan from './apps/plan.lua';
 import ports from './apps/ports.lua';
@@ -69,6 +70,7 @@ const steps = {
   move,
   naming,
   once,
+  orders,
   place,
   plan,
   ports,

@@ -7,6 +7,7 @@ import type { AppFacts } from '../host/facts.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, identityOf, storageOf, volumesOf } from '../model/state.ts';
 import type { VolumeState } from './model/state.ts';
+import { ownOrders } from './order-plan.ts';
 import type { PromoteRequest } from './pool/api.ts';
 
 export interface DueClaim extends VolumeClaim {
@@ -57,6 +58,8 @@ export function dueClaims(state: AppsState | null, hostId: string): readonly Due
   return ownIdentities(state, hostId).flatMap(({ app, volume, identity: { id, generation, claim, host } }) => {
     if (claim === undefined || claim === 'promote' || app.wipe) return [];
     if (claim !== 'adopt' && isHeld(app, volume, host)) return [];
+    // The folder of a removed volume of this name must go first.
+    if (app.orders?.some(({ kind, names, hosts }) => kind === 'remove' && names[volume] && hosts[hostId])) return [];
     const plain = claim === 'create' || claim === 'empty' ? storageOf(app, volume)?.plain : undefined;
     return [
       { app: app.name, volume, id, generation, content: claim === 'adopt' ? 'keep' : claim, ...(plain && { plain }) },
@@ -103,7 +106,9 @@ export class HostVolumes {
     }
     const key = [hash, ...status.containers.map(({ pid, lastEnd }) => `${pid} ${lastEnd?.atMs}`)].join();
     const isWaiting =
-      claims.length > 0 || ownIdentities(state, hostId).some(({ identity }) => identity.lost || identity.snapshot);
+      claims.length > 0 ||
+      ownOrders(state, hostId).some(({ entry }) => !entry.silent && entry.failure === undefined) ||
+      ownIdentities(state, hostId).some(({ identity }) => identity.lost || identity.snapshot);
     if (isWaiting || key !== this.#read?.key || Math.abs(nowMs - this.#read.atMs) >= rereadMs) {
       try {
         this.#read = { key, atMs: nowMs, copies: volumeFacts(await tree.copies()) };

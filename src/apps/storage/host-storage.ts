@@ -3,6 +3,8 @@ import { errorText } from '../../base/error-text.ts';
 import type { KeeperFacts, StoredFacts } from '../host/facts.ts';
 import { type AppsState, appsOf, storageOf } from '../model/state.ts';
 import { duePromotions, dueSnapshots, ownIdentities } from './claims.ts';
+import { HostOrders } from './host-orders.ts';
+import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
 import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './pool/api.ts';
 import { cleanupOf, dueOrders, replicasOf } from './replication/plan.ts';
 import type { Sender } from './replication/sender/shell.ts';
@@ -29,6 +31,7 @@ const pauses = { waiting: 200, usual: 2_000, absent: 5_000, unused: 10_000 } as 
 /** It has its own loop, because the keeper may take long and must not delay the checks of instances. */
 export class HostStorage {
   readonly #options: HostStorageOptions;
+  readonly #orders: HostOrders;
   #saved = new Map<string, NonNullable<StoredFacts['saved']>>();
   #refused = new Map<string, NonNullable<StoredFacts['refused']>>();
   /** Null: no keeper answers. */
@@ -38,20 +41,22 @@ export class HostStorage {
 
   constructor(options: HostStorageOptions) {
     this.#options = options;
+    this.#orders = new HostOrders(options.keeper, options.hostId);
   }
 
   /** Returns the time until the next pass. Passes must not overlap. */
   async pass(): Promise<number> {
     const { keeper, sender, hostId, state, isConfirmed, onChange } = this.#options;
     const confirmed = (): AppsState | null => (isConfirmed() ? state() : null);
-    const problems: string[] = [];
+    const problems = ownOrders(state(), hostId).flatMap((each) => orderProblem(each) ?? []);
+    const isOrderWaiting = await this.#orders.pass(confirmed);
     const promotions = await this.#promote(confirmed());
     await this.#save(confirmed());
     const list = await keeper.list().catch((error) => {
       if (!(error instanceof KeeperError && error.code === 'absent')) problems.push(`keeper: ${errorText(error)}`);
       return null;
     });
-    const orders = dueOrders(state(), hostId);
+    const orders = dueOrders(state(), hostId).filter((order) => !isPremature(state(), order));
     if (list !== null) sender.follow(orders, list);
     const before = JSON.stringify(this.facts);
     [this.list, this.facts] = [list, list === null ? undefined : this.#factsOf(list)];
@@ -67,7 +72,7 @@ export class HostStorage {
     const hasVolumes = appsOf(state()).some(({ volumes }) => Object.keys(volumes).length > 0);
     if (!hasVolumes && Object.keys(list.volumes).length === 0) return pauses.unused;
     const isWaiting = promotions > this.#refused.size || orders.some(({ move }) => move?.phase === 'stop');
-    return isWaiting ? pauses.waiting : pauses.usual;
+    return isWaiting || isOrderWaiting ? pauses.waiting : pauses.usual;
   }
 
   notes(): CopyNotes {
@@ -123,7 +128,7 @@ export class HostStorage {
   }
 
   #factsOf({ pool, volumes }: KeeperList): KeeperFacts {
-    const { sender } = this.#options;
+    const { sender, state } = this.#options;
     const entries = Object.entries(volumes).map(([volume, { live, snapshots }]) => {
       const [replicas, behind] = [replicasOf(snapshots), sender.behind(volume)];
       const facts: StoredFacts = {
@@ -131,13 +136,15 @@ export class HostStorage {
         snapshots: snapshots.flatMap(({ id, removedAtMs }) => (removedAtMs === undefined ? id : [])).join(' '),
         replicas: replicas.length === 0 ? undefined : replicas,
         behind: behind.length === 0 ? undefined : Object.fromEntries(behind.map((host) => [host, true])),
+        removed: lastRemovalOf(snapshots),
         saved: this.#saved.get(volume),
         sent: sender.sent(volume),
         refused: this.#refused.get(volume),
       };
       return [volume, facts];
     });
-    return { obstacle: pool.obstacle ?? undefined, volumes: Object.fromEntries(entries) };
+    const orders = this.#orders.reports(state(), { volumes });
+    return { obstacle: pool.obstacle ?? undefined, volumes: Object.fromEntries(entries), orders };
   }
 }
 

@@ -54,7 +54,13 @@ export function operationObstacle(
   state: AppsState | null,
   { name, app, volume, to, snapshot }: Operation,
 ): string | null {
-  if (name === 'snapshot' || name === 'unremove') return null;
+  if (name === 'snapshot') return null;
+  if (name === 'unremove') {
+    // The order would remove the volume again.
+    const removals = state?.apps[app]?.orders?.filter((order) => order.kind === 'remove' && order.volume === volume);
+    const hosts = (removals ?? []).flatMap((order) => Object.values(order.hosts));
+    return hosts.some(({ silent, failure }) => !silent && !failure) ? `${app}/${volume} is still being removed` : null;
+  }
   if (state === null) return 'this host has no schedule';
   const known = state.apps[app];
   if (name === 'discard')

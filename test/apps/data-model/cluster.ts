@@ -24,6 +24,7 @@ export type Invariant =
   | 'its advice helps'
   | 'never two running holders after an automatic failover'
   | 'no data is deleted that exists nowhere else'
+  | 'all hosts follow the orders'
   | 'it recovers by itself';
 
 export class Violation extends Error {

@@ -3,6 +3,7 @@ import type { AppFacts } from '../../../src/apps/host/facts.ts';
 import { appsStateOf, specOf, volumesOf } from '../../../src/apps/model/state.ts';
 import { dueClaims, duePromotions } from '../../../src/apps/storage/claims.ts';
 import { leaseStopMs, type Vote } from '../../../src/apps/storage/replication/lease.ts';
+import { ownLevel } from '../../../src/base/host-capabilities.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import type { VolumeSharing } from '../../../src/lithos/instance/desired.ts';
 import { decideClaim, identityProblem } from '../../../src/lithos/volumes/identity.ts';
@@ -49,6 +50,8 @@ export class Machine {
   hidden: Disk | null = null;
   /** Null: it has no keeper. */
   pool: Pool | null = null;
+  /** What it reports if it has a pool. */
+  level = ownLevel;
   /** Nothing runs, and its clock continues. */
   isSuspended = false;
   /** Their ends, by name. */
@@ -117,7 +120,7 @@ export class Machine {
       leases: Object.fromEntries(
         [...this.leases.keys()].flatMap((name) => (this.#hasLease(name) ? [[name, true]] : [])),
       ),
-      level: this.pool === null ? undefined : 2,
+      level: this.pool === null ? undefined : this.level,
       keeper: this.pool?.facts(),
       requests: {},
       refused_images: {},

@@ -2,6 +2,7 @@
 
 import { appsStateOf, storageOf } from '../../../src/apps/model/state.ts';
 import { dueSnapshots } from '../../../src/apps/storage/claims.ts';
+import { isPremature } from '../../../src/apps/storage/order-plan.ts';
 import { approved, granted, leaseMs, leasesOf, votersOf } from '../../../src/apps/storage/replication/lease.ts';
 import {
   awaitedIdentity,
@@ -100,7 +101,7 @@ export class PoolCluster extends DataCluster {
         saved: { label, snapshot: pool.take(nameOf(volume), 'release').id },
       });
     }
-    for (const order of dueOrders(state, machine.id)) this.#send(machine, order);
+    for (const order of dueOrders(state, machine.id)) if (!isPremature(state, order)) this.#send(machine, order);
     for (const name of machine.schedule === this.schedule ? Object.keys(this.app?.volumes ?? {}) : []) {
       const { retire, release, discard } = cleanupOf(state, machine.id, `shop/${name}`, pool.kept(name));
       pool.release(name, (owner) => release.includes(owner));

@@ -1,13 +1,24 @@
 // The snapshots of a simulated host, with the keeper's own rules for thinning.
 import type { KeeperFacts, StoredFacts } from '../../../src/apps/host/facts.ts';
-import type { KeptVolume, PromoteRequest, Snapshot, SnapshotReason } from '../../../src/apps/storage/pool/api.ts';
+import { lastRemovalOf } from '../../../src/apps/storage/order-plan.ts';
+import {
+  KeeperError,
+  type KeptVolume,
+  type PromoteRequest,
+  type Scope,
+  type Snapshot,
+  type SnapshotReason,
+} from '../../../src/apps/storage/pool/api.ts';
 import { expired } from '../../../src/apps/storage/pool/retention.ts';
+import { coveredSnapshots, coversFolder, removedSnapshots } from '../../../src/apps/storage/pool/scope.ts';
 import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
+import type { VolumeCopy } from '../../../src/lithos/volumes/record.ts';
 import type { Disk, Folder } from './disk.ts';
 
 interface Machine {
   readonly disk: Disk;
   holds(volume: string): boolean;
+  copyOf(volume: string): VolumeCopy | null;
 }
 
 interface Surroundings {
@@ -21,6 +32,7 @@ interface Surroundings {
 export interface Frozen extends Snapshot {
   readonly writes: readonly number[];
   holds: readonly string[];
+  removedAtMs?: number;
 }
 
 export class Pool {
@@ -30,6 +42,7 @@ export class Pool {
   readonly #world: Surroundings;
   /** What the agent adds to the facts of each volume. */
   readonly reports = new Map<string, Partial<StoredFacts>>();
+  orders: KeeperFacts['orders'];
 
   constructor(machine: Machine, world: Surroundings) {
     this.#machine = machine;
@@ -112,11 +125,67 @@ export class Pool {
     this.#world.deleted(volume, folder.writes);
   }
 
+  names(): string[] {
+    return [...new Set([...this.#snapshots.keys(), ...this.#machine.disk.keys()])];
+  }
+
+  rename(volume: string, to: string, scope: Scope): void {
+    const { disk } = this.#machine;
+    if (this.#hasFolder(volume, scope)) {
+      if (this.#machine.copyOf(to) !== null) throw new KeeperError('conflict', `this host has a volume ${to} already`);
+      disk.set(to, disk.get(volume)!);
+      disk.delete(volume);
+      this.#last.set(to, this.#last.get(volume) ?? '');
+    }
+    const moved = coveredSnapshots(scope, this.of(volume));
+    this.#snapshots.set(
+      to,
+      [...this.of(to), ...moved].sort((a, b) => a.atMs - b.atMs),
+    );
+    this.#snapshots.set(
+      volume,
+      this.of(volume).filter((each) => !moved.includes(each)),
+    );
+  }
+
+  remove(volume: string, scope: Scope): void {
+    if (this.#hasFolder(volume, scope)) {
+      this.retire(volume, 'removal');
+      this.#machine.disk.delete(volume);
+    }
+    for (const each of coveredSnapshots(scope, this.of(volume)))
+      Object.assign(each, { holds: [], removedAtMs: this.#world.nowMs });
+  }
+
+  unremove(volume: string, scope: Scope): void {
+    const removed = removedSnapshots(scope, this.of(volume));
+    const last = removed.findLast(({ reason }) => reason === 'removal');
+    const present = this.#machine.copyOf(volume);
+    if (last && present && present.id !== last.volume?.id) throw new KeeperError('conflict', 'there is a new volume');
+    if (last?.volume && !present) {
+      const folder = this.#world.newFolder(last.writes);
+      const record = { ...last.volume, usedAtMs: this.#world.nowMs, folder: folder.stamp, restored: true } as const;
+      this.#machine.disk.set(volume, { record, folder });
+    }
+    for (const each of removed) delete each.removedAtMs;
+  }
+
+  #hasFolder(volume: string, scope: Scope): boolean {
+    const isCovered = coversFolder(scope, this.#machine.copyOf(volume));
+    if (isCovered && this.#machine.holds(volume)) throw new KeeperError('busy', `a container is using ${volume}`);
+    return isCovered;
+  }
+
   facts(): KeeperFacts {
     const entries = [...this.#snapshots].map(([volume, all]) => [
       `shop/${volume}`,
-      { snapshots: all.map(({ id }) => id).join(' '), replicas: replicasOf(all), ...this.reports.get(volume) },
+      {
+        snapshots: all.flatMap(({ id, removedAtMs }) => (removedAtMs ? [] : id)).join(' '),
+        removed: lastRemovalOf(all),
+        replicas: replicasOf(all),
+        ...this.reports.get(volume),
+      },
     ]);
-    return { volumes: Object.fromEntries(entries) };
+    return { volumes: Object.fromEntries(entries), orders: this.orders };
   }
 }

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { VolumeSummary } from '../../../src/apps/storage/model/summary.ts';
+import type { VolumesView } from '../../../src/apps/storage/model/view.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
@@ -229,5 +230,66 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await follow(removed);
     await output('rollback');
     expect((await succeed(cluster.run(['exec', 'shop', '--', 'cat', '/files/note']))).stdout).toBe(`${before}\n`);
+  });
+
+  it('completes a rename, a removal and its undoing on all hosts if only the action arrives', async () => {
+    const before = note('files');
+    await succeed(deploy('/tmp: store'));
+    const headers = { authorization: `Bearer ${cluster.token}`, 'content-type': 'application/json' };
+    const view = async (): Promise<VolumesView> =>
+      (
+        await fetch(`http://${other.addr}/v1/volumes?app=shop&fresh=${randomUUID()}`, { headers })
+      ).json() as Promise<VolumesView>;
+    const both = [home.name, other.name].sort();
+    const finds = (name: string, state: string) =>
+      cluster.until(`${name} to be ${state} on both hosts`, async () => {
+        const { volumes, ordered } = await view();
+        const found = volumes.find((each) => each.name === name);
+        const kept = found?.snapshots.filter(({ removedAtMs }) => (removedAtMs !== null) === (state === 'removed'));
+        const hosts = [...new Set(kept?.flatMap((each) => each.hosts))].sort();
+        return ordered?.orders.length === 0 && found?.state === state && hosts.join() === both.join();
+      });
+    async function send(action: object): Promise<void> {
+      const body = JSON.stringify({ button: { role: 'shop', ...action } });
+      await cluster.until('the action', async () => {
+        const reply = await fetch(`http://${other.addr}/v1/wait_action`, { method: 'POST', headers, body });
+        const answer = (await reply.json()) as { readonly retry?: boolean };
+        if (!answer.retry) expect(answer).toHaveProperty('order');
+        return !answer.retry;
+      });
+    }
+    await finds('files', 'ready');
+    await send({ action: 'rename-volume', volume: 'files', to: 'papers' });
+    await finds('papers', 'ready');
+    expect((await view()).volumes.map(({ name }) => name)).toEqual(['papers', 'store']);
+    await send({ action: 'remove-volume', volume: 'papers' });
+    await finds('papers', 'removed');
+    await send({ action: 'unremove-volume', volume: 'papers' });
+    await finds('papers', 'ready');
+    expect(note('papers')).toBe(before);
+
+    // The command of version 0.3.0 asks the keepers itself, while they follow the order.
+    await send({ action: 'rename-volume', volume: 'papers', to: 'files' });
+    for (const host of both) {
+      const body = JSON.stringify({ host, to: 'files' });
+      await cluster.until(`the rename on ${host}`, async () => {
+        const reply = await fetch(`http://${other.addr}/v1/volumes/shop/papers/rename`, {
+          method: 'POST',
+          headers,
+          body,
+        });
+        return reply.ok;
+      });
+    }
+    await finds('files', 'ready');
+    expect(note('files')).toBe(before);
+  });
+
+  it('removes the folder of an app that the scheduler has never known', async () => {
+    const folder = home.path('data/volumes/ghost/data');
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, 'note'), 'left');
+    await succeed(cluster.exec([...stellwerk, 'volume', 'remove', 'ghost/data', '--to', other.addr]));
+    expect(readdirSync(home.path('data/volumes/ghost'))).toEqual([]);
   });
 });

@@ -232,6 +232,27 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     });
   });
 
+  it('renames, removes and brings back only the volume of a scope', async () => {
+    const scopeOf = (id: string) => ({ id, others: ['early', 'late'].filter((each) => each !== id), untilMs: 8e15 });
+    const removed = async (volume: string) =>
+      (await a.snapshots(volume)).map((each) => [each.volume?.id, each.removedAtMs !== undefined]);
+    await a.create('shop/early', 'echo early > file');
+    await a.snapshot('shop/early');
+    await a.keeper.retire('shop/early', { generation: 1, keepAs: 'move' });
+    await a.create('shop/late', 'echo late > file');
+    await a.snapshot('shop/late');
+    await a.keeper.rename('shop/late', 'shop/early', scopeOf('late'));
+    await a.keeper.remove('shop/early', scopeOf('early'));
+    expect(await removed('shop/early')).toEqual([
+      ['early', true],
+      ['late', false],
+    ]);
+    await a.keeper.unremove('shop/early', scopeOf('early'));
+    for (const _ of [1, 2]) await a.keeper.rename('shop/early', 'shop/aside', scopeOf('early'));
+    expect([await removed('shop/aside'), await removed('shop/early')]).toEqual([[['early', false]], [['late', false]]]);
+    expect(a.sh('shop/early', 'cat file')).toBe('late');
+  });
+
   it('limits the size of a volume, also after a restore, and lets it delete files at the limit', async () => {
     const volume = 'shop/limited';
     await b.create(volume, 'echo 1 > file');

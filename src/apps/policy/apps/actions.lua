@@ -183,6 +183,7 @@ of_app.delegate = domains.delegate
 of_app.deploy, of_app.expire = stages.with_wishes(of_app.deploy), stages.expire
 of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
 of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
+of_app['unremove-volume'], of_app['discard-snapshot'] = naming.unremove, naming.discard
 
 function of_app.run(round, app, button)
   local number = button.release or app.release
@@ -234,7 +235,8 @@ local function name_problem(round, name)
 end
 
 --- The volumes of a removed app remain.
-local of_removed_app = { remove = true, move = true, survey = true, ['rename-volume'] = true, ['remove-volume'] = true, ['reinstate-volume'] = true }
+local of_removed_app = { remove = true, move = true, survey = true, ['rename-volume'] = true, ['remove-volume'] = true, ['reinstate-volume'] = true,
+  ['unremove-volume'] = true, ['discard-snapshot'] = true }
 
 local kept_actions = 5
 local of_timeline = { deploy = true, rollback = true, scale = true, restart = true, pause = true, resume = true, remove = true }

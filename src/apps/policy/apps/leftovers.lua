@@ -1,6 +1,7 @@
 --- Data that a release does not account for: volumes that it leaves unused, and folders that the hosts already have
 -- for its new volumes.
 local func = require 'stellwerk/func'
+local orders = require 'stellwerk/apps/orders'
 local releases = require 'stellwerk/apps/releases'
 local volumes = require 'stellwerk/apps/volumes'
 local leftovers = {}
@@ -34,7 +35,7 @@ local function candidates(round, app, name)
   for _, host in ipairs(round.host_list) do
     local copy = volumes.copy_on(host, app, name)
     -- A host that was away during `remove --volumes` still has the deleted volume. A restored one is wanted.
-    local is_deleted = copy and app.was_wiped and copy.id and copy.state ~= 'restored'
+    local is_deleted = copy and app.was_wiped and copy.id and copy.state ~= 'restored' or orders.removes(app, name, host)
     if copy and volumes.has_files(copy) and not is_deleted then found[#found + 1] = { host = host, copy = copy } end
   end
   local function is_outdated(one)

@@ -1,8 +1,9 @@
---- Renames and removes volumes in the state. The command then asks the keepers to do the same with the folders.
+--- Renames and removes volumes in the state. An order then lets the keepers do the same with the folders.
 -- A release that still has the old name must not get an empty volume instead, so the state remembers these names:
 -- `app.renamed` has the new name of each, and `app.dropped` the last release from before its removal.
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
+local orders = require 'stellwerk/apps/orders'
 local releases = require 'stellwerk/apps/releases'
 local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
@@ -13,6 +14,7 @@ local naming = {}
 ---@field volume? any
 ---@field to? any
 ---@field host? any
+---@field snapshot? any
 
 ---@param text string
 ---@param ... any
@@ -27,13 +29,26 @@ end
 
 --- Sets a key of a table that the state omits while it is empty.
 ---@param app AppState
----@param field 'renamed'|'dropped'
+---@param field 'renamed'|'dropped'|'removals'
 ---@param name string
----@param value string|integer|nil
+---@param value string|integer|Removal|nil
 local function note(app, field, name, value)
   local names = app[field] or {}
   names[name] = value
   app[field] = next(names) and names or nil
+end
+
+--- The order that is to bring back a removed volume of this name.
+---@param app AppState
+---@param name string
+---@return VolumeOrder?
+local function returning(app, name) return orders.find(app, function(order) return order.awaits and order.volume == name end) end
+
+---@param app AppState
+---@param name string
+---@return string
+local function returning_text(app, name)
+  return ('The removed volume "%s" is being brought back. Wait for its host, or cancel that: stellwerk volume remove %s/%s'):format(name, app.name, name)
 end
 
 --- Why the release cannot get one of its volumes, or nil.
@@ -44,7 +59,9 @@ end
 function naming.problem(app, spec, number)
   for _, name in ipairs(func.keys(volumes.users(spec))) do
     local to, last = (app.renamed or {})[name], (app.dropped or {})[name]
-    if not app.volumes[name] and app.volumes[to or ''] then
+    if returning(app, name) then
+      return returning_text(app, name)
+    elseif not app.volumes[name] and app.volumes[to or ''] then
       return ('The release uses the volume "%s", which is now called "%s". Use that name, or run: stellwerk volume rename %s/%s %s')
         :format(name, to, app.name, to, name)
     elseif not app.volumes[name] and number and last and number <= last then
@@ -68,6 +85,32 @@ local function obstacle(round, app, name)
   return not stored.keeper(round:host(identity.host)) and ('is on %s, whose keeper does not run. See stellwerk doctor there'):format(identity.host) or nil
 end
 
+---@param host Host
+---@param app AppState
+---@param name string
+---@return boolean
+local function has_data(host, app, name) return volumes.copy_on(host, app, name) ~= nil or stored.on(host, app, name).snapshots ~= '' end
+
+--- Why the volume with this id cannot get the name, or nil.
+---@param round Round
+---@param app AppState
+---@param id string
+---@param to string
+---@return Answer?
+local function name_conflict(round, app, id, to)
+  if returning(app, to) then return { error = returning_text(app, to) } end
+  for _, host in ipairs(round.host_list) do
+    local order = orders.find(app, function(each) return each.kind ~= 'discard' and each.names[to] and each.hosts[host.id or ''] end)
+    local entry = order and order.hosts[host.id]
+    if has_data(host, app, to) and not (order and order.id == id) then
+      if not entry then return refusal('%s has data under the name "%s". To remove it: stellwerk volume remove %s/%s', host.name, to, app.name, to) end
+      local text = ('%s has not yet given up the name "%s". See stellwerk status.'):format(host.name, to)
+      return { error = text, retry = not (entry.failure or entry.silent) or nil }
+    end
+  end
+  return nil
+end
+
 --- The users of the volume stop. The new name counts as missing until the keeper has renamed the folder.
 ---@param round Round
 ---@param app AppState
@@ -76,18 +119,19 @@ end
 function naming.rename(round, app, button)
   local name, to = button.volume, button.to
   if type(name) ~= 'string' or not is_name(to) then return refusal('The name of a volume has up to 32 lower-case letters, digits and inner dashes.') end
-  if not app.volumes[name] and (app.renamed or {})[name] == to and app.volumes[to] then return { host = app.volumes[to] } end
+  if not app.volumes[name] and (app.renamed or {})[name] == to and app.volumes[to] then
+    return { host = app.volumes[to], order = orders.give(round, app, { kind = 'rename', volume = to, from = name, id = app.identities[to].id }) }
+  end
   if not app.volumes[name] then return refusal('%s has no volume "%s".', app.name, name) end
   if app.volumes[to] then return refusal('%s has a volume "%s" already.', app.name, to) end
   if app.removing or releases.update(app) then return refusal('%s is being deployed or removed. Try again when that has ended.', app.name) end
   local identity = app.identities[name]
-  local problem = obstacle(round, app, name) or identity.lost and 'is lost. See stellwerk status'
+  -- If the folder has not got its last name, it can still get another, such as the one that it has.
+  local is_renaming = identity.lost == 'missing' and ((orders.of(app, identity.id) or {}).hosts or {})[identity.host_id or '']
+  local problem = obstacle(round, app, name) or identity.lost and not is_renaming and 'is lost. See stellwerk status'
   if problem then return refusal('The volume "%s" %s.', name, problem) end
-  for _, host in ipairs(round.host_list) do
-    if volumes.copy_on(host, app, to) or stored.on(host, app, to).snapshots ~= '' then
-      return refusal('%s has data under the name "%s". To remove it: stellwerk volume remove %s/%s', host.name, to, app.name, to)
-    end
-  end
+  local conflict = name_conflict(round, app, identity.id, to)
+  if conflict then return conflict end
 
   for _, instance in pairs(app.instances) do
     if volumes.shared({ volumes = { name } }, instances.program(app, instance))[1] then instances.retire(round, app, instance) end
@@ -98,7 +142,25 @@ function naming.rename(round, app, button)
   note(app, 'renamed', name, to)
   note(app, 'renamed', to, nil)
   round:note(app, ('the volume "%s" is now called "%s"'):format(name, to))
-  return { host = identity.host }
+  return { host = identity.host, order = orders.give(round, app, { kind = 'rename', volume = to, from = name, id = identity.id }) }
+end
+
+--- The volume that `remove` means: that of the state, the one of an open order, or a folder that the state does not know.
+---@param round Round
+---@param app AppState
+---@param name string
+---@return { id: string?, generation: number? }
+local function removal_of(round, app, name)
+  if app.identities[name] then return app.identities[name] end
+  local open = orders.find(app, function(order) return order.volume == name and (order.kind == 'remove' or order.awaits) end)
+  if open then return { id = open.id, generation = open.awaits } end
+  local best, used = {}, {}
+  for _, identity in pairs(app.identities) do used[identity.id] = true end
+  for _, host in ipairs(round.host_list) do
+    local found = volumes.copy_on(host, app, name) or (stored.on(host, app, name).replicas or {})[1]
+    if found and found.id and not used[found.id] and not orders.of(app, found.id) and found.generation > (best.generation or 0) then best = found end
+  end
+  return best
 end
 
 --- Forgets a volume that nothing uses. For the former name of a volume, it lets new releases use that name again.
@@ -129,13 +191,86 @@ function naming.remove(round, app, button)
       note(app, 'renamed', each, nil)
     end
   end
+  local removal = removal_of(round, app, name)
   app.volumes[name], app.identities[name] = nil, nil
   note(app, 'dropped', name, app.numbered)
   round:note(app, ('the volume "%s" is removed'):format(name))
-  return {}
+  if to and not func.filter(round.host_list, function(host) return has_data(host, app, name) end)[1] then return {} end
+  local order = orders.give(round, app, { kind = 'remove', volume = name, id = removal.id })
+  -- A repetition knows less than the first action.
+  if not order or removal.generation or not removal.id and func.filter(round.host_list, function(host) return has_data(host, app, name) end)[1] then
+    note(app, 'removals', name, order and removal.id and { id = removal.id, generation = removal.generation } or nil)
+  end
+  return { order = order }
 end
 
---- Makes the folder that a keeper has brought back a volume of the app again.
+--- The last volume that was removed under this name. A host that catches up late removes an earlier one last, so the
+-- times of the hosts count only if the state does not know it, as after the removal of the app.
+---@param round Round
+---@param app AppState
+---@param name string
+---@return { id: string?, generation: number? }?
+local function last_removal(round, app, name)
+  local known = (app.removals or {})[name] or orders.find(app, function(order) return order.kind == 'remove' and order.volume == name end)
+  if known then return known --[[@as Removal]] end
+  local last
+  for _, host in ipairs(round.host_list) do
+    local found = stored.on(host, app, name).removed
+    local is_same = found and last and found.id and found.id == last.id
+    if found and (not last or is_same and found.generation > last.generation or not is_same and found.at > last.at) then last = found end
+  end
+  return last
+end
+
+--- Orders the hosts to bring back a removed volume. It becomes a volume of the app again when its folder is there.
+---@param round Round
+---@param app AppState
+---@param button NamingButton
+---@return Answer answer
+function naming.unremove(round, app, button)
+  local name = button.volume
+  if type(name) ~= 'string' or #name > 64 then return refusal('volume must be the name of a volume.') end
+  if not orders.are_known(round) then return {} end
+  if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
+  local identity = app.identities[name]
+  if identity then
+    if (orders.of(app, identity.id) or {}).kind ~= 'unremove' then return refusal('%s has a volume "%s" on %s.', app.name, name, identity.host) end
+    return { order = orders.give(round, app, { kind = 'unremove', volume = name, id = identity.id }) }
+  end
+  ---@type UpdateState?
+  local update = releases.update(app)
+  for _, number in pairs { serving = app.release, coming = update and update.release } do
+    if volumes.users(releases.spec(app, number))[name] and not app.volumes[(app.renamed or {})[name] or ''] then
+      return refusal('r%d is about to get a new volume "%s". Deploy a release without it first.', number, name)
+    end
+  end
+  local open = returning(app, name)
+  local removal = open and { id = open.id, generation = open.awaits } or last_removal(round, app, name)
+  if not removal then return { error = ('No host reports a removed volume "%s".'):format(name), retry = true } end
+  for other, each in pairs(app.identities) do
+    if each.id == removal.id then return refusal('That volume is back, and is now called "%s".', other) end
+  end
+  return { order = orders.give(round, app, { kind = 'unremove', volume = name, id = removal.id, awaits = removal.generation or 0 }) }
+end
+
+--- Orders the hosts to delete a snapshot.
+---@param round Round
+---@param app AppState
+---@param button NamingButton
+---@return Answer answer
+function naming.discard(round, app, button)
+  local name, snapshot = button.volume, button.snapshot
+  if type(name) ~= 'string' or #name > 64 or type(snapshot) ~= 'string' or #snapshot > 64 or not snapshot:find '^[%w_][%w_-]*$' then
+    return refusal('volume and snapshot must name a volume and one of its snapshots.')
+  end
+  if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
+  local identity = app.identities[name] or {}
+  if identity.snapshot == snapshot then return refusal('That snapshot is being restored.') end
+  if identity.lost or identity.away then return refusal('The volume "%s" is lost, so its snapshots may be all that is left.', name) end
+  return { order = orders.give(round, app, { kind = 'discard', volume = name, snapshot = snapshot }) }
+end
+
+--- Makes a folder that is on a host a volume of the app again. Without orders, this completes the undoing of a removal.
 ---@param round Round
 ---@param app AppState
 ---@param button NamingButton

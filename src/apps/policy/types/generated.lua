@@ -102,6 +102,10 @@
 ---@field renamed? table<string, string>
 --- By the name of a removed volume: the last release from before that. These releases do not get a new volume.
 ---@field dropped? table<string, number>
+--- By the name of a removed volume: the one that `volume remove --undo` brings back.
+---@field removals? table<string, Removal>
+--- What hosts have still to do with the folders and snapshots of its volumes.
+---@field orders? VolumeOrder[]
 ---@field removed? true
 ---@field releases KeptRelease[]
 --- The releases in use, by `rNUMBER`.
@@ -418,6 +422,8 @@
 ---@field obstacle? string
 --- By `APP/VOLUME`.
 ---@field volumes table<string, StoredFacts>
+--- By the token of an open order.
+---@field orders? table<string, OrderReport>
 
 ---@class KeptAction
 --- That of the app after the action. It is also the id of an update that the action has begun.
@@ -515,6 +521,25 @@
 ---@field waits_for? string
 --- When that wait began.
 ---@field since? number
+
+---@class OrderReport
+--- Why the keeper has refused. Absent: the order is carried out.
+---@field failure? string
+--- The obstacle can pass, so the host tries again. After other failures, it waits for the operator.
+---@field busy? true
+--- The host has a folder with the name of the volume.
+---@field folder? true
+
+---@class OrderedHost
+---@field name string
+--- It is lost, or its keeper does not answer.
+---@field silent? true
+--- When it has refused a `discard`.
+---@field since? number
+--- Why the keeper has refused. Absent: the order is carried out.
+---@field failure? string
+--- The obstacle can pass, so the host tries again. After other failures, it waits for the operator.
+---@field busy? true
 
 --- A host that is lost or drained, or that has come and may get instances.
 ---@class Presence
@@ -723,6 +748,11 @@
 --- Absent: static files only.
 ---@field process? string
 
+--- The volume that had a name when it was removed.
+---@class Removal
+---@field id string
+---@field generation number
+
 ---@class Replica: VolumeIdentity
 ---@field snapshot string
 --- It has all writes up to this time. Copies with the same time belong together.
@@ -826,6 +856,8 @@
 ---@field replicas? Replica[]
 --- The hosts whose copy of this host's volume has fallen behind.
 ---@field behind? table<string, true>
+--- The last volume that was removed under this name, while its snapshots are kept.
+---@field removed? StoredFacts.removed
 --- The answer to `saving` of an update.
 ---@field saved? StoredFacts.saved
 --- The end of this host's work for a phase of a move.
@@ -836,6 +868,11 @@
 ---@class StoredFacts.refused
 ---@field generation number
 ---@field text string
+
+---@class StoredFacts.removed
+---@field at number
+---@field id? string
+---@field generation? number
 
 ---@class StoredFacts.saved
 ---@field label string
@@ -946,6 +983,24 @@
 ---@field id string
 --- Increases whenever another folder becomes the volume. Folders of earlier generations are outdated.
 ---@field generation number
+
+---@class VolumeOrder
+--- Identifies it in the reports of the hosts. A repeated action gives it a new one, so that they try again.
+---@field token string
+---@field kind 'discard'|'remove'|'rename'|'unremove'
+---@field volume string
+--- Absent for `discard`, and for data without a record.
+---@field id? string
+--- The names under which a host may have the volume, each with the time until which it had that name.
+---@field names table<string, number>
+--- For `discard`.
+---@field snapshot? string
+--- For `unremove`: the first folder of at least this generation that returns becomes a volume of the app again.
+---@field awaits? number
+--- The hosts wait until all know the order. A new leader would not expect its result otherwise.
+---@field pending? Mark
+--- The hosts that have not carried it out, by their ids.
+---@field hosts table<string, OrderedHost>
 
 ---@class VolumeState: VolumeIdentity
 --- When the id was chosen.

@@ -51,6 +51,7 @@
 ---@field retry? boolean The same action may succeed in a moment.
 ---@field note? string
 ---@field host? string
+---@field order? string The token of the order that the action has given.
 ---@field moving? string[] The volumes that have begun to move.
 ---@field dataUpTo? number The time of the copy with which the volumes continue.
 ---@field generations? table<string, number> By volume.

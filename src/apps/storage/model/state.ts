@@ -6,12 +6,13 @@
 //
 // Programs may use a volume that is ready, copying or claimed `adopt`. An event that gives it a claim begins the next
 // generation, and on a host of version 0.2.0 each claim becomes `adopt`. The code is in src/apps/policy/apps.
+// `volume rename` and `volume remove` also give the hosts an order, which orders.ts describes.
 //
 // | state     | event                                               | next state                   | code          |
 // | --------- | --------------------------------------------------- | ---------------------------- | ------------- |
 // | none      | its first instance is placed                        | claimed `create`             | instances.lua |
 // |           | a deployment finds its folder on a host             | claimed `keep`               | leftovers.lua |
-// |           | `volume remove --undo`                              | claimed `keep`               | naming.lua    |
+// |           | `volume remove --undo`, when the folder is back     | claimed `keep`               | orders.lua    |
 // |           | a stage starts with copied data                     | promoting                    | stages.lua    |
 // |           | a restore or an import                              | promoting                    | promote.lua   |
 // | claimed   | its host reports the record                         | ready                        | volumes.lua   |
@@ -27,6 +28,7 @@
 // |           | `volume remove`                                     | none                         | naming.lua    |
 // | lost      | its host reports the right folder                   | ready                        | volumes.lua   |
 // |           | `move` to a host that has received a copy           | promoting                    | move.lua      |
+// |           | `volume rename`, if the last one is not complete    | lost                         | naming.lua    |
 // |           | `volume remove`                                     | none                         | naming.lua    |
 // | away      | its host returns                                    | as before                    | volumes.lua   |
 // |           | `move` to a host that has received a copy           | promoting                    | move.lua      |

@@ -2,6 +2,7 @@
 import type { AppState, AppsState } from '../../model/state.ts';
 import { identityOf } from '../../model/state.ts';
 import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason } from '../pool/api.ts';
+import type { VolumeOrder } from './orders.ts';
 
 export const volumesPath = '/v1/volumes';
 
@@ -13,6 +14,8 @@ export interface VolumesView {
   readonly formerNames: readonly string[];
   /** Why the snapshots of a host are not listed, by its name. */
   readonly silent: Readonly<Record<string, string>>;
+  /** With `app`: its open orders at this revision. Version 0.3.0 omits it. */
+  readonly ordered?: { readonly revision: number; readonly orders: readonly VolumeOrder[] };
 }
 
 export interface VolumeView {
@@ -86,6 +89,7 @@ export function volumesView(
     landmarks: apps.flatMap(landmarksOf),
     formerNames: apps.flatMap(({ name, renamed = {} }) => Object.keys(renamed).map((old) => `${name}/${old}`)),
     silent,
+    ...(only !== null && { ordered: { revision: apps[0]?.revision ?? 0, orders: apps[0]?.orders ?? [] } }),
   };
 }
 

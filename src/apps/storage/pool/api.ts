@@ -172,6 +172,14 @@ export interface Promoted {
   readonly kept: string | null;
 }
 
+/** Limits an operation to the data of one volume, because others may have had its name before or since. */
+export interface Scope {
+  readonly id?: string;
+  /** Data with another id or without one counts if it was there at this time, unless its id is one of `others`. */
+  readonly untilMs: number;
+  readonly others: readonly string[];
+}
+
 export type KeeperErrorCode =
   /** No keeper runs on this host. */
   | 'absent'
@@ -226,7 +234,7 @@ export interface Keeper {
   /** Null: no limit. It also applies to a later live folder, and to streams. */
   limit(volume: string, bytes: number | null): Promise<void>;
   /** Renames the live folder, its record and its snapshots. `to` is `APP/VOLUME` of the same app. */
-  rename(volume: string, to: string): Promise<void>;
+  rename(volume: string, to: string, scope?: Scope): Promise<void>;
   /**
    * Turns the live folder into a snapshot, and deletes its record. The volume has moved to another host, and this one
    * becomes a copy. Does nothing if the record is of a later generation than `generation`.
@@ -236,9 +244,9 @@ export interface Keeper {
     request: { readonly generation: number; readonly keepAs: 'move' | 'diverged' },
   ): Promise<Promoted>;
   /** Turns the live folder into a snapshot, and marks all snapshots as removed. */
-  remove(volume: string): Promise<void>;
+  remove(volume: string, scope?: Scope): Promise<void>;
   /** Undoes the last `remove`. The live folder gets its former record, and counts as restored, so the scheduler accepts it. */
-  unremove(volume: string): Promise<void>;
+  unremove(volume: string, scope?: Scope): Promise<void>;
   /** Deletes a snapshot at once, on the operator's word. Refuses a held one. */
   discard(volume: string, snapshot: string): Promise<void>;
 }

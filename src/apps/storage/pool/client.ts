@@ -46,7 +46,7 @@ export function keeperClient(socketPath: string): Keeper {
     (method: keyof Keeper) =>
     async <T>(...values: readonly unknown[]): Promise<T> => {
       const body = values.find((each) => each instanceof Readable);
-      const plain = values.filter((each) => each !== body);
+      const plain = values.filter((each) => each !== body && each !== undefined);
       const answer = await text(await post(socketPath, method, plain, body)).catch((error: Error) => {
         throw error instanceof KeeperError ? error : new KeeperError('failed', `keeper: ${error.message}`);
       });

@@ -6,7 +6,7 @@ import { type ImportRequest, type Keeper, KeeperError, type ReceiveRequest, type
 import { appOf, Context, type KeeperHost } from './context.ts';
 import { applyLimit } from './limits.ts';
 import { completePlan } from './live.ts';
-import { promote, remove, rename, retire, unremove } from './promote.ts';
+import { promote, remove, rename, renameWithin, retire, unremove } from './promote.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
 import { metaFields } from './requests.ts';
 import { surveyor } from './survey.ts';
@@ -82,16 +82,18 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
         if ((store.notes(volume).limitBytes ?? null) !== bytes) store.note(volume, { limitBytes: bytes ?? undefined });
         return applyLimit(context, volume);
       }),
-    async rename(volume, to) {
+    async rename(volume, to, scope) {
       if (appOf(volume) !== appOf(to) || volume === to)
         throw new KeeperError('invalid', `${to} is not another name in the app ${appOf(volume)}`);
       // In a fixed order, so that two renames cannot wait for each other.
       const [first = '', second = ''] = [volume, to].sort();
-      return inTurn(first, () => context.inTurn(second, () => rename(context, volume, to)));
+      return inTurn(first, () =>
+        context.inTurn(second, () => (scope ? renameWithin(context, volume, to, scope) : rename(context, volume, to))),
+      );
     },
     retire: (volume, { generation, keepAs }) => inTurn(volume, () => retire(context, volume, generation, keepAs)),
-    remove: (volume) => inTurn(volume, () => remove(context, volume)),
-    unremove: (volume) => inTurn(volume, () => unremove(context, volume)),
+    remove: (volume, scope) => inTurn(volume, () => remove(context, volume, scope)),
+    unremove: (volume, scope) => inTurn(volume, () => unremove(context, volume, scope)),
     discard: (volume, id) =>
       inTurn(volume, async () => {
         const [holder = context.isPinned(volume, id) ? 'a transfer' : null] = store.find(volume, id)?.holds ?? [];

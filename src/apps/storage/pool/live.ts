@@ -29,7 +29,8 @@ export type Plan =
       /** Null: the volume has no live folder afterwards. */
       readonly next: { readonly path: string; readonly isBound: boolean; readonly record: VolumeRecord | null } | null;
     }
-  | { readonly kind: 'rename'; readonly to: string };
+  /** `only` has the ids of the snapshots that follow the folder. Default: all. */
+  | { readonly kind: 'rename'; readonly to: string; readonly only?: readonly string[] };
 
 /** From now on, lithos starts no container with the volume. Call it in the turn of the volume. */
 export async function forbidStarts(context: Context, volume: string): Promise<void> {
@@ -98,7 +99,7 @@ export async function completePlan(context: Context, volume: string): Promise<vo
   const path = context.live(volume);
   const plan = planOf(path);
   if (plan === null) return;
-  if (plan.kind === 'rename') completeRename(context, volume, plan.to);
+  if (plan.kind === 'rename') completeRename(context, volume, plan.to, plan.only);
   else {
     const { away, next } = plan;
     const isPlaced = next !== null && !existsSync(next.path);
@@ -117,11 +118,23 @@ export async function completePlan(context: Context, volume: string): Promise<vo
   syncFolder(dirname(path));
 }
 
-function completeRename({ store, host }: Context, volume: string, to: string): void {
+/** Moves those of these entries of the store that are still there. */
+export function moveEntries({ store }: Context, volume: string, to: string, names: readonly string[]): void {
+  for (const name of names.filter((each) => existsSync(store.path(volume, each))))
+    moveDurably(store.path(volume, name), store.path(to, name));
+  store.forget();
+}
+
+function completeRename(context: Context, volume: string, to: string, only: readonly string[] | undefined): void {
+  const { store, host } = context;
   const [from, target] = [join(host.root, volume), join(host.root, to)];
   if (existsSync(from) || existsSync(backingOf(from))) renameFolder(from, target);
   if (existsSync(backingOf(target))) bindPlain(target);
   if (existsSync(recordPathOf(from))) renameSync(recordPathOf(from), recordPathOf(target));
+  if (only !== undefined) {
+    moveEntries(context, volume, to, [...only, 'notes.json']);
+    return;
+  }
   for (const name of existsSync(store.path(volume)) ? readdirSync(store.path(volume)) : []) {
     if (name.startsWith('.')) continue;
     mkdirSync(store.path(to), { recursive: true, mode: 0o700 });

@@ -9,13 +9,21 @@ import {
   type VolumeIdentity,
   type VolumeRecord,
 } from '../../../lithos/volumes/record.ts';
-import { KeeperError, type Promoted, type PromoteRequest, type Snapshot, type SnapshotRequest } from './api.ts';
+import {
+  KeeperError,
+  type Promoted,
+  type PromoteRequest,
+  type Scope,
+  type Snapshot,
+  type SnapshotRequest,
+} from './api.ts';
 import { createSubvolume, deleteTree, describeSubvolume, snapshotSubvolume } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
 import { applyLimit } from './limits.ts';
-import { change, completePlan, planOf } from './live.ts';
+import { change, completePlan, moveEntries, planOf } from './live.ts';
 import { poolObstacle } from './pool.ts';
 import { copyFiles, syncDisk } from './programs.ts';
+import { coveredSnapshots, coversFolder, removedSnapshots } from './scope.ts';
 import { shiftOwners } from './shift-owners.ts';
 import { labelled, marked, metaOf, takeSnapshot } from './take.ts';
 
@@ -166,21 +174,26 @@ export function markRemoved({ store }: Context, volume: string, removedAtMs: num
   }
 }
 
-export async function remove(context: Context, volume: string): Promise<void> {
+export async function remove(context: Context, volume: string, scope?: Scope): Promise<void> {
+  const { store, host } = context;
   await completePlan(context, volume);
-  if (inspectVolume(context.live(volume)) !== null) await replace(context, volume, { keep: { reason: 'removal' } });
-  markRemoved(context, volume, context.host.nowMs());
+  const folder = inspectVolume(context.live(volume));
+  const isMeant = scope === undefined ? folder !== null : coversFolder(scope, folder);
+  const kept = isMeant ? await replace(context, volume, { keep: { reason: 'removal' } }) : null;
+  const [snapshots, removedAtMs] = [store.snapshots(volume), host.nowMs()];
+  if (scope === undefined) return markRemoved(context, volume, removedAtMs);
+  for (const each of new Set([...coveredSnapshots(scope, snapshots), ...snapshots.filter(({ id }) => id === kept)]))
+    store.write(volume, { ...each, holds: [], removedAtMs });
 }
 
-export async function unremove(context: Context, volume: string): Promise<void> {
+export async function unremove(context: Context, volume: string, scope?: Scope): Promise<void> {
   const { store } = context;
   await completePlan(context, volume);
   const snapshots = store.snapshots(volume);
-  const lastRemovalMs = Math.max(...snapshots.map(({ removedAtMs }) => removedAtMs ?? 0));
-  const removed = snapshots.filter(({ removedAtMs }) => removedAtMs === lastRemovalMs);
+  const removed = removedSnapshots(scope, snapshots);
   const present = inspectVolume(context.live(volume));
   if (removed.length === 0) {
-    if (present !== null || snapshots.length > 0) return;
+    if (scope !== undefined || present !== null || snapshots.length > 0) return;
     throw new KeeperError('missing', `this host has no removed volume ${volume}`);
   }
   const former = removed.filter(({ marks }) => marks.at(-1)?.reason === 'removal');
@@ -217,4 +230,21 @@ export async function rename(context: Context, volume: string, to: string): Prom
   if (context.isPinned(volume) || context.isAtWork(`receive ${volume}`))
     throw new KeeperError('busy', `a snapshot of ${volume} is being transferred`);
   await change(context, volume, async () => ({ kind: 'rename', to }));
+}
+
+/** Renames what this host has of one volume. Under the new name, it may have received snapshots of it already. */
+export async function renameWithin(context: Context, volume: string, to: string, scope: Scope): Promise<void> {
+  const { store } = context;
+  for (const name of [volume, to]) await completePlan(context, name);
+  const hasFolder = coversFolder(scope, inspectVolume(context.live(volume)));
+  const ids = coveredSnapshots(scope, store.snapshots(volume)).map(({ id }) => id);
+  if (!hasFolder && ids.length === 0) return;
+  if (hasFolder && inspectVolume(context.live(to)) !== null)
+    throw new KeeperError('conflict', `this host has a volume ${to} already`);
+  if (ids.some((id) => context.isPinned(volume, id)) || context.isAtWork(`receive ${volume}`))
+    throw new KeeperError('busy', `a snapshot of ${volume} is being transferred`);
+  const only = ids.filter((id) => store.find(to, id) === null);
+  for (const id of ids) if (!only.includes(id)) await store.delete(volume, id);
+  if (hasFolder) await change(context, volume, async () => ({ kind: 'rename', to, only }));
+  else moveEntries(context, volume, to, only);
 }

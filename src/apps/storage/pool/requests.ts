@@ -56,6 +56,7 @@ const meta = fields({
   content: fields({ owner: optional(owner), hadRoot: flag, former: optional(list(owner)), fresh: flag }),
   firstId: whole(0, 2 ** 32 - appIdCount),
 });
+const scope = optional(fields({ id: optional(identity.id), untilMs: time, others: list(identity.id) }));
 const transfer = { parent: optional(id), offset: optional(whole(0)) };
 
 const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
@@ -79,18 +80,19 @@ const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
   hold: [volume, line, list(id)],
   release: [volume, line],
   limit: [volume, nullable(whole(1))],
-  rename: [volume, volume],
+  rename: [volume, volume, scope],
   retire: [volume, fields({ generation: whole(0), keepAs: oneOf('move', 'diverged') })],
-  remove: [volume],
-  unremove: [volume],
+  remove: [volume, scope],
+  unremove: [volume, scope],
   discard: [volume, id],
 };
 
 export function checkCall(method: string, values: unknown): asserts method is keyof Keeper {
   if (!Object.hasOwn(signatures, method)) throw new KeeperError('invalid', `the keeper has no operation ${method}`);
   const checks = signatures[method as keyof Keeper];
-  if (!Array.isArray(values) || values.length !== checks.length)
-    throw new KeeperError('invalid', `${method} takes ${checks.length} argument(s)`);
+  const required = checks.filter((check) => check !== scope).length;
+  if (!Array.isArray(values) || values.length < required || values.length > checks.length)
+    throw new KeeperError('invalid', `${method} takes ${required} argument(s)`);
   const wrong = checks.findIndex((check, index) => !check(values[index]));
   if (wrong >= 0)
     throw new KeeperError('invalid', `${method} cannot take ${JSON.stringify(values[wrong]).slice(0, 400)}`);

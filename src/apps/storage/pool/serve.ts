@@ -41,7 +41,9 @@ async function answer(operations: Operations, asked: IncomingMessage, reply: Ser
   const [method, values] = [url.pathname.replace('/v1/', ''), parseJson(url.searchParams.get('arguments') ?? '[]')];
   checkCall(method, values);
   const operation = operations[method] as (...values: readonly unknown[]) => Promise<unknown>;
-  const value = await operation(...(values as readonly unknown[]), () => bodyOf(asked, reply));
+  // Other operations would take it for an optional argument.
+  const input = method === 'receive' || method === 'import' ? [() => bodyOf(asked, reply)] : [];
+  const value = await operation(...(values as readonly unknown[]), ...input);
   if (!['send', 'export', 'suspend'].includes(method)) return void reply.end(JSON.stringify({ value }));
   if (method === 'export') reply.setHeader(metaHeader, encodeURIComponent(JSON.stringify((value as Exported).meta)));
   const stream = method === 'export' ? (value as Exported).stream : (value as Readable);

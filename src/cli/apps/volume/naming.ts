@@ -1,6 +1,8 @@
-// Renames and removes volumes. The scheduler agrees first, then the keepers follow. Each step can be repeated.
+// Renames and removes volumes. The command sends an action, and follows the order that the scheduler gives to the hosts.
+
+import type { VolumeOrder } from '../../../apps/storage/model/orders.ts';
 import { keptMs, reasonText } from '../../../apps/storage/model/summary.ts';
-import type { VolumeView } from '../../../apps/storage/model/view.ts';
+import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { WaitOptions } from '../../remote/options.ts';
@@ -8,29 +10,33 @@ import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
 import { appView, Refusal, sendAction } from '../requests.ts';
-import { oneVolume, operate, titleOf, volumeName, volumeNamed, volumesOn, warn } from './requests.ts';
+import { followOrder } from './orders.ts';
+import { oneVolume, titleOf, volumeName, volumeNamed, volumesOn, warn } from './requests.ts';
 import { type ReplaceOptions, usersOf } from './restore.ts';
 import { timeText } from './time.ts';
-
-/** Works on one host after the other. Returns the errors. */
-async function onHosts(hosts: readonly string[], work: (host: string) => Promise<unknown>): Promise<readonly string[]> {
-  const errors: string[] = [];
-  for (const host of hosts) await work(host).catch(({ message }: Error) => errors.push(message));
-  return errors;
-}
+import { homeLast, walk } from './walk.ts';
 
 function failIfAny(errors: readonly string[]): void {
   if (errors.length > 0) throw new PartlyDone(`${errors.join('\n')}\nRun this command again to complete it.`);
 }
 
-/** Hosts keep the folders of apps that the scheduler has never known. */
-function ignoreUnknownApp(error: unknown): null {
-  if (error instanceof Refusal && error.message.startsWith('There is no app')) return null;
+/** Hosts keep the folders of apps that the scheduler has never known, and a leader of version 0.3.0 lacks some actions. */
+function ignoreUnknown(error: unknown): null {
+  if (error instanceof Refusal && /^(?:There is no app|An app has no action) /.test(error.message)) return null;
   throw error;
 }
 
-async function untilReady({ cluster }: Session, app: string, name: string, deadline: number): Promise<void> {
-  const look = async () => (await volumesOn(cluster, app)).volumes.find((volume) => volume.name === name)?.state;
+async function lookUp({ cluster }: Session, app: string, name: string): Promise<VolumeView | undefined> {
+  return (await volumesOn(cluster, app)).volumes.find((volume) => volume.name === name);
+}
+
+/** The open order that removes the volume or brings it back. Only a silent host may have data of it. */
+function removalOrder({ ordered }: VolumesView, name: string): VolumeOrder | undefined {
+  return ordered?.orders.findLast(({ kind, volume }) => volume === name && (kind === 'remove' || kind === 'unremove'));
+}
+
+async function untilReady(session: Session, app: string, name: string, deadline: number): Promise<void> {
+  const look = async () => (await lookUp(session, app, name))?.state;
   if ((await poll(deadline, look, (state) => state === 'ready')) !== 'ready')
     throw new PartlyDone(`the scheduler has not confirmed ${app}/${name} yet; see: stellwerk status ${app}`);
 }
@@ -43,11 +49,18 @@ export async function rename(session: Session, word: string, next: string, optio
   const stops = usersOf(before, [name]);
   if (stops.length > 0 && !options.yes && canAsk())
     await confirm(`This stops ${stops.join(', ')} until you deploy a release with the name "${to}". Rename it?`);
-  const { host: home, revision } = await sendAction(cluster, app, { action: 'rename-volume', volume: name, to });
-  const hosts = (await volumesOn(cluster, app)).volumes.find((volume) => volume.name === name)?.hosts ?? [];
-  // Copies resume when the folder has its new name, and must find their snapshots under that name.
-  const ordered = hosts.toSorted((a, b) => Number(a === home) - Number(b === home));
-  failIfAny(await onHosts(ordered, (host) => operate(cluster, [app, name, 'rename'], { host, to }, options.deadline)));
+  const answer = await sendAction(cluster, app, { action: 'rename-volume', volume: name, to });
+  const { host: home, revision } = answer;
+  failIfAny(
+    (await followOrder(cluster, app, answer, options.deadline)) ??
+      (await walk(
+        cluster,
+        homeLast((await lookUp(session, app, name))?.hosts ?? [], home),
+        [app, name, 'rename'],
+        { to },
+        options.deadline,
+      )),
+  );
   await untilReady(session, app, to, options.deadline);
   const undo = `stellwerk volume rename ${app}/${to} ${name}`;
   print(
@@ -72,15 +85,20 @@ export async function remove(session: Session, word: string, { yes, deadline }: 
     print({ app, volume: name, removed: true }, `A new release can use the name "${name}" for a new volume.`);
     return exits.fine;
   }
-  const volume = volumeNamed(view, { app, name });
-  const { host: home, hosts, state } = volume;
+  const volume = { app, name };
+  const isUnseen = removalOrder(view, name) !== undefined && !view.volumes.some((each) => each.name === name);
+  const { host: home = null, hosts = [], state }: Partial<VolumeView> = isUnseen ? {} : volumeNamed(view, volume);
   if (state !== 'lost' && home !== null && !hosts.includes(home) && view.silent[home] !== undefined)
     throw new Error(`${home}: ${view.silent[home]}`);
   if (!yes && canAsk()) await confirm(`Remove ${titleOf(volume)} with its snapshots and copies?`);
-  await sendAction(cluster, app, { action: 'remove-volume', volume: name }).catch(ignoreUnknownApp);
-  failIfAny(await onHosts(hosts, (host) => operate(cluster, [app, name, 'remove'], { host }, deadline)));
-  for (const [host, reason] of Object.entries(view.silent)) warn(`any copy on ${host} stays: ${reason}`);
-  const after = (await volumesOn(cluster, app)).volumes.find((each) => each.name === name);
+  const answer = await sendAction(cluster, app, { action: 'remove-volume', volume: name }).catch(ignoreUnknown);
+  const refusals = await followOrder(cluster, app, answer, deadline);
+  failIfAny(refusals ?? (await walk(cluster, hosts, [app, name, 'remove'], {}, deadline)));
+  if (refusals === null)
+    for (const [host, reason] of Object.entries(view.silent)) warn(`any copy on ${host} stays: ${reason}`);
+  const after = await lookUp(session, app, name);
+  // A new leader may not know the action.
+  if (refusals !== null && after?.host) failIfAny([`${after.host} still has ${titleOf(volume)}`]);
   const removedAtMs = Math.max(0, ...(after?.snapshots ?? []).map((each) => each.removedAtMs ?? 0));
   const undo = removedAtMs === 0 ? null : `stellwerk volume remove ${titleOf(volume)} --undo`;
   print(
@@ -104,16 +122,29 @@ export function hostsOfLastRemoval({ snapshots }: Pick<VolumeView, 'snapshots'>)
 
 export async function unremove(session: Session, word: string, { deadline }: WaitOptions): Promise<number> {
   const { cluster, print } = session;
-  const { volume } = await oneVolume(session, word);
+  const { view, volume } = await oneVolume(session, word);
   const { app, name, state } = volume;
+  const open = removalOrder(view, name);
   const hosts = hostsOfLastRemoval(volume);
-  if (volume.generation !== null && hosts.length > 0)
+  if (volume.generation !== null && hosts.length > 0 && open?.kind !== 'unremove')
     throw new Error(
       `there is a new volume ${titleOf(volume)}; rename it first, or export a removed snapshot with --at`,
     );
-  if (hosts.length === 0 && state !== 'unlisted') throw new Error(`${titleOf(volume)} is not removed`);
-  failIfAny(await onHosts(hosts, (host) => operate(cluster, [app, name, 'unremove'], { host }, deadline)));
-  const { host } = volumeNamed(await volumesOn(cluster, app), volume);
+  const isRemoved = hosts.length > 0 || open !== undefined;
+  if (!isRemoved && state !== 'unlisted') throw new Error(`${titleOf(volume)} is not removed`);
+  const action = { action: 'unremove-volume', volume: name } as const;
+  const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnknown) : null;
+  const refusals = await followOrder(cluster, app, answer, deadline);
+  failIfAny(refusals ?? (await walk(cluster, hosts, [app, name, 'unremove'], {}, deadline)));
+  const after = await volumesOn(cluster, app);
+  const { host, generation, state: reached } = volumeNamed(after, volume);
+  if (refusals !== null && generation === null) {
+    if (removalOrder(after, name)?.kind === 'unremove')
+      throw new PartlyDone(`${titleOf(volume)} waits for a host that does not answer, and may have its folder`);
+    if (host !== null)
+      failIfAny([`the folder of ${titleOf(volume)} on ${host} is not its last one, and may lack writes`]);
+    if (reached === 'removed') failIfAny([`no host has brought back ${titleOf(volume)}`]);
+  }
   if (host === null) {
     print(
       { app, volume: name, host },
@@ -122,8 +153,9 @@ export async function unremove(session: Session, word: string, { deadline }: Wai
     );
     return exits.partly;
   }
+  if (refusals !== null) await untilReady(session, app, name, deadline);
   // The hosts read their folders again.
-  if (await sendAction(cluster, app, { action: 'survey' }).catch(ignoreUnknownApp)) {
+  else if (await sendAction(cluster, app, { action: 'survey' }).catch(ignoreUnknown)) {
     await sendAction(cluster, app, { action: 'reinstate-volume', volume: name, host });
     await untilReady(session, app, name, deadline);
   }
@@ -131,7 +163,12 @@ export async function unremove(session: Session, word: string, { deadline }: Wai
   return exits.fine;
 }
 
-export async function discard(session: Session, word: string, id: string, { yes }: ReplaceOptions): Promise<number> {
+export async function discard(
+  session: Session,
+  word: string,
+  id: string,
+  { yes, deadline }: ReplaceOptions,
+): Promise<number> {
   const { volume } = await oneVolume(session, word);
   const { app, name } = volume;
   const snapshot = volume.snapshots.find((each) => each.id === id);
@@ -142,11 +179,17 @@ export async function discard(session: Session, word: string, id: string, { yes 
     await confirm(
       `Delete the snapshot of ${timeText(snapshot.atMs)} (${reasonText(snapshot)})? This cannot be undone.`,
     );
-  const errors = await onHosts(snapshot.hosts, (host) =>
-    operate(session.cluster, [app, name, 'discard'], { host, snapshot: id }),
-  );
-  if (errors.length === snapshot.hosts.length) throw new Error(errors.join('\n'));
+  const { cluster } = session;
+  const action = { action: 'discard-snapshot', volume: name, snapshot: id } as const;
+  const answer = await sendAction(cluster, app, action).catch(ignoreUnknown);
+  const errors =
+    (await followOrder(cluster, app, answer, deadline)) ??
+    (await walk(cluster, snapshot.hosts, [app, name, 'discard'], { snapshot: id }));
+  if (errors.length >= snapshot.hosts.length) throw new Error(errors.join('\n'));
   failIfAny(errors);
+  // A new leader may not know the action.
+  const left = (await lookUp(session, app, name))?.snapshots.find((each) => each.id === id);
+  failIfAny(left?.hosts.map((host) => `${host} still has the snapshot`) ?? []);
   session.print({ app, volume: name, snapshot: id, removed: true }, `The snapshot ${id} is deleted.`);
   return exits.fine;
 }

@@ -1,0 +1,107 @@
+// Decides what the keeper of a host does for the scheduler's orders.
+import type { StoredFacts } from '../host/facts.ts';
+import { type AppState, type AppsState, volumesOf } from '../model/state.ts';
+import type { OrderedHost, VolumeOrder } from './model/orders.ts';
+import type { KeeperList, Scope, Snapshot } from './pool/api.ts';
+
+export interface OwnOrder {
+  readonly app: AppState;
+  readonly order: VolumeOrder;
+  readonly entry: OrderedHost;
+}
+
+/** `volume` and `to` are `APP/VOLUME`. */
+export type OrderStep = { readonly volume: string } & (
+  | { readonly call: 'rename'; readonly to: string; readonly scope: Scope }
+  | { readonly call: 'remove' | 'unremove'; readonly scope: Scope }
+  | { readonly call: 'discard'; readonly snapshot: string }
+);
+
+/** A leader of version 0.3.0 keeps the orders, but changes the volumes without regard to them. */
+function isObsolete({ identities = {}, wipe }: AppState, { kind, id, volume, awaits }: VolumeOrder): boolean {
+  if (kind === 'discard') return false;
+  if (kind === 'remove') return Object.values(identities).some((each) => each.id === id);
+  const present = identities[volume];
+  return wipe === true || (present === undefined ? awaits === undefined : present.id !== id);
+}
+
+/** The orders that this host has not carried out, oldest first. */
+export function ownOrders(state: AppsState | null, hostId: string): readonly OwnOrder[] {
+  return Object.values(state?.apps ?? {}).flatMap((app) =>
+    (app.orders ?? []).flatMap((order) => {
+      const entry = order.hosts[hostId];
+      return entry === undefined || isObsolete(app, order) ? [] : [{ app, order, entry }];
+    }),
+  );
+}
+
+/** An instance that is still in the schedule could start again, and would get an empty folder under the former name. */
+export function mustWait({ app, order }: OwnOrder): boolean {
+  const isFormer = (name: string): boolean => Object.hasOwn(order.names, name) && !Object.hasOwn(app.volumes, name);
+  const instances = Object.values(app.instances).filter(({ host }) => isOrdered(order, host));
+  return order.pending !== undefined || instances.some((each) => !each.lost && volumesOf(app, each).some(isFormer));
+}
+
+function isOrdered({ hosts, kind }: VolumeOrder, host: string): boolean {
+  return kind !== 'discard' && Object.values(hosts).some(({ name }) => name === host);
+}
+
+/** The calls for the keeper, or the reason to refuse the order. */
+export function stepsOf({ app, order }: OwnOrder, { volumes }: Pick<KeeperList, 'volumes'>): OrderStep[] | string {
+  const { kind, id, snapshot = '' } = order;
+  const titleOf = (name: string): string => `${app.name}/${name}`;
+  if (kind === 'discard') {
+    const steps: OrderStep[] = [];
+    // The volume may have got another name since.
+    for (const [volume, { snapshots }] of Object.entries(volumes)) {
+      if (!volume.startsWith(titleOf('')) || !snapshots.some((each) => each.id === snapshot)) continue;
+      const identity = app.identities?.[volume.slice(app.name.length + 1)];
+      if (identity?.snapshot === snapshot) return 'that snapshot is being restored';
+      if (identity?.lost || identity?.away) return `${volume} is lost, so its snapshots may be all that is left`;
+      steps.push({ call: 'discard', volume, snapshot });
+    }
+    return steps;
+  }
+  const known = [app.identities, app.orders, id === undefined ? {} : app.removals].flatMap((each) =>
+    Object.values<{ id?: string }>(each ?? {}),
+  );
+  const others = [...new Set(known.flatMap((each) => (each.id === undefined || each.id === id ? [] : each.id)))];
+  const to = titleOf(order.volume);
+  return Object.entries(order.names).flatMap(([name, untilMs]): OrderStep[] => {
+    const [volume, scope] = [titleOf(name), { ...(id !== undefined && { id }), others, untilMs: Math.floor(untilMs) }];
+    if (kind === 'remove') return [{ call: 'remove', volume, scope }];
+    const back: OrderStep[] = kind === 'unremove' ? [{ call: 'unremove', volume, scope }] : [];
+    return volume === to ? back : [...back, { call: 'rename', volume, to, scope }];
+  });
+}
+
+/** Whether the target is about to get its snapshots of one of the volumes in place. It would need a full copy before that. */
+export function isPremature(
+  state: AppsState | null,
+  { target, volumes }: { readonly target: string; readonly volumes: readonly { readonly id: string }[] },
+): boolean {
+  return ownOrders(state, state?.hosts[target]?.id ?? '').some(
+    ({ order, entry }) => !entry.silent && entry.failure === undefined && volumes.some(({ id }) => id === order.id),
+  );
+}
+
+export function lastRemovalOf(snapshots: readonly Snapshot[]): StoredFacts['removed'] {
+  const at = Math.max(0, ...snapshots.map(({ removedAtMs = 0 }) => removedAtMs));
+  const last = snapshots.findLast(({ removedAtMs, volume }) => removedAtMs === at && volume !== null);
+  return at === 0 ? undefined : { at, ...last?.volume };
+}
+
+/** What `stellwerk status` says about a refusal. */
+export function orderProblem({ app, order, entry }: OwnOrder): string | null {
+  if (entry.failure === undefined) return null;
+  const title = `${app.name}/${order.volume}`;
+  const former = Object.keys(app.renamed ?? {}).find((name) => app.renamed?.[name] === order.volume);
+  const [what, command] = {
+    rename: ['has not got its new name', former && `rename ${app.name}/${former} ${order.volume}`],
+    remove: ['is not removed', !Object.hasOwn(app.volumes, order.volume) && `remove ${title}`],
+    unremove: ['is not brought back', `remove ${title} --undo`],
+    discard: [`keeps the snapshot ${order.snapshot}`, `remove ${title} --snapshot ${order.snapshot}`],
+  }[order.kind];
+  const retry = command ? `to try again: stellwerk volume ${command}` : 'to try again, restart the agent of this host';
+  return `the volume ${title} ${what} on this host: ${entry.failure}${entry.busy ? '' : `; ${retry}`}`;
+}

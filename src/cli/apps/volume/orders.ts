@@ -1,0 +1,37 @@
+// Follows an order of the scheduler until the hosts that answer have carried it out.
+import type { OrderedHost } from '../../../apps/storage/model/orders.ts';
+import type { VolumesView } from '../../../apps/storage/model/view.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { PartlyDone } from '../../../client/exits.ts';
+import { poll } from '../../remote/watch.ts';
+import type { ActionResult } from '../requests.ts';
+import { volumesOn, warn } from './requests.ts';
+
+/** Returns the refusals of the keepers. Null: there is no order, or the agent is too old to show it. */
+export async function followOrder(
+  cluster: Pick<Cluster, 'get'>,
+  app: string,
+  answer: ActionResult | null,
+  deadline: number,
+): Promise<readonly string[] | null> {
+  if (answer?.order === undefined) return null;
+  const remaining = ({ ordered }: VolumesView): readonly OrderedHost[] | null =>
+    ordered === undefined || ordered.revision < answer.revision
+      ? null
+      : Object.values(ordered.orders.find(({ token }) => token === answer.order)?.hosts ?? {});
+  const isAtWork = ({ silent, failure, busy }: OrderedHost): boolean =>
+    !silent && (failure === undefined || busy === true);
+  const view = await poll(
+    deadline,
+    () => volumesOn(cluster, app),
+    (each) => each.ordered === undefined || remaining(each)?.some(isAtWork) === false,
+  );
+  if (view.ordered === undefined) return null;
+  const hosts = remaining(view);
+  if (hosts === null) throw new PartlyDone('the scheduler has not confirmed the change; run this command again');
+  const slow = hosts.filter(isAtWork).map(({ name, failure = 'it has not finished yet' }) => `${name}: ${failure}`);
+  if (slow.length > 0) throw new PartlyDone(`${slow.join('\n')}\nThe hosts continue without this command.`);
+  for (const { name, silent } of hosts)
+    if (silent) warn(`${name} or its keeper does not answer; it catches up when it returns`);
+  return hosts.flatMap(({ name, failure, silent }) => (silent ? [] : `${name}: ${failure}`));
+}
