@@ -176,7 +176,7 @@ describe.skipIf(skipped(obstacle === null, 'the guards of the keeper', obstacle 
     ).pipe(entry.on('error', () => {}));
     await expect(host.keeper.import('shop/endless', {}, Readable.from(archive))).rejects.toThrow('has no room');
     host.sh('bank/db', 'head -c 1M /dev/zero > more; rm more');
-    await host.local.upkeep.giveWay();
+    await host.local.giveWay();
   }, 60_000);
 
   it.each([

@@ -297,7 +297,7 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
       b.sh(volume, 'rm -f big; fallocate -l 50M big');
       ids.push((await b.snapshot(volume)).id);
       await b.keeper.hold(volume, 'backup', ids.slice(0, 1));
-      await b.local.upkeep.giveWay();
+      await b.local.giveWay();
     }
     await expect(b.keeper.discard(volume, ids[0] as string)).rejects.toThrow('held by backup');
     const left = (await b.snapshots(volume)).map(({ id }) => id);

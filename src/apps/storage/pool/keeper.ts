@@ -4,6 +4,7 @@ import { repeater } from '../../../base/repeater.ts';
 import { unmountedProblem } from '../../../lithos/volumes/pool.ts';
 import { type ImportRequest, type Keeper, KeeperError, type ReceiveRequest, type Snapshot } from './api.ts';
 import { appOf, Context, type KeeperHost } from './context.ts';
+import { giveWay } from './give-way.ts';
 import { applyLimit } from './limits.ts';
 import { completePlan } from './live.ts';
 import { promote, remove, rename, renameWithin, retire, unremove } from './promote.ts';
@@ -25,6 +26,7 @@ export interface Operations extends Omit<Keeper, 'receive' | 'import'> {
 export interface LocalKeeper {
   readonly operations: Operations;
   readonly upkeep: Upkeep;
+  giveWay(): Promise<void>;
   /** Starts the work that needs no call, and returns the function that stops it. */
   start(): () => void;
 }
@@ -108,7 +110,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     const every = (pauseMs: number, work: () => Promise<void>) => repeater(() => work().then(() => pauseMs), host.log);
     const repeaters = [
       every(roomEveryMs, () => context.grow()),
-      every(4 * roomEveryMs, () => upkeep.giveWay()),
+      every(4 * roomEveryMs, () => giveWay(context)),
       every(roundEveryMs, () => upkeep.round()),
     ];
     for (const each of repeaters) each.wake();
@@ -117,5 +119,5 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     };
   }
 
-  return { operations, upkeep, start };
+  return { operations, upkeep, giveWay: () => giveWay(context), start };
 }

@@ -3,6 +3,7 @@ import { formatBytes } from '../../../base/quantities.ts';
 import { inspectVolume } from '../../../lithos/volumes/record.ts';
 import type { KeeperList, KeptVolume, LiveFolder } from './api.ts';
 import type { Context } from './context.ts';
+import { isLow } from './give-way.ts';
 import { poolState } from './pool.ts';
 import { run } from './programs.ts';
 import { volumesBelow } from './store.ts';
@@ -64,7 +65,7 @@ export function surveyor(context: Context, upkeep: Upkeep): () => Promise<Keeper
         volumes[volume] = { live, limitBytes, snapshots, ...(problem !== undefined && { problem }) };
     }
     const pool = poolState(host.root);
-    const isFull = pool.kind !== 'none' && pool.problem === undefined && upkeep.isLow() && pool.growthBytes < 2 ** 26;
+    const isFull = pool.kind !== 'none' && pool.problem === undefined && isLow(host.root) && pool.growthBytes < 2 ** 26;
     const problem = `${host.root} has only ${formatBytes(pool.freeBytes)} free, so no timed snapshots are taken; delete data or enlarge the disk`;
     return { pool: isFull ? { ...pool, problem } : pool, volumes };
   };

@@ -1,20 +1,19 @@
-// What the keeper does by itself: it completes interrupted work, takes and thins timed snapshots, and keeps room free.
+// What the keeper does by itself: it completes interrupted work, and takes and thins timed snapshots.
 import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { entriesOf } from '../../../base/folder-entries.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
-import { isOnBtrfs, plainFolderOf, unmountedProblem } from '../../../lithos/volumes/pool.ts';
+import { plainFolderOf, unmountedProblem } from '../../../lithos/volumes/pool.ts';
 import { awaitsSeed } from '../../../lithos/volumes/seed.ts';
 import { deleteTree } from './btrfs.ts';
 import type { Context } from './context.ts';
+import { historyOf, isLow } from './give-way.ts';
 import { applyLimit, repairQuotas } from './limits.ts';
 import { completePlan, planOf, unlock } from './live.ts';
 import { bindPlainVolumes, fillHoles, growPool, poolFileOf, readPoolSettings, spaceOf } from './pool.ts';
-import { run, syncDisk } from './programs.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
-import { expendable, expired, type History } from './retention.ts';
-import { lowBytes } from './space.ts';
+import { expired } from './retention.ts';
 import { volumesBelow } from './store.ts';
 import { lastOf, obstacleOf, takeSnapshot, unchangedOf } from './take.ts';
 import { incomingName } from './transfer.ts';
@@ -86,54 +85,6 @@ export class Upkeep {
     }
   }
 
-  isLow(): boolean {
-    const space = spaceOf(this.#context.host.root);
-    return space.freeBytes < lowBytes(space);
-  }
-
-  #historyOf(volume: string): History {
-    const context = this.#context;
-    const last = existsSync(context.live(volume)) ? (lastOf(context, volume)?.id ?? null) : null;
-    const snapshots = context.store
-      .snapshots(volume)
-      .map((each) => (context.isPinned(volume, each.id) ? { ...each, holds: ['a stream'] } : each));
-    return { snapshots, last, nowMs: context.host.nowMs() };
-  }
-
-  /** Deletes snapshots, the oldest first, until the disk has room again. */
-  async giveWay(): Promise<void> {
-    const context = this.#context;
-    const { store, host } = context;
-    if (unmountedProblem(host.root) !== null) return;
-    if (this.isLow()) await context.grow().catch(() => {});
-    while (this.isLow()) {
-      // btrfs frees the space of deleted snapshots in the background.
-      if (isOnBtrfs(host.root)) {
-        await run('btrfs', 'filesystem', 'sync', host.root);
-        await run('timeout', '60', 'btrfs', 'subvolume', 'sync', host.root).catch(() => {});
-        await syncDisk(host.root);
-        if (!this.isLow()) return;
-      }
-      const [oldest] = volumesBelow(store.folder)
-        .flatMap((volume) =>
-          expendable(this.#historyOf(volume))
-            .slice(0, 1)
-            .map(({ atMs }) => ({ volume, atMs })),
-        )
-        .sort((a, b) => a.atMs - b.atMs);
-      if (oldest === undefined) return;
-      const { volume } = oldest;
-      await context.inTurn(volume, async () => {
-        const candidates = expendable(this.#historyOf(volume));
-        // One at a time would be too slow for a disk that is filling.
-        for (const { id } of candidates.slice(0, Math.ceil(candidates.length / 4))) {
-          await store.delete(volume, id);
-          host.log(`${volume}: the snapshot ${id} is deleted, because ${host.root} is nearly full`);
-        }
-      });
-    }
-  }
-
   /** Call it several times a minute. */
   async round(): Promise<void> {
     const context = this.#context;
@@ -146,14 +97,14 @@ export class Upkeep {
       const last = lastOf(context, volume);
       return last === null ? !awaitsSeed(context.live(volume)) : Math.abs(host.nowMs() - last.atMs) >= snapshotEveryMs;
     });
-    const unchanged = this.isLow() ? old : await unchangedOf(context, old);
+    const unchanged = isLow(host.root) ? old : await unchangedOf(context, old);
     for (const volume of new Set([...live, ...volumesBelow(store.folder), ...this.#locked()])) {
       // A long operation on one volume must not delay the others.
       if (context.isAtWork(volume)) continue;
       await this.#attempt(volume, () =>
         context.inTurn(volume, async () => {
           await completePlan(context, volume);
-          for (const { id } of expired(this.#historyOf(volume))) await store.delete(volume, id);
+          for (const { id } of expired(historyOf(context, volume))) await store.delete(volume, id);
           this.#dropLeftovers(volume);
           if (!live.includes(volume) || !existsSync(context.live(volume))) return;
           await this.#keepLimit(volume);
