@@ -104,6 +104,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   return {
     greeting: `stellwerk ${version}: ${hostname} (${id}) on ${options.host}:${options.port}`,
     onScan: (listener) => void monitoring.cantal.onScan(listener),
+    beforeHostShutdown: apps.storage.beforeHostShutdown,
     reload() {
       monitoring.reload();
       sync.reload();

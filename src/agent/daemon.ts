@@ -37,6 +37,8 @@ export interface Running {
   onScan(listener: () => void): void;
   /** Called on SIGHUP. */
   reload(): void;
+  /** Called on SIGUSR2, before the parts stop. `needsTime` announces how long its next step may take. */
+  beforeHostShutdown?(needsTime: (ms: number) => void): Promise<void>;
 }
 
 export interface DaemonOptions {
@@ -60,8 +62,9 @@ const beatIntervalMs = 5_000;
 const longestStopMs = 20_000;
 /** Writes that have begun before the stop can finish in this time. */
 const lingerMs = 2_000;
+const hostFarewell = 'the host shuts down; the agent first sends the last writes to the copies of its volumes';
 
-/** Runs until SIGTERM or SIGINT and returns the exit code. Under systemd, reports the start, scans and shutdown. */
+/** Runs until SIGTERM, SIGINT or SIGUSR2, and returns the exit code. Under systemd, reports the start, scans and shutdown. */
 export async function runDaemon({
   log,
   intervalMs,
@@ -115,8 +118,16 @@ export async function runDaemon({
   const name = await signal;
   process.off('SIGHUP', reread);
   process.off('beforeExit', empty);
-  log.info(`${name}: ${farewell}`);
-  manager.stopping(farewell);
+  const { beforeHostShutdown } = running;
+  if (name === 'SIGUSR2' && beforeHostShutdown) {
+    log.info(`${name}: ${hostFarewell}`);
+    manager.stopping(hostFarewell);
+    // A further signal ends the wait.
+    await Promise.race([beforeHostShutdown((ms) => manager.needsTime(ms + longestStopMs)), endSignal()]);
+  } else {
+    log.info(`${name}: ${farewell}`);
+    manager.stopping(farewell);
+  }
   const stopped = await stopAll(stops);
   clearInterval(beat);
   watch.stop();
@@ -140,7 +151,7 @@ function endDespiteLeftovers(warn: (line: string) => void): void {
 /** Also catches a signal that arrives during the start. */
 function endSignal(): Promise<string> {
   return new Promise((resolve) => {
-    for (const name of ['SIGTERM', 'SIGINT'] as const) process.once(name, () => resolve(name));
+    for (const name of ['SIGTERM', 'SIGINT', 'SIGUSR2'] as const) process.once(name, () => resolve(name));
   });
 }
 

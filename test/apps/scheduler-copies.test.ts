@@ -1,6 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
 import { storageViews, storageWarnings } from '../../src/apps/storage/model/copy-view.ts';
+import {
+  awaitsCopies,
+  awaitsHandover,
+  copiedVolumes,
+  limitsMs,
+  missingCopies,
+} from '../../src/apps/storage/shutdown/plan.ts';
 import { programOf } from '../support/model-cluster.ts';
+import type { Machine } from './data-model/machine.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 import { releaseFrom } from './data-model/sequence.ts';
 
@@ -181,6 +189,56 @@ describe('failover: auto', () => {
     expect([...home.containers.values()].flatMap(({ mounts }) => mounts)).toMatchObject([
       { lease: expect.any(String) },
     ]);
+  });
+});
+
+describe('a host that shuts down', () => {
+  const auto = { storage: { data: { failover: 'auto' } } };
+  function shutDown(machine: Machine) {
+    const facts = machine.facts.bind(machine);
+    machine.facts = () => ({ ...facts(), shutting_down: true });
+  }
+
+  it('hands a volume with failover: auto to its copy, and waits until that is complete', async () => {
+    const { cluster, home, copy } = await clusterWith(['data'], auto);
+    const written = [...writes(cluster)];
+    shutDown(home);
+    expect(awaitsHandover(cluster.state, home.id, 0)).toBe(true);
+    await cluster.round();
+    expect(awaitsHandover(cluster.state, home.id, limitsMs.handover)).toBe(false);
+    await until(cluster, () => !awaitsHandover(cluster.state, home.id, limitsMs.answer));
+    expect(copiedVolumes(cluster.state, home.id)).toEqual([]);
+    home.link = 'off';
+    await until(cluster, () => cluster.holders().includes(copy));
+    expect([cluster.failovers, writes(cluster).slice(0, written.length)]).toEqual([0, written]);
+  });
+
+  it.each([
+    ['without failover: auto', {}, false],
+    ['if the host of the copy shuts down too', auto, true],
+  ])('keeps the volume %s, and stops its process', async (_, more, isAll) => {
+    const { cluster, home, copy } = await clusterWith(['data'], more);
+    for (const machine of isAll ? [home, copy] : [home]) shutDown(machine);
+    await cluster.pass(3);
+    expect([cluster.home('data'), awaitsHandover(cluster.state, home.id, limitsMs.answer)]).toEqual([home, false]);
+    expect(copiedVolumes(cluster.state, home.id)).toMatchObject([
+      { volumes: ['shop/data'], containers: ['app@shop/db-r1-0.0'] },
+    ]);
+  });
+
+  it('waits for a copy from after the stop, but only briefly for one that fails', async () => {
+    const { cluster, home, copy } = await clusterWith();
+    const awaits = (upTo: number, problem: string | null, waitedMs: number) => {
+      const notes = { 'shop/data': { upTo: null, sent: { [copy.name]: { upTo, problem, bytes: 0 } } } };
+      return awaitsCopies(missingCopies(cluster.state, home.id, notes, 1_000), waitedMs);
+    };
+    const { failingCopy, copy: limit } = limitsMs;
+    expect([awaits(1_001, null, 0), awaits(1_000, null, failingCopy), awaits(1_000, null, limit)]).toEqual([
+      false,
+      true,
+      false,
+    ]);
+    expect([awaits(1_000, 'refused', 0), awaits(1_000, 'refused', failingCopy)]).toEqual([true, false]);
   });
 });
 

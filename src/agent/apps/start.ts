@@ -52,7 +52,7 @@ export interface AppsOptions extends StorageOptions, AgentPorts {
 
 export interface Apps {
   settings(): HostSettings | null;
-  readonly storage: Pick<Storage, 'backups' | 'routes' | 'streams' | 'peerStreams'>;
+  readonly storage: Pick<Storage, 'backups' | 'routes' | 'streams' | 'peerStreams' | 'beforeHostShutdown'>;
   /** `input.hosts` of the scheduler. */
   hosts(): JsonObject;
   /** Additional fields of `machine` for the templates of a role. */

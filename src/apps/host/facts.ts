@@ -53,6 +53,8 @@ export interface AppFacts {
   readonly keeper?: KeeperFacts | undefined;
   /** Present until the backup has read the volumes, or has given up. */
   readonly backup_stop?: StopRequest | undefined;
+  /** The host is about to be switched off or rebooted. */
+  readonly shutting_down?: true | undefined;
   /** The leases of volumes with `failover: auto` that its tree has now. */
   readonly leases?: Table<true> | undefined;
   /** By `APP/PROCESS`, while an update watches the app. */

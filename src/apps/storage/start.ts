@@ -3,6 +3,7 @@ import type { Lifetime, StorageContext, StorageHost, StorageOptions } from './co
 import { keeperOf } from './pool/own-keeper.ts';
 import { startReplication } from './replication/start.ts';
 import { volumeRoutes } from './routes.ts';
+import { hostShutdown } from './shutdown/shell.ts';
 import { tarStreams } from './tar/streams.ts';
 
 export type Storage = ReturnType<typeof startStorage>;
@@ -14,10 +15,16 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
   const context: StorageContext = { ...options, ...host, keeper, stops, warn };
   const replication = startReplication(context);
   const backups = startBackups(context);
+  const shutdown = hostShutdown(context, replication);
   const tar = tarStreams({ peers, keys, connector, keeper, audit: (entry) => audit.note(entry) });
   return {
     notes: replication.notes,
-    facts: () => ({ ...replication.facts(), backup_stop: backups.stopRequest() }),
+    facts: () => ({
+      ...replication.facts(),
+      backup_stop: backups.stopRequest(),
+      shutting_down: shutdown.isUnderWay() || undefined,
+    }),
+    beforeHostShutdown: shutdown.run,
     problems: replication.problems,
     backups: backups.view,
     routes: [

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -95,6 +96,12 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       const isCurrent = async () =>
         (await volume()).copies.some(({ state, upTo }) => state === 'current' && (upTo ?? 0) > nowMs);
       await expect.poll(isCurrent, patiently).toBe(true);
+    }
+    /** As the units of systemd do it. */
+    async function shutDown(host: AppHost) {
+      await cluster.until('a write', write);
+      await host.kill('agent', 'SIGUSR2');
+      await host.kill('tree', 'SIGTERM');
     }
     const snapshotsOn = async (host: AppHost) => (await host.keeper.list()).volumes['ledger/data']!;
 
@@ -222,8 +229,32 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       ensureText(from.path('config/machine/copies.yaml'), '{}\n');
     });
 
-    it('fails over after the old host has stopped it without its agent and tree', async () => {
+    it('stops before a shutdown of its host, which then sends the last writes', async () => {
+      const host = await home();
+      await underWrites(() => shutDown(host));
+      const copy = (await snapshotsOn(otherPool(host))).snapshots.at(-1)!;
+      const folders = [
+        host.path('data/volumes/ledger/data'),
+        otherPool(host).path('data/volumes/.snapshots/ledger/data', copy.id, 'data'),
+      ];
+      expect(spawnSync('diff', ['-rq', ...folders], { encoding: 'utf8' })).toMatchObject({ status: 0, stdout: '' });
+      await host.switchOff();
+      await host.switchOn();
+      expect(await lostWrites()).toEqual([]);
+    });
+
+    it('moves to its copy before a shutdown with failover: auto', async () => {
       await deploy({ storage: { data: { failover: 'auto' } } });
+      await copied();
+      const host = await home();
+      await underWrites(() => shutDown(host));
+      expect(await volume()).toMatchObject({ host: otherPool(host).name, recovered: null });
+      await host.switchOff();
+      await host.switchOn();
+      expect(await lostWrites()).toEqual([]);
+    });
+
+    it('fails over after the old host has stopped it without its agent and tree', async () => {
       await copied();
       const lost = await home();
       const [container = ''] = [...(await lost.running()).keys()].filter((name) => name.includes('/db-'));

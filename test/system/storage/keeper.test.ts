@@ -177,9 +177,10 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     await plain.create('shop/small', 'echo 1 > file');
     await plain.create('shop/large', 'head -c 8000000 /dev/zero > file');
     const locked = () => volumes.filter((volume) => existsSync(lockPathOf(plain.path(volume))));
-    const suspension = (await plain.keeper.suspend(volumes, [])).on('error', () => {});
+    const request = { containers: [], by: 'backup' } as const;
+    const suspension = (await plain.keeper.suspend(volumes, request)).on('error', () => {});
     await buffer((await plain.keeper.export('shop/small', { suspended: true })).stream);
-    await expect(plain.keeper.suspend(['shop/small'], [])).rejects.toMatchObject({ code: 'busy' });
+    await expect(plain.keeper.suspend(['shop/small'], request)).rejects.toMatchObject({ code: 'busy' });
     expect(locked()).toEqual(volumes);
     const { stream } = await plain.keeper.export('shop/large', { suspended: true });
     suspension.destroy();

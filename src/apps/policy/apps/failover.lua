@@ -8,6 +8,7 @@ local instances = require 'stellwerk/apps/instances'
 local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
 local stored = require 'stellwerk/apps/stored'
+local transfer = require 'stellwerk/apps/transfer'
 local volumes = require 'stellwerk/apps/volumes'
 local failover = {}
 
@@ -15,6 +16,8 @@ local failover = {}
 local wait_ms = 30000
 --- With fewer hosts, the rest is no majority.
 local least_hosts = 3
+--- A host waits no longer for a handover, so a failed one is not repeated.
+local handover_ms = 60000
 
 --- Why the cluster cannot fail over the volumes of the release, or nil.
 ---@param round Round
@@ -83,6 +86,26 @@ local function take_over(round, app, spec, first)
   round:note(app, ('the volume "%s" fails over from %s to %s'):format(table.concat(names, '", "'), home, recovery.host.name))
 end
 
+--- Moves the volumes of a host that shuts down to their copy. That loses no write, and needs no wait for the lease.
+---@param round Round
+---@param app AppState
+---@param spec Release
+---@param first string
+local function hand_over(round, app, spec, first)
+  local group = promote.group(spec, { first })
+  local names = func.filter(group.volumes, function(name) return app.volumes[name] ~= nil end)
+  for _, name in ipairs(names) do
+    local identity = app.identities[name]
+    if identity.moving or identity.stayed and not round:reached(identity.stayed.at + handover_ms) then return end
+  end
+  if app.removing or transfer.obstacle(round, app, names) then return end
+  for name, state in pairs(app.identities[first].copies or {}) do
+    local host = round:host(name)
+    local can_take = state == 'current' and not promote.obstacle(app, group, host)
+    if can_take and not host.facts.shutting_down then return transfer.begin(round, app, names, host) end
+  end
+end
+
 ---@param round Round
 ---@param app AppState
 function failover.step(round, app)
@@ -91,7 +114,10 @@ function failover.step(round, app)
     local identity, is_leased = app.identities[name], false
     for _, spec in pairs(app.specs) do is_leased = is_leased or stored.settings(spec, name).failover ~= nil end
     identity.lease = is_leased and (identity.lease or volumes.new_id(round)) or nil
-    if identity.away and serving and stored.settings(serving, name).failover then take_over(round, app, serving, name) end
+    if serving and stored.settings(serving, name).failover then
+      local facts = round:host(identity.host).facts
+      if identity.away then take_over(round, app, serving, name) elseif facts and facts.shutting_down then hand_over(round, app, serving, name) end
+    end
   end
 end
 

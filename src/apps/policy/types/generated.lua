@@ -44,6 +44,8 @@
 ---@field keeper? KeeperFacts
 --- Present until the backup has read the volumes, or has given up.
 ---@field backup_stop? StopRequest
+--- The host is about to be switched off or rebooted.
+---@field shutting_down? true
 --- The leases of volumes with `failover: auto` that its tree has now.
 ---@field leases? table<string, true>
 --- By `APP/PROCESS`, while an update watches the app.

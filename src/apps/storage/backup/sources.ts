@@ -77,10 +77,12 @@ export class Sources {
       dirname(volumes[0] ?? ''),
       volumes.map((name) => basename(name)),
     );
-    const suspension = await keeper.suspend(volumes, stop.containers).catch((error: unknown) => {
-      stop.end();
-      throw error;
-    });
+    const suspension = await keeper
+      .suspend(volumes, { containers: stop.containers, by: 'backup' })
+      .catch((error: unknown) => {
+        stop.end();
+        throw error;
+      });
     [this.hasStopped, this.#revoked] = [stop.containers.length > 0, stop.revoked];
     const resume = (): void => void suspension.destroy();
     const resumed = closeOf(addAbortSignal(stop.revoked, suspension)).then(stop.end);

@@ -2,17 +2,14 @@
 import { randomUUID } from 'node:crypto';
 import { can, levelOfVersion } from '../../../base/host-capabilities.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
-import { usualStopMs } from '../../model/release.ts';
-import { type AppState, type AppsState, containerName, specOf, volumesOf } from '../../model/state.ts';
+import type { AppState, AppsState } from '../../model/state.ts';
 import type { StopRequest } from '../model/state.ts';
+import { type Containers, containersOf, usersOf } from '../model/users.ts';
 
 /** The task cannot run now, and nothing is wrong. */
 export class MustWait extends Error {}
 
-export interface Stop {
-  readonly containers: readonly string[];
-  /** The longest time that one of them may take to end. */
-  readonly stopMs: number;
+export interface Stop extends Containers {
   /** Aborts with a `MustWait` when the scheduler needs the volumes. */
   readonly revoked: AbortSignal;
   /** Call it once the containers can start again. */
@@ -95,24 +92,8 @@ export class Stops {
   }
 }
 
-function usersOf(app: AppState, volumes: readonly string[]) {
-  return Object.entries(app.instances).filter(
-    ([, instance]) =>
-      !instance.finished &&
-      instance.result === undefined &&
-      volumesOf(app, instance).some((name) => volumes.includes(name)),
-  );
-}
-
 /** A leader of version 0.3.0 answers no request, so the host applies the rule of that version. */
 function localObstacle(app: AppState | undefined, volumes: readonly string[]): string | null {
   const job = app && usersOf(app, volumes).find(([, { kind }]) => kind !== undefined)?.[1].process;
   return job !== undefined || app?.updates[0]?.outcome === 'running' ? `${job ?? 'an update'} is running` : null;
-}
-
-function containersOf(app: AppState | undefined, volumes: readonly string[]): Pick<Stop, 'containers' | 'stopMs'> {
-  if (app === undefined) return { containers: [], stopMs: 0 };
-  const users = usersOf(app, volumes).filter(([, { kind }]) => kind === undefined);
-  const times = users.map(([, { release, process }]) => specOf(app, release)?.processes[process]?.stopWithinMs ?? 0);
-  return { containers: users.map(([name]) => containerName(app.name, name)), stopMs: Math.max(usualStopMs, ...times) };
 }

@@ -146,6 +146,12 @@ export interface ExportRequest {
   readonly suspended?: true;
 }
 
+export interface SuspendRequest {
+  readonly containers: readonly string[];
+  /** For the log of lithos. */
+  readonly by: 'backup' | 'shutdown';
+}
+
 export interface Exported {
   /** For `import` on another host. */
   readonly meta: SnapshotMeta;
@@ -223,7 +229,7 @@ export interface Keeper {
    * Stops the containers, and lets none start with these volumes while the returned empty stream is open. They start
    * again when it closes, so also if the caller dies. It returns before they have ended.
    */
-  suspend(volumes: readonly string[], containers: readonly string[]): Promise<Readable>;
+  suspend(volumes: readonly string[], request: SuspendRequest): Promise<Readable>;
   /** Makes a snapshot of an uncompressed tar stream. It also works without btrfs. */
   import(volume: string, request: ImportRequest, stream: Readable): Promise<Snapshot>;
   /** Makes a snapshot the live folder. Does nothing if the record has this id, and this generation or a later one. */

@@ -1,7 +1,7 @@
 // What the operations of a keeper share.
 import { join } from 'node:path';
 import { formatBytes } from '../../../base/quantities.ts';
-import { KeeperError } from './api.ts';
+import { KeeperError, type SuspendRequest } from './api.ts';
 import { growIfNeeded, spaceOf } from './pool.ts';
 import { floorBytes } from './space.ts';
 import { Store } from './store.ts';
@@ -16,10 +16,10 @@ export interface KeeperHost {
   firstIdOf(app: string): number;
   /** Whether a container has the volume. Rejects if that is not known. */
   isBusy(volume: string): Promise<boolean>;
-  /** Ends the containers. lithos starts each again, and repeats that while one of its volumes is locked. */
-  restart(containers: readonly string[]): Promise<void>;
+  /** Ends those of the containers that run. lithos starts each again, and repeats that while one of its volumes is locked. */
+  restart(request: SuspendRequest): Promise<void>;
   /** Starts those of the containers that wait for their next attempt. */
-  startWaiting(containers: readonly string[]): Promise<void>;
+  startWaiting(request: SuspendRequest): Promise<void>;
   nowMs(): number;
   log(text: string): void;
 }

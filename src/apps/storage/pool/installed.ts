@@ -6,7 +6,7 @@ import type { MasterConfig } from '../../../lithos/config/master.ts';
 import { loadSandbox, type SandboxConfig } from '../../../lithos/config/sandbox.ts';
 import { treeClient } from '../../../lithos/tree/client.ts';
 import { sandboxOf } from '../../model/names.ts';
-import { KeeperError } from './api.ts';
+import { KeeperError, type SuspendRequest } from './api.ts';
 import { appOf, type KeeperHost } from './context.ts';
 
 function sandboxConfigOf({ sandboxesDir }: MasterConfig, app: string): SandboxConfig {
@@ -25,10 +25,10 @@ export function volumesRootOf(master: MasterConfig): string {
 
 export function installedHost(master: MasterConfig, machineId: string, log: (text: string) => void): KeeperHost {
   const tree = treeClient(join(master.runtimeDir, 'tree.sock'), 30_000);
-  const restart = async (names: readonly string[], phase?: 'waiting'): Promise<void> => {
-    const { containers } = await tree.status();
-    const found = containers.filter((each) => names.includes(each.name) && each.phase === (phase ?? each.phase));
-    await Promise.all(found.map(({ name }) => tree.restart(name, 'backup')));
+  const restart = async ({ containers, by }: SuspendRequest, phases: readonly string[]): Promise<void> => {
+    const all = (await tree.status()).containers;
+    const found = all.filter(({ name, phase }) => containers.includes(name) && phases.includes(phase));
+    await Promise.all(found.map(({ name }) => tree.restart(name, by)));
   };
   return {
     root: volumesRootOf(master),
@@ -46,8 +46,8 @@ export function installedHost(master: MasterConfig, machineId: string, log: (tex
       });
       return copies[sandboxOf(appOf(volume))]?.[basename(volume)]?.busy === true;
     },
-    restart: (containers) => restart(containers),
-    startWaiting: (containers) => restart(containers, 'waiting'),
+    restart: (request) => restart(request, ['starting', 'running']),
+    startWaiting: (request) => restart(request, ['waiting']),
     nowMs: Date.now,
     log,
   };

@@ -71,7 +71,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     receive: (volume, request, input) =>
       after(() => receiver.receive(volume, { ...request, meta: metaFields(request.meta) }, input)),
     export: (volume, request = {}) => inTurn(volume, () => exportTar(context, volume, request)),
-    suspend: (volumes, containers) => after(() => suspend(context, volumes, containers)),
+    suspend: (volumes, request) => after(() => suspend(context, volumes, request)),
     import: (volume, request, input) =>
       after(() =>
         importTar(context, volume, { ...request, ...(request.meta && { meta: metaFields(request.meta) }) }, input),

@@ -74,7 +74,7 @@ const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
       path: optional(text(/^[^\0]{0,4096}$/)),
     }),
   ],
-  suspend: [list(volume), list(line)],
+  suspend: [list(volume), fields({ containers: list(line), by: oneOf('backup', 'shutdown') })],
   import: [volume, fields({ meta: optional(meta), label: optional(line) })],
   promote: [volume, fields({ snapshot: id, ...identity, keepAs: optional(oneOf('restore', 'diverged')), plain: flag })],
   hold: [volume, line, list(id)],

@@ -1,6 +1,7 @@
-// Keeps containers stopped, so that volumes without snapshots can be read in one state.
+// Keeps containers stopped, so that their volumes do not change.
 import { PassThrough, type Readable } from 'node:stream';
 import { errorText } from '../../../base/error-text.ts';
+import type { SuspendRequest } from './api.ts';
 import type { Context } from './context.ts';
 import { forbidStarts, unlock } from './live.ts';
 
@@ -8,7 +9,7 @@ import { forbidStarts, unlock } from './live.ts';
 export async function suspend(
   context: Context,
   volumes: readonly string[],
-  containers: readonly string[],
+  request: SuspendRequest,
 ): Promise<Readable> {
   const { host, suspensions } = context;
   const [ended, locked] = [new AbortController(), [] as string[]];
@@ -23,7 +24,7 @@ export async function suspend(
       }
     }
     // Their refused starts have lengthened the pause before the next one.
-    host.startWaiting(containers).catch((error) => host.log(`${containers.join(', ')}: ${errorText(error)}`));
+    host.startWaiting(request).catch((error) => host.log(`${request.containers.join(', ')}: ${errorText(error)}`));
   };
   try {
     for (const volume of volumes) {
@@ -31,7 +32,7 @@ export async function suspend(
       locked.push(volume);
       suspensions.set(volume, ended.signal);
     }
-    await host.restart(containers);
+    await host.restart(request);
   } catch (error) {
     end();
     throw error;

@@ -62,6 +62,7 @@ export function startReplication(context: StorageContext) {
     /** The keeper's last answer, about 2 s old at most if there are volumes. Null: it does not answer. */
     list: () => storage.list,
     notes: () => storage.notes(),
+    wake,
     facts: (): Pick<AppFacts, 'keeper' | 'leases'> => ({ keeper: storage.facts, leases: office.facts() }),
     problems: (): readonly string[] => [...storage.problems, ...office.problems],
     routes,

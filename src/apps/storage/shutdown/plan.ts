@@ -1,0 +1,58 @@
+// Decides what a host that shuts down has to wait for. `volume` is `APP/VOLUME`.
+import { type AppsState, appsOf } from '../../model/state.ts';
+import { ownIdentities } from '../claims.ts';
+import type { CopyNotes } from '../host-storage.ts';
+import { type Containers, containersOf } from '../model/users.ts';
+import { dueOrders } from '../replication/plan.ts';
+
+/** Providers cut the power a few minutes after they have asked for a shutdown, some after 90 s. */
+export const limitsMs = { answer: 5_000, handover: 60_000, copy: 60_000, failingCopy: 15_000 } as const;
+
+/** Whether a volume with `failover: auto` is about to leave the host, or any move has stopped its programs. */
+export function awaitsHandover(state: AppsState | null, hostId: string, waitedMs: number): boolean {
+  const isLeaving = appsOf(state).some(({ identities = {} }) =>
+    Object.values(identities).some(
+      ({ moving, lease }) => moving && state?.hosts[moving.from]?.id === hostId && (lease || moving.phase !== 'copy'),
+    ),
+  );
+  const mayLeave = ownIdentities(state, hostId).some(({ identity }) => identity.lease && identity.copies);
+  return waitedMs < limitsMs.handover && (isLeaving || (mayLeave && waitedMs < limitsMs.answer));
+}
+
+/** For each app, the volumes that have copies and the containers that write to them. */
+export function copiedVolumes(
+  state: AppsState | null,
+  hostId: string,
+): readonly (Containers & { readonly volumes: readonly string[] })[] {
+  const copied = ownIdentities(state, hostId).filter(({ identity }) => identity.copies && !identity.lost);
+  return [...new Set(copied.map(({ app }) => app))].map((app) => {
+    const names = copied.flatMap((each) => (each.app === app ? each.volume : []));
+    return { volumes: names.map((name) => `${app.name}/${name}`), ...containersOf(app, names) };
+  });
+}
+
+export interface MissingCopy {
+  readonly volume: string;
+  readonly target: string;
+  readonly problem: string | null;
+}
+
+/** The copies that may lack a write from before `stoppedAtMs`. */
+export function missingCopies(
+  state: AppsState | null,
+  hostId: string,
+  notes: CopyNotes,
+  stoppedAtMs: number,
+): readonly MissingCopy[] {
+  return dueOrders(state, hostId).flatMap(({ target, volumes }) =>
+    volumes.flatMap(({ volume }) => {
+      const { upTo = null, problem = null } = notes[volume]?.sent[target] ?? {};
+      return (upTo ?? 0) > stoppedAtMs ? [] : [{ volume, target, problem }];
+    }),
+  );
+}
+
+/** A copy whose transfer fails gets less time, because its host is probably down as well. */
+export function awaitsCopies(missing: readonly MissingCopy[], waitedMs: number): boolean {
+  return missing.some(({ problem }) => waitedMs < (problem === null ? limitsMs.copy : limitsMs.failingCopy));
+}
