@@ -1,10 +1,10 @@
 import type { AppFacts, InstanceFacts, RequestCounts } from '../../src/apps/host/facts.ts';
 import type { Program, Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import { type AppsState, appsOf, appsStateOf, specOf } from '../../src/apps/model/state.ts';
+import { includedScheduler } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { runInput } from '../../src/verwalter/round/round.ts';
 import { timezonesFor } from '../../src/verwalter/round/timezones.ts';
-import { includedScheduler } from '../../src/verwalter/scheduler/library.ts';
 import { runWithApps } from './run-with-apps.ts';
 
 export function programOf(image: string): Program {

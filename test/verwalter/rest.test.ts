@@ -1,10 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { appsLibrary, includedScheduler } from '../../src/apps/policy/library.ts';
 import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { isResting, longestRestMs, type RestParts, restAfter } from '../../src/verwalter/round/rest.ts';
 import type { RoundResult } from '../../src/verwalter/round/round.ts';
-import { includedScheduler } from '../../src/verwalter/scheduler/library.ts';
 import { sourcesOf } from '../../src/verwalter/scheduler/sources.ts';
 import { until } from '../support/until.ts';
 import { startOneNode } from './one-node.ts';

@@ -1,4 +1,4 @@
-import { includedScheduler, type Library, libraryWith, modulesIn } from '../../verwalter/scheduler/library.ts';
+import { type Library, libraryWith, modulesIn } from '../../verwalter/scheduler/library.ts';
 import actions from './apps/actions.lua';
 import after from './apps/after.lua';
 import autoscale from './apps/autoscale.lua';
@@ -49,6 +49,7 @@ import verdict from './apps/verdict.lua';
 import volumes from './apps/volumes.lua';
 import wanted from './apps/wanted.lua';
 import apps from './apps.lua';
+import included from './included.lua';
 
 const steps = {
   actions,
@@ -101,6 +102,9 @@ const steps = {
   volumes,
   wanted,
 };
+
+/** The main.lua of a configuration without one. */
+export const includedScheduler: string = included;
 
 /** The modules of verwalter and `stellwerk/apps`. The agent and the commands give them to every scheduler. */
 export const appsLibrary: Library = libraryWith(

@@ -10,7 +10,6 @@ import datacenters from './lib/datacenters.lua';
 import explain from './lib/explain.lua';
 import health from './lib/health.lua';
 import hold from './lib/hold.lua';
-import included from './lib/included.lua';
 import metrics from './lib/metrics.lua';
 import nodes from './lib/nodes.lua';
 import pack from './lib/pack.lua';
@@ -64,6 +63,3 @@ export function libraryWith(added: Library['files'], main: string | null = null)
 }
 
 export const baseLibrary: Library = libraryWith({});
-
-/** The main.lua of a configuration without one. It needs a library with `stellwerk/apps`. */
-export const includedScheduler: string = included;

@@ -2,11 +2,11 @@
 
 import type { Release } from '../../../src/apps/model/release.ts';
 import { type AppState, type AppsState, appsStateOf } from '../../../src/apps/model/state.ts';
+import { includedScheduler } from '../../../src/apps/policy/library.ts';
 import { idleVolumes, lostVolumes } from '../../../src/apps/storage/model/volume-view.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import { type Random, seeded } from '../../../src/base/random.ts';
 import { mayShare } from '../../../src/lithos/supervise/holders.ts';
-import { includedScheduler } from '../../../src/verwalter/scheduler/library.ts';
 import { runWithApps } from '../../support/run-with-apps.ts';
 import { validateAppsState } from '../state-schema.ts';
 import type { Folder } from './disk.ts';
