@@ -5,6 +5,7 @@ import { appContainerOf, programIn } from '../../apps/model/programs.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ContainerEnd, ContainerStatus, Kill } from '../../lithos/tree/status.ts';
+import { awaitsKeeper } from '../../lithos/tree/status.ts';
 import { dayOf, type EventRecord, type Latest, recordOf } from './record.ts';
 
 export type Container = Pick<
@@ -94,7 +95,7 @@ function incidentsOf(container: Container, { before, apps, nowMs }: HostContaine
     return isCounted ? found : [...found, { ...outOfMemory, at: end.atMs, count, toleranceMs: seen ? 0 : 2_000 }];
   }
   // Only the tree knows whether it has asked for the end.
-  const isCrash = phase === 'ended' ? end.exitCode !== 0 : failing != null;
+  const isCrash = phase === 'ended' ? end.exitCode !== 0 : failing != null && !awaitsKeeper(end);
   return isCrash ? [...found, { ...place, kind: 'crash', at: end.atMs, count, text: `${who} ${endText(end)}` }] : found;
 }
 

@@ -5,7 +5,7 @@ import { appContainerOf, programIn } from '../../apps/model/programs.ts';
 import type { Program } from '../../apps/model/release.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
-import type { ContainerEnd } from '../../lithos/tree/status.ts';
+import { awaitsKeeper, type ContainerEnd } from '../../lithos/tree/status.ts';
 import type { ContainerFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Failure } from './kinds/containers.ts';
@@ -108,6 +108,8 @@ function failing(
 /** Null: it works, or has failed only once and was started again. */
 function failingSince(container: ContainerFacts, nowMs: number): number | null {
   const { failing: told, lastEnd, phase, startedAtMs } = container;
+  // If this lasts, the app's own problem reports it.
+  if (awaitsKeeper(lastEnd)) return null;
   const isUp = phase === 'running';
   if (told === undefined) {
     // An older tree reports only how the last run ended.

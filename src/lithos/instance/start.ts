@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { withAddress } from '../config/network-files.ts';
 import { openSecrets } from '../config/secrets.ts';
 import { type LogPlace, logWords, makeLogFolder } from '../logs/instance-log.ts';
-import { identityProblem, noteUse } from '../volumes/identity.ts';
+import { keeperCall } from '../tree/status.ts';
+import { identityProblem, isLocked, isSuperseded, noteUse } from '../volumes/identity.ts';
 import { inspectVolume } from '../volumes/record.ts';
 import type { Cgroups } from './cgroups.ts';
 import type { DesiredInstance } from './desired.ts';
@@ -33,11 +34,12 @@ export function readyInstance(
   words: readonly string[] = [],
   /** In the door network. */
   address: string | null = null,
-): { readonly plan: string; readonly fds: readonly number[] } | { readonly message: string } {
+): { readonly plan: string; readonly fds: readonly number[] } | { readonly message: string; readonly call?: string } {
   const { volumes = [] } = instance;
-  for (const { path, expected } of volumes) {
+  for (const volume of volumes) {
+    const { path, expected } = volume;
     const message = expected && identityProblem(path, inspectVolume(path), expected);
-    if (message !== null) return { message };
+    if (message !== null) return { message, ...((isLocked(path) || isSuperseded(volume)) && { call: keeperCall }) };
   }
   const dir = stateDirOf(stateDir, instance.name);
   const secrets = join(dir, 'secrets');

@@ -80,7 +80,7 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
     const host = { stateDir, cgroups: leaves.cgroups(), listeners, limitsRequired, logs: master };
     const ready = readyInstance(host, instance, words, network.addressOf(name));
     if ('message' in ready) {
-      fail(name, ready.message);
+      fail(name, ready.message, ready.call);
       return;
     }
     writeNames(instance, network);

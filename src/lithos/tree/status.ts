@@ -124,6 +124,14 @@ export function failedEnd(subject: string, message: string, atMs: number, call =
   return { atMs, exitCode: null, signal: null, failure, oomKilled: false, memoryPressure: null };
 }
 
+/** `call` of a start that was refused because the keeper reads or replaces a volume. */
+export const keeperCall = 'keeper';
+
+/** Such a refusal is part of a backup, a restore or a shutdown, and not a fault of the program. */
+export function awaitsKeeper(end: Pick<ContainerEnd, 'failure'> | null): boolean {
+  return end?.failure?.call === keeperCall;
+}
+
 /** Parses a stored ContainerEnd. Returns null if it is invalid. */
 export function parseEnd(value: unknown): ContainerEnd | null {
   if (typeof value !== 'object' || value === null) return null;

@@ -111,8 +111,12 @@ function removeEmptyFolder(path: string): void {
   }
 }
 
+export function isLocked(path: string): boolean {
+  return existsSync(lockPathOf(path));
+}
+
 function lockProblem(path: string): string | null {
-  return existsSync(lockPathOf(path)) ? `the keeper is working on ${path}` : null;
+  return isLocked(path) ? `the keeper is working on ${path}` : null;
 }
 
 /** Why a container that expects this identity must not get the folder, or null. */

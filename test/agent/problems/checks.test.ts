@@ -99,6 +99,11 @@ describe('instances', () => {
     ]);
   });
 
+  it('that wait for the keeper are not failing', () => {
+    const failure = { step: 'start', call: 'keeper', subject: '', errno: 0, message: 'the keeper is working on /data' };
+    expect(ofContainers(container(0, { failing, phase: 'waiting', lastEnd: end({ failure }) }))).toEqual([]);
+  });
+
   it('that cannot be started or need too much memory say so', () => {
     const message = 'start: image /srv/app: it does not exist';
     const failure = { step: 'start', call: '', subject: '', errno: 0, message };

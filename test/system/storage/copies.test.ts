@@ -137,6 +137,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
         .poll(async () => (await cluster.app('ledger')).updates[0], patiently)
         .toMatchObject({ release: 1, outcome: 'done' });
       expect(await lostWrites()).toEqual([last]);
+      expect((await (await home()).get<EventsAnswer>('/v1/events?kind=crash')).events).toEqual([]);
     });
 
     it('continues from the copy after the loss of its host, which then becomes the copy', async () => {
