@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { AppsState } from '../../src/apps/model/state.ts';
-import { choose, keptSince } from '../../src/apps/storage/model/choose.ts';
+import { choose, keptSince, skewText } from '../../src/apps/storage/model/choose.ts';
 import { summaryOf } from '../../src/apps/storage/model/summary.ts';
 import { volumesView } from '../../src/apps/storage/model/view.ts';
 import type { KeeperList, Snapshot } from '../../src/apps/storage/pool/api.ts';
@@ -56,6 +56,44 @@ describe('the snapshot for a time', () => {
     const volumes = volumesWith({ data: [snapshot('a', 10), snapshot('b', 20, more)] });
     expect(picked(volumes, { atMs: 50 })).toEqual([`a on ${home}`]);
     expect(picked(volumes, { ids: ['b'] })).toEqual([`b on ${home}`]);
+  });
+});
+
+describe('the snapshots of several volumes for a time', () => {
+  const set = (...others: string[]) => ({ set: { others } });
+  /** With one host for all. */
+  const together = (...words: Parameters<typeof volumesWith>) =>
+    volumesWith(...words).map((each) => ({ ...each, host: home }));
+  const warning = (...words: Parameters<typeof choose>) => skewText(choose(...words).flatMap((each) => each ?? []));
+
+  it('are the last complete set, in which an idle volume has an earlier snapshot', () => {
+    const volumes = together({
+      data: [
+        snapshot('a1', 10, set('b1')),
+        snapshot('a2', 20, set('b1')),
+        snapshot('a3', 30),
+        snapshot('a4', 40, set('gone')),
+      ],
+      log: [snapshot('b1', 10, set('a1')), snapshot('b2', 35)],
+    });
+    expect([picked(volumes, { atMs: 50 }), warning(volumes, { atMs: 50 })]).toEqual([
+      [`a2 on ${home}`, `b1 on ${home}`],
+      null,
+    ]);
+    expect(picked(volumes, { ids: ['a2'] })).toEqual([`a2 on ${home}`, `b1 on ${home}`]);
+  });
+
+  it('come with their distance if there is no set, as with version 0.3.0', () => {
+    const volumes = together({ data: [snapshot('a', 100_000)], log: [snapshot('b', 9_000)] });
+    expect(warning(volumes, { atMs: 200_000 })).toContain('91 s apart');
+  });
+
+  it('come with a warning if the programs were not frozen', () => {
+    const volumes = together({
+      data: [snapshot('a', 10, { set: { others: ['b'], isLoose: true } })],
+      log: [snapshot('b', 10)],
+    });
+    expect(warning(volumes, { atMs: 10 })).toContain('less than a second');
   });
 });
 

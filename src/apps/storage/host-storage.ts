@@ -1,11 +1,14 @@
 // Passes the schedule's wishes on to the keeper, and tells the scheduler what the keeper has.
+
 import { errorText } from '../../base/error-text.ts';
+import { groupBy } from '../../base/group-by.ts';
 import type { KeeperFacts, StoredFacts } from '../host/facts.ts';
 import { type AppsState, appsOf, storageOf } from '../model/state.ts';
 import { duePromotions, dueSnapshots, ownIdentities } from './claims.ts';
 import { HostOrders } from './host-orders.ts';
 import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
 import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './pool/api.ts';
+import { appOf } from './pool/context.ts';
 import { cleanupOf, dueOrders, replicasOf } from './replication/plan.ts';
 import type { Sender } from './replication/sender/shell.ts';
 import type { CopyProgress } from './replication/sender/state.ts';
@@ -101,17 +104,19 @@ export class HostStorage {
   async #save(state: AppsState | null): Promise<void> {
     const { keeper, hostId } = this.#options;
     const saved = new Map<string, NonNullable<StoredFacts['saved']>>();
-    // All at once, so that the snapshots are from nearly the same moment.
-    const all = dueSnapshots(state, hostId).map(async ({ volume, label, release }) => {
-      const known = this.#saved.get(volume);
-      if (known?.label === label) return saved.set(volume, known);
-      const outcome = await keeper.snapshot([volume], { reason: 'release', label, release }).then(
-        ([taken]) => ({ snapshot: taken?.id ?? '' }),
-        (error) => ({ failure: errorText(error) }),
-      );
-      return saved.set(volume, { label, ...outcome });
-    });
-    await Promise.all(all);
+    for (const due of groupBy(dueSnapshots(state, hostId), ({ volume }) => appOf(volume)).values()) {
+      const [volumes, { label = '', release = '' } = {}] = [due.map(({ volume }) => volume), due[0]];
+      const known = volumes.flatMap((volume) => this.#saved.get(volume) ?? []).filter((each) => each.label === label);
+      // One request, so that the snapshots are from one moment.
+      const outcomes =
+        known.length === volumes.length
+          ? known
+          : await keeper.snapshot(volumes, { reason: 'release', label, release }).then(
+              (taken) => taken.map(({ id }) => ({ label, snapshot: id })),
+              (error) => volumes.map(() => ({ label, failure: errorText(error) })),
+            );
+      for (const [index, outcome] of outcomes.entries()) saved.set(volumes[index] as string, outcome);
+    }
     this.#saved = saved;
   }
 

@@ -6,6 +6,7 @@ import { basename, dirname, join } from 'node:path';
 import type { Keeper, Snapshot } from '../../../src/apps/storage/pool/api.ts';
 import { keeperClient } from '../../../src/apps/storage/pool/client.ts';
 import type { KeeperHost } from '../../../src/apps/storage/pool/context.ts';
+import { cgroupsWith } from '../../../src/apps/storage/pool/freeze.ts';
 import { type LocalKeeper, localKeeper } from '../../../src/apps/storage/pool/keeper.ts';
 import { serveKeeper } from '../../../src/apps/storage/pool/serve.ts';
 import { createVolumeFolder, kindToCreate } from '../../../src/lithos/volumes/create.ts';
@@ -35,6 +36,8 @@ export class LocalHost {
     await this.restart();
   }
 
+  containers: Parameters<typeof cgroupsWith>[1] = [];
+
   keeperHost(): KeeperHost {
     return {
       root: this.root,
@@ -42,6 +45,7 @@ export class LocalHost {
       machineId: basename(this.dir),
       firstIdOf: () => this.firstId,
       isBusy: async (volume) => this.busy.has(volume),
+      cgroupsOf: async (volumes) => cgroupsWith(volumes, this.containers),
       restart: async () => {},
       startWaiting: async () => {},
       nowMs: () => Date.now() + this.aheadMs,

@@ -1,11 +1,24 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
+import { thawLeftovers } from '../../../src/apps/storage/pool/freeze.ts';
 import { weekMs } from '../../../src/apps/storage/pool/retention.ts';
+import { findHierarchies } from '../../../src/lithos/instance/cgroups.ts';
 import { identityProblem } from '../../../src/lithos/volumes/identity.ts';
 import { isOnBtrfs, isSubvolume, lockPathOf } from '../../../src/lithos/volumes/pool.ts';
 import { inspectVolume, readVolumeRecord } from '../../../src/lithos/volumes/record.ts';
@@ -47,6 +60,36 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     expect((await a.keeper.list()).volumes['shop/db']?.live?.changed).toBe(true);
     expect(await a.keeper.snapshot(['shop/db'], request)).toMatchObject([{ id: first.id }]);
     expect(read(a.dataOf('shop/db', (await a.snapshot('shop/db')).id, 'file'))).toBe('2');
+  });
+
+  it('takes the timed snapshots of an app from one moment, and freezes its writer for that', async () => {
+    const volumes = ['ledger/first', 'ledger/second'];
+    for (const volume of [...volumes, 'ledger/idle']) await b.create(volume, ': > file');
+    const hierarchies = findHierarchies(read('/proc/self/mountinfo'), read('/proc/self/cgroup'));
+    const cgroup = mkdtempSync(join(hierarchies.find(({ unified }) => unified)!.own, 'writer-'));
+    const script = `echo $$ > ${cgroup}/cgroup.procs; for each in first second; do mount --bind $each $each; done; echo
+      while :; do echo >> first/file; echo >> second/file; done`;
+    const writer = spawn('unshare', ['--mount', 'sh', '-ec', script], { cwd: b.path('ledger') });
+    onTestFinished(async () => {
+      b.containers = [];
+      await Promise.all([once(writer, 'close'), writer.kill('SIGKILL')]);
+      rmdirSync(cgroup);
+    });
+    await once(writer.stdout, 'data');
+    b.containers = [{ pid: writer.pid!, cgroup }];
+    const [idle] = await b.keeper.snapshot(['ledger/idle'], { reason: 'manual' });
+    await b.local.upkeep.round();
+    const [first, second] = await Promise.all(volumes.map(async (volume) => (await b.snapshots(volume))[0]!));
+    expect(first!.set).toEqual({ others: [second!.id, idle!.id] });
+    const sizes = [first!, second!].map(({ id }, index) => statSync(b.dataOf(volumes[index]!, id, 'file')).size);
+    expect([0, 1]).toContain(sizes[0]! - sizes[1]!);
+    expect(read(join(cgroup, 'cgroup.freeze'))).toBe('0');
+
+    // As a keeper leaves it that is killed together with its children.
+    writeFileSync(join(cgroup, 'cgroup.freeze'), '1');
+    writeFileSync(join(b.dir, 'keeper-frozen-ledger'), cgroup);
+    thawLeftovers(b.keeperHost());
+    expect(read(join(cgroup, 'cgroup.freeze'))).toBe('0');
   });
 
   it('sends changes to a host with other ids, and back after a move', async () => {

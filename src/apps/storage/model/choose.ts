@@ -1,4 +1,6 @@
 // Chooses the snapshots for a restore or an export.
+import { groupBy } from '../../../base/group-by.ts';
+import { leadOf } from '../pool/sets.ts';
 import type { SnapshotView, VolumeView } from './view.ts';
 
 export type Moment = { readonly atMs: number } | { readonly ids: readonly string[] };
@@ -15,30 +17,59 @@ function choiceOf(volume: VolumeView, snapshot: SnapshotView | undefined): Choic
   return snapshot === undefined || host === undefined ? null : { volume, snapshot, host };
 }
 
-/** The last snapshot up to that time. Those of other hosts count only if the volume's own host has none. */
-export function lastUpTo(volume: VolumeView, atMs: number): Choice | null {
-  const earlier = volume.snapshots.filter(
+function historyUpTo(volume: VolumeView, atMs: number): readonly SnapshotView[] {
+  return volume.snapshots.filter(
     (each) => each.isHistory && each.atMs <= atMs && (each.removedAtMs === null || volume.state === 'removed'),
   );
+}
+
+/** The last snapshot up to that time. Those of other hosts count only if the volume's own host has none. */
+export function lastUpTo(volume: VolumeView, atMs: number): Choice | null {
+  const earlier = historyUpTo(volume, atMs);
   return choiceOf(volume, earlier.findLast(({ hosts }) => hosts.includes(volume.host ?? '')) ?? earlier.at(-1));
+}
+
+/** The last complete set of volumes with one host up to that time. Again, other hosts count only if theirs has none. */
+function lastSetUpTo(volumes: readonly VolumeView[], atMs: number): readonly Choice[] | null {
+  const histories = volumes.map((volume) => historyUpTo(volume, atMs));
+  const leads = histories
+    .flat()
+    .filter(({ set }) => set)
+    .sort((a, b) => b.atMs - a.atMs);
+  const setOn = (host: string, { id, set }: SnapshotView): readonly Choice[] =>
+    volumes.flatMap((volume, index) => {
+      const snapshot = histories[index]?.find((each) => each.id === id || set?.others.includes(each.id));
+      return snapshot?.hosts.includes(host) ? [{ volume, snapshot, host }] : [];
+    });
+  const sets = leads.flatMap((lead) => lead.hosts.map((host) => setOn(host, lead)));
+  const complete = sets.filter(({ length }) => length === volumes.length);
+  const isLocal = (choice: Choice | null): boolean => choice !== null && choice.host === choice.volume.host;
+  const own = complete.find((set) => set.every(isLocal));
+  // Snapshots of version 0.3.0 form no sets. A set on another host must not move volumes that have such snapshots.
+  return own ?? (volumes.every((volume) => isLocal(lastUpTo(volume, atMs))) ? null : (complete[0] ?? null));
 }
 
 /** The snapshot of `volume` that one request has taken together with `snapshot`. */
 export function takenWith(snapshot: SnapshotView, volume: VolumeView): Choice | null {
   const present = volume.snapshots.filter(({ removedAtMs }) => removedAtMs === null);
+  const member = present.find(({ id }) => snapshot.set?.others.includes(id));
   const found = snapshot.marks.flatMap(({ label }) =>
     present.filter(({ marks }) => label !== undefined && marks.some((mark) => mark.label === label)),
   );
   // An idle volume gives one snapshot to several requests. The first of them is the one that created it.
-  return choiceOf(volume, found[0]);
+  return choiceOf(volume, member ?? found[0]);
 }
 
-/** Timed snapshots of volumes that belong together have no label, and are this close to each other. */
+/** Version 0.3.0 took the snapshots for a copy without a set or a label, and this close to each other. */
 const togetherMs = 1_000;
 
 /** A choice for each volume, or null if it has no such snapshot. Volumes without one of the ids follow the first id. */
 export function choose(volumes: readonly VolumeView[], moment: Moment): readonly (Choice | null)[] {
-  if ('atMs' in moment) return volumes.map((volume) => lastUpTo(volume, moment.atMs));
+  if ('atMs' in moment) {
+    const groups = [...groupBy(volumes, ({ host }) => host ?? '').values()].filter(({ length }) => length > 1);
+    const together = groups.flatMap((group) => lastSetUpTo(group, moment.atMs) ?? []);
+    return volumes.map((volume) => together.find((each) => each.volume === volume) ?? lastUpTo(volume, moment.atMs));
+  }
   const named = volumes.map((volume) =>
     choiceOf(
       volume,
@@ -50,6 +81,19 @@ export function choose(volumes: readonly VolumeView[], moment: Moment): readonly
     (volume, index) =>
       named[index] ?? (lead ? (takenWith(lead, volume) ?? lastUpTo(volume, lead.atMs + togetherMs)) : null),
   );
+}
+
+/** Null: the snapshots show one moment. Otherwise a warning. */
+export function skewText(choices: readonly Choice[]): string | null {
+  const lead = leadOf(choices.map(({ snapshot }) => snapshot));
+  if (lead !== undefined && (choices.length === 1 || !lead.set?.isLoose)) return null;
+  const times = [...groupBy(choices, ({ host }) => host).values()].flatMap((group) => {
+    const snapshots = group.map(({ snapshot }) => snapshot);
+    return leadOf(snapshots)?.atMs ?? snapshots.map(({ atMs }) => atMs);
+  });
+  const skewMs = Math.max(...times) - Math.min(...times);
+  const skew = skewMs < 1_000 ? 'less than a second' : `${Math.round(skewMs / 1_000)} s`;
+  return `These snapshots may not show one moment: they were taken ${skew} apart. A database with files in several of these volumes may not start.`;
 }
 
 /** The snapshot in which a keeper has kept the files that the volume had at the time of `before`. */

@@ -1,7 +1,7 @@
 // What people are told about the volumes of all hosts: the state of the scheduler, joined with the lists of the keepers.
 import type { AppState, AppsState } from '../../model/state.ts';
 import { identityOf } from '../../model/state.ts';
-import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason } from '../pool/api.ts';
+import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason, SnapshotSet } from '../pool/api.ts';
 import type { VolumeOrder } from './orders.ts';
 
 export const volumesPath = '/v1/volumes';
@@ -50,6 +50,7 @@ export interface SnapshotView {
   readonly hosts: readonly string[];
   /** The volume had these files at `atMs`. That is not so for an import, diverged data, or another volume of its name. */
   readonly isHistory: boolean;
+  readonly set?: SnapshotSet;
   /** Set if all its hosts have marked it as removed. */
   readonly removedAtMs: number | null;
 }
@@ -153,7 +154,10 @@ function mergedSnapshots(
     const { atMs, reason, volume, removedAtMs = null } = first;
     const marks = shown.flatMap((each) => each.marks).sort((a, b) => a.atMs - b.atMs);
     const isHistory = volume !== null && volume.id === (id ?? volume.id) && reason !== 'diverged';
-    return [{ id: first.id, atMs, reason, marks, hosts: shown.map(({ host }) => host), isHistory, removedAtMs }];
+    const sets = shown.flatMap((each) => each.set ?? []);
+    const [set] = sets.sort((a, b) => b.others.length - a.others.length);
+    const hosts = shown.map(({ host }) => host);
+    return [{ id: first.id, atMs, reason, marks, hosts, isHistory, ...(set && { set }), removedAtMs }];
   });
   return views.sort((a, b) => a.atMs - b.atMs);
 }

@@ -44,6 +44,15 @@ export interface SnapshotMeta {
   readonly content: VolumeContent;
   /** The id that root of the app has on the host that lists the snapshot. The receiver translates the owners with it. */
   readonly firstId: number;
+  /** Absent if it was taken alone, or by version 0.3.0. */
+  readonly set?: SnapshotSet;
+}
+
+/** The snapshots of an app's other volumes that show the same moment. That of an idle volume is an earlier one. */
+export interface SnapshotSet {
+  readonly others: readonly string[];
+  /** The programs could not be frozen, so the snapshots are a fraction of a second apart. */
+  readonly isLoose?: true;
 }
 
 export const snapshotIdPattern = /^\w[\w-]{0,63}$/;
@@ -215,7 +224,7 @@ export class KeeperError extends Error {
 export interface Keeper {
   /** Cheap enough to ask every few seconds. */
   list(): Promise<KeeperList>;
-  /** Returns one snapshot for each volume, in their order: its `last` if it has not changed. */
+  /** Returns one snapshot for each volume, in their order: its `last` if it has not changed. They show one moment. */
   snapshot(volumes: readonly string[], request: SnapshotRequest): Promise<readonly Snapshot[]>;
   /** A compressed stream for `receive`. */
   send(volume: string, request: SendRequest): Promise<Readable>;

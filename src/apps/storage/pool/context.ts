@@ -16,6 +16,8 @@ export interface KeeperHost {
   firstIdOf(app: string): number;
   /** Whether a container has the volume. Rejects if that is not known. */
   isBusy(volume: string): Promise<boolean>;
+  /** The cgroups of version 2 of the containers that have one of the volumes. Null: one has none, or that is unknown. */
+  cgroupsOf(volumes: readonly string[]): Promise<readonly string[] | null>;
   /** Ends those of the containers that run. lithos starts each again, and repeats that while one of its volumes is locked. */
   restart(request: SuspendRequest): Promise<void>;
   /** Starts those of the containers that wait for their next attempt. */
@@ -56,6 +58,11 @@ export class Context {
       });
     this.#queues.set(key, end);
     return result;
+  }
+
+  /** Waits for the turns of all keys. Their order is fixed, so that two callers cannot wait for each other. */
+  inTurns<T>(keys: readonly string[], work: () => Promise<T>): Promise<T> {
+    return [...new Set(keys)].sort().reduceRight((inner, key) => () => this.inTurn(key, inner), work)();
   }
 
   isAtWork(key: string): boolean {

@@ -8,6 +8,7 @@ import { treeClient } from '../../../lithos/tree/client.ts';
 import { sandboxOf } from '../../model/names.ts';
 import { KeeperError, type SuspendRequest } from './api.ts';
 import { appOf, type KeeperHost } from './context.ts';
+import { cgroupsWith } from './freeze.ts';
 
 function sandboxConfigOf({ sandboxesDir }: MasterConfig, app: string): SandboxConfig {
   const loaded = loadSandbox(join(sandboxesDir, `${sandboxOf(app)}.yaml`));
@@ -45,6 +46,18 @@ export function installedHost(master: MasterConfig, machineId: string, log: (tex
         throw new KeeperError('busy', `it is not known whether a container is using ${volume}: ${error.message}`);
       });
       return copies[sandboxOf(appOf(volume))]?.[basename(volume)]?.busy === true;
+    },
+    async cgroupsOf(volumes) {
+      try {
+        const sandboxes = volumes.map((volume) => sandboxOf(appOf(volume)));
+        return cgroupsWith(
+          volumes,
+          (await tree.status()).containers.filter(({ sandbox }) => sandboxes.includes(sandbox)),
+        );
+      } catch {
+        // The tree does not answer, or a container has just ended.
+        return null;
+      }
     },
     restart: (request) => restart(request, ['starting', 'running']),
     startWaiting: (request) => restart(request, ['waiting']),

@@ -4,6 +4,7 @@ import { repeater } from '../../../base/repeater.ts';
 import { unmountedProblem } from '../../../lithos/volumes/pool.ts';
 import { type ImportRequest, type Keeper, KeeperError, type ReceiveRequest, type Snapshot } from './api.ts';
 import { appOf, Context, type KeeperHost } from './context.ts';
+import { thawLeftovers } from './freeze.ts';
 import { giveWay } from './give-way.ts';
 import { applyLimit } from './limits.ts';
 import { completePlan } from './live.ts';
@@ -12,7 +13,7 @@ import { adoptRemovedApps } from './removed-apps.ts';
 import { metaFields } from './requests.ts';
 import { surveyor } from './survey.ts';
 import { suspend } from './suspend.ts';
-import { takeSnapshot } from './take.ts';
+import { takeSet } from './take-set.ts';
 import { exportTar, importTar } from './tar.ts';
 import { Receiver, send } from './transfer.ts';
 import { Upkeep } from './upkeep.ts';
@@ -64,8 +65,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
 
   const operations: Operations = {
     list: () => (unmountedProblem(host.root) === null ? after(survey) : survey()),
-    snapshot: (volumes, request) =>
-      Promise.all(volumes.map((volume) => inTurn(volume, () => takeSnapshot(context, volume, request)))),
+    snapshot: (volumes, request) => after(() => context.inTurns(volumes, () => takeSet(context, volumes, request))),
     send: (volume, request) => inTurn(volume, () => send(context, volume, request)),
     received: (volume, request) => after(() => receiver.received(volume, request)),
     receive: (volume, request, input) =>
@@ -87,10 +87,10 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     async rename(volume, to, scope) {
       if (appOf(volume) !== appOf(to) || volume === to)
         throw new KeeperError('invalid', `${to} is not another name in the app ${appOf(volume)}`);
-      // In a fixed order, so that two renames cannot wait for each other.
-      const [first = '', second = ''] = [volume, to].sort();
-      return inTurn(first, () =>
-        context.inTurn(second, () => (scope ? renameWithin(context, volume, to, scope) : rename(context, volume, to))),
+      return after(() =>
+        context.inTurns([volume, to], () =>
+          scope ? renameWithin(context, volume, to, scope) : rename(context, volume, to),
+        ),
       );
     },
     retire: (volume, { generation, keepAs }) => inTurn(volume, () => retire(context, volume, generation, keepAs)),
@@ -107,6 +107,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
   };
 
   function start(): () => void {
+    thawLeftovers(host);
     const every = (pauseMs: number, work: () => Promise<void>) => repeater(() => work().then(() => pauseMs), host.log);
     const repeaters = [
       every(roomEveryMs, () => context.grow()),

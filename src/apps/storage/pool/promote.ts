@@ -25,7 +25,8 @@ import { poolObstacle } from './pool.ts';
 import { copyFiles, syncDisk } from './programs.ts';
 import { coveredSnapshots, coversFolder, removedSnapshots } from './scope.ts';
 import { shiftOwners } from './shift-owners.ts';
-import { labelled, marked, metaOf, takeSnapshot } from './take.ts';
+import { labelled, marked, metaOf } from './take.ts';
+import { takeSnapshot } from './take-set.ts';
 
 /** Writes the description of a snapshot for a folder, and returns where the folder must go to complete it. */
 export function shelve(context: Context, volume: string, snapshot: Snapshot, isOutsidePool: boolean): string {

@@ -55,6 +55,7 @@ const meta = fields({
   usedAtMs: optional(time),
   content: fields({ owner: optional(owner), hadRoot: flag, former: optional(list(owner)), fresh: flag }),
   firstId: whole(0, 2 ** 32 - appIdCount),
+  set: optional(fields({ others: list(id), isLoose: flag })),
 });
 const scope = optional(fields({ id: optional(identity.id), untilMs: time, others: list(identity.id) }));
 const transfer = { parent: optional(id), offset: optional(whole(0)) };
@@ -100,12 +101,13 @@ export function checkCall(method: string, values: unknown): asserts method is ke
 
 /** Leaves out all other fields, so that a sender cannot hold a snapshot or add keys to a record. */
 export function metaFields(given: SnapshotMeta): SnapshotMeta {
-  const { id, atMs, reason, release, volume, origin, usedAtMs, firstId } = given;
+  const { id, atMs, reason, release, volume, origin, usedAtMs, firstId, set } = given;
   const { owner, hadRoot, former, fresh } = given.content;
   return {
     ...{ id, atMs, reason, origin, firstId },
     ...(release !== undefined && { release }),
     ...(usedAtMs !== undefined && { usedAtMs }),
+    ...(set && { set: { others: set.others, ...(set.isLoose && { isLoose: true }) } }),
     volume: volume && { id: volume.id, generation: volume.generation },
     content: {
       ...(owner && { owner }),

@@ -1,9 +1,9 @@
-// Takes snapshots, and finds out whether a volume has changed since its last one.
+// Describes and marks snapshots, and finds out whether a volume has changed since its last one.
 import { existsSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { backingOf, isSubvolume } from '../../../lithos/volumes/pool.ts';
 import { contentOf, inspectVolume, readVolumeRecord } from '../../../lithos/volumes/record.ts';
-import { KeeperError, type Snapshot, type SnapshotMark, type SnapshotMeta, type SnapshotRequest } from './api.ts';
+import type { Snapshot, SnapshotMark, SnapshotMeta, SnapshotRequest } from './api.ts';
 import { describeSubvolume, lastChanges, snapshotSubvolume } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
 import { poolObstacle } from './pool.ts';
@@ -133,26 +133,4 @@ export function snapshotOf(
     const snapshot: Snapshot = { ...meta, kind: 'subvolume', marks: [], holds: [], ...more };
     return context.store.add(volume, work, marked(snapshot, request, meta.atMs));
   });
-}
-
-/** Call it in the turn of the volume. */
-export async function takeSnapshot(context: Context, volume: string, request: SnapshotRequest): Promise<Snapshot> {
-  const { store, host } = context;
-  const path = context.live(volume);
-  const answer = (snapshot: Snapshot): Snapshot => {
-    const next = marked(snapshot, request, host.nowMs());
-    return next === snapshot ? snapshot : store.write(volume, next);
-  };
-  const known = labelled(context, volume, request.label);
-  if (known !== undefined) return answer(known);
-  if (!existsSync(path)) throw new KeeperError('missing', `${volume} has no folder on this host`);
-  const obstacle = obstacleOf(context, volume);
-  if (obstacle !== null) throw new KeeperError('unsupported', `${volume} can have no snapshots: ${obstacle}`);
-  const last = lastOf(context, volume);
-  if (last !== null && (await unchangedOf(context, [volume])).length > 0) return answer(last);
-  const { uuid } = await describeSubvolume(path);
-  const snapshot = await snapshotOf(context, volume, path, request);
-  const { createdIn } = await describeSubvolume(store.dataOf(volume, snapshot.id));
-  store.note(volume, { last: { id: snapshot.id, uuid, transaction: createdIn } });
-  return snapshot;
 }

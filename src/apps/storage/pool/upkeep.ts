@@ -3,22 +3,23 @@ import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from 
 import { join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { entriesOf } from '../../../base/folder-entries.ts';
+import { groupBy } from '../../../base/group-by.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { plainFolderOf, unmountedProblem } from '../../../lithos/volumes/pool.ts';
-import { awaitsSeed } from '../../../lithos/volumes/seed.ts';
 import { deleteTree } from './btrfs.ts';
-import type { Context } from './context.ts';
+import { appOf, type Context } from './context.ts';
 import { historyOf, isLow } from './give-way.ts';
 import { applyLimit, repairQuotas } from './limits.ts';
 import { completePlan, planOf, unlock } from './live.ts';
 import { bindPlainVolumes, fillHoles, growPool, poolFileOf, readPoolSettings, spaceOf } from './pool.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
 import { expired } from './retention.ts';
+import { keptMembers } from './sets.ts';
 import { volumesBelow } from './store.ts';
-import { lastOf, obstacleOf, takeSnapshot, unchangedOf } from './take.ts';
+import { obstacleOf } from './take.ts';
+import { takeTimed } from './timed.ts';
 import { incomingName } from './transfer.ts';
 
-const snapshotEveryMs = 60_000;
 /** After this time, nobody continues a transfer. */
 const incomingMs = 24 * 3600_000;
 
@@ -93,23 +94,26 @@ export class Upkeep {
     await this.recover();
     await adoptRemovedApps(context);
     const live = volumesBelow(host.root).filter((volume) => obstacleOf(context, volume) === null);
-    const old = live.filter((volume) => {
-      const last = lastOf(context, volume);
-      return last === null ? !awaitsSeed(context.live(volume)) : Math.abs(host.nowMs() - last.atMs) >= snapshotEveryMs;
-    });
-    const unchanged = isLow(host.root) ? old : await unchangedOf(context, old);
+    const errors = isLow(host.root) ? new Map<string, unknown>() : await takeTimed(context, live);
+    const ofApps = groupBy(volumesBelow(store.folder), appOf);
+    const membersOf = (volume: string): ReadonlySet<string> =>
+      keptMembers(
+        (ofApps.get(appOf(volume)) ?? []).flatMap((each) => store.snapshots(each)),
+        host.nowMs(),
+      );
     for (const volume of new Set([...live, ...volumesBelow(store.folder), ...this.#locked()])) {
       // A long operation on one volume must not delay the others.
       if (context.isAtWork(volume)) continue;
       await this.#attempt(volume, () =>
         context.inTurn(volume, async () => {
           await completePlan(context, volume);
-          for (const { id } of expired(historyOf(context, volume))) await store.delete(volume, id);
+          const members = membersOf(volume);
+          for (const { id, removedAtMs } of expired(historyOf(context, volume)))
+            if (removedAtMs !== undefined || !members.has(id)) await store.delete(volume, id);
           this.#dropLeftovers(volume);
           if (!live.includes(volume) || !existsSync(context.live(volume))) return;
           await this.#keepLimit(volume);
-          if (old.includes(volume) && !unchanged.includes(volume))
-            await takeSnapshot(context, volume, { reason: 'timer' });
+          if (errors.has(volume)) throw errors.get(volume);
         }),
       );
     }

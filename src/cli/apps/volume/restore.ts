@@ -1,6 +1,6 @@
 // Makes snapshots the content of their volumes, and tells the user how to undo that.
 import type { AppView } from '../../../apps/model/api.ts';
-import { keptSince, type Moment, takenWith } from '../../../apps/storage/model/choose.ts';
+import { keptSince, type Moment, skewText, takenWith } from '../../../apps/storage/model/choose.ts';
 import { reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { groupBy } from '../../../base/group-by.ts';
@@ -124,6 +124,9 @@ export async function restore(
       ...(host === volume.host ? [] : [`It continues on ${host}, which has that snapshot.`]),
     );
   }
+  // Whoever names all snapshots has chosen the mix, as the command that undoes a restore does.
+  const skew = 'ids' in options.at && options.at.ids.length === choices.length ? null : skewText(choices);
+  if (skew !== null) session.print({ app, warning: skew }, skew);
   const others = view.volumes.filter(
     (other) => !volumes.includes(other) && choices.some(({ snapshot }) => takenWith(snapshot, other) !== null),
   );
