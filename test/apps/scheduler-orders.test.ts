@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { HostOrders, type OrderKeeper } from '../../src/apps/storage/host-orders.ts';
 import { isPremature, orderProblem, ownOrders } from '../../src/apps/storage/order-plan.ts';
 import { KeeperError } from '../../src/apps/storage/pool/api.ts';
 import { dueOrders } from '../../src/apps/storage/replication/plan.ts';
@@ -60,6 +61,49 @@ describe('orders for the keepers', () => {
     await cluster.pass(4);
     expect(idOf('a')).not.toBe(id);
     expect([cluster.namesOf(home, id), cluster.holders('a').length]).toEqual([[], 1]);
+  });
+
+  it('let a new volume start on a host that has no folder of the removed one, and whose keeper is down', async () => {
+    const { cluster, home, act } = await clusterWith();
+    for (const host of cluster.machines)
+      if (host !== home) cluster.refusing.set(host, new KeeperError('absent', 'down'));
+    await act('remove-volume', 'a');
+    home.link = 'off';
+    await cluster.deploy(['a']);
+    expect([cluster.app?.orders?.length, cluster.holders('a').length]).toEqual([1, 1]);
+  });
+
+  it('bring back the volume of a removed app, although the order for an earlier one is open', async () => {
+    const { cluster, other, idOf, act } = await clusterWith();
+    other.link = 'cut';
+    await act('remove-volume', 'a');
+    await cluster.deploy(['a']);
+    const second = idOf('a');
+    await cluster.round({ action: 'remove', volumes: true });
+    await cluster.pass(12);
+    await cluster.round({ action: 'unremove-volume', volume: 'a' });
+    expect(cluster.app?.orders?.find(({ kind }) => kind === 'unremove')?.id).toBe(second);
+  });
+
+  it('give a copy that a rename has left behind the present name when the former one is removed', async () => {
+    const { cluster, other, id, act } = await clusterWith();
+    other.link = 'cut';
+    await act('rename-volume', 'a', { to: 'b' });
+    delete (cluster.app as { orders?: unknown }).orders;
+    other.link = 'up';
+    await cluster.pass(2);
+    await act('remove-volume', 'a');
+    expect(cluster.namesOf(other, id)).toEqual(['b']);
+  });
+
+  it('wait for a pool that is not mounted', async () => {
+    const { cluster, home } = await clusterWith();
+    cluster.refusing.set(home, new KeeperError('absent', 'down'));
+    await cluster.round({ action: 'discard-snapshot', volume: 'a', snapshot: home.pool!.take('a', 'manual').id });
+    await cluster.pass(4);
+    const list = { volumes: {}, pool: { problem: 'it is not mounted', obstacle: 'it is not mounted' } };
+    const orders = new HostOrders({ list: async () => list } as unknown as OrderKeeper, home.id);
+    expect([await orders.pass(() => cluster.state), orders.reports(cluster.state, list)]).toEqual([true, undefined]);
   });
 
   it('bring back the last removed volume, although a host has removed an earlier one since', async () => {

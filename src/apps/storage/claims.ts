@@ -53,13 +53,24 @@ export function dueSnapshots(state: AppsState | null, hostId: string) {
   });
 }
 
+/** Whether the keeper is still to remove the folder of an earlier volume of this name. `title` is `APP/VOLUME`. */
+function awaitsRemoval(state: AppsState | null, hostId: string, folders: AppFacts['volumes'], title: string): boolean {
+  if (folders !== undefined && (folders[title]?.state ?? 'missing') === 'missing') return false;
+  return ownOrders(state, hostId).some(
+    ({ app, order: { kind, names } }) =>
+      kind === 'remove' &&
+      Object.keys(names).some(
+        (name) => `${app.name}/${name}` === title && (folders?.[title]?.id ?? '') !== identityOf(app, name)?.id,
+      ),
+  );
+}
+
 /** The claims of this host whose former holders have ended. */
-export function dueClaims(state: AppsState | null, hostId: string): readonly DueClaim[] {
+export function dueClaims(state: AppsState | null, hostId: string, folders: AppFacts['volumes']): readonly DueClaim[] {
   return ownIdentities(state, hostId).flatMap(({ app, volume, identity: { id, generation, claim, host } }) => {
     if (claim === undefined || claim === 'promote' || app.wipe) return [];
     if (claim !== 'adopt' && isHeld(app, volume, host)) return [];
-    // The folder of a removed volume of this name must go first.
-    if (app.orders?.some(({ kind, names, hosts }) => kind === 'remove' && names[volume] && hosts[hostId])) return [];
+    if (awaitsRemoval(state, hostId, folders, `${app.name}/${volume}`)) return [];
     const plain = claim === 'create' || claim === 'empty' ? storageOf(app, volume)?.plain : undefined;
     return [
       { app: app.name, volume, id, generation, content: claim === 'adopt' ? 'keep' : claim, ...(plain && { plain }) },
@@ -97,8 +108,14 @@ export class HostVolumes {
     tree: Pick<TreeClient, 'copies' | 'claimVolume'>,
     { state, hostId, hash, status, nowMs }: VolumesPass,
   ): Promise<{ readonly copies: AppFacts['volumes']; readonly problems: readonly string[] }> {
-    const problems: string[] = [];
-    const claims = dueClaims(state, hostId);
+    const folders = this.#read?.copies;
+    const waiting = ownIdentities(state, hostId)
+      .flatMap(({ app, volume, identity }) => (identity.claim ? `${app.name}/${volume}` : []))
+      .filter((title) => awaitsRemoval(state, hostId, folders, title));
+    const problems = waiting.map(
+      (title) => `the volume ${title} waits until the keeper has removed the earlier one of that name`,
+    );
+    const claims = dueClaims(state, hostId, folders);
     for (const { app, volume, ...claim } of claims) {
       await tree
         .claimVolume(sandboxOf(app), volume, claim)
@@ -106,7 +123,7 @@ export class HostVolumes {
     }
     const key = [hash, ...status.containers.map(({ pid, lastEnd }) => `${pid} ${lastEnd?.atMs}`)].join();
     const isWaiting =
-      claims.length > 0 ||
+      claims.length + waiting.length > 0 ||
       ownOrders(state, hostId).some(({ entry }) => !entry.silent && entry.failure === undefined) ||
       ownIdentities(state, hostId).some(({ identity }) => identity.lost || identity.snapshot);
     if (isWaiting || key !== this.#read?.key || Math.abs(nowMs - this.#read.atMs) >= rereadMs) {

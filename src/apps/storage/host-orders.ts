@@ -6,7 +6,7 @@ import { mustWait, type OwnOrder, ownOrders, stepsOf } from './order-plan.ts';
 import { type Keeper, KeeperError, type KeeperList } from './pool/api.ts';
 
 export type OrderKeeper = Pick<Keeper, 'rename' | 'remove' | 'unremove' | 'discard'> & {
-  list(): Promise<Pick<KeeperList, 'volumes'>>;
+  list(): Promise<Pick<KeeperList, 'volumes'> & Partial<KeeperList>>;
 };
 
 /** A container or a transfer that is ending needs a moment, and is not worth a report. */
@@ -56,7 +56,10 @@ export class HostOrders {
   async #carryOut(own: OwnOrder): Promise<OrderReport | null> {
     const keeper = this.#keeper;
     try {
-      const steps = stepsOf(own, await keeper.list());
+      const { pool, volumes } = await keeper.list();
+      // A pool that is not mounted shows no volumes.
+      if (pool?.problem !== undefined && pool.obstacle !== null) return { failure: pool.obstacle, busy: true };
+      const steps = stepsOf(own, { volumes });
       if (typeof steps === 'string') return { failure: steps };
       for (const step of steps) {
         if (step.call === 'discard') await keeper.discard(step.volume, step.snapshot);

@@ -1,4 +1,5 @@
 // Decides what the keeper of a host does for the scheduler's orders.
+import { adviceText, stellwerk } from '../../base/advice.ts';
 import type { StoredFacts } from '../host/facts.ts';
 import { type AppState, type AppsState, volumesOf } from '../model/state.ts';
 import type { OrderedHost, VolumeOrder } from './model/orders.ts';
@@ -96,12 +97,20 @@ export function orderProblem({ app, order, entry }: OwnOrder): string | null {
   if (entry.failure === undefined) return null;
   const title = `${app.name}/${order.volume}`;
   const former = Object.keys(app.renamed ?? {}).find((name) => app.renamed?.[name] === order.volume);
-  const [what, command] = {
-    rename: ['has not got its new name', former && `rename ${app.name}/${former} ${order.volume}`],
-    remove: ['is not removed', !Object.hasOwn(app.volumes, order.volume) && `remove ${title}`],
-    unremove: ['is not brought back', `remove ${title} --undo`],
-    discard: [`keeps the snapshot ${order.snapshot}`, `remove ${title} --snapshot ${order.snapshot}`],
-  }[order.kind];
-  const retry = command ? `to try again: stellwerk volume ${command}` : 'to try again, restart the agent of this host';
+  const [what, command] = (
+    {
+      rename: [
+        'has not got its new name',
+        former && stellwerk('volume', 'rename', `${app.name}/${former}`, order.volume),
+      ],
+      remove: ['is not removed', !Object.hasOwn(app.volumes, order.volume) && stellwerk('volume', 'remove', title)],
+      unremove: ['is not brought back', stellwerk('volume', 'remove', title, '--undo')],
+      discard: [
+        `keeps the snapshot ${order.snapshot}`,
+        stellwerk('volume', 'remove', title, '--snapshot', `${order.snapshot}`),
+      ],
+    } as const
+  )[order.kind];
+  const retry = command ? `to try again: ${adviceText(command)}` : 'to try again, restart the agent of this host';
   return `the volume ${title} ${what} on this host: ${entry.failure}${entry.busy ? '' : `; ${retry}`}`;
 }

@@ -1,7 +1,7 @@
 // Collects the volumes of all hosts, and passes operations on to the keeper of the host that has the data.
 
 import { errorText } from '../../base/error-text.ts';
-import { peerFailure } from '../../base/host-capabilities.ts';
+import { can, levelOfHost, peerFailure } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import { refusalFor } from '../../http/access/token.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
@@ -56,6 +56,8 @@ export function operationObstacle(
 ): string | null {
   if (name === 'snapshot') return null;
   if (name === 'unremove') {
+    // A leader of version 0.3.0 ends no order.
+    if (!Object.values(state?.hosts ?? {}).every((host) => can(levelOfHost(host), 'volume-orders'))) return null;
     // The order would remove the volume again.
     const removals = state?.apps[app]?.orders?.filter((order) => order.kind === 'remove' && order.volume === volume);
     const hosts = (removals ?? []).flatMap((order) => Object.values(order.hosts));

@@ -31,6 +31,9 @@ export class Refusal extends Error {
   }
 }
 
+/** The scheduler has not answered an action. That of version 0.3.0 does so for new actions on a removed app. */
+export class Ignored extends Error {}
+
 /** Long enough for an election or the restart of an agent. */
 const usualPatienceMs = 45_000;
 const roundSeconds = 15;
@@ -56,7 +59,7 @@ export async function sendAction(
     );
     const answer = (reply.status === 204 ? null : accepted(reply)) as ActionAnswer | null;
     if (typeof answer !== 'object' || answer === null)
-      throw new Error(
+      throw new Ignored(
         `the scheduler has ignored "${action.action}" for ${role}; does it use the module stellwerk/apps?`,
       );
     if (!('error' in answer)) return answer;

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MustWait, Stops, type StopsOptions } from '../../../src/apps/storage/backup/stops.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { ready, shopWith } from '../scheduled.ts';
@@ -80,6 +80,14 @@ describe('the stop for a backup without snapshots', { timeout: 60_000 }, () => {
     await shop.round(shop.upload(release('b')));
     await expect(obtain()).rejects.toThrow('an update is running');
     expect(stops.request).toBeUndefined();
+  });
+
+  it('begins without an answer of the scheduler', async () => {
+    const { stops } = await clusterWith();
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const [stop] = await Promise.all([stops.obtain('shop', ['data']), vi.runAllTimersAsync()]);
+    expect(stop.containers).toHaveLength(1);
   });
 
   it('is not requested from a leader of version 0.3.0', async () => {

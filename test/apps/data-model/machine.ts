@@ -158,7 +158,7 @@ export class Machine {
     }
     for (const { volume, ...request } of duePromotions(state, this.id))
       this.pool?.promote(volume.replace('shop/', ''), request);
-    for (const { volume, ...claim } of this.isOld ? [] : dueClaims(state, this.id)) {
+    for (const { volume, ...claim } of this.isOld ? [] : dueClaims(state, this.id, this.facts().volumes)) {
       const decision = decideClaim(claim, this.copyOf(volume), this.holds(volume) ? 'a container' : null);
       if (decision !== 'keep' && decision !== 'empty') continue;
       const entry = this.#entry(volume);

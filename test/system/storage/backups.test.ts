@@ -247,11 +247,12 @@ it.skipIf(obstacle !== null)(
     const log = () => readFileSync(cluster.entry.path('data/volumes/diary/data/log'), 'utf8');
     const task = async () => (await cluster.entry.get<BackupsView>('/v1/cluster-backups')).tasks['diary/data'];
 
-    const setup = backups('setup', repository);
     const status = async () => (await cluster.run(['status', 'diary'])).output;
-    await expect.poll(status, patiently).toContain('is stopped for a backup');
-    writeFileSync(cluster.entry.path('data/volumes/diary/data/go'), '');
-    await setup;
+    const letEnd = async () => {
+      await expect.poll(status, patiently).toContain('is stopped for a backup');
+      writeFileSync(cluster.entry.path('data/volumes/diary/data/go'), '');
+    };
+    await Promise.all([backups('setup', repository), letEnd()]);
     await cluster.until('the backup', async () => {
       const { last, failure } = (await task()) ?? {};
       return last ?? failure;

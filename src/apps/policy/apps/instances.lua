@@ -66,7 +66,7 @@ end
 local function is_held(round, app, instance)
   local program = instances.program(app, instance)
   return instance.waits_for ~= nil or not volumes.are_usable(app, program) or (place.home(app, program) or instance.host) ~= instance.host
-    or has_stray_holder(round, app, instance) or stored.is_suspended(app, program.volumes or {})
+    or has_stray_holder(round, app, instance) or volumes.are_suspended(app, program)
     or not stored.has_leases(round:host(instance.host), app, releases.spec(app, instance.release), program.volumes or {})
 end
 

@@ -6,6 +6,18 @@ local releases = require 'stellwerk/apps/releases'
 local volumes = require 'stellwerk/apps/volumes'
 local leftovers = {}
 
+--- Whether the folder has files that nobody has deleted.
+---@param app AppState
+---@param name string
+---@param host Host
+---@param copy VolumeCopy
+---@return boolean
+function leftovers.counts(app, name, host, copy)
+  -- A host that was away during `remove --volumes` still has the deleted volume. A restored one is wanted.
+  local is_deleted = app.was_wiped and copy.id and copy.state ~= 'restored' or orders.removes(app, name, host)
+  return volumes.has_files(copy) and not is_deleted
+end
+
 --- A sentence for each volume that the app stops using with this release.
 ---@param app AppState
 ---@param spec Release
@@ -34,9 +46,7 @@ local function candidates(round, app, name)
   local found = {}
   for _, host in ipairs(round.host_list) do
     local copy = volumes.copy_on(host, app, name)
-    -- A host that was away during `remove --volumes` still has the deleted volume. A restored one is wanted.
-    local is_deleted = copy and app.was_wiped and copy.id and copy.state ~= 'restored' or orders.removes(app, name, host)
-    if copy and volumes.has_files(copy) and not is_deleted then found[#found + 1] = { host = host, copy = copy } end
+    if copy and leftovers.counts(app, name, host, copy) then found[#found + 1] = { host = host, copy = copy } end
   end
   local function is_outdated(one)
     return #func.filter(found, function(other)

@@ -27,16 +27,7 @@ local function is_name(value)
   return type(value) == 'string' and #value <= 32 and value:find '^[%l%d][%l%d-]*$' ~= nil and not value:find '%-$'
 end
 
---- Sets a key of a table that the state omits while it is empty.
----@param app AppState
----@param field 'renamed'|'dropped'|'removals'
----@param name string
----@param value string|integer|Removal|nil
-local function note(app, field, name, value)
-  local names = app[field] or {}
-  names[name] = value
-  app[field] = next(names) and names or nil
-end
+local note = orders.note
 
 --- The order that is to bring back a removed volume of this name.
 ---@param app AppState
@@ -163,6 +154,21 @@ local function removal_of(round, app, name)
   return best
 end
 
+--- The present name of a volume that a host still has under this one. A rename without orders can leave that behind.
+---@param round Round
+---@param app AppState
+---@param name string
+---@return string?
+local function left_behind(round, app, name)
+  for _, host in ipairs(round.host_list) do
+    local found = volumes.copy_on(host, app, name) or (stored.on(host, app, name).replicas or {})[1]
+    for present, identity in pairs(found and app.identities or {}) do
+      if found.id == identity.id and not orders.of(app, identity.id) then return present end
+    end
+  end
+  return nil
+end
+
 --- Forgets a volume that nothing uses. For the former name of a volume, it lets new releases use that name again.
 ---@param round Round
 ---@param app AppState
@@ -196,6 +202,8 @@ function naming.remove(round, app, button)
   note(app, 'dropped', name, app.numbered)
   round:note(app, ('the volume "%s" is removed'):format(name))
   if to and not func.filter(round.host_list, function(host) return has_data(host, app, name) end)[1] then return {} end
+  local present = not removal.id and left_behind(round, app, name)
+  if present then return { order = orders.give(round, app, { kind = 'rename', volume = present, from = name, id = app.identities[present].id }) } end
   local order = orders.give(round, app, { kind = 'remove', volume = name, id = removal.id })
   -- A repetition knows less than the first action.
   if not order or removal.generation or not removal.id and func.filter(round.host_list, function(host) return has_data(host, app, name) end)[1] then

@@ -21,6 +21,17 @@ function orders.are_known(round)
   return true
 end
 
+--- Sets a key of a table that the state omits while it is empty.
+---@param app AppState
+---@param field 'renamed'|'dropped'|'removals'
+---@param name string
+---@param value string|integer|Removal|nil
+function orders.note(app, field, name, value)
+  local names = app[field] or {}
+  names[name] = value
+  app[field] = next(names) and names or nil
+end
+
 --- The newest open order that passes the test.
 ---@param app AppState
 ---@param test fun(order: VolumeOrder): any
@@ -121,11 +132,8 @@ local function reinstate(round, app, order)
   end
   if not best then return end
   order.id = volumes.assign(round, app, order.volume, best, 'keep', order.id).id
-  for _, field in ipairs { 'dropped', 'renamed' } do
-    local names = app[field] or {}
-    names[order.volume] = nil
-    app[field] = next(names) and names or nil
-  end
+  orders.note(app, 'dropped', order.volume, nil)
+  orders.note(app, 'renamed', order.volume, nil)
   round:note(app, ('the volume "%s" is back on %s'):format(order.volume, best.name))
 end
 
@@ -158,10 +166,13 @@ function orders.step(round, app)
     local open = func.filter(app.orders, function(order) return follow(round, app, order) end)
     app.orders = open[1] and json.array(open) or nil
   end
-  for name in pairs(app.removals or {}) do
-    if app.wipe or (app.identities[name] or {}).id == app.removals[name].id then app.removals[name] = nil end
+  for _, name in ipairs(func.keys(app.removals or {})) do
+    if app.wipe and not app.orders or (app.identities[name] or {}).id == app.removals[name].id then orders.note(app, 'removals', name, nil) end
   end
-  app.removals = next(app.removals or {}) and app.removals or nil
+  -- An open order is for an earlier volume of the name, which an undo must not prefer.
+  for name, identity in pairs(app.wipe and app.orders and app.identities or {}) do
+    orders.note(app, 'removals', name, { id = identity.id, generation = identity.generation })
+  end
 end
 
 return orders

@@ -1,10 +1,10 @@
 --- The expiry of stages, and the data with which they start. Only an app whose name makes it a stage can have either.
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
+local leftovers = require 'stellwerk/apps/leftovers'
 local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
 local stored = require 'stellwerk/apps/stored'
-local volumes = require 'stellwerk/apps/volumes'
 local stages = {}
 
 --- `expiryRangeMs` of src/apps/model/stages.ts.
@@ -26,8 +26,7 @@ local function has_folder(round, app, name)
   for _, host in ipairs(round.host_list) do
     for key, copy in pairs(host.facts and host.facts.volumes or {}) do
       local owner, volume = key:match '^([^/]*)/(.*)$'
-      local is_deleted = app.was_wiped and copy.id and copy.state ~= 'restored'
-      if owner == app.name and volume == (name or volume) and volumes.has_files(copy) and not is_deleted then return true end
+      if owner == app.name and volume == (name or volume) and leftovers.counts(app, volume, host, copy) then return true end
     end
   end
   return false

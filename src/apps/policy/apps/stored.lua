@@ -92,19 +92,4 @@ function stored.has_leases(host, app, spec, names)
   return true
 end
 
---- Whether a backup keeps programs from starting with one of these volumes.
----@param app AppState
----@param names string[]
----@return boolean
-function stored.is_suspended(app, names)
-  for _, stop in pairs(app.backup_stops or {}) do
-    for _, name in ipairs(stop.granted and stop.volumes or {}) do
-      for _, each in ipairs(names) do
-        if each == name then return true end
-      end
-    end
-  end
-  return false
-end
-
 return stored

@@ -209,4 +209,15 @@ function volumes.shared(one, other)
   return names
 end
 
+--- Whether a backup keeps the program from starting.
+---@param app AppState
+---@param program Mounts
+---@return boolean
+function volumes.are_suspended(app, program)
+  for _, stop in pairs(app.backup_stops or {}) do
+    if stop.granted and volumes.shared(stop, program)[1] then return true end
+  end
+  return false
+end
+
 return volumes

@@ -25,7 +25,8 @@ export interface StopsOptions {
   readonly onChange: () => void;
 }
 
-const answerMs = 30_000;
+/** A scheduler that fails, or has a copy of the modules of version 0.3.0, must not keep volumes from their backups. */
+const answerMs = 15_000;
 
 /** The runner does one task at a time, so a host has at most one request. */
 export class Stops {
@@ -53,15 +54,18 @@ export class Stops {
       [this.request, this.#follow] = [undefined, () => {}];
       onChange();
     };
-    if (this.#hasOlderLeader()) {
+    const decideLocally = (): void => {
       const obstacle = localObstacle(state()?.apps[app], volumes);
       if (obstacle !== null) revoke(obstacle);
-    } else {
+    };
+    if (this.#hasOlderLeader()) decideLocally();
+    else {
       const request = { app, volumes, token: randomUUID() };
-      const timer = setTimeout(() => revoke('the scheduler has not answered'), answerMs);
+      let timer: NodeJS.Timeout | undefined;
       let isGranted = false;
       const stopWaiting = (): void => revoke('the agent stops');
       await new Promise<unknown>((resolve) => {
+        timer = setTimeout(() => resolve(decideLocally()), answerMs);
         revocation.signal.addEventListener('abort', resolve);
         signal.addEventListener('abort', stopWaiting);
         if (signal.aborted) stopWaiting();
@@ -92,7 +96,7 @@ export class Stops {
   }
 }
 
-/** A leader of version 0.3.0 answers no request, so the host applies the rule of that version. */
+/** The rule of version 0.3.0, for a scheduler that does not answer. */
 function localObstacle(app: AppState | undefined, volumes: readonly string[]): string | null {
   const job = app && usersOf(app, volumes).find(([, { kind }]) => kind !== undefined)?.[1].process;
   return job !== undefined || app?.updates[0]?.outcome === 'running' ? `${job ?? 'an update'} is running` : null;

@@ -24,7 +24,8 @@ function post(
         .finally(() => asked.destroy());
     });
     const explained = ({ code, message }: NodeJS.ErrnoException): KeeperError =>
-      code === 'ENOENT' || code === 'ECONNREFUSED'
+      // A keeper that refuses a stream may reset the connection too.
+      code === 'ENOENT' || code === 'ECONNREFUSED' || (code === 'ECONNRESET' && body === undefined)
         ? new KeeperError('absent', `no keeper is running at ${socketPath}; see "systemctl status stellwerk-keeper"`)
         : new KeeperError('failed', `keeper at ${socketPath}: ${message}`);
     asked.on('error', (error) => reject(explained(error)));

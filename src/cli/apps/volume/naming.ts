@@ -9,7 +9,7 @@ import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
-import { appView, Refusal, sendAction } from '../requests.ts';
+import { appView, Ignored, Refusal, sendAction } from '../requests.ts';
 import { followOrder } from './orders.ts';
 import { oneVolume, titleOf, volumeName, volumeNamed, volumesOn, warn } from './requests.ts';
 import { type ReplaceOptions, usersOf } from './restore.ts';
@@ -24,6 +24,10 @@ function failIfAny(errors: readonly string[]): void {
 function ignoreUnknown(error: unknown): null {
   if (error instanceof Refusal && /^(?:There is no app|An app has no action) /.test(error.message)) return null;
   throw error;
+}
+
+function ignoreUnanswered(error: unknown): null {
+  return error instanceof Ignored ? null : ignoreUnknown(error);
 }
 
 async function lookUp({ cluster }: Session, app: string, name: string): Promise<VolumeView | undefined> {
@@ -98,7 +102,8 @@ export async function remove(session: Session, word: string, { yes, deadline }: 
     for (const [host, reason] of Object.entries(view.silent)) warn(`any copy on ${host} stays: ${reason}`);
   const after = await lookUp(session, app, name);
   // A new leader may not know the action.
-  if (refusals !== null && after?.host) failIfAny([`${after.host} still has ${titleOf(volume)}`]);
+  const left = after?.host ?? after?.snapshots.find((each) => each.removedAtMs === null)?.hosts[0];
+  if (refusals !== null && left) failIfAny([`${left} still has ${titleOf(volume)}`]);
   const removedAtMs = Math.max(0, ...(after?.snapshots ?? []).map((each) => each.removedAtMs ?? 0));
   const undo = removedAtMs === 0 ? null : `stellwerk volume remove ${titleOf(volume)} --undo`;
   print(
@@ -133,7 +138,7 @@ export async function unremove(session: Session, word: string, { deadline }: Wai
   const isRemoved = hosts.length > 0 || open !== undefined;
   if (!isRemoved && state !== 'unlisted') throw new Error(`${titleOf(volume)} is not removed`);
   const action = { action: 'unremove-volume', volume: name } as const;
-  const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnknown) : null;
+  const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnanswered) : null;
   const refusals = await followOrder(cluster, app, answer, deadline);
   failIfAny(refusals ?? (await walk(cluster, hosts, [app, name, 'unremove'], {}, deadline)));
   const after = await volumesOn(cluster, app);
@@ -181,7 +186,7 @@ export async function discard(
     );
   const { cluster } = session;
   const action = { action: 'discard-snapshot', volume: name, snapshot: id } as const;
-  const answer = await sendAction(cluster, app, action).catch(ignoreUnknown);
+  const answer = await sendAction(cluster, app, action).catch(ignoreUnanswered);
   const errors =
     (await followOrder(cluster, app, answer, deadline)) ??
     (await walk(cluster, snapshot.hosts, [app, name, 'discard'], { snapshot: id }));
