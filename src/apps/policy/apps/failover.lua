@@ -102,7 +102,10 @@ local function hand_over(round, app, spec, first)
   for name, state in pairs(app.identities[first].copies or {}) do
     local host = round:host(name)
     local can_take = state == 'current' and not promote.obstacle(app, group, host)
-    if can_take and not host.facts.shutting_down then return transfer.begin(round, app, names, host) end
+    if can_take and not host.facts.shutting_down then
+      transfer.begin(round, app, names, host)
+      return
+    end
   end
 end
 
