@@ -233,6 +233,15 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     await expect(plain.keeper.export('shop/small', { suspended: true })).rejects.toThrow('not suspended');
   });
 
+  it('names the file that an export cannot read', async () => {
+    await plain.create('shop/shrinking', 'head -c 30000000 /dev/urandom > invoices');
+    const { stream } = await plain.keeper.export('shop/shrinking');
+    // tar has begun the file, and waits for the reader.
+    await until(() => stream.readableLength > 0);
+    plain.sh('shop/shrinking', ': > invoices');
+    await expect(buffer(stream)).rejects.toThrow(/tar: .*invoices: File shrank/);
+  });
+
   it('exports one path with the ids of the container, and follows no link', async () => {
     await a.create('shop/fetched', 'mkdir dir; echo 1 > dir/file; echo 2 > other; ln -s dir link');
     const { id: snapshot } = await a.snapshot('shop/fetched');

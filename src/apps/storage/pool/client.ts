@@ -1,11 +1,31 @@
 // Each call is `POST /v1/METHOD?arguments=JSON` on the keeper's socket. The body of the request or reply is its stream.
 import { type IncomingMessage, request } from 'node:http';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { type Keeper, KeeperError, type KeeperErrorCode } from './api.ts';
 
 /** Has the JSON of `Exported.meta`, encoded as in a URL. */
 export const metaHeader = 'stellwerk-meta';
+/** The trailer of a stream that has failed: the JSON of a failure, encoded as in a URL. */
+export const failureTrailer = 'stellwerk-failure';
+
+function failureOf(answer: string): KeeperError {
+  const { code, error } = JSON.parse(answer) as { readonly code: KeeperErrorCode; readonly error: string };
+  return new KeeperError(code, error);
+}
+
+/** Fails with the keeper's reason instead of ending, unless the stream is complete. */
+function streamOf(reply: IncomingMessage): Readable {
+  // It may fail before anything reads it. Reading then throws the error.
+  const stream = new PassThrough().on('error', () => {}).on('close', () => reply.destroy());
+  reply.on('error', () => stream.destroy(new KeeperError('failed', 'the keeper has interrupted the stream')));
+  reply.on('end', () => {
+    const failure = reply.trailers[failureTrailer];
+    if (failure === undefined) stream.end();
+    else stream.destroy(failureOf(decodeURIComponent(failure)));
+  });
+  return reply.pipe(stream, { end: false });
+}
 
 function post(
   socketPath: string,
@@ -15,11 +35,11 @@ function post(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const path = `/v1/${method}?${new URLSearchParams({ arguments: JSON.stringify(values) })}`;
-    const asked = request({ socketPath, method: 'POST', path, agent: false }, (reply) => {
+    const asked = request({ socketPath, method: 'POST', path, headers: { te: 'trailers' }, agent: false }, (reply) => {
       if (reply.statusCode === 200) return resolve(reply);
       text(reply)
-        .then((answer) => JSON.parse(answer) as { readonly code: KeeperErrorCode; readonly error: string })
-        .then(({ code, error }) => new KeeperError(code, error), explained)
+        .then(failureOf)
+        .catch(explained)
         .then(reject)
         .finally(() => asked.destroy());
     });
@@ -56,12 +76,12 @@ export function keeperClient(socketPath: string): Keeper {
   return {
     list: call('list'),
     snapshot: call('snapshot'),
-    send: (...values) => post(socketPath, 'send', values),
+    send: async (...values) => streamOf(await post(socketPath, 'send', values)),
     received: call('received'),
     receive: call('receive'),
     async export(volume, asked = {}) {
-      const stream = await post(socketPath, 'export', [volume, asked]);
-      return { meta: JSON.parse(decodeURIComponent(String(stream.headers[metaHeader]))), stream };
+      const reply = await post(socketPath, 'export', [volume, asked]);
+      return { meta: JSON.parse(decodeURIComponent(String(reply.headers[metaHeader]))), stream: streamOf(reply) };
     },
     suspend: (...values) => post(socketPath, 'suspend', values),
     import: call('import'),

@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { chmodSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { PassThrough, type Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
+import { finished } from 'node:stream/promises';
 import { errorText } from '../../../base/error-text.ts';
 import { parseJson } from '../../../base/json.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
 import { type Exported, KeeperError, type KeeperErrorCode } from './api.ts';
-import { metaHeader } from './client.ts';
+import { failureTrailer, metaHeader } from './client.ts';
 import type { Operations } from './keeper.ts';
 import { checkCall } from './requests.ts';
 
@@ -50,8 +50,10 @@ async function answer(operations: Operations, asked: IncomingMessage, reply: Ser
   if (reply.destroyed) return void stream.destroy();
   reply.flushHeaders();
   // A suspension has no other end than that of its connection.
-  if (method === 'suspend') reply.on('close', () => stream.destroy());
-  else await pipeline(stream, reply);
+  reply.on('close', () => stream.destroy());
+  if (method === 'suspend') return;
+  stream.pipe(reply);
+  await finished(stream);
 }
 
 /** `users` may use it, besides root. */
@@ -63,9 +65,13 @@ export async function serveKeeper(
 ): Promise<Server> {
   const handle = (asked: IncomingMessage, reply: ServerResponse): void => {
     const fail = (error: unknown): void => {
-      // The client of a stream learns only that it is incomplete.
-      if (reply.headersSent) log(`${asked.url?.split('?')[0]}: ${errorText(error)}`);
-      else reply.writeHead(500).end(JSON.stringify({ code: codeOf(error), error: errorText(error) }));
+      const failure = JSON.stringify({ code: codeOf(error), error: errorText(error) });
+      if (!reply.headersSent) return void reply.writeHead(500).end(failure);
+      log(`${asked.url?.split('?')[0]}: ${errorText(error)}`);
+      // A client of version 0.3.0 reads no trailer, and would take the end for that of a complete stream.
+      if (asked.headers.te !== 'trailers') return void reply.destroy();
+      reply.addTrailers({ [failureTrailer]: encodeURIComponent(failure) });
+      reply.end();
     };
     const user = userOf(asked);
     if (user === 0 || (user !== null && users.includes(user))) answer(operations, asked, reply).catch(fail);
