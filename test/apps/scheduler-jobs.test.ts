@@ -48,6 +48,15 @@ describe('a job', { timeout: 60_000 }, () => {
     expect(await (await withJob('5 8 * * *')).startsAfter(66)).toBe(0);
   });
 
+  it('does not start in a drill, and one of the restored schedule ends', async () => {
+    const { shop, job, startsAfter } = await withJob('*/5 * * * *');
+    job.ok = null;
+    expect(await startsAfter(5)).toBe(1);
+    shop.host('h1').more = { drill: true };
+    expect([await startsAfter(5), await startsAfter(5)]).toEqual([1, 1]);
+    expect(shop.hostsOf('report')).toEqual([]);
+  });
+
   it('never runs twice at once, and warns after two failures', async () => {
     const { shop, job, startsAfter } = await withJob('*/5 * * * *');
     job.ok = null;

@@ -6,7 +6,7 @@ const localCommands = [
   ...['setup', 'doctor', 'backup', 'restore', 'agent', 'cantal-agent', 'receive', 'quickstart', 'completion'],
   ...['pool', 'upgrade'],
   ...['init', 'vagga', 'lithos', 'sync check', 'sync place', 'cantal once', 'cantal values', 'cantal graphite-bridge'],
-  ...['backups recover', 'backups export-image'],
+  ...['backups recover', 'backups expire', 'backups export-image'],
   ...['check', 'defaults', 'schedule', 'render', 'replay', 'simulate'].map((name) => `verwalter ${name}`),
 ];
 

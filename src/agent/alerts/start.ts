@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { drillOf } from '../../apps/model/drill.ts';
 import { isObject } from '../../base/json.ts';
 import { keptFilesIn } from '../../base/stored-file.ts';
 import { version } from '../../base/version.ts';
@@ -94,7 +95,7 @@ export function startAlerting(
     id: node.id,
     own: problems.alerts,
     members,
-    receivers: () => [...stored().flatMap(({ receiver }) => receiver ?? []), ...ofFiles()],
+    receivers: () => (drillOf(records) ? [] : [...stored().flatMap(({ receiver }) => receiver ?? []), ...ofFiles()]),
     deployments: () => recentDeployments(node.apps?.().held ?? null, nowMs()),
     silences,
     ledger,
@@ -151,7 +152,9 @@ export function startAlerting(
           links,
           failures: async () => withFailuresOf((await notifier.gather()).others, failures()),
           test: async (receiver, by) =>
-            (await send(receiver, [{ status: 'event', alert: testAlert(node.hostname, by, nowMs()) }])).error,
+            drillOf(records)
+              ? 'this cluster is a drill, so it sends no notifications'
+              : (await send(receiver, [{ status: 'event', alert: testAlert(node.hostname, by, nowMs()) }])).error,
           nowMs,
         })),
     ...(cluster === null ? [] : forPeers),

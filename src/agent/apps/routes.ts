@@ -1,12 +1,20 @@
 import { type HostNotes, killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
 import type { AllUsageView, AppsView, AppView } from '../../apps/model/api.ts';
+import { drillText } from '../../apps/model/drill.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import { stageHints } from '../../apps/model/stage-view.ts';
 import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
 import { type AppDetails, appView } from '../../apps/model/view.ts';
-import { storageHints, storageViews, storageWarnings, transferWarnings } from '../../apps/storage/model/copy-view.ts';
+import type { BackupsView } from '../../apps/storage/backup/api.ts';
+import {
+  storageHints,
+  storageViews,
+  storageWarnings,
+  transferWarnings,
+  unprotectedNotes,
+} from '../../apps/storage/model/copy-view.ts';
 import { idleVolumes } from '../../apps/storage/model/volume-view.ts';
 import { type Period, parsePeriod } from '../../apps/usage/period.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
@@ -28,6 +36,7 @@ export interface AppRoutesOptions {
   readonly doors: () => DoorTable | null;
   readonly notes: (state: AppsState) => Promise<ReadonlyMap<string, HostNotes>>;
   readonly certificates: AppDetails['certificates'];
+  readonly backups: () => BackupsView;
   readonly remote: Remote;
   /** The routes of verwalter. */
   readonly scheduling: readonly Route[];
@@ -45,6 +54,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     app: AppState,
     { notes, idle }: Awaited<ReturnType<typeof hostDetails>>,
     isAlone = true,
+    backups = options.backups(),
   ): AppView {
     const storage = storageViews(state, app, notes);
     const view = appView(state, app, {
@@ -59,11 +69,19 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
         ...refusalWarnings(state, app.name, notes.values()),
       ],
     });
+    const unprotected = unprotectedNotes(app.name, storage, backups);
     return {
       ...view,
+      ...(unprotected.length > 0 && { unprotected }),
       storage,
       ...(app.expiry && { expiresAt: app.expiry.at }),
-      hints: [...stageHints(state, app, Date.now()), ...storageHints(app, storage, Date.now()), ...addressHints(app)],
+      hints: [
+        ...stageHints(state, app, Date.now()),
+        ...storageHints(app, storage, Date.now()),
+        ...unprotected,
+        ...addressHints(app),
+        ...(backups.drill ? [drillText] : []),
+      ],
       idleVolumes: idle.filter((volume) => volume.app === app.name),
     };
   }
@@ -96,10 +114,10 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
         return json({ domain: null, apps: [], names: [], outdated: [], idleVolumes: [] } satisfies AppsView);
       const only = query.get('only');
       const details = await hostDetails(state, only !== '');
-      const all = appsOf(state);
+      const [all, backups] = [appsOf(state), options.backups()];
       const apps = all
         .filter(({ name }) => name === (only ?? name))
-        .map((app) => viewOf(state, app, details, only !== null));
+        .map((app) => viewOf(state, app, details, only !== null, backups));
       const outdated = Object.entries(state.hosts).flatMap(([name, host]) =>
         can(levelOfHost(host), 'manifest-keys') ? [] : name,
       );

@@ -194,6 +194,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         changesOf: (app, atMs) => changesOf(app, atMs),
         doors: () => host.table,
         notes: notes.byHost,
+        backups: storage.backupStatus,
         certificates: router.certificates,
         remote: options.remote,
         scheduling,

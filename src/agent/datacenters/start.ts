@@ -1,3 +1,4 @@
+import { drillKey } from '../../apps/model/drill.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
@@ -80,7 +81,8 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
 
   function configure(): void {
     stored = readStored(records.get(linkRecord));
-    settings = byOptions ?? storedSettings(stored);
+    // Other sites would take a drill for its original.
+    settings = records.get(drillKey) ? null : (byOptions ?? storedSettings(stored));
     cluster.setDatacenter(settings?.name ?? null);
     if (settings === null) port.close();
     else port.open(settings.keys, settings.keySource);

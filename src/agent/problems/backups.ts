@@ -1,3 +1,4 @@
+import { drillText } from '../../apps/model/drill.ts';
 import type { TaskView } from '../../apps/storage/backup/api.ts';
 import { formatDuration } from '../../base/quantities.ts';
 import type { NodeFacts } from './facts.ts';
@@ -10,8 +11,9 @@ const titles: Readonly<Record<string, string>> = {
   prune: 'The deletion of expired backups',
 };
 
-/** Tasks of backups that have failed or are overdue. */
+/** Tasks of backups that have failed or are overdue, or the drill that has none. */
 export function backupFindings({ backups, nowMs }: Pick<NodeFacts, 'backups' | 'nowMs'>): readonly Finding[] {
+  if (backups?.drill) return [{ ...declared('drill'), host: null, message: drillText, sinceMs: backups.drill.atMs }];
   return Object.entries(backups?.tasks ?? {}).flatMap(([name, task]) => findingsOf(name, task, nowMs));
 }
 

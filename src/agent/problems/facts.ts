@@ -26,7 +26,7 @@ export interface NodeFacts {
   readonly sync?: (SyncView & { readonly ready?: PlacedImages }) | undefined;
   readonly apps?: AppsFacts | undefined;
   /** Only the leader has it. */
-  readonly backups?: Pick<BackupsView, 'tasks'> | null | undefined;
+  readonly backups?: Pick<BackupsView, 'tasks' | 'drill'> | null | undefined;
   readonly records?: RecordFacts | undefined;
   readonly keptFiles?: readonly KeptFile[] | undefined;
   /** Only the node that keeps the links lists other sites. */

@@ -5,6 +5,7 @@ import { repeater } from '../../base/repeater.ts';
 import type { Route } from '../../http/route.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { CertificateView } from '../model/api.ts';
+import { drillOf } from '../model/drill.ts';
 import { findProgram } from '../setup/find-program.ts';
 import { type Account, accountOf } from './account.ts';
 import { acmeRoutes } from './acme-routes.ts';
@@ -121,6 +122,7 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
   }
 
   function whyNot(domain: string): string | null {
+    if (drillOf(records)) return 'a drill orders no certificates';
     if (keys.length === 0) return 'ordering needs a cluster key (--cluster-key-file)';
     return whyNotOrdered(domain, settings()?.acme?.url, providerOf(domain, shared.providers) !== null);
   }
@@ -152,7 +154,8 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
     entries: () => catalog.acme,
     shared: () => shared,
   };
-  const orderers = (['http', 'dns'] as const).map((challenge) => repeater(orderer(ordering, challenge), report));
+  const orderable = { ...ordering, choices: () => (drillOf(records) ? [] : choices()) };
+  const orderers = (['http', 'dns'] as const).map((challenge) => repeater(orderer(orderable, challenge), report));
   const unsubscribe = records.onChange(() => {
     const before = [catalog, shared];
     [catalog, shared] = [readCatalog(records), readSettings(records)];

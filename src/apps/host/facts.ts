@@ -55,6 +55,8 @@ export interface AppFacts {
   readonly backup_stop?: StopRequest | undefined;
   /** The host is about to be switched off or rebooted. */
   readonly shutting_down?: true | undefined;
+  /** The cluster is a drill, which runs no jobs. */
+  readonly drill?: true | undefined;
   /** The leases of volumes with `failover: auto` that its tree has now. */
   readonly leases?: Table<true> | undefined;
   /** By `APP/PROCESS`, while an update watches the app. */

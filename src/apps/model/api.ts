@@ -192,6 +192,8 @@ export interface AppView {
   readonly storage?: readonly StorageView[];
   /** Complete sentences about things that are no problem. Version 0.2.0 omits it. */
   readonly hints?: readonly string[];
+  /** The hints about volumes that have neither a copy nor a backup. */
+  readonly unprotected?: readonly string[];
   /** Complete sentences. */
   readonly warnings: readonly string[];
 }

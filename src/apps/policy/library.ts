@@ -8,6 +8,7 @@ import capabilities from './apps/capabilities.lua';
 import copies from './apps/copies.lua';
 import domains from './apps/domains.lua';
 import doors from './apps/doors.lua';
+import drill from './apps/drill.lua';
 import failover from './apps/failover.lua';
 import feedback from './apps/feedback.lua';
 import handover from './apps/handover.lua';
@@ -61,6 +62,7 @@ const steps = {
   copies,
   domains,
   doors,
+  drill,
   failover,
   feedback,
   handover,

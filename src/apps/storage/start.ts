@@ -22,11 +22,13 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
     facts: () => ({
       ...replication.facts(),
       backup_stop: backups.stopRequest(),
+      drill: backups.isDrill() || undefined,
       shutting_down: shutdown.isUnderWay() || undefined,
     }),
     beforeHostShutdown: shutdown.run,
     problems: replication.problems,
     backups: backups.view,
+    backupStatus: backups.status,
     routes: [
       ...replication.routes,
       ...backups.routes,

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { backupFindings } from '../../../src/agent/problems/backups.ts';
+import type { StorageView } from '../../../src/apps/model/api.ts';
 import type { AppState, AppsState } from '../../../src/apps/model/state.ts';
 import { checkedAccess, locationOf } from '../../../src/apps/storage/backup/access.ts';
 import { usualPolicy } from '../../../src/apps/storage/backup/api.ts';
@@ -10,11 +11,21 @@ import {
   newestOf,
   readCatalog,
   receiptTags,
+  viewOf,
 } from '../../../src/apps/storage/backup/catalog.ts';
 import { isTaskOf, planTasks, type Task } from '../../../src/apps/storage/backup/plan.ts';
 import { changedPolicy, type Result, type Shared } from '../../../src/apps/storage/backup/records.ts';
-import { expiredBackups, snapshotsToForget } from '../../../src/apps/storage/backup/retention.ts';
-import { chooseState } from '../../../src/cli/host/backup/recover.ts';
+import { chooseVolumes } from '../../../src/apps/storage/backup/recovery-point.ts';
+import { versionProblem } from '../../../src/apps/storage/backup/restic-version.ts';
+import {
+  expiredBackups,
+  expiredDespiteForgery,
+  snapshotsToForget,
+} from '../../../src/apps/storage/backup/retention.ts';
+import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
+import { chooseBackups } from '../../../src/cli/apps/backups/choose.ts';
+import { chooseState } from '../../../src/cli/host/backup/choose-state.ts';
+import { wishesOf } from '../../../src/cli/host/backup/recover.ts';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 /** A Monday, at midnight. */
@@ -39,7 +50,50 @@ function backup(atMs: number, { cluster = 'ours', subject = 'wiki/data', id = 'v
 const newestFirst = (list: readonly Backup[]) => list.toSorted((a, b) => b.atMs - a.atMs);
 const onlyLast = { ...usualPolicy, keepLast: 1, keepDaily: 0, keepWeekly: 0, keepMonthly: 0 };
 
+const log = (atMs: number) => backup(atMs, { subject: 'wiki/log', id: 'l' });
+const stateAt = (atMs: number, more: Partial<Backup> = {}): Backup => ({
+  ...backup(atMs, { subject: 'state' }),
+  ...more,
+});
+
 describe('retention', () => {
+  it('keeps or deletes the backups of one moment together, and keeps a complete set', () => {
+    const [old, whole, halves] = [
+      [backup(1), log(1)],
+      [backup(2), log(2)],
+      [backup(3), log(4)],
+    ];
+    expect(expiredBackups(newestFirst([...old, ...whole, ...halves]), 'ours', onlyLast)).toEqual(old);
+  });
+
+  it('deletes the backups of a stage that has expired, unless its expiry was ended', () => {
+    const all: Backup[] = [2, 1].map((atMs) => ({ ...backup(atMs), expires: true }));
+    expect(expiredBackups(all, 'ours', usualPolicy, new Set())).toEqual(all);
+    expect(expiredBackups(all, 'ours', usualPolicy, new Set(['v']))).toEqual([]);
+    expect(expiredBackups(all, 'ours', usualPolicy, null)).toEqual([]);
+    expect(expiredBackups([backup(3), ...all], 'ours', usualPolicy, new Set())).toEqual([]);
+  });
+
+  it('from another machine keeps recent, weekly and monthly backups, whatever is forged', () => {
+    const real = Array.from({ length: 100 }, (_, index) => backup(start + index * day));
+    const policy = { ...onlyLast, keepWeekly: 2, keepMonthly: 3, keepWithinMs: 2 * day };
+    const kept = (forged: readonly Backup[]) => {
+      const expired = expiredDespiteForgery(newestFirst([...real, ...forged]), policy, start + 100 * day);
+      return real
+        .filter((each) => !expired.includes(each))
+        .map(({ atMs }) => new Date(atMs).toISOString().slice(5, 10));
+    };
+    const safe = ['02-01', '03-01', '04-01', '04-06', '04-13', '04-14'];
+    expect(kept(real.map(({ atMs }) => backup(atMs + 1)))).toEqual(safe);
+    const forgery = fc.record({ atMs: fc.integer({ min: start, max: start + 200 * day }), expires: fc.boolean() });
+    fc.assert(
+      fc.property(fc.array(forgery), (list) => {
+        const forged = list.map(({ atMs, expires }) => ({ ...backup(atMs), ...(expires && { expires }) }));
+        expect(kept(forged)).toEqual(expect.arrayContaining(safe));
+      }),
+    );
+  });
+
   it('keeps the last backups, and the last one of each day, week and month', () => {
     const all = newestFirst(Array.from({ length: 80 }, (_, index) => backup(start + index * 12 * hour)));
     const expired = expiredBackups(all, 'ours', {
@@ -96,7 +150,84 @@ describe('retention', () => {
   });
 });
 
+describe('a recovery', () => {
+  const ids = new Map([['wiki/data', 'v']]);
+  const taken = (state: Backup, others: readonly Backup[], untilMs?: number) =>
+    chooseVolumes({ backups: newestFirst([state, ...others]), state, untilMs }, ids).backups.get('wiki/data')?.id;
+
+  it('takes the volume that the state names, also under a former name', () => {
+    const right = backup(1, { subject: 'wiki/old' });
+    expect(taken(stateAt(2), [right, backup(3, { id: 'later' })])).toBe(right.id);
+    expect(taken(stateAt(2), [backup(3, { id: 'later' })])).toBeUndefined();
+  });
+
+  it('takes the volumes of the run of an earlier state, although that has saved them later', () => {
+    const [first, second, third] = [1, 11, 12].map((atMs, run) => ({ ...backup(atMs), run: `${run}` }));
+    const all = [first!, second!, third!, stateAt(13)];
+    expect(taken(stateAt(10, { run: '1' }), all)).toBe(second!.id);
+    expect(taken(stateAt(10, { run: '0' }), all)).toBe(first!.id);
+    expect(taken(stateAt(10), all)).toBe(second!.id);
+    expect(taken(stateAt(3), all)).toBe(first!.id);
+    expect(taken(stateAt(3), all.slice(0, -1))).toBe(third!.id);
+  });
+
+  it('takes nothing from after the time that was asked for', () => {
+    const [sound, damaged, state] = [backup(5), backup(7), stateAt(2)];
+    expect(chooseState([stateAt(8), state], { at: 6 })).toBe(state);
+    expect(() => chooseState([state], { at: 1 })).toThrow('the oldest backup of the state');
+    expect(taken(state, [sound, damaged], 6)).toBe(sound.id);
+    expect(taken(state, [sound, damaged], 4)).toBeUndefined();
+  });
+
+  it('of a recovered cluster finds what only its original has saved, and the list names that original', () => {
+    const [sound, first] = [backup(1), stateAt(2)];
+    const origin = { cluster: 'ours', backup: first.id, atMs: 9, untilMs: 3 };
+    const second = stateAt(10, { cluster: 'next', origin });
+    expect(taken(second, [sound, first, backup(4)])).toBe(sound.id);
+    expect(() => chooseState([second, first], {})).toThrow(/cluster next.*recovered on 1970.* of the cluster ours\n/);
+    expect(chooseState([second, first], { cluster: 'ours' })).toBe(first);
+  });
+
+  it('keeps its time and stays a drill when it is repeated', () => {
+    const begun = { backup: 'abcdef12', step: 'data', untilMs: 5, isDrill: true } as const;
+    expect(wishesOf(begun, {})).toEqual({ backup: 'abcdef12', at: 5, drill: true });
+    expect(() => wishesOf(begun, { at: 6 })).toThrow('omit --at');
+    expect(() => wishesOf({ ...begun, isDrill: false }, { drill: true })).toThrow('cannot become a drill');
+  });
+});
+
+describe('a restore', () => {
+  const choose = (all: readonly Backup[], wishes = {}) => {
+    const views = newestFirst(all).map(viewOf);
+    const { backups, warnings } = chooseBackups(views, ['wiki/data', 'wiki/log'], { cluster: 'ours', ...wishes });
+    return [...[...backups.values()].map(({ atMs }) => atMs), ...warnings];
+  };
+
+  it('takes the newest complete set, or that of the named backup or time', () => {
+    const all = [backup(1), log(1), backup(2), log(2), backup(3)];
+    expect(choose(all)).toEqual([2, 2, expect.stringContaining(`wiki/data has the backup ${all[4]?.id}`)]);
+    expect(choose(all, { at: 1 })).toEqual([1, 1]);
+    expect(choose(all, { backup: all[1]?.id })).toEqual([1, 1]);
+    expect(() => choose(all, { backup: all[4]?.id })).toThrow('wiki/log has no backup from the moment');
+  });
+
+  it('announces a mix of moments', () => {
+    expect(choose([backup(0), log(minute)])[2]).toMatch(/not from one moment.*no common backup.*1 min apart/);
+    expect(choose([backup(0), { ...log(minute), host: 'web2' }])[2]).toContain('different hosts');
+  });
+
+  it('names the backup of another cluster', () => {
+    const other = backup(1, { cluster: 'lost' });
+    expect(() => choose([other])).toThrow(`--backup ${other.id}`);
+  });
+});
+
 describe('the catalog', () => {
+  it('does not accept a receipt with an impossible time', () => {
+    const listed = [{ id: 'forged', time: '', tags: receiptTags(backup(1e300)) }];
+    expect(readCatalog(JSON.stringify(listed))).toMatchObject({ backups: [], unreadable: 1 });
+  });
+
   it('has only the receipts that are complete', () => {
     const { id, ...receipt } = backup(start);
     const tags = receiptTags(receipt);
@@ -116,11 +247,9 @@ describe('the catalog', () => {
 
   it('leaves the choice between clusters to the operator', () => {
     const [empty, lost] = [backup(2, { subject: 'state' }), backup(1, { subject: 'state', cluster: 'lost' })];
-    expect(() => chooseState([empty, lost], undefined)).toThrow(
-      new RegExp(`--backup ID.*${empty.id}.*${lost.id}`, 's'),
-    );
-    expect(chooseState([empty, lost], lost.id)).toBe(lost);
-    expect(chooseState([backup(3), lost], undefined)).toBe(lost);
+    expect(() => chooseState([empty, lost], {})).toThrow(new RegExp(`--backup ID.*${empty.id}.*${lost.id}`, 's'));
+    expect(chooseState([empty, lost], { backup: lost.id })).toBe(lost);
+    expect(chooseState([backup(3), lost], {})).toBe(lost);
   });
 });
 
@@ -160,6 +289,30 @@ describe('the tasks', () => {
   it('do not exist while backups are off', () => {
     expect(plan(start, {}, { target: null })).toEqual({});
     expect(plan(start, {}, { target: { ...target, sealed: null } })).toEqual({});
+  });
+
+  it('do not exist in a drill, and leave an append-only repository unpruned', () => {
+    const drill = { cluster: 'ours', backup: 'b', atMs: start };
+    expect(plan(start, {}, { drill })).toEqual({});
+    expect(backupFindings({ backups: { tasks: {}, drill }, nowMs: start })).toMatchObject([{ kind: 'drill' }]);
+    expect(plan(start, {}, { target: { ...target, isAppendOnly: true } })).not.toHaveProperty('prune');
+  });
+
+  it('mark the volumes of a stage that expires', () => {
+    expect(plan(start, {}, {}, wiki({}, { expiry: { at: 1, afterMs: 1 } }))['wiki/data']?.expires).toBe(true);
+  });
+
+  it('protect a volume without a copy, unless the first one fails', () => {
+    const notes = (more: object, copies: readonly object[] = []) =>
+      unprotectedNotes('wiki', [{ name: 'data', host: 'web2', copies } as unknown as StorageView], {
+        ...{ repository: '/mnt/b', tasks: plan(start), excluded: [] },
+        ...more,
+      }).join();
+    expect(notes({})).toBe('');
+    expect(notes({ repository: null }, [{ state: 'new' }])).toBe('');
+    expect(notes({ repository: null }, [{ state: 'lost' }])).toMatch(/neither a copy nor a backup.*backups setup/);
+    expect(notes({ excluded: ['wiki/data'] })).toContain('backup: false');
+    expect(notes({ tasks: plan(start, failed()) })).toContain('backups status');
   });
 
   it('begin with the used volumes and the state, and then test and prune', () => {
@@ -227,6 +380,13 @@ describe('the settings', () => {
     ['s3:https://s3.example.com/bucket', 'S3 needs keys'],
     ['sftp:ada@nas:/b', '--ssh-key'],
   ])('refuse %s', (repository, text) => expect(() => checkedAccess({ repository, password: 'x' })).toThrow(text));
+
+  it.each([
+    ['restic 0.14.0 compiled with go1.19.8 on linux/amd64', null],
+    ['restic 1.0.0-dev (compiled manually)', null],
+    ['restic 0.9.6 compiled with go1.12', expect.stringContaining('has version 0.9.6, and backups need 0.14')],
+    ['rustic 0.9.5', expect.stringContaining('does not report a version')],
+  ])('judge the program "%s"', (output, problem) => expect(versionProblem('restic', output)).toEqual(problem));
 
   it('always keep a backup', () => {
     expect(() => changedPolicy(usualPolicy, { keepLast: 0 })).toThrow(

@@ -6,17 +6,19 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { readKeys } from '../../../src/agent/access/identity.ts';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
 import { findProgram } from '../../../src/apps/setup/find-program.ts';
 import type { Access } from '../../../src/apps/storage/backup/access.ts';
 import type { BackupsView } from '../../../src/apps/storage/backup/api.ts';
 import { newestOf } from '../../../src/apps/storage/backup/catalog.ts';
-import { listBackups, readPart, savePart } from '../../../src/apps/storage/backup/repository.ts';
+import { listBackups, readPart, savePart, saveReceipt } from '../../../src/apps/storage/backup/repository.ts';
 import { type Restic, withRestic } from '../../../src/apps/storage/backup/restic.ts';
 import { checkBackup } from '../../../src/apps/storage/backup/state/read.ts';
 import { restoreBackup } from '../../../src/apps/storage/backup/state/restore.ts';
 import { noServices } from '../../../src/apps/storage/backup/state/services.ts';
-import { chooseState } from '../../../src/cli/host/backup/recover.ts';
+import { chooseState } from '../../../src/cli/host/backup/choose-state.ts';
+import { markAsDrill } from '../../../src/cli/host/backup/detach.ts';
 import { awaitApps, restoreData } from '../../../src/cli/host/backup/recover-apps.ts';
 import { connectCluster } from '../../../src/client/cluster.ts';
 import { findSigner } from '../../../src/sync/push/signer.ts';
@@ -35,6 +37,8 @@ const weed = findProgram('weed');
 skipped(weed !== null, 'backups to S3', 'the program weed of SeaweedFS is missing');
 const manifest = `config: /config/web.yaml\nmemory: 32Mi\nupdate: {watch: 0s, drain: 0s}
 volumes: {/data: data, /cache: cache}\nstorage: {data: {copies: 0}, cache: {backup: false, copies: 0}}`;
+const rclone = findProgram('rclone');
+skipped(rclone !== null, 'append-only backups', 'rclone is missing (apt-get install rclone)');
 const kinds = ['a folder', ...(weed ? ['S3'] : [])];
 const keys = { user: 'made-up-user', secret: 'made-up-secret' };
 
@@ -87,7 +91,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     await cluster.start({ pool: {} });
     host = cluster.entry;
     cwd = cluster.sample('notes', { manifest });
-    await succeed(run('deploy'));
+    expect((await succeed(run('deploy'))).output).toContain('The volume "data" has neither a copy nor a backup');
     await inApp('echo first > /data/note; echo cached > /cache/page');
     mkdirSync(join(cluster.dir, 'shared'));
     chmodSync(join(cluster.dir, 'shared'), 0o777);
@@ -174,22 +178,73 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     });
   }, 60_000);
 
+  if (kind === 'a folder' && rclone !== null)
+    it('go to an append-only server, and another machine deletes the expired ones', async () => {
+      const [folder, addr] = [join(cluster.home, 'served'), `${cluster.network.prefix}.254:8334`];
+      mkdirSync(folder);
+      const words = [
+        'serve',
+        'restic',
+        '--append-only',
+        '--cache-objects=false',
+        '--config=',
+        `--addr=${addr}`,
+        folder,
+      ];
+      const server = spawn(rclone, words, { stdio: 'ignore' });
+      onTestFinished(async () => void (server.kill('SIGKILL') && (await once(server, 'exit'))));
+      await cluster.until('the REST server', () => fetch(`http://${addr}/`));
+      const password = ['--password-file', join(cluster.home, 'password')];
+      writeFileSync(password[1] ?? '', access.password);
+      expect((await succeed(backups('setup', `rest:http://${addr}/`, ...password))).output).toContain('is append-only');
+      await cluster.until('the test restore', async () => (await view()).tasks.verify?.last);
+      expect(Object.keys((await view()).tasks)).toEqual(['notes/data', 'state', 'verify']);
+      expect(await backups('prune')).toMatchObject({ code: 1, output: expect.stringContaining('backups expire') });
+
+      const options = { workDir: join(cluster.home, 'restic'), stalledMs: 60_000 };
+      await withRestic({ ...access, repository: folder }, options, async (restic) => {
+        const real = (await listBackups(restic)).backups;
+        const { id: _, ...receipt } = real.find(({ meta }) => meta)!;
+        await saveReceipt(restic, { ...receipt, atMs: Date.UTC(2020, 0, 2) });
+        const future = await saveReceipt(restic, { ...receipt, atMs: Date.UTC(2100, 0) });
+        const rules = ['--keep-last', '1', '--keep-daily', '0', '--keep-weekly', '0', '--keep-monthly', '0'];
+        const { code, output } = await cluster.exec([...stellwerk, 'backups', 'expire', folder, ...password, ...rules]);
+        expect([code, output]).toEqual([4, expect.stringMatching(/Deleted 1 of 4 backups.*forged/s)]);
+        expect((await listBackups(restic)).backups).toEqual([{ ...future, id: expect.any(String) }, ...real]);
+        await buffer(readPart(restic, receipt.parts[0]));
+      });
+      if (kinds.length === 1 || isThorough) {
+        await succeed(backups('setup', access.repository, ...password));
+        await succeed(backups('run'));
+      }
+    }, 120_000);
+
   // `backups recover` also runs `setup`, which needs systemd. One kind of repository is enough for it.
   if (kind === kinds.at(-1) || isThorough)
-    it('bring the apps back on a new host, and a repetition replaces nothing', async () => {
+    it('bring an earlier state back as a drill, with kept volumes, and a repetition replaces nothing', async () => {
+      const kept = { cwd: cluster.sample('archive', { manifest }) };
+      await succeed(cluster.run(['deploy'], kept));
+      await succeed(cluster.run(['exec', '--', 'sh', '-c', 'echo kept > /data/note'], kept));
+      await succeed(backups('run'));
+      await succeed(cluster.run(['remove', 'archive'], kept));
+      await succeed(backups('run'));
+      const backup = (await view()).tasks.state?.last?.id;
+      await inApp('echo damaged > /data/note');
+      await succeed(backups('run'));
       await succeed(backups('off'));
       await host.reinstall();
       const workDir = join(cluster.home, 'restic');
       await inRepository(async (restic) => {
-        const { backups } = await listBackups(restic);
-        const state = chooseState(backups, undefined);
+        const catalog = await listBackups(restic);
+        const state = chooseState(catalog.backups, { backup });
         const file = join(workDir, 'state.backup');
         await pipeline(readPart(restic, state.parts[0]), createWriteStream(file));
         const manifest = await checkBackup(file, null);
         expect(manifest.entries.map(({ path }) => path)).toContain(host.path('config/secrets.key'));
         const only = [host.path('storage'), host.path('config/runtime')];
         await restoreBackup({ file, passphrase: null, manifest, base: '/', only, services: noServices, nowMs: 0 });
-        writeFileSync(host.path('data/recovery.json'), JSON.stringify({ backup: state.id, step: 'data' }));
+        const origin = { cluster: state.cluster, backup: state.id, atMs: Date.now() };
+        markAsDrill(host.path('storage'), readKeys(host.path('config/cluster.key')), origin);
         await host.switchOn();
         await cluster.leader();
         const client = await connectCluster({ to: host.addr, tokenFile: host.path('config/tokens') }, []);
@@ -198,7 +253,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
         const sign = findSigner(host.path('config/deploy.key'), {});
         const recovering = {
           restic,
-          backups,
+          backups: catalog.backups,
           state,
           cluster: client,
           host: host.name,
@@ -214,6 +269,10 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
         );
         await restoreData(recovering);
         expect(await inApp('cat /data/note /cache/page')).toBe('later\nnew\n');
+        expect(readFileSync(host.path('data/volumes/archive/data/note'), 'utf8')).toBe('kept\n');
+        expect((await run('status')).output).toContain('This cluster is a drill');
+        expect(await backups('run')).toMatchObject({ code: 1, output: expect.stringContaining('is a drill') });
+        expect(await listBackups(restic)).toEqual(catalog);
       });
     }, 180_000);
 });

@@ -90,6 +90,12 @@ export const appKinds = {
       advice`${age}. It is repeated every few minutes. Correct the cause, then try it at once with: ${stellwerk('backups', action)}`,
     manual: 'the last [backup](backups.md), test restore or pruning has failed',
   }),
+  drill: kind({
+    severity: 'warning',
+    page: 'peers',
+    advice: advice`Erase its hosts when the drill is over. To replace a lost cluster, recover on a new host without --drill.`,
+    manual: 'the cluster is a [drill](backups.md#drills)',
+  }),
   'backup-overdue': kind<BackupTask>({
     ...ofBackup,
     // After a downtime or a change of the schedule, the hosts need a moment to catch up.

@@ -1,5 +1,6 @@
 --- Runs programs once: scheduled jobs, `prepare`, one-offs, and the containers of `stellwerk run`.
 local cron = require 'stellwerk/cron'
+local drill = require 'stellwerk/apps/drill'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
@@ -63,6 +64,7 @@ end
 
 local function follow(round, app, instance)
   local job = instance.kind == 'job' and app.jobs[instance.process]
+  if instance.kind == 'job' and drill.is_on(round) then return instances.retire(round, app, instance) end
   if instance.pending and instance.lost and not instance.on_leader then
     -- It has not started, so another host takes it.
     app.instances[instances.name(instance)] = nil
@@ -102,7 +104,9 @@ function jobs.step(round, app)
     local job = before[name] or {}
     local timer, is_due = cron.step(job.timer, program.at, round.now, round.input.timezones)
     job.unplaced = nil
-    if is_due and not jobs.running(app, name) then
+    if is_due and drill.is_on(round) then
+      timer = cron.step(nil, program.at, round.now, round.input.timezones)
+    elseif is_due and not jobs.running(app, name) then
       local started, reasons = jobs.start(round, app, 'job', name, app.release)
       if started then timer = cron.step(nil, program.at, round.now, round.input.timezones) else job.unplaced = reasons end
     end

@@ -46,6 +46,8 @@
 ---@field backup_stop? StopRequest
 --- The host is about to be switched off or rebooted.
 ---@field shutting_down? true
+--- The cluster is a drill, which runs no jobs.
+---@field drill? true
 --- The leases of volumes with `failover: auto` that its tree has now.
 ---@field leases? table<string, true>
 --- By `APP/PROCESS`, while an update watches the app.

@@ -15,7 +15,23 @@ export interface BackupsView {
   readonly tasks: Readonly<Record<string, TaskView>>;
   /** The volumes with `backup: false`. */
   readonly excluded: readonly string[];
+  /** The cluster deletes nothing in the repository, so `tasks` has no `prune`. */
+  readonly isAppendOnly?: true;
+  /** The cluster only reads the repository, so `tasks` is empty. */
+  readonly drill?: Origin;
 }
+
+/** The recovery with which a cluster began. */
+export type Origin = {
+  /** The id of the lost cluster. */
+  readonly cluster: string;
+  /** The id of the backup of its state. */
+  readonly backup: string;
+  /** When it was recovered. */
+  readonly atMs: number;
+  /** The time that the operator has asked for. */
+  readonly untilMs?: number;
+};
 
 export interface TaskView {
   /** The holder of the volume. Null: the leader does it. */
@@ -70,6 +86,9 @@ export const usualPolicy: Policy = {
   keepMonthly: 6,
 };
 
+/** For `backups expire`: the time that an operator has to notice a compromise without losing any backup. */
+export const usualKeepWithinMs = 30 * 86_400_000;
+
 /** POST /v1/cluster-backups/run takes `{ kind }`. */
 export const requestKinds = ['backup', 'verify', 'prune'] as const;
 export type RequestKind = (typeof requestKinds)[number];
@@ -81,6 +100,10 @@ export interface BackupView extends Success {
   /** `APP/VOLUME` or `state`. */
   readonly subject: string;
   readonly host: string;
+  /** Absent for the state, and in version 0.3.0. */
+  readonly volume?: { readonly id: string; readonly generation: number };
+  /** Of the state of a recovered cluster. */
+  readonly origin?: Origin;
 }
 
 /** POST /v1/cluster-backups/repository */
@@ -92,6 +115,10 @@ export interface SetupRequest {
   /** Begins new series of backups, which leaves the earlier ones as they are. */
   readonly isNewCluster?: boolean;
   readonly policy?: Partial<Policy>;
+  /** With `isNewCluster`. */
+  readonly origin?: Origin;
+  /** The cluster is to delete nothing. Default: a REST server is tested for that. */
+  readonly isAppendOnly?: boolean;
 }
 
 export interface SetupAnswer {
@@ -100,6 +127,9 @@ export interface SetupAnswer {
   readonly unable: Readonly<Record<string, string>>;
   /** The key of an SFTP server that was accepted at the first contact. */
   readonly hostKey?: string;
+  readonly isAppendOnly?: true;
+  /** Whether the server has let the cluster delete a snapshot. Absent: that was not tested. */
+  readonly mayDelete?: boolean;
 }
 
 /** POST /v1/cluster-backups/fetch makes a snapshot of a backup on `host`. The caller repeats it until `snapshot` is set. */

@@ -4,7 +4,7 @@
 // no backup by itself. A second snapshot, the receipt, names the complete ones with their digests.
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import type { SnapshotMeta } from '../pool/api.ts';
-import type { BackupView } from './api.ts';
+import type { BackupView, Origin } from './api.ts';
 
 /** A stream in the repository. */
 export interface Part {
@@ -31,6 +31,12 @@ export interface Receipt {
   readonly meta?: SnapshotMeta;
   /** Of the state: the addresses of the cluster's agents, by host name. */
   readonly agents?: Readonly<Record<string, string>>;
+  /** Equal for the backups of one period, until an operator asks for a run. Absent in version 0.3.0. */
+  readonly run?: string;
+  /** Of the state of a recovered cluster. */
+  readonly origin?: Origin;
+  /** Of a volume whose stage has an expiry. */
+  readonly expires?: true;
 }
 
 export interface Backup extends Receipt {
@@ -90,13 +96,25 @@ function readReceipt(id: string, head: string, tags: readonly string[]): Backup 
     .map(decoded)
     .sort((a, b) => Number(a.index) - Number(b.index))
     .map(({ index: _, ...part }) => part);
-  const isPart = ({ file, snapshot, bytes, sha256 }: JsonObject): boolean =>
+  const isPart = ({ file, snapshot, bytes, sha256, image = '' }: JsonObject): boolean =>
+    typeof image === 'string' &&
     /^\w[\w.-]* [\da-f]{8,64} \d+ [\da-f]{64}$/.test([file, snapshot, bytes, sha256].join(' '));
   const hasHead =
     [receipt.cluster, receipt.subject, receipt.host].every((each) => typeof each === 'string') &&
-    typeof receipt.atMs === 'number';
+    isTime(receipt.atMs) &&
+    (receipt.origin === undefined || isOrigin(receipt.origin));
   const isValid = format === 1 && hasHead && parts.length > 0 && parts.length === count && parts.every(isPart);
   return isValid ? ({ ...receipt, parts, id } as unknown as Backup) : null;
+}
+
+/** A compromised cluster can write any receipt. */
+function isTime(value: unknown): boolean {
+  return typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
+}
+
+export function isOrigin(value: unknown): value is Origin {
+  if (!isObject(value) || typeof value.cluster !== 'string' || typeof value.backup !== 'string') return false;
+  return isTime(value.atMs) && isTime(value.untilMs ?? 0);
 }
 
 function decoded(text: string): JsonObject {
@@ -112,9 +130,18 @@ export function shortId(id: string): string {
   return id.slice(0, shortIdLetters);
 }
 
-export function viewOf({ id, cluster, subject, host, atMs, parts }: Backup): BackupView {
+export function viewOf({ id, cluster, subject, host, atMs, parts, meta, origin }: Backup): BackupView {
   const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
-  return { id: shortId(id), cluster, subject, host, atMs, bytes };
+  return {
+    id: shortId(id),
+    cluster,
+    subject,
+    host,
+    atMs,
+    bytes,
+    ...(meta?.volume && { volume: meta.volume }),
+    ...(origin && { origin }),
+  };
 }
 
 /** A former holder that is cut off may still write backups, so a later generation of a volume takes precedence. */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { Records } from '../../certificates/catalog.ts';
+import { drillOf } from '../../model/drill.ts';
 import type { HostSettings } from '../../model/host-settings.ts';
 import type { Keeper } from '../pool/api.ts';
 import { openAccess } from './access.ts';
@@ -27,10 +28,10 @@ export interface BackupContext extends Omit<StateSources, 'agents'> {
 /** How long restic may be silent: while a person waits, at the first contact of a task, during a transfer, and while it prunes. */
 export const patienceMs = { request: 25_000, contact: 60_000, transfer: 30 * 60_000, prune: 6 * 3_600_000 } as const;
 
-export function resticOptions({ settings, signal }: BackupContext, stalledMs: number): ResticOptions {
+export function resticOptions({ settings, signal, records }: BackupContext, stalledMs: number): ResticOptions {
   const state = settings()?.state;
   if (state === undefined) throw new Error('this host is not set up for apps (stellwerk setup)');
-  return { workDir: join(state, 'backups'), signal, stalledMs };
+  return { workDir: join(state, 'backups'), signal, stalledMs, isReadOnly: drillOf(records) !== undefined };
 }
 
 /** Runs `use` with the repository of the cluster. */

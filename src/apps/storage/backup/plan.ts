@@ -12,6 +12,8 @@ export interface Task extends TaskView {
   readonly isDue: boolean;
   /** The identity that the holder's folder must have. */
   readonly volume?: { readonly id: string; readonly generation: number; readonly hostId: string | undefined };
+  /** The volume is removed when its stage expires. */
+  readonly expires?: true;
   /** The fields of the next result. */
   readonly stamp: Pick<Result, 'series' | 'request' | 'version'>;
 }
@@ -39,10 +41,15 @@ export function volumesOfCluster(
   });
 }
 
-/** Empty while backups are off. */
+/** Identifies the run to which a backup belongs that begins now. */
+export function runOf({ policy, requests }: Shared, nowMs: number): string {
+  return `${Math.floor(nowMs / policy.everyMs)} ${requests.backup ?? ''}`.trim();
+}
+
+/** Empty while backups are off, and in a drill. */
 export function planTasks(shared: Shared, state: AppsState | null, nowMs: number): readonly Task[] {
   const { target, policy, requests, results } = shared;
-  if (target?.sealed == null) return [];
+  if (target?.sealed == null || shared.drill !== undefined) return [];
 
   const task = (
     name: string,
@@ -75,6 +82,7 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
     return task(`${app.name}/${name}`, 'backup', policy.everyMs, {
       host: app.volumes[name] ?? null,
       obstacle,
+      ...(app.expiry && { expires: true }),
       ...(identity && {
         sinceMs: identity.since,
         volume: { id: identity.id, generation: identity.generation, hostId: identity.host_id },
@@ -94,7 +102,7 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
   const obstacle = ofState.last === null ? 'there is no backup yet' : null;
   const upkeep = [
     task('verify', 'verify', verifyEveryMs, { obstacle }),
-    task('prune', 'prune', pruneEveryMs, { obstacle }),
+    ...(target.isAppendOnly ? [] : [task('prune', 'prune', pruneEveryMs, { obstacle })]),
   ];
   return [...backups, ...upkeep.map((each) => ({ ...each, isDue: each.isDue && !isBusy }))];
 }

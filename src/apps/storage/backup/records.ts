@@ -1,7 +1,8 @@
 // What all hosts know about backups. It is in the shared records, so it outlasts a leader and stays out of the schedule.
 import type { Json } from '../../../base/json.ts';
 import type { Records } from '../../certificates/catalog.ts';
-import { type Failure, type Policy, type RequestKind, type Success, usualPolicy } from './api.ts';
+import { drillOf } from '../../model/drill.ts';
+import { type Failure, type Origin, type Policy, type RequestKind, type Success, usualPolicy } from './api.ts';
 
 export type Target = {
   readonly repository: string;
@@ -11,6 +12,9 @@ export type Target = {
   /** An `Access`. Null: backups are off. */
   readonly sealed: string | null;
   readonly sinceMs: number;
+  /** The cluster deletes nothing there. */
+  readonly isAppendOnly?: true;
+  readonly origin?: Origin;
 };
 
 export type Result = {
@@ -27,6 +31,7 @@ export type Result = {
 export interface Shared {
   readonly target: Target | null;
   readonly policy: Policy;
+  readonly drill?: Origin | undefined;
   /** A random word, which changes when an operator asks for a run. */
   readonly requests: Readonly<Partial<Record<RequestKind, string>>>;
   /** By task. */
@@ -49,6 +54,7 @@ export function readShared(records: Pick<Records, 'all'>): Shared {
   const settings: ReadonlyMap<string, Json> = records.all('backups');
   return {
     target: (settings.get('target') as Target | undefined) ?? null,
+    drill: drillOf(records),
     policy: { ...usualPolicy, ...(settings.get('policy') as Partial<Policy> | undefined) },
     requests: Object.fromEntries(records.all('backup-request')),
     results: new Map([...records.all(resultKind)].map(([name, value]) => [name.replace(':', '/'), value as Result])),

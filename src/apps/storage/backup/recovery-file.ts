@@ -7,6 +7,9 @@ export interface Recovery {
   readonly backup: string;
   /** The step that is not complete yet. */
   readonly step: 'state' | 'data' | 'apps';
+  /** The time of `--at`. */
+  readonly untilMs?: number | undefined;
+  readonly isDrill?: boolean;
 }
 
 export function recoveryFileOf(dataDir: string): string {

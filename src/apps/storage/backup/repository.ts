@@ -11,11 +11,10 @@ import {
   type Receipt,
   readCatalog,
   receiptTags,
+  shortId,
 } from './catalog.ts';
-import type { Restic } from './restic.ts';
+import { type Restic, ResticError, reading } from './restic.ts';
 
-/** Reading needs no lock, because each part has a digest. So the lock of a lost host cannot delay a restore. */
-const reading = '--no-lock';
 /** Keeps a command line short. */
 const maxForgotten = 500;
 
@@ -85,9 +84,22 @@ export async function* readPart(restic: Restic, { file, snapshot, bytes, sha256 
   if (last !== null) yield last;
 }
 
-/** Writes and reads a few bytes. They have no receipt, so they are pruned later. */
-export async function proveAccess(restic: Restic, cluster: string): Promise<void> {
-  await buffer(readPart(restic, await savePart(restic, cluster, 'probe', Readable.from([randomBytes(16)]))));
+/** Writes and reads a few bytes. They have no receipt, so they are pruned later. Returns their snapshot. */
+export async function proveAccess(restic: Restic, cluster: string): Promise<string> {
+  const part = await savePart(restic, cluster, 'probe', Readable.from([randomBytes(16)]));
+  await buffer(readPart(restic, part));
+  return part.snapshot;
+}
+
+/** Tries it with the snapshot of `proveAccess`. Undefined: the repository is locked, so it is not known. */
+export async function mayDelete(restic: Restic, probe: string): Promise<boolean | undefined> {
+  try {
+    await forget(restic, { receipts: [], data: [probe] });
+    return true;
+  } catch (error) {
+    if (!(error instanceof ResticError) || !['locked', 'undeletable'].includes(error.kind)) throw error;
+    return error.kind === 'locked' ? undefined : false;
+  }
 }
 
 /** Receipts go first, so that an interruption leaves no backup without its data. */
@@ -98,5 +110,10 @@ export async function forget(
   for (const ids of [receipts, data]) {
     for (let at = 0; at < ids.length; at += maxForgotten)
       await restic.run(['forget', '--quiet', ...ids.slice(at, at + maxForgotten)]);
+    if (ids.length === 0) continue;
+    // Before version 0.19, restic exits with 0 although it has failed to remove a snapshot.
+    const { backups, data: parts } = await listBackups(restic);
+    const left = [...backups, ...parts].find(({ id }) => ids.some((each) => id.startsWith(each)));
+    if (left !== undefined) throw new ResticError(`unable to remove the snapshot ${shortId(left.id)}`);
   }
 }

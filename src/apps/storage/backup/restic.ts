@@ -10,6 +10,7 @@ import type { Owner } from '../../setup/files.ts';
 import { findProgram } from '../../setup/find-program.ts';
 import { withoutCapabilities } from '../../setup/without-capabilities.ts';
 import { type Access, locationOf } from './access.ts';
+import { checkVersion } from './restic-version.ts';
 
 export interface ResticOptions {
   /** Gets the cache and the files with credentials. */
@@ -19,6 +20,8 @@ export interface ResticOptions {
   readonly signal?: AbortSignal;
   /** restic retries a silent server for many minutes. It is ended if no data has moved for this long. */
   readonly stalledMs: number;
+  /** Refuses each command that would write to the repository, if only a lock. */
+  readonly isReadOnly?: boolean;
 }
 
 export interface Restic {
@@ -29,8 +32,13 @@ export interface Restic {
   knownHosts(): string | undefined;
 }
 
+/** Reading needs no lock, because each part has a digest. So the lock of a lost host cannot delay a restore. */
+export const reading = '--no-lock';
+
+const refusedRemoval = /Remove\(<(?:snapshot|data|index)\/.*(?:\b403\b|access denied).*\n/i;
+
 export class ResticError extends Error {
-  readonly kind: 'locked' | 'password' | 'absent' | 'other';
+  readonly kind: 'locked' | 'password' | 'absent' | 'undeletable' | 'other';
 
   /** Version 0.14 exits with 1 for all of these, so the text decides. */
   constructor(output: string) {
@@ -41,6 +49,7 @@ export class ResticError extends Error {
     const told = new Set([lines[0], fatal ?? lines.at(-1)].map((line = '') => messageOf(line).slice(0, 400)));
     super(`restic: ${[...told].join('; ')}`);
     if (/repository is already locked/.test(output)) this.kind = 'locked';
+    else if (refusedRemoval.test(output) || /unable to remove .*snapshot/.test(output)) this.kind = 'undeletable';
     else if (/wrong password or no key found/.test(output)) this.kind = 'password';
     else
       this.kind = /Is there a repository at|repository does not exist|bucket does not exist/.test(output)
@@ -72,6 +81,7 @@ export async function withRestic<T>(
 ): Promise<T> {
   const program = findProgram('restic');
   if (program === null) throw new Error('restic is not installed (apt-get install restic)');
+  await checkVersion(program);
   const { workDir, user } = options;
   mkdirSync(join(workDir, 'tmp'), { recursive: true, mode: 0o700 });
   const dir = mkdtempSync(join(workDir, 'tmp', 'restic-'));
@@ -86,8 +96,10 @@ export async function withRestic<T>(
     const [first, ...before] = [...withoutCapabilities(program), ...cache, ...optionsOf(access)];
     const env = { ...environmentOf(access), PATH: process.env.PATH, HOME: dir, TMPDIR: dir };
     const secrets = [access.password, access.secret ?? '', encodeURIComponent(access.secret ?? '')];
-    const stream: Restic['stream'] = (words, input) =>
-      follow(() => spawn(first, [...before, ...words], { cwd: dir, env, ...user }), input, secrets, options);
+    const stream: Restic['stream'] = (words, input) => {
+      if (options.isReadOnly && !words.includes(reading)) throw new Error('a drill does not change the repository');
+      return follow(() => spawn(first, [...before, ...words], { cwd: dir, env, ...user }), input, secrets, options);
+    };
     return await use({
       stream,
       async run(words, input) {
@@ -155,7 +167,7 @@ async function* follow(
   giveWay(child.pid);
   child.stderr.on('data', (chunk: Buffer) => {
     errors = (errors + chunk).slice(-maxErrorLetters);
-    if (hopeless.test(errors)) end(new ResticError(told()));
+    if (hopeless.test(errors) || refusedRemoval.test(errors)) end(new ResticError(told()));
   });
   // If restic stops reading, its exit code and its message say why.
   child.stdin.on('error', () => {});

@@ -2,6 +2,7 @@
 import { groupBy } from '../../../base/group-by.ts';
 import type { Policy } from './api.ts';
 import type { Backup, Catalog } from './catalog.ts';
+import { setOf } from './sets.ts';
 
 const dayMs = 86_400_000;
 /** Data without a receipt may belong to a backup that still runs. */
@@ -9,13 +10,59 @@ const unfinishedMs = 7 * dayMs;
 
 /**
  * The rules count backups instead of measuring their age, so a series that has ended keeps its last ones. Backups of
- * other clusters never expire.
+ * other clusters never expire. `volumeIds` are those that the cluster has; null: they are unknown.
  */
-export function expiredBackups(backups: readonly Backup[], cluster: string, policy: Policy): readonly Backup[] {
+export function expiredBackups(
+  backups: readonly Backup[],
+  cluster: string,
+  policy: Policy,
+  volumeIds: ReadonlySet<string> | null = null,
+): readonly Backup[] {
   const own = backups.filter((each) => each.cluster === cluster);
-  const series = groupBy(own, ({ subject, meta }) => `${subject} ${meta?.volume?.id}`);
-  const kept = new Set([...series.values()].flatMap((each) => keptOf(each, policy)));
-  return own.filter((each) => !kept.has(each));
+  const hasExpired = ([last]: readonly Backup[]): boolean =>
+    last?.expires === true && volumeIds?.has(last.meta?.volume?.id ?? '') === false;
+  const sets = keptSets(
+    seriesOf(own).filter((series) => !hasExpired(series)),
+    policy,
+  );
+  return own.filter((each) => !sets.has(setOf(each)));
+}
+
+/**
+ * For a repository to which a compromised cluster may have added backups with any time. Such backups would displace
+ * the real ones from rules that count. So further rules look only at the time of each backup itself: they keep all
+ * recent ones, and all of the first days of weeks and months.
+ */
+export function expiredDespiteForgery(
+  backups: readonly Backup[],
+  policy: Policy & { readonly keepWithinMs: number },
+  nowMs: number,
+): readonly Backup[] {
+  const monthOf = (date: Date): number => date.getUTCFullYear() * 12 + date.getUTCMonth();
+  const isProtected = ({ atMs, expires }: Backup): boolean => {
+    if (nowMs - atMs <= policy.keepWithinMs) return true;
+    const date = new Date(atMs);
+    const isWeekly = date.getUTCDay() === 1 && nowMs - atMs <= policy.keepWeekly * 7 * dayMs;
+    const isMonthly = date.getUTCDate() === 1 && monthOf(new Date(nowMs)) - monthOf(date) < policy.keepMonthly;
+    return !expires && (isWeekly || isMonthly);
+  };
+  const counted = keptSets(seriesOf(backups.filter(({ atMs, expires }) => atMs <= nowMs && !expires)), policy);
+  return backups.filter((each) => !isProtected(each) && !counted.has(setOf(each)));
+}
+
+function seriesOf(backups: readonly Backup[]): readonly (readonly Backup[])[] {
+  return [...groupBy(backups, ({ cluster, subject, meta }) => `${cluster} ${subject} ${meta?.volume?.id}`).values()];
+}
+
+/** A set stays if one of its volumes needs it. Sets that lack a volume do not displace the complete ones. */
+function keptSets(all: readonly (readonly Backup[])[], policy: Policy): ReadonlySet<string> {
+  const sets = groupBy(all.flat(), setOf);
+  const sizeOf = (backup: Backup): number => sets.get(setOf(backup))?.length ?? 0;
+  const kept = all.flatMap((series) => {
+    const size = series.reduce((max, each) => Math.max(max, sizeOf(each)), 0);
+    return [series, series.filter((each) => sizeOf(each) === size)].flatMap((each) => keptOf(each, policy));
+  });
+  return new Set(kept.map(setOf));
 }
 
 function keptOf(series: readonly Backup[], policy: Policy): readonly Backup[] {
@@ -33,11 +80,11 @@ function keptOf(series: readonly Backup[], policy: Policy): readonly Backup[] {
   ];
 }
 
-/** The receipts of `doomed`, the data that only they need, and what interrupted backups of this cluster have left. */
+/** The receipts of `doomed`, the data that only they need, and what interrupted backups of `cluster` have left. Null: of any. */
 export function snapshotsToForget(
   { backups, data, unreadable }: Catalog,
   doomed: readonly Backup[],
-  { cluster, nowMs }: { readonly cluster: string; readonly nowMs: number },
+  { cluster, nowMs }: { readonly cluster: string | null; readonly nowMs: number },
 ): { readonly receipts: readonly string[]; readonly data: readonly string[] } {
   // Version 0.14 reports only the first 8 letters of a new snapshot's id.
   const named = (list: readonly Backup[]) =>
@@ -45,7 +92,7 @@ export function snapshotsToForget(
   const receipts = new Set(doomed.map(({ id }) => id));
   const [needed, freed] = [named(backups.filter(({ id }) => !receipts.has(id))), named(doomed)];
   const unused = data.filter((each) => {
-    const isAbandoned = each.cluster === cluster && nowMs - each.atMs > unfinishedMs;
+    const isAbandoned = each.cluster === (cluster ?? each.cluster) && nowMs - each.atMs > unfinishedMs;
     return unreadable === 0 && !needed.has(each.id.slice(0, 8)) && (isAbandoned || freed.has(each.id.slice(0, 8)));
   });
   return { receipts: [...receipts], data: unused.map(({ id }) => id) };

@@ -27,6 +27,8 @@ export function backupsView({ records, state, settings }: BackupContext, nowMs: 
     policy: shared.policy,
     publicKey: settings()?.secrets_key ?? null,
     tasks: Object.fromEntries(tasks),
+    ...(target?.isAppendOnly && { isAppendOnly: true }),
+    ...(shared.drill && { drill: shared.drill }),
     excluded: volumesOfCluster(state()).flatMap(({ app, name, isExcluded }) =>
       isExcluded ? `${app.name}/${name}` : [],
     ),
@@ -39,6 +41,14 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
   const view = (): BackupsView => backupsView(context, Date.now());
   const admin = (path: string, summary: string, handle: (body: JsonObject) => Promise<unknown>): Route =>
     route('POST', `${backupsPath}/${path}`, 'admin', summary, handle);
+  const refuseChange = (isDeletion: boolean): void => {
+    const { drill, isAppendOnly } = view();
+    if (drill !== undefined) throw new Error('this cluster is a drill, so it writes to no repository');
+    if (isDeletion && isAppendOnly)
+      throw new Error(
+        'the repository is append-only. On a machine that may delete there, run: stellwerk backups expire REPOSITORY',
+      );
+  };
   return [
     route('GET', backupsPath, 'read', 'the repository for backups, and the last backup of each volume', view),
     route('GET', `${backupsPath}/list`, 'admin', 'all backups in the repository', () =>
@@ -46,6 +56,7 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
     ),
     admin('repository', '{sealed} → opens or creates a repository, and starts backups', (body) => {
       if (typeof body.sealed !== 'string') throw new RequestFailure(400, 'sealed: the credentials are missing');
+      refuseChange(false);
       return setUp(context, body as unknown as SetupRequest);
     }),
     admin('policy', '{everyMs, keepLast, …} → changes the schedule and the retention of backups', async (body) => {
@@ -60,12 +71,14 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
     admin('run', '{kind: backup, verify or prune} → makes these tasks due', async (body) => {
       const kind = requestKinds.find((each) => each === body.kind);
       if (kind === undefined) throw new RequestFailure(400, `kind: expected one of ${requestKinds.join(', ')}`);
+      refuseChange(kind === 'prune');
       if (view().repository === null) throw new Error('backups are off; see: stellwerk backups setup --help');
       await records.set({ [requestKey(kind)]: randomUUID() });
       return view();
     }),
     admin('forget', '{id} → deletes a backup, or all backups of another cluster', ({ id }) =>
       inRepository(context, patienceMs.request, async (restic, { cluster }) => {
+        refuseChange(true);
         if (id === cluster) throw new Error(`${id} is this cluster; name a single backup`);
         const catalog = await listBackups(restic);
         const ofCluster = catalog.backups.filter((each) => each.cluster === id);

@@ -4,7 +4,7 @@ import { errorText } from '../../../base/error-text.ts';
 import type { Success } from './api.ts';
 import { type Backup, stateSubject, viewOf } from './catalog.ts';
 import { type BackupContext, inRepository, patienceMs, resticOptions } from './context.ts';
-import { isTaskOf, planTasks, type Task } from './plan.ts';
+import { isTaskOf, planTasks, runOf, type Task } from './plan.ts';
 import { type Result, readShared, resultKey } from './records.ts';
 import { readRecovery } from './recovery-file.ts';
 import { repositoryId } from './repository.ts';
@@ -43,14 +43,13 @@ export async function runNext(context: BackupContext): Promise<number | null> {
     await share(context, task, await attempt(context, task, save));
   } else if (task.kind === 'backup') {
     const app = dirname(task.name);
-    await saveVolumes(
-      context,
-      due.filter(({ name }) => dirname(name) === app),
-    );
+    // The volumes that are not due are saved too, because only those of one moment can be restored together.
+    const set = tasks.filter((each) => dirname(each.name) === app && each.obstacle === null && isTaskOf(each, self));
+    await saveVolumes(context, set);
   } else {
     const subjects = tasks.flatMap(({ name, kind, last }) => (kind === 'backup' && last !== null ? name : []));
     const result = await attempt(context, task, async ({ restic, cluster }) => {
-      if (task.kind === 'prune') await pruneBackups(restic, cluster, shared.policy);
+      if (task.kind === 'prune') await pruneBackups(restic, cluster, shared.policy, context.state);
       const bytes = task.kind === 'verify' ? await verifyBackups(restic, cluster, subjects) : 0;
       return { atMs: Date.now(), bytes };
     });
@@ -92,18 +91,22 @@ async function attempt(
 ): Promise<Result | null> {
   const { records, peers, signal, log } = context;
   const host = peers.self.hostname;
+  const run = runOf(readShared(records), Date.now());
   const stop = () => sources?.hasStopped === true && ({ hasStopped: true } as const);
   try {
     const stalledMs = task.kind === 'prune' ? patienceMs.prune : patienceMs.transfer;
     await inRepository(context, patienceMs.contact, async (restic, { repository, repositoryId: id }) => {
       if ((await repositoryId(restic)) !== id) throw new Error(`${repository} is not the configured repository`);
     });
-    const last = await inRepository(context, stalledMs, async (restic, { cluster }) => {
+    const last = await inRepository(context, stalledMs, async (restic, { cluster, origin }) => {
       const { workDir } = resticOptions(context, stalledMs);
-      return work({ restic, cluster, host, workDir }).catch(async (error: unknown) => {
+      return work({ restic, cluster, host, workDir, run, origin }).catch(async (error: unknown) => {
         // This removes only the locks of programs that have ended.
         if (isLocked(error)) await restic.run(['unlock']);
-        throw error;
+        if (!(error instanceof ResticError && error.kind === 'undeletable')) throw error;
+        throw new Error(
+          `${error.message}. If the server is append-only, repeat "stellwerk backups setup REPOSITORY" with --append-only`,
+        );
       });
     });
     return { ...task.stamp, last: { ...last, ...stop() } };

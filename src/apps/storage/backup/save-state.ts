@@ -8,6 +8,7 @@ import { packageRoot } from '../../../native/load.ts';
 import type { SyncView } from '../../../sync/api.ts';
 import { imagePath } from '../../model/missing-images.ts';
 import { type AppsState, appsOf, specOf } from '../../model/state.ts';
+import type { Origin } from './api.ts';
 import { type Backup, newestOf, type Part, stateSubject } from './catalog.ts';
 import { listBackups, reusablePart, savePart, saveReceipt } from './repository.ts';
 import type { Restic } from './restic.ts';
@@ -28,10 +29,13 @@ export interface Writer {
   readonly cluster: string;
   readonly host: string;
   readonly workDir: string;
+  readonly run: string;
+  readonly origin: Origin | undefined;
 }
 
 /** Throws after it has saved the rest if a serving image is missing. */
-export async function saveState({ restic, cluster, host, workDir }: Writer, sources: StateSources): Promise<Backup> {
+export async function saveState(writer: Writer, sources: StateSources): Promise<Backup> {
+  const { restic, cluster, host, workDir, run, origin } = writer;
   const atMs = Date.now();
   const catalog = await listBackups(restic);
   const earlier = newestOf(catalog.backups, cluster, stateSubject);
@@ -63,7 +67,16 @@ export async function saveState({ restic, cluster, host, workDir }: Writer, sour
       else if (isServing) missing.push(path);
     }
     const agents = sources.agents();
-    const backup = await saveReceipt(restic, { cluster, subject: stateSubject, atMs, host, parts, agents });
+    const backup = await saveReceipt(restic, {
+      cluster,
+      subject: stateSubject,
+      atMs,
+      host,
+      parts,
+      agents,
+      run,
+      ...(origin && { origin }),
+    });
     if (missing.length > 0) throw new Error(`the state is saved without ${missing.join(', ')}, which this host lacks`);
     return backup;
   } finally {

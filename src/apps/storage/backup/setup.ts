@@ -8,9 +8,10 @@ import { can, levelOfHost } from '../../../base/host-capabilities.ts';
 import { RequestFailure } from '../../../http/route.ts';
 import { type Access, locationOf, openAccess, sealAccess } from './access.ts';
 import type { SetupAnswer, SetupRequest } from './api.ts';
+import { isOrigin } from './catalog.ts';
 import { type BackupContext, patienceMs, resticOptions } from './context.ts';
 import { changedPolicy, policyKey, readShared, type Target, targetKey } from './records.ts';
-import { proveAccess, repositoryId } from './repository.ts';
+import { mayDelete, proveAccess, repositoryId } from './repository.ts';
 import { ResticError, withRestic } from './restic.ts';
 
 export const probePath = '/v1/peer/backups/probe';
@@ -47,17 +48,37 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
       });
       const isSame = before?.repositoryId === id && !request.isNewCluster;
       const cluster = isSame ? before.cluster : randomBytes(6).toString('hex');
-      await proveAccess(restic, cluster);
+      const written = await proveAccess(restic, cluster);
+      const wasAppendOnly = before?.repositoryId === id && before.isAppendOnly === true;
+      const isTested = request.isAppendOnly || wasAppendOnly || locationOf(access.repository).kind === 'rest';
+      const deletes = isTested ? await mayDelete(restic, written) : undefined;
+      const isAppendOnly = request.isAppendOnly === true || !(deletes ?? !wasAppendOnly);
+      const mode = isAppendOnly && ({ isAppendOnly } as const);
+      const origin = isSame ? before.origin : request.origin;
       const knownHosts = restic.knownHosts();
       const sealed = sealAccess(
         { ...access, ...(knownHosts && { knownHosts }) },
         context.settings()?.secrets_key ?? '',
       );
       const sinceMs = isSame && before.sealed !== null ? before.sinceMs : Date.now();
-      const target: Target = { repository: access.repository, repositoryId: id, cluster, sealed, sinceMs };
+      const target: Target = {
+        repository: access.repository,
+        repositoryId: id,
+        cluster,
+        sealed,
+        sinceMs,
+        ...mode,
+        ...(isOrigin(origin) && { origin }),
+      };
       const unable = await askOthers(context, target);
       await records.set({ [targetKey]: target, [policyKey]: changed });
-      return { isCreated, unable, ...(knownHosts && access.knownHosts === undefined && { hostKey: knownHosts }) };
+      return {
+        isCreated,
+        unable,
+        ...mode,
+        ...(deletes !== undefined && { mayDelete: deletes }),
+        ...(knownHosts && access.knownHosts === undefined && { hostKey: knownHosts }),
+      };
     });
   } catch (error) {
     // The caller must learn that its password is in use.

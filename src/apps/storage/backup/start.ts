@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { repeater } from '../../../base/repeater.ts';
 import type { Route } from '../../../http/route.ts';
 import { withBorrowedImage } from '../../host/borrowed-image.ts';
+import { drillOf } from '../../model/drill.ts';
 import { routerPath } from '../../router/layout.ts';
 import { keyFileOf } from '../../setup/keys.ts';
 import type { StorageContext } from '../context.ts';
@@ -15,6 +16,9 @@ import { Stops } from './stops.ts';
 
 export interface Backups {
   readonly stopRequest: () => StopRequest | undefined;
+  readonly isDrill: () => boolean;
+  /** The same on all nodes. */
+  readonly status: () => BackupsView;
   readonly routes: readonly Route[];
   /** Null unless this node leads, so that one node reports the problems. */
   readonly view: () => BackupsView | null;
@@ -54,6 +58,8 @@ export function startBackups(storage: StorageContext): Backups {
   );
   return {
     stopRequest: () => backupStops.request,
+    isDrill: () => drillOf(records) !== undefined,
+    status: () => backupsView(context, Date.now()),
     routes: backupRoutes(context),
     view: () => (cluster.leadership().role === 'leader' ? backupsView(context, Date.now()) : null),
   };

@@ -1,4 +1,5 @@
 // The test restore, and the deletion of expired backups.
+import type { AppsState } from '../../model/state.ts';
 import type { Policy } from './api.ts';
 import { newestOf, shortId } from './catalog.ts';
 import { forget, listBackups, readPart } from './repository.ts';
@@ -21,9 +22,18 @@ export async function verifyBackups(restic: Restic, cluster: string, subjects: r
   return bytes;
 }
 
-export async function pruneBackups(restic: Restic, cluster: string, policy: Policy): Promise<void> {
+export async function pruneBackups(
+  restic: Restic,
+  cluster: string,
+  policy: Policy,
+  state: () => AppsState | null,
+): Promise<void> {
   const catalog = await listBackups(restic);
-  const expired = expiredBackups(catalog.backups, cluster, policy);
+  // Read after the list, so that it has each volume that a listed backup belongs to.
+  const apps = state()?.apps;
+  const ids =
+    apps && Object.values(apps).flatMap(({ identities = {} }) => Object.values(identities).map(({ id }) => id));
+  const expired = expiredBackups(catalog.backups, cluster, policy, ids ? new Set(ids) : null);
   await forget(restic, snapshotsToForget(catalog, expired, { cluster, nowMs: Date.now() }));
   await restic.run(['prune']);
 }

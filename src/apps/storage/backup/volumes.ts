@@ -9,12 +9,12 @@ import type { Writer } from './save-state.ts';
 import type { Source } from './sources.ts';
 
 export async function saveVolume(
-  { restic, cluster, host }: Writer,
+  { restic, cluster, host, run }: Writer,
   keeper: Keeper,
-  { name, volume }: Task,
+  { name, volume, expires }: Task,
   source: Source,
 ): Promise<Backup> {
-  const head = { cluster, subject: name, atMs: source.atMs, host };
+  const head = { cluster, subject: name, atMs: source.atMs, host, run, ...(expires && { expires }) };
   // A restore or a move changes the generation, but may keep the snapshot.
   const identity = { volume: volume === undefined ? null : { id: volume.id, generation: volume.generation } };
   if ('snapshot' in source) {

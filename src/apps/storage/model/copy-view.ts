@@ -4,6 +4,7 @@ import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { CopyView, StorageView } from '../../model/api.ts';
 import { type AppState, type AppsState, identityOf, storageOf } from '../../model/state.ts';
+import type { BackupsView } from '../backup/api.ts';
 import type { VolumeState } from './state.ts';
 
 export interface StorageWarning {
@@ -91,6 +92,25 @@ export function storageWarnings(state: AppsState, app: AppState): readonly Stora
       return copyState === 'behind' ? [{ kind: 'copy-behind', subject, text }] : [];
     });
     return missing === null ? late : [...late, { kind: 'copy-missing', subject, text: `${app.name}: ${missing}` }];
+  });
+}
+
+/** About the volumes whose data a single disk has. A first copy or backup that is under way counts. */
+export function unprotectedNotes(
+  app: string,
+  views: readonly StorageView[],
+  { repository, tasks, excluded, drill }: Pick<BackupsView, 'repository' | 'tasks' | 'excluded' | 'drill'>,
+): readonly string[] {
+  return views.flatMap(({ name, host, copies }) => {
+    if (drill !== undefined || copies.some(({ state }) => state !== 'lost')) return [];
+    const note = (more: string): string =>
+      `The volume "${name}" has neither a copy nor a backup, so its data is lost with the disk of ${host}. ${more}`;
+    if (excluded.includes(`${app}/${name}`)) return note('It has "backup: false".');
+    if (repository === null)
+      return note(adviceText(advice`To start backups: ${stellwerk('backups', 'setup', 'REPOSITORY')}`));
+    const task = tasks[`${app}/${name}`];
+    const hasFailed = task?.last === null && (task.isOverdue || (task.failure !== null && !task.failure.isWaiting));
+    return hasFailed ? note(adviceText(advice`See: ${stellwerk('backups', 'status')}`)) : [];
   });
 }
 

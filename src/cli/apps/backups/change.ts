@@ -27,7 +27,7 @@ export function post(cluster: AgentClient, name: string, body: object): Promise<
   return cluster.post(`${backupsPath}/${name}`, body, { timeoutMs: repositoryMs });
 }
 
-function policyOf({ every, keepLast, keepDaily, keepWeekly, keepMonthly }: PolicyOptions): Partial<Policy> {
+export function policyOf({ every, keepLast, keepDaily, keepWeekly, keepMonthly }: PolicyOptions): Partial<Policy> {
   if (every !== undefined && every < 60_000) throw new UsageError('--every: expected at least 1min');
   const given = Object.entries({ everyMs: every, keepLast, keepDaily, keepWeekly, keepMonthly });
   return Object.fromEntries(given.filter(([, value]) => value !== undefined));
@@ -43,7 +43,7 @@ export async function sealedFor(cluster: AgentClient, access: Access): Promise<s
 export async function setUp(
   { cluster, print }: Session,
   repository: string,
-  options: AccessOptions & PolicyOptions,
+  options: AccessOptions & PolicyOptions & { readonly appendOnly: boolean },
 ): Promise<number> {
   const policy = policyOf(options);
   const generated = randomBytes(24).toString('base64url');
@@ -53,7 +53,12 @@ export async function setUp(
     const advice = 'It is not shown again. Keep it outside the cluster: without it, nobody can read the backups.';
     if (isGenerated) print({ password: generated }, `${subject} has the password:  ${generated}`, advice);
   };
-  const request: SetupRequest = { sealed: await sealedFor(cluster, access), isGenerated, policy };
+  const request: SetupRequest = {
+    sealed: await sealedFor(cluster, access),
+    isGenerated,
+    policy,
+    isAppendOnly: options.appendOnly,
+  };
   const reply = await post(cluster, 'repository', request).catch((error: unknown) => {
     showPassword('The answer was lost. If the repository was created, it');
     throw error;
@@ -61,28 +66,39 @@ export async function setUp(
   if ((reply.value as Partial<SetupAnswer> | null)?.isCreated) showPassword('The new repository');
   const answer = accepted(reply) as SetupAnswer;
   const unable = Object.entries(answer.unable).map(([host, reason]) => `  ${host} cannot use it: ${reason}`);
+  const doubt = options.appendOnly ? appendOnlyDoubt(answer) : null;
   const consequence = 'Until then, such a host makes no backups of its volumes, nor of the state while it leads.';
   print(
     { repository, ...answer },
     `Backups go to ${repository}`,
     ...(answer.hostKey === undefined ? [] : [`The server must keep this key: ${answer.hostKey}`]),
-    policyText((await backupsView(cluster)).policy),
+    policyText(await backupsView(cluster)),
+    ...(doubt === null ? [] : [doubt]),
     ...(unable.length === 0
       ? []
       : [...unable, `Correct this. ${consequence} "stellwerk status" reports these failures.`]),
     'The programs of a volume without snapshots stop for each of its backups.',
     'To follow the backups:  stellwerk backups status',
   );
-  return unable.length === 0 ? exits.fine : exits.partly;
+  return unable.length === 0 && doubt === null ? exits.fine : exits.partly;
+}
+
+function appendOnlyDoubt({ isAppendOnly, mayDelete }: SetupAnswer): string | null {
+  if (!isAppendOnly) return 'The agent ignores --append-only, and prunes. Upgrade it to 0.4.0, and repeat the command.';
+  if (mayDelete === undefined)
+    return 'It is not known whether the server refuses deletions, because the repository is locked. Repeat the command.';
+  return mayDelete
+    ? 'The server has accepted a deletion, so a compromised cluster can delete the backups. Restrict its rights.'
+    : null;
 }
 
 export async function changePolicy({ cluster, print }: Session, options: PolicyOptions): Promise<number> {
   const changes = policyOf(options);
-  const { policy } =
+  const view =
     Object.keys(changes).length === 0
       ? await backupsView(cluster)
       : (accepted(await post(cluster, 'policy', changes)) as BackupsView);
-  print(policy, policyText(policy));
+  print(view.policy, policyText(view));
   return exits.fine;
 }
 

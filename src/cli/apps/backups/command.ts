@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { Command } from 'commander';
-import { type RequestKind, usualPolicy } from '../../../apps/storage/backup/api.ts';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { type RequestKind, usualKeepWithinMs, usualPolicy } from '../../../apps/storage/backup/api.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import { whole } from '../../../base/whole-option.ts';
@@ -10,7 +10,9 @@ import type { RecoverOptions } from '../../host/backup/recover.ts';
 import { duration } from '../../remote/duration-option.ts';
 import { type RemoteOptions, withRemoteOptions, withWaiting } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
+import { parseMoment } from '../volume/time.ts';
 import { changePolicy, forgetBackup, type PolicyOptions, runTasks, setUp, switchOff } from './change.ts';
+import type { ExpireOptions } from './direct.ts';
 import { restoreVolumes } from './restore.ts';
 import { listBackups, showStatus } from './show.ts';
 
@@ -30,6 +32,11 @@ export function backupsCommand(): Command {
 
   const setup = add('setup', 'Create or open a repository, check it on all hosts, and start the backups');
   withPolicy(withAccess(setup.argument('<repository>', repositoryText)));
+  setup.option(
+    '--append-only',
+    'the server refuses deletions, so the cluster does not prune; detected for rest:',
+    false,
+  );
   remote(withRemoteOptions(setup), (session, options, [repository = '']) => setUp(session, repository, options));
   withNotes(setup, {
     text: [
@@ -40,7 +47,7 @@ export function backupsCommand(): Command {
     exitStatus: [
       ['0', 'all living hosts can use the repository'],
       ['1', 'refused; the cluster keeps its settings'],
-      ['4', 'backups are on, but some hosts cannot use the repository'],
+      ['4', 'backups are on, but some hosts cannot use the repository, or --append-only is not confirmed'],
     ],
     examples: [['stellwerk backups setup s3:https://s3.example.com/backups', 'Back up to a bucket.']],
   });
@@ -66,14 +73,46 @@ export function backupsCommand(): Command {
   remote<PolicyOptions>(withRemoteOptions(schedule), changePolicy);
   remote(withRemoteOptions(add('off', 'End the backups and delete the credentials; the repository stays')), switchOff);
 
+  const expire = add('expire', 'Delete the expired backups of an append-only repository; it needs no cluster')
+    .argument('<repository>', repositoryText)
+    .option(
+      '--keep-within <duration>',
+      `keep all backups of this time (default: "${formatDuration(usualKeepWithinMs)}")`,
+      duration,
+    )
+    .option('--dry-run', 'print the expired backups, and delete nothing', false)
+    .action((repository: string, options: ExpireOptions) =>
+      attempt('backups expire', async () => (await import('./direct.ts')).expire(repository, options)),
+    );
+  withNotes(withAccess(withRetention(expire, 'default')), {
+    text: [
+      'Run it regularly on a machine outside the cluster that may delete in the repository. It applies to all clusters there.',
+      'A compromised cluster can add backups with any time. They cannot displace the backups within --keep-within, nor those of the Mondays and first days of months that --keep-weekly and --keep-monthly cover.',
+    ],
+    environment,
+    exitStatus: [
+      ['0', 'done'],
+      ['1', 'it failed, for example because a backup has locked the repository'],
+      ['4', 'done, but some backups may be forged'],
+    ],
+    examples: [['stellwerk backups expire /srv/restic/shop --password-file password', 'Prune on the backup server.']],
+  });
+
   const forget = add('forget', 'Delete a backup that retention keeps, or all backups of another cluster')
     .argument('<id>', 'of a backup or a cluster, as "list --all" shows it')
     .option('-y, --yes', 'do not ask', false);
   remote(withRemoteOptions(forget), (session, options, [id = '']) => forgetBackup(session, id, options));
 
   const restore = add('restore', 'Take volumes back to a backup; their present files are kept')
-    .argument('<volumes...>', 'APP/VOLUME; volumes that share a process can change their host only together')
-    .option('--backup <id>', 'a backup that "list --all" shows (default: the newest one of this cluster)')
+    .argument(
+      '<volumes...>',
+      'APP for all its volumes, or APP/VOLUME; volumes that share a process can change their host only together',
+    )
+    .option(
+      '--backup <id>',
+      'a backup that "list --all" shows, and those of the same moment (default: the newest of this cluster)',
+    )
+    .addOption(atOption())
     .option('--host <name>', 'where the volumes continue (default: their present host)')
     .option('-y, --yes', 'do not ask', false);
   remote(withWaiting(restore), (session, options, volumes) => restoreVolumes(session, volumes, options));
@@ -81,6 +120,10 @@ export function backupsCommand(): Command {
   const recover = add('recover', 'After the loss of all hosts: bring the cluster back on this new host')
     .argument('<repository>', repositoryText)
     .option('--backup <id>', 'the backup of the state (default: the newest one, if the repository has one cluster)')
+    .addOption(atOption())
+    .option('--cluster <id>', 'the cluster, if the repository has several')
+    .option('--list', 'print the backups of the state, and change nothing', false)
+    .option('--drill', 'a test: no writes to the repository, no jobs, notifications or certificate orders', false)
     .option('--address <ip>', 'address at which other hosts reach this one, if it has several')
     .option('--deadline <duration>', 'how long to wait for the apps (default: "10 min")', duration, 600_000)
     .action((repository: string, options: RecoverOptions) =>
@@ -91,6 +134,7 @@ export function backupsCommand(): Command {
   withNotes(withAccess(recover), {
     text: [
       'Run it as root, in place of "stellwerk setup". It restores keys, people, secrets, certificates, apps, images and volumes, and ends when the apps serve. After an interruption, run the same command again.',
+      'With --backup or --at, the volumes also return to that time.',
     ],
     environment,
     exitStatus: [
@@ -126,6 +170,16 @@ function remote<Options = never>(
   });
 }
 
+function atOption(): Option {
+  return new Option('--at <time>', 'take the newest backups up to 12:03, "2026-03-01 12:03 UTC" or "2h ago"')
+    .conflicts('backup')
+    .argParser((text) => {
+      const moment = parseMoment(text, Date.now());
+      if ('atMs' in moment) return moment.atMs;
+      throw new InvalidArgumentError('Expected a time. A backup is not chosen by the id of a snapshot.');
+    });
+}
+
 function withAccess(command: Command): Command {
   return command
     .option('--password-file <file>', 'the first line is the password of the repository')
@@ -136,12 +190,16 @@ function withAccess(command: Command): Command {
 }
 
 function withPolicy(command: Command): Command {
-  const { everyMs, keepLast, keepDaily, keepWeekly, keepMonthly } = usualPolicy;
+  const every = `time between two backups; at first ${formatDuration(usualPolicy.everyMs)}`;
+  return withRetention(command.option('--every <duration>', every, duration), 'at first');
+}
+
+function withRetention(command: Command, usual: 'at first' | 'default'): Command {
+  const { keepLast, keepDaily, keepWeekly, keepMonthly } = usualPolicy;
   const max = 10_000;
   return command
-    .option('--every <duration>', `time between two backups; at first ${formatDuration(everyMs)}`, duration)
-    .option('--keep-last <count>', `keep the newest backups; at first ${keepLast}`, whole(1, max))
-    .option('--keep-daily <count>', `keep the last one of so many days; at first ${keepDaily}`, whole(0, max))
-    .option('--keep-weekly <count>', `the same for weeks; at first ${keepWeekly}`, whole(0, max))
-    .option('--keep-monthly <count>', `the same for months; at first ${keepMonthly}`, whole(0, max));
+    .option('--keep-last <count>', `keep the newest backups; ${usual} ${keepLast}`, whole(1, max))
+    .option('--keep-daily <count>', `keep the last one of so many days; ${usual} ${keepDaily}`, whole(0, max))
+    .option('--keep-weekly <count>', `the same for weeks; ${usual} ${keepWeekly}`, whole(0, max))
+    .option('--keep-monthly <count>', `the same for months; ${usual} ${keepMonthly}`, whole(0, max));
 }

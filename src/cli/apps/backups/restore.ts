@@ -1,6 +1,7 @@
 // Restores volumes from their backups into a running cluster.
 import { type AppsState, appsStateOf, identityOf } from '../../../apps/model/state.ts';
 import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
+import { groupBy } from '../../../base/group-by.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
@@ -14,10 +15,12 @@ import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
 import { appView, patiently, sendAction } from '../requests.ts';
 import { post } from './change.ts';
+import { chooseBackups } from './choose.ts';
 import { backupLines, backupsIn, backupsView } from './show.ts';
 
 export interface RestoreOptions extends WaitOptions {
   readonly backup?: string;
+  readonly at?: number;
   readonly host?: string;
   readonly yes: boolean;
 }
@@ -50,41 +53,53 @@ export async function promote(
 
 export async function restoreVolumes(
   session: Session,
-  volumes: readonly string[],
+  subjects: readonly string[],
   options: RestoreOptions,
 ): Promise<number> {
   const { cluster, print } = session;
-  const [app = '', first = ''] = volumes[0]?.split('/') ?? [];
-  if (!volumes.every((each) => /^[^/]+\/[^/]+$/.test(each) && each.startsWith(`${app}/`)))
-    throw new UsageError('expected volumes of one app, as APP/VOLUME');
-  if (options.backup !== undefined && volumes.length > 1) throw new UsageError('--backup takes a single volume');
-  const host = options.host ?? (await stateOf(cluster))?.apps[app]?.volumes[first];
-  if (host === undefined) throw new Error(`the cluster has no volume ${volumes[0]}; to create it, add --host HOST`);
-  const own = (await backupsView(cluster)).cluster;
-  const all = await backupsIn(cluster);
-  const chosen = volumes.map((volume) => {
-    const backup = all.find(({ id, subject, cluster }) =>
-      options.backup === undefined ? subject === volume && cluster === own : id === options.backup,
-    );
-    if (backup !== undefined) return { volume, backup };
-    throw new Error(`there is no backup ${options.backup ?? `of ${volume}`}; see: stellwerk backups list --all`);
-  });
-  const backups = chosen.map(({ backup }) => backup);
-  print({ backups }, ...backupLines(backups, false));
+  const [app = ''] = subjects[0]?.split('/') ?? [];
+  const isWholeApp = subjects.length === 1 && subjects[0] === app;
+  if (!isWholeApp && !subjects.every((each) => /^[^/]+\/[^/]+$/.test(each) && each.startsWith(`${app}/`)))
+    throw new UsageError('expected an app, or volumes of one app as APP/VOLUME');
+  const hosts = (await stateOf(cluster))?.apps[app]?.volumes ?? {};
+  const view = await backupsView(cluster);
+  const saved = Object.keys(hosts)
+    .map((name) => `${app}/${name}`)
+    .filter((volume) => !view.excluded.includes(volume));
+  const volumes = isWholeApp ? saved : [...new Set(subjects)];
+  if (volumes.length === 0) throw new Error(`${app} has no volumes that get backups`);
+  const nameOf = (volume: string): string => volume.slice(app.length + 1);
+  const hostOf = (volume: string): string => options.host ?? hosts[nameOf(volume)] ?? '';
+  const unknown = volumes.find((volume) => hostOf(volume) === '');
+  if (unknown !== undefined) throw new Error(`the cluster has no volume ${unknown}; to create it, add --host HOST`);
+  const chosen = chooseBackups(await backupsIn(cluster), volumes, { ...options, cluster: view.cluster });
+  const others = saved.filter((volume) => !volumes.includes(volume));
+  const rest = `The present data stays in ${others.join(', ')}. If it must match, restore all volumes:  stellwerk backups restore ${app}`;
+  const warnings = [...chosen.warnings, ...(others.length === 0 ? [] : [rest])];
+  const backups = [...chosen.backups.values()];
+  print({ backups, warnings }, ...backupLines(backups, false), ...warnings.map((text) => `warning: ${text}`));
   if (!options.yes && canAsk()) await confirm(`Stop the users of ${volumes.join(', ')}, and continue with this data?`);
 
   const progress = progressLine(process.stderr);
   const snapshots: Record<string, string> = {};
-  for (const { volume, backup } of chosen) {
+  for (const [volume, backup] of chosen.backups) {
+    const host = hostOf(volume);
     const ask = async () => accepted(await post(cluster, 'fetch', { backup: backup.id, volume, host })) as FetchAnswer;
     const { snapshot = '' } = await poll(Number.POSITIVE_INFINITY, ask, (answer) => {
       progress.show(`${volume}: ${formatBytes(answer.bytes)} of ${formatBytes(backup.bytes)}`);
       return answer.snapshot !== undefined;
     }).finally(progress.clear);
-    snapshots[volume.slice(app.length + 1)] = snapshot;
+    snapshots[nameOf(volume)] = snapshot;
   }
-  const revision = await promote(cluster, app, { host, snapshots }, options.deadline);
-  print({ app, host, snapshots }, `Restored on ${host}: ${volumes.join(', ')}. Former files there are kept.`);
+  let revision = 0;
+  for (const [host, own] of groupBy(volumes, hostOf)) {
+    const action = {
+      host,
+      snapshots: Object.fromEntries(own.map(nameOf).map((name) => [name, snapshots[name] ?? ''])),
+    };
+    revision = await promote(cluster, app, action, options.deadline);
+    print({ app, ...action }, `Restored on ${host}: ${own.join(', ')}. Former files there are kept.`);
+  }
   const names = ((await appView(cluster, app))?.processes ?? []).flatMap(({ name, volumes: used }) =>
     used.some((each) => Object.hasOwn(snapshots, each.name)) ? name : [],
   );

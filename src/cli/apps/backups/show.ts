@@ -1,10 +1,5 @@
-import {
-  type BackupsView,
-  type BackupView,
-  backupsPath,
-  type Policy,
-  type TaskView,
-} from '../../../apps/storage/backup/api.ts';
+import { drillText } from '../../../apps/model/drill.ts';
+import { type BackupsView, type BackupView, backupsPath, type TaskView } from '../../../apps/storage/backup/api.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
@@ -34,7 +29,17 @@ export function timeText(atMs: number): string {
   return `${new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 }
 
-export function policyText({ everyMs, keepLast, keepDaily, keepWeekly, keepMonthly }: Policy): string {
+/** Empty unless it is the state of a recovered cluster. */
+export function originText({ origin }: BackupView): string {
+  return origin
+    ? `recovered on ${timeText(origin.atMs)} from ${origin.backup.slice(0, 8)} of the cluster ${origin.cluster}`
+    : '';
+}
+
+export function policyText({ policy, isAppendOnly }: BackupsView): string {
+  const { everyMs, keepLast, keepDaily, keepWeekly, keepMonthly } = policy;
+  if (isAppendOnly)
+    return `Every ${formatDuration(everyMs)}. The repository is append-only. To delete old backups, run on another machine:  stellwerk backups expire REPOSITORY`;
   return `Every ${formatDuration(everyMs)}. Keeps the last ${keepLast}, and ${keepDaily} daily, ${keepWeekly} weekly and ${keepMonthly} monthly ones.`;
 }
 
@@ -62,22 +67,26 @@ export function taskLines(tasks: readonly (readonly [string, TaskView])[], exclu
 
 export async function showStatus({ cluster, print }: Session): Promise<number> {
   const view = await backupsView(cluster);
+  if (view.drill !== undefined) {
+    print(view, drillText, `It has the data of the cluster ${view.drill.cluster}.`);
+    return exits.fine;
+  }
   if (view.repository === null) {
     print(view, 'Backups are off. To start them:  stellwerk backups setup REPOSITORY');
     return exits.fine;
   }
   const tasks = Object.entries(view.tasks);
   const head = `Backups of the cluster ${view.cluster} go to ${view.repository}`;
-  print(view, head, policyText(view.policy), ...taskLines(tasks, view.excluded));
+  print(view, head, policyText(view), ...taskLines(tasks, view.excluded));
   const isFine = tasks.every(([, { failure, isOverdue }]) => !isOverdue && (failure === null || failure.isWaiting));
   return isFine ? exits.fine : exits.notFine;
 }
 
 export function backupLines(backups: readonly BackupView[], withCluster: boolean): readonly string[] {
   return aligned(
-    backups.map(({ id, cluster, subject, atMs, host, bytes }) => [
-      ...[id, ...(withCluster ? [`cluster ${cluster}`] : []), timeText(atMs)],
-      ...[subject, host, formatBytes(bytes)],
+    backups.map((each) => [
+      ...[each.id, ...(withCluster ? [`cluster ${each.cluster}`] : []), timeText(each.atMs)],
+      ...[each.subject, each.host, formatBytes(each.bytes), ...(withCluster && each.origin ? [originText(each)] : [])],
     ]),
   );
 }

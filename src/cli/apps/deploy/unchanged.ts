@@ -76,6 +76,7 @@ function result({ app, report }: Session, view: AppView, uploaded: readonly stri
     ({ name, ready, wanted }) => `${name}: only ${ready} of ${wanted} ready. See:  stellwerk status ${app}`,
   );
   if (lines.length > 0) for (const warning of view.warnings) report.warn(warning);
+  for (const text of view.unprotected ?? []) report.note(text);
   report.print({ kind: 'result', app, release, outcome: 'unchanged', urls, uploaded }, [
     `${headline}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`,
     ...lines,

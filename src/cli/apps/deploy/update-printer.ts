@@ -81,6 +81,7 @@ export class UpdatePrinter {
     if (outcome === 'done') {
       const missing = missingInstances(view);
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
+      for (const text of view.unprotected ?? []) this.#report.note(text);
       end(`Serves after ${seconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }

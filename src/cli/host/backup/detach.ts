@@ -2,9 +2,12 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isMap, isScalar, parseDocument } from 'yaml';
+import { newRecord } from '../../../agent/records/merge.ts';
 import { entriesOfText, textOfEntries } from '../../../agent/records/stored.ts';
 import { removedKind } from '../../../agent/removal/follow.ts';
+import { drillKey } from '../../../apps/model/drill.ts';
 import { recordsFileName } from '../../../apps/model/records-files.ts';
+import type { Origin } from '../../../apps/storage/backup/api.ts';
 import { agentConfigFile, storageDirOf } from '../../../apps/storage/backup/state/host.ts';
 import { isObject } from '../../../base/json.ts';
 import { readTextFile } from '../../../base/text-file.ts';
@@ -31,4 +34,11 @@ export function detachFromLostHosts(base: string): void {
       entriesOfText(text).filter((entry) => !(isObject(entry) && String(entry.key).startsWith(`${removedKind}/`))),
     ),
   );
+}
+
+/** The agent must be stopped, because it would act as the original until it had this record. */
+export function markAsDrill(storageDir: string, keys: readonly Uint8Array[], origin: Origin): void {
+  const file = join(storageDir, recordsFileName);
+  const record = newRecord(keys, new Map(), drillKey, origin, origin.atMs);
+  writeFileSync(file, textOfEntries([...entriesOfText(readTextFile(file)), record]), { flush: true });
 }

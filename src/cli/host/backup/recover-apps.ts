@@ -5,10 +5,11 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { AppView } from '../../../apps/model/api.ts';
 import { missingImages, type PlacedImages } from '../../../apps/model/missing-images.ts';
-import { type AppState, appsOf, identityOf } from '../../../apps/model/state.ts';
-import { type Backup, newestOf } from '../../../apps/storage/backup/catalog.ts';
+import { type AppState, identityOf } from '../../../apps/model/state.ts';
+import { type Backup, backupNamed, shortId } from '../../../apps/storage/backup/catalog.ts';
 import { scanOfStream } from '../../../apps/storage/backup/image.ts';
 import { volumesOfCluster } from '../../../apps/storage/backup/plan.ts';
+import { chooseVolumes, type RecoveryPoint } from '../../../apps/storage/backup/recovery-point.ts';
 import { readPart } from '../../../apps/storage/backup/repository.ts';
 import type { Restic } from '../../../apps/storage/backup/restic.ts';
 import { fetchBackup } from '../../../apps/storage/backup/volumes.ts';
@@ -25,10 +26,8 @@ import { timeText } from '../../apps/backups/show.ts';
 import { allApps, overviewOf, patiently } from '../../apps/requests.ts';
 import { poll } from '../../remote/watch.ts';
 
-export interface Recovering {
+export interface Recovering extends RecoveryPoint {
   readonly restic: Restic;
-  readonly backups: readonly Backup[];
-  readonly state: Backup;
   readonly cluster: Cluster;
   /** The host that gets the volumes, and its keeper. */
   readonly host: string;
@@ -51,7 +50,9 @@ export async function restoreData(recovering: Recovering): Promise<void> {
     if (part.image !== undefined && missingImages([part.image], placed).length > 0)
       await restoreImage(recovering, part, part.image).catch(note(part.image));
   }
-  for (const app of appsOf(await stateOf(cluster))) await restoreApp(recovering, app).catch(note(app.name));
+  // A removed app keeps its volumes, unless they were removed with it.
+  for (const app of Object.values((await stateOf(cluster))?.apps ?? {}).filter(({ wipe }) => !wipe))
+    await restoreApp(recovering, app).catch(note(app.name));
   if (failures.length > 0)
     throw new Error(
       [...failures, 'Everything else is restored. Correct this, then run the same command again.'].join('\n'),
@@ -82,25 +83,42 @@ async function restoreApp(recovering: Recovering, app: AppState): Promise<void> 
   const progress = progressLine(process.stderr);
   const snapshots: Record<string, string> = {};
   const lines: string[] = [];
+  const saved = Object.keys(app.volumes).filter((name) => !excluded.includes(name));
+  const chosen = chooseVolumes(
+    recovering,
+    new Map(saved.map((name) => [`${app.name}/${name}`, identityOf(app, name)?.id])),
+  );
   for (const name of Object.keys(app.volumes)) {
     const volume = `${app.name}/${name}`;
     const [wanted, present] = [identityOf(app, name), volumes[volume]?.live?.identity];
     // Its programs may have written to it since an earlier run.
     if (wanted?.host === host && present?.id === wanted.id && present.generation >= wanted.generation) continue;
-    const backup = newestOf(backups, state.cluster, volume);
+    const view = chosen.backups.get(volume);
+    const backup = view && backupNamed(backups, view.id);
     if (excluded.includes(name)) {
       snapshots[name] = await emptySnapshot(keeper, volume, state);
       lines.push(`  volume  ${volume} starts empty, because it has "backup: false"`);
-    } else if (backup === undefined) say(`  volume  ${volume} has no backup`);
+    } else if (backup === undefined) say(lackText(recovering, volume));
     else {
       const { bytes } = backup.parts[0];
       const show = (read: number) => progress.show(`${volume}: ${formatBytes(read)} of ${formatBytes(bytes)}`);
       snapshots[name] = await fetchBackup(restic, keeper, volume, backup, show).finally(progress.clear);
-      lines.push(`  volume  ${volume}, ${formatBytes(bytes)}, with the writes up to ${timeText(backup.atMs)}`);
+      lines.push(
+        `  volume  ${volume}, ${formatBytes(bytes)}, with the writes up to ${timeText(backup.atMs)}${app.removed ? '; its app is removed' : ''}`,
+      );
     }
   }
   if (lines.length > 0) await promote(cluster, app.name, { host, snapshots }, promotionMs);
   lines.forEach(say);
+  if (lines.length > 0) for (const text of chosen.warnings) say(`  warning: ${text}`);
+}
+
+function lackText({ backups, host, untilMs }: Recovering, volume: string): string {
+  const head = `  volume  ${volume} has no backup${untilMs === undefined ? '' : ` up to ${timeText(untilMs)}`}`;
+  const other = backups.find(({ subject }) => subject === volume);
+  if (other === undefined) return head;
+  const command = `stellwerk backups restore ${volume} --host ${host} --backup ${shortId(other.id)}`;
+  return `${head}. One of ${timeText(other.atMs)} has that name, but is of a later time or another volume. To take it:  ${command}`;
 }
 
 /** Unlike `move --empty`, a snapshot can change its host together with restored ones. It gets the files of the image. */
@@ -148,6 +166,5 @@ export async function awaitApps(cluster: Cluster, withinMs: number, say: (line: 
     else say([`${name} lacks instances of ${missing}. See:  stellwerk status ${name}`, ...warnings].join('\n  '));
   }
   if (!isRendered) say('This host has not applied the schedule. See:  stellwerk status');
-  say('If the address has changed, point the domains to this host.');
   return isRendered && apps.every(({ lacking }) => lacking.length === 0);
 }

@@ -3,39 +3,46 @@ import { createWriteStream, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { readKeys } from '../../../agent/access/identity.ts';
+import { drillText } from '../../../apps/model/drill.ts';
 import { installedDataDir } from '../../../apps/setup/host-files.ts';
 import { keyFileOf } from '../../../apps/setup/keys.ts';
 import type { Access } from '../../../apps/storage/backup/access.ts';
-import { type Backup, backupNamed, shortId, stateSubject, viewOf } from '../../../apps/storage/backup/catalog.ts';
+import type { Origin } from '../../../apps/storage/backup/api.ts';
+import { type Backup, shortId } from '../../../apps/storage/backup/catalog.ts';
 import { patienceMs } from '../../../apps/storage/backup/context.ts';
 import { type Recovery, readRecovery, recoveryFileOf } from '../../../apps/storage/backup/recovery-file.ts';
+import type { RecoveryPoint } from '../../../apps/storage/backup/recovery-point.ts';
 import { listBackups, readPart } from '../../../apps/storage/backup/repository.ts';
 import { type Restic, withRestic } from '../../../apps/storage/backup/restic.ts';
-import { hostnameOf } from '../../../apps/storage/backup/state/host.ts';
+import { hostnameOf, storageDirOf } from '../../../apps/storage/backup/state/host.ts';
 import { checkBackup } from '../../../apps/storage/backup/state/read.ts';
 import { restoreBackup } from '../../../apps/storage/backup/state/restore.ts';
 import { hostServices } from '../../../apps/storage/backup/state/services.ts';
 import { keeperOf } from '../../../apps/storage/pool/own-keeper.ts';
 import { isLoopback, splitAddr } from '../../../base/address.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import { removeFile, replaceFile } from '../../../base/replace-file.ts';
 import { accepted, errorOf } from '../../../client/agent.ts';
 import { type Cluster, connectCluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
+import { plainText } from '../../../terminal/plain.ts';
 import { post, sealedFor } from '../../apps/backups/change.ts';
 import { type AccessOptions, askPassword, readAccess } from '../../apps/backups/credentials.ts';
-import { backupLines, timeText } from '../../apps/backups/show.ts';
+import { withoutCluster } from '../../apps/backups/direct.ts';
+import { timeText } from '../../apps/backups/show.ts';
 import { localAddr, readAgentConfig } from '../setup/agent-config.ts';
 import { runSetup } from '../setup/run.ts';
 import { agentOwner, ensureService } from '../setup/service.ts';
 import { writtenOptions } from '../setup/written-options.ts';
-import { detachFromLostHosts } from './detach.ts';
+import { chooseState, type StateWishes, stateLines, statesOf } from './choose-state.ts';
+import { detachFromLostHosts, markAsDrill } from './detach.ts';
 import { awaitApps, restoreData } from './recover-apps.ts';
 
-export interface RecoverOptions extends AccessOptions {
-  readonly backup?: string;
+export interface RecoverOptions extends AccessOptions, StateWishes {
+  readonly drill: boolean;
+  readonly list: boolean;
   readonly address?: string;
   readonly deadline: number;
 }
@@ -44,18 +51,19 @@ const say = (line: string): void => void process.stdout.write(`${line}\n`);
 /** Images pass through it, so it is on the disk that has to hold them anyway. */
 const workDir = join(installedDataDir, 'recovery');
 const answerMs = 2_000;
+const clusterKeyFile = (): string => readAgentConfig().options.clusterKeyFile ?? writtenOptions['cluster-key-file'];
 
 export async function recover(repository: string, options: RecoverOptions): Promise<number> {
+  if (options.list) return listStates(repository, options);
   if (process.getuid?.() !== 0) throw new Error('this needs root: run it with sudo');
   process.umask(0o022);
   const begun = readRecovery(installedDataDir);
-  if (begun === null && existsSync(readAgentConfig().options.clusterKeyFile ?? writtenOptions['cluster-key-file'])) {
+  if (begun === null && existsSync(clusterKeyFile())) {
     throw new Error(
       'this host is in a cluster already. Recover on a host that is not set up, or restore single volumes with: stellwerk backups restore APP/VOLUME',
     );
   }
-  if (begun !== null && !begun.backup.startsWith(options.backup ?? '') && begun.step !== 'state')
-    throw new Error(`this host has the state of the backup ${shortId(begun.backup)} already; omit --backup`);
+  const wishes = wishesOf(begun, options);
   ensureService();
   const access = await readAccess(repository, options, () => askPassword(false));
   rmSync(workDir, { recursive: true, force: true });
@@ -63,49 +71,65 @@ export async function recover(repository: string, options: RecoverOptions): Prom
   const user = agentOwner();
   try {
     const { backups } = await withRestic(access, { workDir, user, stalledMs: patienceMs.request }, listBackups);
-    const state = chooseState(backups, options.backup ?? begun?.backup);
-    return await withRestic(access, { workDir, user, stalledMs: patienceMs.transfer }, (restic) =>
-      perform(begun?.step ?? 'state', { restic, access, backups, state }, options),
+    const state = chooseState(backups, wishes);
+    const found = { access, backups, state, untilMs: wishes.at, isDrill: wishes.drill };
+    return await withRestic(access, { workDir, user, stalledMs: patienceMs.transfer, isReadOnly: true }, (restic) =>
+      perform(begun?.step ?? 'state', { ...found, restic }, options),
     );
   } finally {
     rmSync(workDir, { recursive: true, force: true });
   }
 }
 
-/** The newest backup may be that of a new, empty cluster, so the operator chooses among several clusters. */
-export function chooseState(backups: readonly Backup[], id: string | undefined): Backup {
-  const states = backups.filter(({ subject }) => subject === stateSubject);
-  if (id !== undefined) return backupNamed(states, id);
-  const newest = [...groupBy(states, ({ cluster }) => cluster).values()].flatMap((each) => each.slice(0, 1));
-  if (newest[0] === undefined) throw new Error('the repository has no backup of a cluster');
-  if (newest.length === 1) return newest[0];
-  const lines = backupLines(newest.map(viewOf), true).map((line, index) => {
-    const apps = new Set(newest[index]?.parts.flatMap(({ image }) => image?.split('/')[2] ?? []));
-    return `  ${line}  apps: ${[...apps].join(', ') || 'none'}`;
-  });
-  throw new Error(['the repository has several clusters. Choose one of these with --backup ID:', ...lines].join('\n'));
+/** The part of a recovery that the operator has chosen. It cannot change once the state is restored. */
+export function wishesOf(begun: Recovery | null, options: StateWishes & { readonly drill?: boolean }) {
+  const { backup, cluster, at, drill = false } = options;
+  if (begun === null || begun.step === 'state') {
+    const isSame = backup === undefined && cluster === undefined && at === undefined;
+    const wishes = isSame ? { backup: begun?.backup, at: begun?.untilMs } : { backup, cluster, at };
+    return { ...wishes, drill: drill || begun?.isDrill === true };
+  }
+  if (!begun.backup.startsWith(backup ?? ''))
+    throw new Error(`this host has the state of the backup ${shortId(begun.backup)} already; omit --backup`);
+  if (at !== undefined && at !== begun.untilMs)
+    throw new Error('the recovery of this host has begun with another time; omit --at');
+  if (drill && !begun.isDrill) throw new Error('this host has begun a real recovery, and cannot become a drill');
+  return { backup: begun.backup, cluster, at: begun.untilMs, drill: begun.isDrill === true };
 }
 
-interface Found {
+async function listStates(repository: string, options: RecoverOptions): Promise<number> {
+  const { backups } = await withoutCluster(repository, options, patienceMs.request, listBackups);
+  process.stdout.write(plainText(stateLines(statesOf(backups, options.cluster).toReversed())));
+  return exits.fine;
+}
+
+interface Found extends RecoveryPoint {
   readonly restic: Restic;
   readonly access: Access;
-  readonly backups: readonly Backup[];
-  readonly state: Backup;
+  readonly isDrill: boolean;
 }
 
 async function perform(first: Recovery['step'], found: Found, { address, deadline }: RecoverOptions): Promise<number> {
-  const { restic, access, backups, state } = found;
+  const { restic, access, backups, state, untilMs, isDrill } = found;
+  const origin: Origin = {
+    cluster: state.cluster,
+    backup: state.id,
+    atMs: Date.now(),
+    ...(untilMs !== undefined && { untilMs }),
+  };
   const file = recoveryFileOf(installedDataDir);
   const begin = (step: Recovery['step']): void =>
-    replaceFile(file, `${JSON.stringify({ backup: state.id, step } satisfies Recovery)}\n`, {
+    replaceFile(file, `${JSON.stringify({ backup: state.id, step, untilMs, isDrill } satisfies Recovery)}\n`, {
       mode: 0o644,
       durable: true,
     });
   say(`Recovering the cluster ${state.cluster} from the backup ${shortId(state.id)} of ${timeText(state.atMs)}.`);
+  if (isDrill) say(drillText);
   if (first === 'state') {
     await refuseSurvivors(state);
     begin('state');
     await restoreState(restic, state);
+    if (isDrill) markAsDrill(storageDirOf('/'), readKeys(clusterKeyFile()), origin);
     say('Keys, people, secrets, certificates and the list of apps are restored.');
     begin('data');
   }
@@ -117,11 +141,23 @@ async function perform(first: Recovery['step'], found: Found, { address, deadlin
     if (first !== 'apps') {
       const sign = findSigner(keyFileOf(options.configDir, 'deploy'), {});
       const keeper = keeperOf(options.lithosMaster);
-      await restoreData({ restic, backups, state, cluster, keeper, sign, workDir, host: hostnameOf('/'), say });
-      await continueBackups(cluster, access);
+      await restoreData({
+        restic,
+        backups,
+        state,
+        untilMs,
+        cluster,
+        keeper,
+        sign,
+        workDir,
+        host: hostnameOf('/'),
+        say,
+      });
+      if (!isDrill) await continueBackups(cluster, access, origin);
       begin('apps');
     }
     const isServing = await awaitApps(cluster, deadline, say);
+    if (!isDrill) say('If the address has changed, point the domains to this host.');
     if (isServing) removeFile(file);
     return isServing ? exits.fine : exits.partly;
   } finally {
@@ -160,9 +196,13 @@ async function restoreState(restic: Restic, { parts: [part] }: Backup): Promise<
   detachFromLostHosts('/');
 }
 
-/** The recovered cluster gets a new id, so it never deletes a backup of the lost one, even if this is only a drill. */
-async function continueBackups(cluster: Cluster, access: Access): Promise<void> {
-  const reply = await post(cluster, 'repository', { sealed: await sealedFor(cluster, access), isNewCluster: true });
+/** The recovered cluster gets a new id, so it never deletes a backup of the lost one. */
+async function continueBackups(cluster: Cluster, access: Access, origin: Origin): Promise<void> {
+  const reply = await post(cluster, 'repository', {
+    sealed: await sealedFor(cluster, access),
+    isNewCluster: true,
+    origin,
+  });
   if (reply.status === 200) return say('Backups continue in the same repository. Those of the lost cluster stay.');
   accepted(await post(cluster, 'off', {}));
   say(`Backups are off: ${errorOf(reply)}\nTo start them again:  stellwerk backups setup ${access.repository}`);

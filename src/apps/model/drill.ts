@@ -1,0 +1,14 @@
+// A drill is a recovered cluster whose original may still run. A shared record marks it, so the mark outlasts restarts
+// and reaches the hosts that join.
+import type { Records } from '../certificates/catalog.ts';
+import type { Origin } from '../storage/backup/api.ts';
+
+export const drillKey = 'backups/drill';
+
+/** Undefined: the cluster is no drill. */
+export function drillOf(records: Pick<Records, 'all'>): Origin | undefined {
+  return records.all('backups').get('drill') as Origin | undefined;
+}
+
+export const drillText =
+  'This cluster is a drill. It makes no backups, runs no jobs, sends no notifications and orders no certificates.';

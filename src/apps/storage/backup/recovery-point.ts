@@ -1,0 +1,64 @@
+// Decides which backups a recovery of the whole cluster takes.
+import { type Backup, shortId, viewOf } from './catalog.ts';
+import { type Chosen, chooseSets, setOf, withoutSuperseded } from './sets.ts';
+
+export interface RecoveryPoint {
+  /** All in the repository, newest first. */
+  readonly backups: readonly Backup[];
+  readonly state: Backup;
+  /** No backup after this time is taken. */
+  readonly untilMs?: number | undefined;
+}
+
+/** The ids that the state has for the volumes of one app, by `APP/VOLUME`. A state of version 0.2.0 has none. */
+export type VolumeIds = ReadonlyMap<string, string | undefined>;
+
+/** A backup that is later than this after the state never counts as a part of the same run. */
+const maxRunMs = 3_600_000;
+
+/** The newest state gets the newest backups, and an earlier one those of its own time. */
+export function chooseVolumes(point: RecoveryPoint, ids: VolumeIds): Chosen {
+  const { backups, state, untilMs } = point;
+  const own = backups.filter(({ cluster }) => cluster === state.cluster);
+  const isNewest = own.find(({ subject }) => subject === state.subject)?.id === state.id;
+  const volumes = [...ids].map(([name, id]) => ({ name, series: own.filter((each) => isOf(each, name, id)) }));
+  const sets = new Set(
+    volumes.flatMap(({ series }) => {
+      const limitMs = untilMs ?? (isNewest ? Number.POSITIVE_INFINITY : endOfRun(state, series));
+      return series.filter(({ atMs }) => atMs <= limitMs).map(setOf);
+    }),
+  );
+  const candidates = volumes.map(
+    ({ name, series }) =>
+      [name, withoutSuperseded(series.filter((each) => sets.has(setOf(each))).map(viewOf))] as const,
+  );
+  const inherited = ofOrigin(point, new Map([...ids].filter(([name]) => !new Map(candidates).get(name)?.length)));
+  return chooseSets(new Map(candidates.map(([name, all]) => [name, all.length > 0 ? all : inherited(name)])));
+}
+
+/** The id also finds the backups from before a rename. */
+function isOf({ subject, meta }: Backup, name: string, id: string | undefined): boolean {
+  if (id === undefined || !meta?.volume) return subject === name;
+  return meta.volume.id === id && subject.split('/')[0] === name.split('/')[0];
+}
+
+/** A run saves the state and the volumes one after the other, so the backup that belongs to a state may follow it. */
+function endOfRun(state: Backup, series: readonly Backup[]): number {
+  const before = series.find(({ atMs }) => atMs <= state.atMs);
+  const after = series.findLast(({ atMs }) => atMs > state.atMs);
+  if (after === undefined || before === undefined) return after?.atMs ?? state.atMs;
+  const isSameRun =
+    state.run === undefined || after.run === undefined
+      ? after.atMs - state.atMs < state.atMs - before.atMs
+      : after.run === state.run && before.run !== state.run;
+  return isSameRun && after.atMs - state.atMs <= maxRunMs ? after.atMs : state.atMs;
+}
+
+/** A recovered cluster may have no backup of its own yet, and never makes one of a volume that no release uses. */
+function ofOrigin({ backups, state: { cluster, origin } }: RecoveryPoint, ids: VolumeIds) {
+  // The original may have continued to run.
+  const earlier = backups.filter((each) => each.cluster !== cluster && each.atMs <= (origin?.atMs ?? 0));
+  const state = origin && earlier.find(({ id }) => shortId(id) === shortId(origin.backup));
+  const chosen = state && chooseVolumes({ backups: earlier, state, untilMs: origin.untilMs }, ids);
+  return (name: string) => [chosen?.backups.get(name) ?? []].flat();
+}

@@ -1,0 +1,46 @@
+// Chooses the backups for `backups restore`.
+import type { BackupView } from '../../../apps/storage/backup/api.ts';
+import { type Chosen, chooseSets, setOf, withoutSuperseded } from '../../../apps/storage/backup/sets.ts';
+import { timeText } from './show.ts';
+
+export interface Wishes {
+  /** The id of this cluster. */
+  readonly cluster: string | null;
+  readonly backup?: string | undefined;
+  readonly at?: number | undefined;
+}
+
+/** `all` is newest first. Throws unless each volume has a backup. */
+export function chooseBackups(all: readonly BackupView[], volumes: readonly string[], wishes: Wishes): Chosen {
+  const { cluster, backup, at } = wishes;
+  const named = all.find(({ id }) => id === backup);
+  if (backup !== undefined && named === undefined)
+    throw new Error(`there is no backup ${backup}; see: stellwerk backups list --all`);
+  const candidatesOf = (volume: string): readonly BackupView[] => {
+    if (named !== undefined) return volumes.length === 1 ? [named] : beside(all, named, volume);
+    const own = all.filter(
+      (each) => each.subject === volume && each.cluster === cluster && each.atMs <= (at ?? each.atMs),
+    );
+    if (own.length > 0) return withoutSuperseded(own.filter((each) => each.volume?.id === own[0]?.volume?.id));
+    const until = at === undefined ? '' : ` up to ${timeText(at)}`;
+    const other = all.find((each) => each.subject === volume && each.atMs <= (at ?? each.atMs));
+    const way = other
+      ? `. The cluster ${other.cluster} has one of ${timeText(other.atMs)}; to take it, use --backup ${other.id}`
+      : '; see: stellwerk backups list --all';
+    throw new Error(`this cluster has no backup of ${volume}${until}${way}`);
+  };
+  return chooseSets(new Map(volumes.map((volume) => [volume, candidatesOf(volume)])));
+}
+
+/** The backup of the volume in the set of `named`. If another host has saved the volume, the nearest one. */
+function beside(all: readonly BackupView[], named: BackupView, volume: string): readonly BackupView[] {
+  const subject = `${named.subject.split('/')[0]}/${volume.split('/')[1]}`;
+  const distance = ({ atMs }: BackupView): number => Math.abs(atMs - named.atMs);
+  const [nearest] = all
+    .filter((each) => each.cluster === named.cluster && each.subject === subject)
+    .sort((a, b) => distance(a) - distance(b));
+  if (nearest !== undefined && (nearest.host !== named.host || setOf(nearest) === setOf(named))) return [nearest];
+  throw new Error(
+    `${subject} has no backup from the moment of ${named.id}. Choose another one, or restore the volumes one by one`,
+  );
+}

@@ -1,0 +1,45 @@
+// Chooses the backup of the state from which a cluster is recovered.
+import { type Backup, backupNamed, shortId, stateSubject, viewOf } from '../../../apps/storage/backup/catalog.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { aligned } from '../../../terminal/table.ts';
+import { originText, timeText } from '../../apps/backups/show.ts';
+
+export interface StateWishes {
+  readonly backup?: string | undefined;
+  readonly cluster?: string | undefined;
+  readonly at?: number | undefined;
+}
+
+export function statesOf(backups: readonly Backup[], cluster: string | undefined): readonly Backup[] {
+  const states = backups.filter((each) => each.subject === stateSubject && each.cluster === (cluster ?? each.cluster));
+  if (states.length > 0) return states;
+  throw new Error(`the repository has no backup of ${cluster === undefined ? 'a cluster' : `the cluster ${cluster}`}`);
+}
+
+/** The newest backup may be that of a new, empty cluster, so the operator chooses among several clusters. */
+export function chooseState(backups: readonly Backup[], { backup, cluster, at }: StateWishes): Backup {
+  const states = statesOf(backups, cluster);
+  if (backup !== undefined) {
+    if (!states.some(({ id }) => id.startsWith(backup)))
+      throw new Error(`the repository has no backup ${backup} of a state; --list shows them`);
+    return backupNamed(states, backup);
+  }
+  const newest = [...groupBy(states, (each) => each.cluster).values()].flatMap((each) => each.slice(0, 1));
+  if (newest.length > 1) {
+    const head = 'the repository has several clusters. Choose one with --cluster ID, or a state with --backup ID:';
+    throw new Error([head, ...stateLines(newest).map((line) => `  ${line}`)].join('\n'));
+  }
+  const state = states.find(({ atMs }) => atMs <= (at ?? atMs));
+  if (state !== undefined) return state;
+  throw new Error(`the oldest backup of the state is of ${timeText(states.at(-1)?.atMs ?? 0)}`);
+}
+
+export function stateLines(states: readonly Backup[]): readonly string[] {
+  return aligned(
+    states.map((state) => {
+      const apps = new Set(state.parts.flatMap(({ image }) => image?.split('/')[2] ?? []));
+      const head = [shortId(state.id), `cluster ${state.cluster}`, timeText(state.atMs), state.host];
+      return [...head, `apps: ${[...apps].join(', ') || 'none'}`, originText(viewOf(state))];
+    }),
+  );
+}
