@@ -226,6 +226,14 @@ describe('a host that shuts down', () => {
     ]);
   });
 
+  it('gives that as the reason for an instance that is not ready', async () => {
+    const { cluster, home } = await clusterWith();
+    const facts = { ...home.facts(), shutting_down: true, instances: {} } as const;
+    home.facts = () => facts;
+    await cluster.round();
+    expect(cluster.app?.instances['db-r1-0']?.detail).toContain('its host shuts down');
+  });
+
   it('waits for a copy from after the stop, but only briefly for one that fails', async () => {
     const { cluster, home, copy } = await clusterWith();
     const awaits = (upTo: number, problem: string | null, waitedMs: number) => {

@@ -1,5 +1,5 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
-import type { ContainerEnd, ContainerStatus } from '../../lithos/tree/status.ts';
+import { awaitsKeeper, type ContainerEnd, type ContainerStatus } from '../../lithos/tree/status.ts';
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './check-series.ts';
 import type { InstanceFacts } from './facts.ts';
@@ -72,6 +72,7 @@ export function instanceFacts(
   if (phase === 'stopping') return {};
   if (container.waitsFor) return { detail: `waits for ${container.waitsFor}, which still has its volume` };
   if (phase === 'ended' && process !== undefined) return { ready: true, finished: true };
+  if (phase === 'waiting' && awaitsKeeper(lastEnd)) return { detail: 'waits until the keeper releases its volume' };
   const end = endText(lastEnd, memoryLimit);
   if (phase === 'ended') return { result: { ok: lastEnd?.exitCode === 0, text: `ended ${end}` } };
   const ends = lastEnd === null ? {} : { ends: restarts + Number(phase === 'waiting'), last_end: end };

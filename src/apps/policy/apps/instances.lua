@@ -165,6 +165,7 @@ function instances.observe(round, app)
       is_gone = not facts and instance.stopping and host.facts.applied.roles >= instance.stopping.serial
       facts = facts or {}
       instance.ready, instance.port, instance.detail = facts.ready, facts.port, facts.detail
+      if host.facts.shutting_down and not facts.ready then instance.detail = 'was stopped, because its host shuts down' end
       instance.asleep, instance.waking, instance.sleep_obstacle = facts.asleep, facts.waking, facts.sleep_obstacle
       instance.target = instance.target or facts.target
       instance.failing = facts.failing and (instance.failing or round.now) or nil
