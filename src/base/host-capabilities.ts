@@ -37,6 +37,7 @@ export const capabilities = {
   tunnel: { level: 2, what: 'the tunnel' },
   ui: { level: 2, what: 'the web UI through this command' },
   'backup-stops': { level: 3, what: 'stops for backups that the scheduler orders' },
+  disk: { level: 3, what: 'the report of its disk' },
   'volume-orders': { level: 3, what: 'renames and removals of volumes that the scheduler completes' },
 } as const satisfies Record<string, { readonly level: number; readonly what: string }>;
 

@@ -20,7 +20,7 @@ const electionLimitMs = 5_000;
 const actionLimitMs = 20_000;
 
 /** Other programs on this host can cause these problems. */
-const hostProblems: readonly string[] = ['disk-full', 'memory-low', 'oom-kills'];
+const hostProblems: readonly string[] = ['disk-full', 'no-room-for-release', 'memory-low', 'oom-kills'];
 
 class StepFailed extends Error {}
 

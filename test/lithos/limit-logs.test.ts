@@ -5,13 +5,20 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  truncateSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type InstanceLogFiles, limitLog, removeOldLogs, surplusLogs } from '../../src/lithos/logs/limit-logs.ts';
+import {
+  type InstanceLogFiles,
+  limitLog,
+  removeOldLogs,
+  surplusLogs,
+  yieldLogs,
+} from '../../src/lithos/logs/limit-logs.ts';
 import { containerAddon } from '../../src/native/container.ts';
 
 const mib = 1024 * 1024;
@@ -85,5 +92,18 @@ describe('logs of instances that no longer exist', () => {
     write('web.0.log', line, 1);
     removeOldLogs(dir, (name) => name === 'shop/web.0', { bytes: 101_000, files: 0 });
     expect(readdirSync(join(dir, 'shop')).sort()).toEqual(['access.1.log', 'new.0.log', 'web.0.log']);
+  });
+});
+
+describe('logs on a nearly full disk', () => {
+  it('lose the oldest files of the largest log, and only as many as the disk lacks', () => {
+    const mebibyte = 2 ** 20;
+    mkdirSync(join(dir, 'shop'));
+    for (const name of ['web.0.log', 'web.0.log.1', 'web.0.log.2', 'web.0.log.3', 'db.0.log', 'db.0.log.1']) {
+      writeFileSync(join(dir, 'shop', name), '2026-01-01T00:00:00.000Z line\n');
+      truncateSync(join(dir, 'shop', name), 50 * mebibyte);
+    }
+    yieldLogs(dir, { bytes: 4096 * mebibyte, freeBytes: 450 * mebibyte });
+    expect(readdirSync(join(dir, 'shop')).sort()).toEqual(['db.0.log', 'db.0.log.1', 'web.0.log', 'web.0.log.1']);
   });
 });

@@ -52,7 +52,7 @@ export interface AppsOptions extends StorageOptions, AgentPorts {
 
 export interface Apps {
   settings(): HostSettings | null;
-  readonly storage: Pick<Storage, 'backups' | 'routes' | 'streams' | 'peerStreams' | 'beforeHostShutdown'>;
+  readonly storage: Pick<Storage, 'kept' | 'backups' | 'routes' | 'streams' | 'peerStreams' | 'beforeHostShutdown'>;
   /** `input.hosts` of the scheduler. */
   hosts(): JsonObject;
   /** Additional fields of `machine` for the templates of a role. */
@@ -214,6 +214,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       paths: { hostname: peers.self.hostname, peers: paths.blocked() },
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),
+      kept: storage.kept(),
     }),
   };
 }

@@ -9,6 +9,7 @@ export const eventKinds = [
   'move',
   'failover',
   'restore',
+  'snapshots-deleted',
   'replace',
   'regression',
   'restart',

@@ -11,6 +11,7 @@ import type { Served } from '../parts/served.ts';
 import { openTimeline } from './files.ts';
 import { updateEventId } from './of-apps.ts';
 import { type Container, containerEvents } from './of-containers.ts';
+import { earlyDeletionEvents } from './of-pool.ts';
 import { certificateEvents, datedEvents } from './of-records.ts';
 import { sleepEvents } from './of-sleep.ts';
 import { startReplica } from './replica.ts';
@@ -20,7 +21,7 @@ import { type ClusterWatchOptions, watchCluster } from './watch-cluster.ts';
 
 export interface EventSources extends Pick<ClusterWatchOptions, 'ownAlerts' | 'overview'> {
   readonly verwalter: Pick<Verwalter, 'schedule' | 'onChange'>;
-  readonly apps: Pick<Apps, 'compare' | 'showChanges'>;
+  readonly apps: Pick<Apps, 'compare' | 'showChanges' | 'storage'>;
 }
 
 /** The recorder asks all hosts, so it looks less often in a large cluster. */
@@ -70,6 +71,7 @@ export function startEvents(node: AgentNode, sources: EventSources, { stops, war
   const lookAtCluster = watchCluster({ ...sources, timeline, replica, cluster, http, onContainers, nowMs });
   const clusterWatch = repeater(async () => {
     isCaughtUp = true;
+    replica.publish(earlyDeletionEvents(node.hostname, sources.apps.storage.kept()?.earlyDeletions ?? []));
     await lookAtCluster();
     return Math.max(look.everyMs, look.msPerHost * cluster.members().length);
   }, log);

@@ -2,6 +2,7 @@ import { appFindings } from './apps.ts';
 import { backupFindings } from './backups.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
 import { datacenterFindings } from './datacenters.ts';
+import { diskFindings } from './disks.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import { hostFaultFindings } from './host-faults.ts';
 import { missingImageFindings, revokedImageFindings } from './images.ts';
@@ -25,6 +26,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   heldFindings,
   errorFindings,
   spaceFindings,
+  diskFindings,
   storageFindings,
   receiverFindings,
   alertFindings,

@@ -2,6 +2,7 @@ import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import type { BackupsView } from '../../apps/storage/backup/api.ts';
+import type { KeeperList } from '../../apps/storage/pool/api.ts';
 import type { KeptFile } from '../../base/stored-file.ts';
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
@@ -121,4 +122,6 @@ export interface AppsFacts {
   readonly state: AppsState | null;
   /** The state in the schedule that this node holds, also if it does not lead. */
   readonly held?: AppsState | null;
+  /** The last answer of the keeper. */
+  readonly kept?: KeeperList | null;
 }

@@ -27,6 +27,7 @@ export interface StorageOptions {
   readonly configDir: string;
   readonly syncDir: string;
   readonly storageDir: string;
+  readonly logDir: string;
   readonly lithosMaster: string;
   readonly dryRun: boolean;
 }

@@ -1,5 +1,6 @@
 import { startBackups } from './backup/start.ts';
 import type { Lifetime, StorageContext, StorageHost, StorageOptions } from './context.ts';
+import { diskRoutes } from './disk-routes.ts';
 import { keeperOf } from './pool/own-keeper.ts';
 import { startReplication } from './replication/start.ts';
 import { volumeRoutes } from './routes.ts';
@@ -27,11 +28,13 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
     }),
     beforeHostShutdown: shutdown.run,
     problems: replication.problems,
+    kept: replication.list,
     backups: backups.view,
     backupStatus: backups.status,
     routes: [
       ...replication.routes,
       ...backups.routes,
+      ...diskRoutes(context),
       ...volumeRoutes({ peers, http, state: host.state, keeper, kept: replication.list }),
     ],
     streams: [tar.stream],

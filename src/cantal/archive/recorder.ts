@@ -2,6 +2,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { allowedBytes, diskOf } from '../../base/disk-budget.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { writeDurably } from '../../base/replace-file.ts';
 import { plainHistory, type SeriesSource } from '../query/source.ts';
@@ -70,10 +71,13 @@ export function startRecorder({ folder, maxBytes, moment, log }: RecorderOptions
       ...file,
       bytes: statSync(join(folder, file.name), { throwIfNoEntry: false })?.size ?? 0,
     }));
-    const surplus = surplusOf(files, maxBytes);
+    const usedBytes = files.reduce((sum, { bytes }) => sum + bytes, 0);
+    const allowed = Math.min(maxBytes, allowedBytes('history', usedBytes, diskOf(folder)));
+    const surplus = surplusOf(files, allowed);
+    const fix = allowed < maxBytes ? 'Free space on the disk' : 'Raise --archive-size';
     for (const { name } of surplus.files) await rm(join(folder, name), { force: true });
     if (surplus.isShortened && !isShortened)
-      log(`${folder}: ${formatBytes(maxBytes)} hold less than ${keptDays} days of history. Raise --archive-size`);
+      log(`${folder}: ${formatBytes(allowed)} hold less than ${keptDays} days of history. ${fix}`);
     isShortened ||= surplus.isShortened;
     const kept = files.filter((file) => !surplus.files.includes(file));
     status = { ...status, bytes: kept.reduce((sum, { bytes }) => sum + bytes, 0), since: kept[0]?.startMs ?? null };

@@ -58,6 +58,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../apps/commands.ts')).moveCommand();
     case 'volume':
       return (await import('../apps/volume/command.ts')).volumeCommand();
+    case 'disk':
+      return (await import('../apps/disk/command.ts')).diskCommand();
     case 'remove':
       return (await import('../apps/commands.ts')).removeCommand();
     case 'delegate':

@@ -26,6 +26,7 @@ const cluster = {
   ui: 'open the web UI through ssh, logged in',
   notify: 'send problems to a chat, a phone or by mail',
   events: 'print the timeline of deployments, kills and problems',
+  disk: 'show what takes the disks of the hosts, and what can be freed',
   alerts: 'list alerts, silences and receivers',
   silence: 'suppress notifications for a limited time',
   drain: 'empty a host before maintenance',

@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, lstatSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { allowedBytes, type Space } from '../../base/disk-budget.ts';
 import { entriesOf } from '../../base/folder-entries.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import type { LogLimit } from '../config/master-config.ts';
@@ -101,6 +102,27 @@ export function removeOldLogs(stdioLogDir: string, isWanted: (name: string) => b
   for (const { paths } of surplusLogs(instanceLogs(stdioLogDir), isWanted, limit)) {
     // Other programs may have folders there too, if the operator has chosen a folder such as /var/log.
     for (const path of paths) if (beginsWithTime(path)) rmSync(path, { force: true });
+  }
+}
+
+/** On a nearly full disk, removes rotated logs of instances, always the oldest file of the largest log. */
+export function yieldLogs(stdioLogDir: string, disk: Space): void {
+  if (allowedBytes('logs', 0, disk) === Number.POSITIVE_INFINITY) return;
+  const numberOf = (path: string): number => Number(/\.log\.(\d+)$/.exec(path)?.[1] ?? 0);
+  const logs = instanceLogs(stdioLogDir).map(({ bytes, paths }) => ({
+    bytes,
+    rotated: paths.filter((path) => numberOf(path) > 0).sort((a, b) => numberOf(a) - numberOf(b)),
+  }));
+  const usedBytes = (): number => logs.reduce((sum, { bytes }) => sum + bytes, 0);
+  const allowed = allowedBytes('logs', usedBytes(), disk);
+  while (usedBytes() > allowed) {
+    const [log] = logs.filter(({ rotated }) => rotated.length > 0).sort((a, b) => b.bytes - a.bytes);
+    const path = log?.rotated.pop();
+    if (log === undefined || path === undefined) return;
+    const bytes = logSize(path);
+    if (bytes < 0 || !beginsWithTime(path)) continue;
+    rmSync(path, { force: true });
+    log.bytes -= bytes;
   }
 }
 

@@ -1,8 +1,10 @@
+import { existsSync } from 'node:fs';
+import { diskOf } from '../../base/disk-budget.ts';
 import type { LogLimit, MasterConfig } from '../config/master-config.ts';
 import type { State } from '../supervise/state.ts';
 import { growingFiles } from './growing-files.ts';
 import { instanceLogOf, sharedLogOf } from './instance-log.ts';
-import { limitLog, logSize, removeOldLogs } from './limit-logs.ts';
+import { limitLog, logSize, removeOldLogs, yieldLogs } from './limit-logs.ts';
 
 /** The interval between checks for logs of instances that no longer exist. */
 const oldLogsMs = 60_000;
@@ -29,6 +31,7 @@ export function logLimiter(master: MasterConfig, reopenLogs: () => void): (state
     if (performance.now() < oldLogsAtMs) return;
     oldLogsAtMs = performance.now() + oldLogsMs;
     removeOldLogs(stdioLogDir, (name) => state.instances.has(name), instanceLogLimit);
+    if (existsSync(stdioLogDir)) yieldLogs(stdioLogDir, diskOf(stdioLogDir));
   };
 }
 

@@ -1,5 +1,6 @@
 import { type FSWatcher, statSync, watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { diskOf } from '../../base/disk-budget.ts';
 import type { Signed } from '../../ssh/signature.ts';
 import { shareOf } from '../image/path.ts';
 import type { Catalog, StoredImage, StoredShare } from '../protocols.ts';
@@ -31,6 +32,22 @@ export function ticketsDigest(tickets: readonly Signed[]): string {
   );
 }
 
+const measureEveryMs = 5_000;
+
+/** Returns the same object after a small change, because each change reaches the scheduler. */
+export function withFreeSpace(share: StoredShare): StoredShare {
+  const { directory, freeBytes: known, keepFreeBytes = 0 } = share;
+  if (directory === null || known === null) return share;
+  try {
+    const { freeBytes } = diskOf(directory);
+    const isSmall = Math.abs(freeBytes - known) < Math.max(0.1 * (known - keepFreeBytes), 16 * 2 ** 20);
+    return isSmall ? share : { ...share, freeBytes };
+  } catch {
+    // The placer reports a folder that is missing.
+    return share;
+  }
+}
+
 /** The mover's copy of the placer's state. It asks the placer again only after a change. */
 export class Inventory {
   shares: readonly StoredShare[] = [];
@@ -55,6 +72,15 @@ export class Inventory {
   constructor(placer: Pick<PlacerLink, 'call' | 'grants'>, onChange: () => void) {
     this.#placer = placer;
     this.#onChange = onChange;
+    setInterval(() => this.#measure(), measureEveryMs).unref();
+  }
+
+  /** Other programs fill and free the disk too, and the next survey may be hours away. */
+  #measure(): void {
+    const shares = this.shares.map(withFreeSpace);
+    if (shares.every((share, index) => share === this.shares[index])) return;
+    this.shares = shares;
+    this.#onChange();
   }
 
   hasShare(name: string): boolean {

@@ -402,13 +402,17 @@ export class Mover {
     const refused = [...unstored.values()]
       .filter(({ refusal }) => refusal !== null)
       .map((each) => this.#unstoredView(each));
-    return shares.map((share) => ({
-      ...share,
-      images: [
+    return shares.map((share) => {
+      const images = [
         ...share.images.map((image) => this.#fetches.view(image)),
         ...refused.filter(({ path }) => shareOf(path) === share.name),
-      ].sort((a, b) => b.time - a.time),
-    }));
+      ].sort((a, b) => b.time - a.time);
+      const largestBytes = images.reduce(
+        (max, { state, bytes }) => (state === 'ready' ? Math.max(max, bytes) : max),
+        0,
+      );
+      return { ...share, largestBytes, images };
+    });
   }
 
   #ready(): Summary['ready'] {

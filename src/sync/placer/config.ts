@@ -39,7 +39,8 @@ const schema = record('share config', {
   lithos: optional(nullable(fileName), null),
   owners: optional(nullable(idRanges), null),
   'max-size': optional(count, 20 * 2 ** 30),
-  'keep-free': optional(count, 2 * 2 ** 30),
+  // Null: the reserve of the disk.
+  'keep-free': optional(nullable(count), null),
   check: optional(list(text), []),
 });
 

@@ -11,12 +11,12 @@ import {
   readFileSync,
   renameSync,
   rmdirSync,
-  statfsSync,
   unlinkSync,
 } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { workOn } from '../../base/at-once.ts';
+import { diskOf, reserveBytes } from '../../base/disk-budget.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { renameAtomically } from '../../native/sync.ts';
 import { closing, openFolder, openIn } from '../image/files.ts';
@@ -42,11 +42,16 @@ export function isDiskFull(error: unknown): boolean {
 }
 
 export function freeBytes(folder: string): number {
-  const { bavail, bsize } = statfsSync(folder);
-  return bavail * bsize;
+  return diskOf(folder).freeBytes;
 }
 
-export function expectSpace(folder: string, bytes: number, keepFree: number): void {
+/** `configured` is `keep-free` of a share. */
+export function keepFreeOf(folder: string, configured: number | null): number {
+  return configured ?? reserveBytes(diskOf(folder));
+}
+
+export function expectSpace(folder: string, bytes: number, configured: number | null): void {
+  const keepFree = keepFreeOf(folder, configured);
   const lacking = bytes + keepFree - freeBytes(folder);
   if (lacking <= 0) return;
   const message = `${formatBytes(lacking)} more space needed (keep-free is ${formatBytes(keepFree)})`;

@@ -16,7 +16,7 @@ import type {
 import { readTicket, type Ticket } from '../trust/ticket.ts';
 import { Builder } from './builder.ts';
 import { loadShares, type ShareConfig } from './config.ts';
-import { codeOf, freeBytes } from './folders.ts';
+import { codeOf, freeBytes, keepFreeOf } from './folders.ts';
 import { SharePlacer } from './keeper.ts';
 import { signersOf, signerText, ticketProblem, uploadRefusal } from './rules.ts';
 
@@ -192,7 +192,7 @@ export class Placer {
       name,
       directory: keeper.authority.share.directory,
       freeBytes: freeBytes(dirname(keeper.store.stateDir)),
-      keepFreeBytes: keeper.authority.share.keepFree,
+      keepFreeBytes: keepFreeOf(dirname(keeper.store.stateDir), keeper.authority.share.keepFree),
       problems: [...problems, ...keeper.problems],
       images: keeper.images(),
     };

@@ -22,7 +22,12 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'node-gone': [{ host: 'web2' }],
   'version-difference': [{ of: 'tree' }],
   'host-fault': [{ fix: 'boot another kernel', stopsApps: true }],
-  'disk-full': [{ isNearlyEmpty: true, hasVolumes: true }],
+  'disk-full': [true, false].map((hasVolumes) => ({ isNearlyEmpty: true, hasVolumes })),
+  'pool-full': [
+    { kept: undefined },
+    { kept: { volume: 'shop/db', kept: [true, true, false].map((isRemoved) => ({ id: 's1', isRemoved })) } },
+  ],
+  'volume-limit': [{ volume: 'db', isReached: true }],
   'memory-low': [{ isNearlyEmpty: true }],
   'storage-error': [{ of: 'records' }],
   'records-unverified': [{ file: '/records-unverified.json' }],

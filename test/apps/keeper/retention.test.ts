@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Snapshot, SnapshotReason } from '../../../src/apps/storage/pool/api.ts';
 import { expendable, expired, type History, weekMs } from '../../../src/apps/storage/pool/retention.ts';
-import { growthOf, spareBytes } from '../../../src/apps/storage/pool/space.ts';
+import { growthOf } from '../../../src/apps/storage/pool/space.ts';
 
 const [minute, hour, gibibyte] = [60_000, 3_600_000, 2 ** 30];
 
@@ -111,7 +111,5 @@ describe('a pool file', () => {
     expect(growthOf({ bytes: 2 * gibibyte, freeBytes: 1.9 * gibibyte }, 50 * gibibyte)).toBe(0);
     expect(growthOf({ bytes: 2 * gibibyte, freeBytes: gibibyte }, 50 * gibibyte)).toBe(gibibyte);
     expect(growthOf({ bytes: 100 * gibibyte, freeBytes: 0 }, 3 * gibibyte)).toBe(3 * gibibyte);
-    expect(spareBytes({ bytes: 40 * gibibyte, freeBytes: 5 * gibibyte })).toBe(3 * gibibyte);
-    expect(spareBytes({ bytes: 10 * gibibyte, freeBytes: gibibyte / 2 })).toBe(0);
   });
 });

@@ -19,6 +19,7 @@ export class KeeperProcess {
   isSlow = false;
 
   readonly calls: ReplicationKeeper = {
+    usage: async () => [],
     list: () => this.#call(() => this.#disk.list()),
     snapshot: (volumes, { reason, hold }) =>
       Promise.all(volumes.map((volume) => this.#call(() => this.#disk.take(volume, reason, hold)))),

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isSubvolume } from '../../../src/lithos/volumes/pool.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { stellwerk } from '../../support/cluster/host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -41,5 +42,16 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
     expect(readFileSync(host.path('data/volumes/shop/data/file'), 'utf8')).toBe('kept\n');
     await output('deploy');
     expect(await output('exec', '--', 'cat', '/tmp/file')).toContain('kept');
+  });
+
+  it('is named by stellwerk disk after its removal, with the command that frees its space', async () => {
+    await output('exec', '--', 'sh', '-c', 'head -c 4194304 /dev/zero > /tmp/big');
+    await output('remove', 'shop', '--volumes');
+    await cluster.until('the removal', () => !existsSync(cluster.host(1).path('data/volumes/shop')));
+    const report = await output('disk');
+    expect(report).toMatch(/pool file +512 MiB.*4(\.\d)? MiB in the removed volume shop\/data/s);
+    const [command = '', ...words] = /stellwerk (volume remove .*)/.exec(report)?.[1]?.split(' ') ?? [];
+    await succeed(cluster.exec([...stellwerk, command, ...words, '--to', cluster.entry.addr]));
+    expect(await output('disk')).not.toContain('shop/data');
   });
 });

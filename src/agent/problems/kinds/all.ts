@@ -6,6 +6,7 @@ import { clusterKinds } from './cluster.ts';
 import { containerKinds } from './containers.ts';
 import { datacenterKinds } from './datacenters.ts';
 import type { Causes, Declaration } from './declaration.ts';
+import { diskKinds } from './disks.ts';
 import { hostKinds } from './hosts.ts';
 import { imageKinds } from './images.ts';
 import { monitoringKinds, ruleCauses } from './monitoring.ts';
@@ -15,6 +16,7 @@ import { schedulingKinds } from './scheduling.ts';
 export const problemKinds = {
   ...clusterKinds,
   ...hostKinds,
+  ...diskKinds,
   ...networkKinds,
   ...containerKinds,
   ...schedulingKinds,

@@ -34,7 +34,9 @@ export const hostKinds = {
     except: nearlyEmpty,
     page: 'host',
     advice: ({ hasVolumes }) =>
-      advice`${hasVolumes ? 'Programs cannot save their data on a full disk. ' : ''}Delete what is not needed, such as unused images (${stellwerk('lithos', 'clean', '--unused')}), or enlarge the disk.`,
+      hasVolumes
+        ? advice`Programs cannot save their data on a full disk. See what takes the space and what can be freed: ${stellwerk('disk')}`
+        : advice`Delete what is not needed, such as unused images (${stellwerk('lithos', 'clean', '--unused')}), or enlarge the disk. On a host with apps, see what takes the space: ${stellwerk('disk')}`,
     manual:
       'less than 5 % of the space (and less than 100 GiB) or of the inodes is left, or less than 15 % and at the rate of the last hour it lasts for less than a day; this includes each file system with a volume, whenever it was mounted, and the message names its volumes',
   }),

@@ -84,6 +84,8 @@ export interface LiveFolder {
   readonly obstacle: string | null;
   /** Up to a minute old. Null: not measured yet. */
   readonly bytes: number | null;
+  /** What counts towards its limit, which can be more than `bytes`. Absent: no limit is enforced. */
+  readonly chargedBytes?: number;
   /** The id of the snapshot that was last taken of it, or from which it was promoted. */
   readonly last: string | null;
   /** Whether it differed from `last` at `checkedAtMs`. Always true with an obstacle. */
@@ -115,7 +117,35 @@ export interface PoolState {
   readonly problem?: string;
 }
 
+/** What a volume takes of the pool. Data that several parts share counts for the first of them. */
+export interface VolumeUsage {
+  readonly volume: string;
+  readonly liveBytes: number;
+  /** In snapshots that a copy, a transfer or a backup needs. */
+  readonly neededBytes: number;
+  /** In the snapshots `kept`, which never give way but which the operator may delete. */
+  readonly keptBytes: number;
+  readonly kept: readonly { readonly id: string; readonly isRemoved: boolean }[];
+  /** In snapshots that give way. */
+  readonly historyBytes: number;
+  /** The part of `liveBytes` and `neededBytes` that was written in about the last day. */
+  readonly recentBytes: number;
+}
+
+/** Snapshots of a volume that were deleted before their time, to free space. */
+export interface EarlyDeletion {
+  readonly atMs: number;
+  readonly volume: string;
+  /** The app that had taken the space. */
+  readonly cause: string;
+  readonly snapshots: readonly Pick<Snapshot, 'id' | 'atMs'>[];
+}
+
 export interface KeeperList {
+  /** Set while the pool is nearly full and cannot grow, so that no timed snapshots are taken. */
+  readonly shortage?: readonly VolumeUsage[];
+  /** Those of the last day, oldest first. */
+  readonly earlyDeletions?: readonly EarlyDeletion[];
   readonly pool: PoolState;
   readonly volumes: Readonly<Record<string, KeptVolume>>;
 }
@@ -224,6 +254,8 @@ export class KeeperError extends Error {
 export interface Keeper {
   /** Cheap enough to ask every few seconds. */
   list(): Promise<KeeperList>;
+  /** Reads the metadata of all volumes and snapshots, which can take a while. */
+  usage(): Promise<readonly VolumeUsage[]>;
   /** Returns one snapshot for each volume, in their order: its `last` if it has not changed. They show one moment. */
   snapshot(volumes: readonly string[], request: SnapshotRequest): Promise<readonly Snapshot[]>;
   /** A compressed stream for `receive`. */

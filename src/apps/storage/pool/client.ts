@@ -75,6 +75,7 @@ export function keeperClient(socketPath: string): Keeper {
     };
   return {
     list: call('list'),
+    usage: call('usage'),
     snapshot: call('snapshot'),
     send: async (...values) => streamOf(await post(socketPath, 'send', values)),
     received: call('received'),

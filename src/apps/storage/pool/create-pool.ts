@@ -13,6 +13,7 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { spareBytes } from '../../../base/disk-budget.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
 import { mountsBelowFolder } from '../../../lithos/volumes/folders.ts';
@@ -33,7 +34,7 @@ import {
   writePoolSettings,
 } from './pool.ts';
 import { copyFiles, run, syncDisk } from './programs.ts';
-import { firstPoolBytes, spareBytes } from './space.ts';
+import { firstPoolBytes } from './space.ts';
 import { volumesBelow } from './store.ts';
 
 export interface PoolWish {
@@ -80,7 +81,7 @@ export async function creationObstacle(root: string, wish: PoolWish): Promise<st
   const other = 'name an empty device with "stellwerk pool convert --device DEVICE"';
   if (!preallocating.includes(type)) return `a pool file needs ext4 or XFS, and ${root} is on ${type}; ${other}`;
   if (!existsSync('/dev/loop-control')) return `this host has no loop devices; ${other}`;
-  const [needed, spare] = [await neededBytes(root, wish), spareBytes(spaceOf(root))];
+  const [needed, spare] = [await neededBytes(root, wish), Math.max(0, spareBytes(spaceOf(root)))];
   if (needed <= spare) return null;
   return `a pool needs ${formatBytes(needed)}, and the disk can spare ${formatBytes(spare)}; free space, or ${other}`;
 }

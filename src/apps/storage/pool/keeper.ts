@@ -5,18 +5,20 @@ import { unmountedProblem } from '../../../lithos/volumes/pool.ts';
 import { type ImportRequest, type Keeper, KeeperError, type ReceiveRequest, type Snapshot } from './api.ts';
 import { appOf, Context, type KeeperHost } from './context.ts';
 import { thawLeftovers } from './freeze.ts';
-import { giveWay } from './give-way.ts';
+import { Relief } from './give-way.ts';
 import { applyLimit } from './limits.ts';
 import { completePlan } from './live.ts';
 import { promote, remove, rename, renameWithin, retire, unremove } from './promote.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
 import { metaFields } from './requests.ts';
+import { shrinker } from './shrink.ts';
 import { surveyor } from './survey.ts';
 import { suspend } from './suspend.ts';
 import { takeSet } from './take-set.ts';
 import { exportTar, importTar } from './tar.ts';
 import { Receiver, send } from './transfer.ts';
 import { Upkeep } from './upkeep.ts';
+import { measureAll } from './usage.ts';
 
 /** A stream is asked for only when it is needed. */
 export interface Operations extends Omit<Keeper, 'receive' | 'import'> {
@@ -28,6 +30,7 @@ export interface LocalKeeper {
   readonly operations: Operations;
   readonly upkeep: Upkeep;
   giveWay(): Promise<void>;
+  shrink(): Promise<void>;
   /** Starts the work that needs no call, and returns the function that stops it. */
   start(): () => void;
 }
@@ -40,7 +43,8 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
   const context = new Context(host);
   const { store } = context;
   const [upkeep, receiver] = [new Upkeep(context), new Receiver(context)];
-  const survey = surveyor(context, upkeep);
+  const [relief, shrink] = [new Relief(context), shrinker(context)];
+  const survey = surveyor(context, upkeep, relief);
 
   async function ready(): Promise<void> {
     const problem = unmountedProblem(host.root);
@@ -66,6 +70,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
   const operations: Operations = {
     list: () => (unmountedProblem(host.root) === null ? after(survey) : survey()),
     snapshot: (volumes, request) => after(() => context.inTurns(volumes, () => takeSet(context, volumes, request))),
+    usage: () => after(() => measureAll(context)),
     send: (volume, request) => inTurn(volume, () => send(context, volume, request)),
     received: (volume, request) => after(() => receiver.received(volume, request)),
     receive: (volume, request, input) =>
@@ -111,7 +116,8 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     const every = (pauseMs: number, work: () => Promise<void>) => repeater(() => work().then(() => pauseMs), host.log);
     const repeaters = [
       every(roomEveryMs, () => context.grow()),
-      every(4 * roomEveryMs, () => giveWay(context)),
+      every(4 * roomEveryMs, () => relief.giveWay()),
+      every(10 * roomEveryMs, shrink),
       every(roundEveryMs, () => upkeep.round()),
     ];
     for (const each of repeaters) each.wake();
@@ -120,5 +126,5 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     };
   }
 
-  return { operations, upkeep, giveWay: () => giveWay(context), start };
+  return { operations, upkeep, giveWay: () => relief.giveWay(), shrink, start };
 }

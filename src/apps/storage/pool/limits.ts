@@ -38,6 +38,13 @@ export function applyLimit(context: Context, volume: string): Promise<void> {
   });
 }
 
+/** What counts towards the limit of a live subvolume, as of the last commit. Null: quotas are off. */
+export async function chargedBytesOf(path: string): Promise<number | null> {
+  const shown = await run('btrfs', 'qgroup', 'show', '--raw', '-f', path).catch(() => '');
+  const bytes = /^0\/\d+\s+(\d+)/m.exec(shown)?.[1];
+  return bytes === undefined ? null : Number(bytes);
+}
+
 /**
  * The kernel stops counting after some operations, such as the deletion of a large snapshot, until the next scan.
  * Groups of deleted snapshots stay behind on older kernels.

@@ -1,15 +1,8 @@
 // The pool: a btrfs in a file or on a device, mounted on the folder of the volumes. See lithos/volumes/pool.ts.
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  realpathSync,
-  statfsSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, realpathSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { diskOf, type Space, spareBytes } from '../../../base/disk-budget.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
@@ -21,10 +14,11 @@ import {
   poolFolderOf,
   unmountedProblem,
 } from '../../../lithos/volumes/pool.ts';
-import type { PoolState } from './api.ts';
+import { containerAddon, isFailure } from '../../../native/container.ts';
+import { KeeperError, type PoolState } from './api.ts';
 import { mountOf, sysfsOf } from './btrfs.ts';
 import { run } from './programs.ts';
-import { growthOf, type Space, spareBytes } from './space.ts';
+import { growthOf } from './space.ts';
 
 /** `ROOT.pool/settings.json`. It lies beside the data, so that it outlasts the removal of the package. */
 export type PoolSettings =
@@ -73,9 +67,9 @@ function unwrittenBytes(path: string): number {
 }
 
 export function spaceOf(path: string): Space {
-  const { bsize, blocks, bavail } = statfsSync(path);
+  const { bytes, freeBytes } = diskOf(path);
   const unwritten = isOnBtrfs(path) ? unwrittenBytes(path) : 0;
-  return { bytes: blocks * bsize, freeBytes: Math.max(0, bavail * bsize - unwritten) };
+  return { bytes, freeBytes: Math.max(0, freeBytes - unwritten) };
 }
 
 function growthLeft(root: string): number {
@@ -97,8 +91,25 @@ export function poolState(root: string): PoolState {
   };
 }
 
-/** Makes the pool file larger. Also completes a growth that was interrupted. */
-export async function growPool(root: string, byBytes: number): Promise<void> {
+/** The keeper must not cut off what `stellwerk pool grow` has just given to the file system. */
+async function whileResizing(root: string, work: () => Promise<void>): Promise<void> {
+  const addon = containerAddon();
+  for (;;) {
+    const lock = addon.tryLock(poolFileOf(root));
+    if (lock !== null) {
+      if (isFailure(lock)) throw new Error(lock.message);
+      return work().finally(() => addon.closeFd(lock));
+    }
+    await sleep(100);
+  }
+}
+
+/** Makes the pool file larger. After an interrupted growth or shrinking, it makes the file system fill the file. */
+export function growPool(root: string, byBytes: number): Promise<void> {
+  return whileResizing(root, () => enlarge(root, byBytes));
+}
+
+async function enlarge(root: string, byBytes: number): Promise<void> {
   const file = poolFileOf(root);
   const { size } = statSync(file);
   await run('fallocate', '--length', String(size + byBytes), file).catch((error) => {
@@ -109,6 +120,34 @@ export async function growPool(root: string, byBytes: number): Promise<void> {
   await run('sync', file);
   await run('losetup', '--set-capacity', mountOf(root).source);
   await run('btrfs', 'filesystem', 'resize', 'max', root);
+}
+
+/** Makes the pool file smaller. At each step, the file is at least as large as the file system that the disk has. */
+export function shrinkPool(root: string, toBytes: number): Promise<void> {
+  return whileResizing(root, async () => {
+    const file = poolFileOf(root);
+    const resizeAfter = async (filter: string): Promise<void> => {
+      // The data at the end needs unassigned space, and btrfs keeps the block groups that deletions have emptied.
+      await run('timeout', '30', 'btrfs', 'balance', 'start', filter, root).catch(() => {});
+      // If this fails or takes too long, the file system keeps its size.
+      await run('timeout', '60', 'btrfs', 'filesystem', 'resize', String(toBytes), root);
+    };
+    await resizeAfter('-dusage=0').catch((error: unknown) => {
+      if (error instanceof KeeperError && error.code === 'full') return resizeAfter('-dusage=75,limit=4');
+      throw error;
+    });
+    await run('btrfs', 'filesystem', 'sync', root);
+    await run('sync', file);
+    const { source } = mountOf(root);
+    const stored = /^dev_item\.total_bytes\s+(\d+)$/m.exec(await run('btrfs', 'inspect-internal', 'dump-super', file));
+    if (Number(stored?.[1]) !== toBytes) {
+      await enlarge(root, 0);
+      throw new Error(`the superblock of ${file} does not have the new size`);
+    }
+    truncateSync(file, toBytes);
+    await run('sync', file);
+    await run('losetup', '--set-capacity', source);
+  });
 }
 
 /** A copy of the pool file may have holes, and fstrim(8) punches some where discards cannot be switched off. */

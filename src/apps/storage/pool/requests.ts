@@ -62,6 +62,7 @@ const transfer = { parent: optional(id), offset: optional(whole(0)) };
 
 const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
   list: [],
+  usage: [],
   snapshot: [list(volume), fields({ reason, label: optional(line), release: optional(line), hold: optional(line) })],
   send: [volume, fields({ snapshot: id, ...transfer })],
   received: [volume, fields({ snapshot: id, ...transfer })],

@@ -54,6 +54,13 @@ function isProtected(snapshot: Snapshot, { snapshots, last, nowMs }: History): b
   return later.every((each) => nowMs - (each.receivedAtMs ?? each.atMs) < weekMs);
 }
 
+/** Whether a protected snapshot stays only in case a person wants it back. Copies, transfers and backups need the others. */
+export function isOperatorsChoice(snapshot: Snapshot, { nowMs }: History): boolean {
+  if (snapshot.holds.length > 0) return false;
+  const isDiverged = isMarked(snapshot, ['diverged'], Number.NEGATIVE_INFINITY);
+  return snapshot.removedAtMs !== undefined || isDiverged || isMarked(snapshot, irreplaceable, nowMs - weekMs);
+}
+
 function periodOf(atMs: number, nowMs: number): string {
   const { periodMs } = tiers.find(({ ageMs }) => nowMs - atMs < ageMs) ?? tiers[3];
   return `${periodMs} ${Math.floor(atMs / periodMs)}`;

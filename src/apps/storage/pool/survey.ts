@@ -3,14 +3,18 @@ import { formatBytes } from '../../../base/quantities.ts';
 import { inspectVolume } from '../../../lithos/volumes/record.ts';
 import type { KeeperList, KeptVolume, LiveFolder } from './api.ts';
 import type { Context } from './context.ts';
-import { isLow } from './give-way.ts';
+import { earlyDeletions } from './early-deletions.ts';
+import { isLow, type Relief } from './give-way.ts';
+import { chargedBytesOf } from './limits.ts';
 import { poolState } from './pool.ts';
 import { run } from './programs.ts';
+import { growthUnit } from './space.ts';
 import { volumesBelow } from './store.ts';
 import { lastOf, obstacleOf, unchangedOf } from './take.ts';
 import type { Upkeep } from './upkeep.ts';
 
 const measureEveryMs = 60_000;
+const chargeEveryMs = 5_000;
 
 interface Size {
   bytes: number | null;
@@ -19,7 +23,7 @@ interface Size {
   sameAs: string | null;
 }
 
-export function surveyor(context: Context, upkeep: Upkeep): () => Promise<KeeperList> {
+export function surveyor(context: Context, upkeep: Upkeep, relief: Relief): () => Promise<KeeperList> {
   const { store, host } = context;
   const sizes = new Map<string, Size>();
 
@@ -41,6 +45,19 @@ export function surveyor(context: Context, upkeep: Upkeep): () => Promise<Keeper
     return size.bytes;
   }
 
+  const charges = new Map<string, { readonly bytes: number | null; readonly atMs: number; readonly key: string }>();
+
+  /** Reads the quota group again only if the volume may have changed. */
+  async function charge(volume: string, isUnchanged: boolean): Promise<void> {
+    const { limitBytes, last } = store.notes(volume);
+    if (limitBytes === undefined) return void charges.delete(volume);
+    const [known, key] = [charges.get(volume), isUnchanged ? `${last?.id} ${limitBytes}` : ''];
+    // A new quota group is empty until the kernel has scanned the volume.
+    const isSettled = key !== '' && key === known?.key && (known.bytes ?? 0) >= (sizes.get(volume)?.bytes ?? 0) / 2;
+    if (isSettled || (known !== undefined && Math.abs(host.nowMs() - known.atMs) < chargeEveryMs)) return;
+    charges.set(volume, { bytes: await chargedBytesOf(context.live(volume)), atMs: host.nowMs(), key });
+  }
+
   return async () => {
     const checkedAtMs = host.nowMs();
     const obstacles = new Map(volumesBelow(host.root).map((volume) => [volume, obstacleOf(context, volume)]));
@@ -49,13 +66,16 @@ export function surveyor(context: Context, upkeep: Upkeep): () => Promise<Keeper
       [...obstacles.keys()].filter((volume) => obstacles.get(volume) === null),
     );
     for (const volume of sizes.keys()) if (!obstacles.has(volume)) sizes.delete(volume);
+    for (const volume of charges.keys()) if (obstacles.get(volume) !== null) charges.delete(volume);
+    for (const [volume, obstacle] of obstacles) if (obstacle === null) await charge(volume, unchanged.includes(volume));
     const liveOf = (volume: string): LiveFolder | null => {
       const [obstacle, copy] = [obstacles.get(volume), inspectVolume(context.live(volume))];
       if (obstacle === undefined || copy === null || copy.state === 'missing') return null;
       const { id, generation } = copy;
       const [last, changed] = [lastOf(context, volume)?.id ?? null, !unchanged.includes(volume)];
       const identity = id === undefined || generation === undefined ? null : { id, generation };
-      return { identity, obstacle, bytes: bytesOf(volume, changed ? null : last), last, changed, checkedAtMs };
+      const [bytes, chargedBytes = null] = [bytesOf(volume, changed ? null : last), charges.get(volume)?.bytes];
+      return { identity, obstacle, bytes, ...(chargedBytes !== null && { chargedBytes }), last, changed, checkedAtMs };
     };
     const volumes: Record<string, KeptVolume> = {};
     for (const volume of new Set([...obstacles.keys(), ...volumesBelow(store.folder)])) {
@@ -65,8 +85,15 @@ export function surveyor(context: Context, upkeep: Upkeep): () => Promise<Keeper
         volumes[volume] = { live, limitBytes, snapshots, ...(problem !== undefined && { problem }) };
     }
     const pool = poolState(host.root);
-    const isFull = pool.kind !== 'none' && pool.problem === undefined && isLow(host.root) && pool.growthBytes < 2 ** 26;
-    const problem = `${host.root} has only ${formatBytes(pool.freeBytes)} free, so no timed snapshots are taken; delete data or enlarge the disk`;
-    return { pool: isFull ? { ...pool, problem } : pool, volumes };
+    const isFull =
+      pool.kind !== 'none' && pool.problem === undefined && isLow(host.root) && pool.growthBytes < growthUnit;
+    const problem = `${host.root} has only ${formatBytes(pool.freeBytes)} free, so no timed snapshots are taken; run "stellwerk disk" to see what can be freed`;
+    const deletions = earlyDeletions(host);
+    return {
+      ...(isFull && { shortage: relief.usage ?? [] }),
+      ...(deletions.length > 0 && { earlyDeletions: deletions }),
+      pool: isFull ? { ...pool, problem } : pool,
+      volumes,
+    };
   };
 }

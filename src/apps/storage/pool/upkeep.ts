@@ -8,7 +8,7 @@ import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { plainFolderOf, unmountedProblem } from '../../../lithos/volumes/pool.ts';
 import { deleteTree } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
-import { historyOf, isLow } from './give-way.ts';
+import { isLow } from './give-way.ts';
 import { applyLimit, repairQuotas } from './limits.ts';
 import { completePlan, planOf, unlock } from './live.ts';
 import { bindPlainVolumes, fillHoles, growPool, poolFileOf, readPoolSettings, spaceOf } from './pool.ts';
@@ -19,6 +19,7 @@ import { volumesBelow } from './store.ts';
 import { obstacleOf } from './take.ts';
 import { takeTimed } from './timed.ts';
 import { incomingName } from './transfer.ts';
+import { historyOf } from './usage.ts';
 
 /** After this time, nobody continues a transfer. */
 const incomingMs = 24 * 3600_000;

@@ -7,6 +7,7 @@ import { withStage } from '../stage-option.ts';
 import { exportVolume, fetchPath, importVolume, type ReadOptions } from './files.ts';
 import { list, listSnapshots, takeSnapshots } from './list.ts';
 import { discard, remove, rename, unremove } from './naming.ts';
+import { purge } from './purge.ts';
 import { type ReplaceOptions, restore } from './restore.ts';
 import { parseMoment } from './time.ts';
 
@@ -185,14 +186,27 @@ function removeCommand(): Command {
     .argument('<volume>', oneVolume)
     .option('--undo', 'bring a removed volume back, also after "stellwerk remove --volumes"', false)
     .addOption(new Option('--snapshot <id>', 'delete only this snapshot, at once and for good').conflicts('undo'))
-    .action((word: string, options: ReplaceOptions & { readonly undo: boolean; readonly snapshot?: string }) =>
-      onCluster('volume remove', options, (session) => {
-        if (options.snapshot !== undefined) return discard(session, word, options.snapshot, options);
-        return (options.undo ? unremove : remove)(session, word, options);
-      }),
+    .addOption(
+      new Option('--purge', 'delete what is left of a removed volume, at once and for good').conflicts([
+        'undo',
+        'snapshot',
+      ]),
+    )
+    .action(
+      (
+        word: string,
+        options: ReplaceOptions & { readonly undo: boolean; readonly snapshot?: string; readonly purge?: true },
+      ) =>
+        onCluster('volume remove', options, (session) => {
+          if (options.purge) return purge(session, word, options);
+          if (options.snapshot !== undefined) return discard(session, word, options.snapshot, options);
+          return (options.undo ? unremove : remove)(session, word, options);
+        }),
     );
   return withNotes(asking(command), {
-    text: ['Its files, snapshots and copies take up space until the week has passed.'],
+    text: [
+      'Its files, snapshots and copies take up space until the week has passed, or until you run this again with --purge.',
+    ],
     exitStatus: exitStatus('done', repeat),
     examples: [['stellwerk volume remove shop/cache --undo', 'Get the volume back.']],
   });

@@ -1,8 +1,15 @@
-import { Command } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { attempt } from '../../../client/exits.ts';
+import { parseInteger } from '../../../config/number-text.ts';
 import type { ConvertOptions } from './convert.ts';
 import type { PoolOptions } from './run.ts';
+
+function growthOf(text: string): number {
+  const mebibytes = Math.ceil(Number(parseInteger(text) ?? 0) / 2 ** 20);
+  if (mebibytes < 1) throw new InvalidArgumentError('Expected a size, such as 4Gi.');
+  return mebibytes * 2 ** 20;
+}
 
 export function poolCommand(): Command {
   const command = new Command('stellwerk pool').description(
@@ -32,10 +39,11 @@ export function poolCommand(): Command {
     .action((options: ConvertOptions) =>
       attempt('pool convert', async () => (await import('./convert.ts')).convert(options)),
     );
-  add(
-    'grow',
-    'enlarge the pool file by 512 MiB, even if the disk is nearly full; or use all of an enlarged device',
-  ).action((options: PoolOptions) => attempt('pool grow', async () => (await run()).grow(options)));
+  add('grow', 'enlarge the pool file, even if the disk is nearly full; or use all of an enlarged device')
+    .option('--by <size>', 'how much a pool file grows, such as 4Gi (default: 512Mi)', growthOf, 512 * 2 ** 20)
+    .action((options: PoolOptions & { readonly by: number }) =>
+      attempt('pool grow', async () => (await run()).grow(options)),
+    );
   add('mount', 'mount the pool; stellwerk-pool.service does this at boot').action((options: PoolOptions) =>
     attempt('pool mount', async () => (await run()).mount(options)),
   );

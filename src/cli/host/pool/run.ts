@@ -79,11 +79,11 @@ export async function unmount(options: PoolOptions): Promise<number> {
   return exits.fine;
 }
 
-export async function grow(options: PoolOptions): Promise<number> {
+export async function grow(options: PoolOptions & { readonly by: number }): Promise<number> {
   const root = volumesRootOf((await hostOf(options)).master);
   const kind = readPoolSettings(root)?.kind ?? 'none';
   if (kind === 'none' || !isPoolMounted(root)) throw new Error(`no pool is mounted on ${root}; see "stellwerk doctor"`);
-  if (kind === 'file') await growPool(root, 512 * 2 ** 20);
+  if (kind === 'file') await growPool(root, options.by);
   else await run('btrfs', 'filesystem', 'resize', 'max', root);
   const { bytes, freeBytes } = spaceOf(root);
   process.stdout.write(`The pool has ${formatBytes(bytes)}, of which ${formatBytes(freeBytes)} are free.\n`);

@@ -1,0 +1,37 @@
+import { freeingCommands, keptText } from '../../../apps/storage/model/disk.ts';
+import type { VolumeUsage } from '../../../apps/storage/pool/api.ts';
+import { advice, stellwerk } from '../../../base/advice.ts';
+import { kind } from './declaration.ts';
+
+const seeDisk = advice`See what takes the space and what can be freed: ${stellwerk('disk')}`;
+
+export const diskKinds = {
+  'no-room-for-release': kind({
+    severity: 'warning',
+    // The pool, the logs and the history give way first.
+    afterMs: 20_000,
+    page: 'host',
+    advice: seeDisk,
+    manual:
+      'the [room for images](pool.md#one-budget-for-the-disk) is less than the largest image of an app on the host, or than 64 MiB',
+  }),
+  'pool-full': kind<{ readonly kept: Pick<VolumeUsage, 'volume' | 'kept'> | undefined }>({
+    severity: 'warning',
+    afterMs: 10_000,
+    page: 'host',
+    advice({ kept }) {
+      if (kept === undefined) return advice`Delete files in a volume, or enlarge the disk. ${seeDisk}`;
+      const commands = freeingCommands(kept).map((each, index) => (index === 0 ? each : [', then ', each]));
+      return advice`If you no longer need ${keptText(kept)}, delete that data for good: ${commands}. ${seeDisk}`;
+    },
+    manual: 'the [pool](pool.md#a-full-pool) is nearly full and cannot grow, so timed snapshots pause',
+  }),
+  'volume-limit': kind<{ readonly volume: string; readonly isReached: boolean }>({
+    severity: 'warning',
+    except: { applies: ({ isReached }) => isReached, severity: 'error', manual: 'at the limit' },
+    page: 'app',
+    advice: ({ volume }) =>
+      advice`Delete files in it, or raise storage.${volume}.limit in stellwerk.yaml and run ${stellwerk('deploy')}`,
+    manual: 'a volume has reached 90 % of its [`limit`](pool.md#size-limits)',
+  }),
+};

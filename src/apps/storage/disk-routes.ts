@@ -1,0 +1,113 @@
+// Measures the disk of this host on request, and collects the answers of all hosts.
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { diskOf } from '../../base/disk-budget.ts';
+import { errorText } from '../../base/error-text.ts';
+import { peerFailure } from '../../base/host-capabilities.ts';
+import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { loadMaster } from '../../lithos/config/master.ts';
+import { plainFolderOf } from '../../lithos/volumes/pool.ts';
+import type { StorageContext } from './context.ts';
+import { type DiskPart, type DisksView, diskPath, type HostDisk } from './model/disk.ts';
+import { volumesRootOf } from './pool/installed.ts';
+import { poolFileOf } from './pool/pool.ts';
+import { run } from './pool/programs.ts';
+import { hostNamed } from './routes.ts';
+
+const peerPath = '/v1/peer/disk';
+const measureMs = 120_000;
+const maxBytes = 16 * 1024 * 1024;
+
+async function bytesIn(paths: readonly string[], excluded: readonly string[]): Promise<number> {
+  const options = excluded.map((path) => `--exclude=${path}`);
+  // Programs delete files meanwhile, which du(1) reports as errors.
+  const output = await run('sh', '-c', 'nice du -csxB1 "$@" || true', 'sh', ...options, '--', ...paths);
+  return Number(/^(\d+)\ttotal$/m.exec(output)?.[1] ?? 0);
+}
+
+async function measureHost({ sync, keeper, lithosMaster, storageDir, logDir }: StorageContext): Promise<HostDisk> {
+  const { directory, keepFreeBytes = 0 } = sync.summary.shares.find(({ name }) => name === 'apps') ?? {};
+  const loaded = loadMaster(lithosMaster);
+  if (directory == null || loaded.kind === 'refused') throw new Error('it is not set up for apps');
+  const { master } = loaded;
+  const [root, history] = [volumesRootOf(master), join(storageDir, 'history')];
+  const pool = await Promise.all([keeper.list(), keeper.usage()]).then(
+    ([list, volumes]) => ({ ...list.pool, volumes }),
+    errorText,
+  );
+  const hasPool = typeof pool !== 'string' && (pool.kind === 'file' || pool.kind === 'device');
+  const places: readonly (readonly [DiskPart['name'], readonly string[]])[] = [
+    ['pool', [poolFileOf(root)]],
+    ['volumes', [hasPool ? plainFolderOf(root) : root]],
+    ['images', sync.summary.shares.flatMap((share) => share.directory ?? [])],
+    ['logs', [master.stdioLogDir, master.logDir, logDir]],
+    ['history', [history]],
+    ['state', [storageDir]],
+  ];
+  const parts: DiskPart[] = [];
+  const counted: string[] = [];
+  for (const [name, all] of places) {
+    // Unlike access(2), this uses the agent's capability to look into the folders of root.
+    const paths = all.filter((path) => statSync(path, { throwIfNoEntry: false }));
+    if (paths[0] === undefined) continue;
+    const isElsewhere = diskOf(paths[0]).bytes !== diskOf(directory).bytes;
+    parts.push({ name, bytes: await bytesIn(paths, counted), isElsewhere });
+    counted.push(...paths);
+  }
+  const disk = diskOf(directory);
+  return { disk, roomBytes: Math.max(0, disk.freeBytes - keepFreeBytes), parts, pool };
+}
+
+export function diskRoutes(context: StorageContext): readonly Route[] {
+  const { cluster: peers, http, state } = context;
+  let running: Promise<HostDisk | string> | null = null;
+
+  /** Requests at the same time share one measurement. */
+  function own(): Promise<HostDisk | string> {
+    running ??= measureHost(context)
+      .catch(errorText)
+      .finally(() => {
+        running = null;
+      });
+    return running;
+  }
+
+  async function ask(host: string): Promise<HostDisk | string> {
+    const node = hostNamed(peers, host);
+    if (node === undefined) return 'it is lost';
+    if (node.id === peers.self.id) return own();
+    return http.getJson(node.addr, peerPath, measureMs, maxBytes).then(
+      (answer) => (answer as { readonly disk: HostDisk | string }).disk,
+      (error) => peerFailure(peers.members(), node.addr, 'disk', errorText(error)),
+    );
+  }
+
+  async function all({ query }: HttpRequest): Promise<HttpReply> {
+    const known = [...new Set([...Object.keys(state()?.hosts ?? {}), peers.self.hostname])].sort();
+    const only = query.get('host');
+    if (only !== null && !known.includes(only)) return problem(404, `there is no host ${only}`);
+    const answers = await Promise.all((only === null ? known : [only]).map(async (host) => [host, await ask(host)]));
+    const view: DisksView = {
+      hosts: Object.fromEntries(answers.filter(([, answer]) => typeof answer !== 'string')),
+      silent: Object.fromEntries(answers.filter(([, answer]) => typeof answer === 'string')),
+    };
+    return json(view);
+  }
+
+  return [
+    {
+      method: 'GET',
+      path: diskPath,
+      access: 'read',
+      summary: 'what takes the disks of the hosts; ?host=NAME',
+      handle: all,
+    },
+    {
+      method: 'GET',
+      path: peerPath,
+      access: 'cluster',
+      summary: 'what takes the disk of this host, for other agents',
+      handle: async () => json({ disk: await own() }),
+    },
+  ];
+}

@@ -1,0 +1,49 @@
+// What takes the disk of a host, and the commands that free it.
+import { type Advice, stellwerk } from '../../../base/advice.ts';
+import type { Space } from '../../../base/disk-budget.ts';
+import type { PoolState, VolumeUsage } from '../pool/api.ts';
+
+export const diskPath = '/v1/disk';
+
+/** GET /v1/disk[?host=NAME]. 404 in version 0.3.0. */
+export interface DisksView {
+  readonly hosts: Readonly<Record<string, HostDisk>>;
+  /** Why a host is not listed, by its name. */
+  readonly silent: Readonly<Record<string, string>>;
+}
+
+export interface HostDisk {
+  /** The file system with the images of apps. */
+  readonly disk: Space;
+  /** What new images may take. */
+  readonly roomBytes: number;
+  readonly parts: readonly DiskPart[];
+  /** A string says why the keeper has not answered. */
+  readonly pool: (PoolState & { readonly volumes: readonly VolumeUsage[] }) | string;
+}
+
+export interface DiskPart {
+  readonly name: 'pool' | 'volumes' | 'images' | 'logs' | 'history' | 'state';
+  readonly bytes: number;
+  /** It is on another file system than the images. */
+  readonly isElsewhere: boolean;
+}
+
+export function totalOf({ liveBytes, neededBytes, keptBytes, historyBytes }: VolumeUsage): number {
+  return liveBytes + neededBytes + keptBytes + historyBytes;
+}
+
+/** The commands that together free `keptBytes`. */
+export function freeingCommands({ volume, kept }: Pick<VolumeUsage, 'volume' | 'kept'>): readonly Advice[] {
+  const isPurged = kept.filter(({ isRemoved }) => isRemoved).length > 1;
+  const single = kept.filter(({ isRemoved }) => !(isRemoved && isPurged));
+  return [
+    ...(isPurged ? [stellwerk('volume', 'remove', volume, '--purge')] : []),
+    ...single.map(({ id }) => stellwerk('volume', 'remove', volume, '--snapshot', id)),
+  ];
+}
+
+export function keptText({ volume, kept }: Pick<VolumeUsage, 'volume' | 'kept'>): string {
+  if (kept.every(({ isRemoved }) => isRemoved)) return `the removed volume ${volume}`;
+  return `${kept.length === 1 ? 'a protected snapshot' : 'protected snapshots'} of ${volume}`;
+}

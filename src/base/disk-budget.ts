@@ -1,0 +1,41 @@
+// How the pool, the images, the logs and the history share the disk of a host. Each stops at another level of free space.
+import { statfsSync } from 'node:fs';
+
+const mebibyte = 2 ** 20;
+const gibibyte = 2 ** 30;
+
+export interface Space {
+  readonly bytes: number;
+  readonly freeBytes: number;
+}
+
+export function diskOf(path: string): Space {
+  const { bsize, blocks, bavail } = statfsSync(path);
+  return { bytes: blocks * bsize, freeBytes: bavail * bsize };
+}
+
+function shareOf({ bytes }: Pick<Space, 'bytes'>, share: number, minBytes: number, maxBytes: number): number {
+  return Math.floor(Math.min(Math.max(share * bytes, minBytes), maxBytes));
+}
+
+/** Images leave this free, for the system and the state of the cluster. */
+export function reserveBytes(disk: Pick<Space, 'bytes'>): number {
+  return shareOf(disk, 0.05, 256 * mebibyte, 2 * gibibyte);
+}
+
+/** What a pool file may still take. It leaves the reserve, and room for new images. Negative: it should give that back. */
+export function spareBytes(disk: Space): number {
+  return disk.freeBytes - reserveBytes(disk) - shareOf(disk, 0.1, 512 * mebibyte, 8 * gibibyte);
+}
+
+/** With less room for images, logs and history give way. */
+const smallReleaseBytes = 256 * mebibyte;
+
+/** The parts of the reserve that they keep on any disk, because they explain what has filled it. */
+const keptShares = { logs: 0.5, history: 0.25 } as const;
+
+/** How much the logs or the history may keep, besides their own limits. */
+export function allowedBytes(what: keyof typeof keptShares, usedBytes: number, disk: Space): number {
+  const lacking = reserveBytes(disk) + smallReleaseBytes - disk.freeBytes;
+  return lacking <= 0 ? Number.POSITIVE_INFINITY : Math.max(keptShares[what] * reserveBytes(disk), usedBytes - lacking);
+}

@@ -1,0 +1,76 @@
+import {
+  type DiskPart,
+  type DisksView,
+  freeingCommands,
+  type HostDisk,
+  keptText,
+  totalOf,
+} from '../../../apps/storage/model/disk.ts';
+import { calmMs, excessBytes } from '../../../apps/storage/pool/space.ts';
+import { adviceText } from '../../../base/advice.ts';
+import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { aligned } from '../../../terminal/table.ts';
+
+const titles: Readonly<Record<DiskPart['name'], string>> = {
+  pool: 'pool file',
+  volumes: 'volumes outside a pool',
+  images: 'images',
+  logs: 'logs',
+  history: 'history of metrics',
+  state: 'state and events',
+};
+
+export function diskLines({ hosts, silent }: DisksView): readonly string[] {
+  return [
+    ...Object.entries(hosts).map(([name, host]) => hostLines(name, host)),
+    ...Object.entries(silent).map(([name, reason]) => [`${name} is not listed: ${reason}`]),
+  ].flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]));
+}
+
+function table(rows: readonly (readonly string[])[]): readonly string[] {
+  return aligned(rows, { gap: '   ', isRight: (column) => column > 0 }).map((line) => `  ${line}`);
+}
+
+function hostLines(name: string, { disk, roomBytes, parts, pool }: HostDisk): readonly string[] {
+  const ownBytes = parts.reduce((sum, { bytes, isElsewhere }) => sum + (isElsewhere ? 0 : bytes), 0);
+  const rows = parts
+    .filter((part) => part.name !== 'volumes' || part.bytes >= 2 ** 20)
+    .map((part) => [titles[part.name] + (part.isElsewhere ? ' (on another disk)' : ''), formatBytes(part.bytes)]);
+  return [
+    `${name}: ${formatBytes(disk.freeBytes)} of ${formatBytes(disk.bytes)} free, ${formatBytes(roomBytes)} for new images`,
+    ...table([...rows, ['system and other files', formatBytes(Math.max(0, disk.bytes - disk.freeBytes - ownBytes))]]),
+    '',
+    ...(typeof pool === 'string' ? [`  The volumes are not listed: ${pool}`] : poolLines(pool)),
+  ];
+}
+
+function poolLines(pool: Exclude<HostDisk['pool'], string>): readonly string[] {
+  const volumes = [...pool.volumes].sort((a, b) => totalOf(b) - totalOf(a));
+  const growth = pool.kind === 'file' ? `, can grow by ${formatBytes(pool.growthBytes)}` : '';
+  const rows = volumes.map(({ volume, liveBytes, historyBytes, keptBytes, neededBytes }) => [
+    volume,
+    ...[liveBytes, historyBytes, keptBytes, neededBytes].map((bytes) => (bytes === 0 ? '-' : formatBytes(bytes))),
+  ]);
+  const excess = pool.kind === 'file' ? excessBytes(pool) : 0;
+  const ways = [
+    ...(excess === 0
+      ? []
+      : [`${formatBytes(excess)} of the pool file returns to the host after ${formatDuration(calmMs)} without use.`]),
+    ...volumes
+      .filter(({ kept }) => kept.length > 0)
+      .flatMap((usage) => [
+        `${formatBytes(usage.keptBytes)} in ${keptText(usage)}. To delete that data for good:`,
+        ...freeingCommands(usage).map((command) => `  ${adviceText(command)}`),
+      ]),
+  ];
+  return [
+    ...(pool.kind === 'none'
+      ? []
+      : [`  pool: ${formatBytes(pool.freeBytes)} of ${formatBytes(pool.bytes)} free${growth}`]),
+    ...(rows.length === 0 ? [] : table([['VOLUME', 'FILES', 'SNAPSHOTS', 'PROTECTED', 'COPIES'], ...rows])),
+    '',
+    ...(ways.length === 0
+      ? ['  To get more room, delete files in volumes, remove apps that you do not need, or enlarge the disk.']
+      : ['  Can be freed:', ...ways.map((line) => `    ${line}`)]),
+  ];
+}

@@ -1,0 +1,83 @@
+import { execFileSync } from 'node:child_process';
+import { statSync } from 'node:fs';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { mountPool, poolFileOf, shrinkPool, unmountPool } from '../../../src/apps/storage/pool/pool.ts';
+import { LocalHost } from '../../apps/keeper/local-host.ts';
+import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { skipped } from '../../support/skipped.ts';
+
+const what = 'the space of a pool';
+const obstacle = poolsObstacle();
+const mebibyte = 2 ** 20;
+
+describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeout: 60_000 }, () => {
+  let host: LocalHost;
+  const idsOf = async (volume: string) => (await host.snapshots(volume)).map(({ id }) => id);
+
+  async function change(volume: string, script: string): Promise<string> {
+    host.sh(volume, script);
+    return (await host.snapshot(volume)).id;
+  }
+
+  beforeEach(() => {
+    host = new LocalHost();
+  });
+  afterEach(() => host.stop());
+
+  it('is freed by the snapshots that hold it, beginning with the app that has taken it', async () => {
+    await host.start({});
+    for (const volume of ['keep/rows', 'blog/db', 'hog/rows']) await host.create(volume, 'true');
+    const rows = [await change('keep/rows', 'echo 1 > row'), await change('keep/rows', 'echo 2 > row')];
+    const blog = [await change('blog/db', 'fallocate -l 20M old'), await change('blog/db', 'rm old')];
+    const scripts = ['echo 1 > small', 'fallocate -l 150M old', 'echo 2 > small', 'rm old; fallocate -l 190M big'];
+    const hog: string[] = [];
+    for (const script of scripts) hog.push(await change('hog/rows', script));
+    await host.local.giveWay();
+    expect([await idsOf('keep/rows'), await idsOf('blog/db'), await idsOf('hog/rows')]).toEqual([
+      rows,
+      blog,
+      [hog[0], hog[3]],
+    ]);
+
+    // Now its files take the space, and then its last snapshot.
+    host.sh('hog/rows', 'fallocate -l 160M more');
+    await host.keeper.remove('hog/rows');
+    await host.local.giveWay();
+    expect([await idsOf('keep/rows'), await idsOf('blog/db')]).toEqual([rows, [blog[1]]]);
+    const { shortage, earlyDeletions = [] } = await host.keeper.list();
+    expect(shortage?.find(({ volume }) => volume === 'hog/rows')).toMatchObject({
+      keptBytes: expect.closeTo(350 * mebibyte, -4),
+      kept: (await idsOf('hog/rows')).map((id) => ({ id, isRemoved: true })),
+    });
+    expect(earlyDeletions.flatMap(({ cause, snapshots }) => snapshots.map(({ id }) => [cause, id]))).toEqual(
+      [hog[1], hog[2], blog[0]].map((id) => ['hog', id]),
+    );
+  });
+
+  it('returns to the host with all data kept, also after an interruption', async () => {
+    await host.start({ bytes: 768 * mebibyte });
+    const size = (): number => statSync(poolFileOf(host.root)).size / mebibyte;
+    await host.create('shop/db', 'fallocate -l 500M big; head -c 4M /dev/urandom > file; cksum file > sum; sync file');
+    await expect(shrinkPool(host.root, 384 * mebibyte)).rejects.toThrow('No space');
+    host.sh('shop/db', 'rm big; sync -f .');
+    await shrinkPool(host.root, 640 * mebibyte);
+    // As after a power cut before the file is truncated.
+    execFileSync('btrfs', ['filesystem', 'resize', '576M', host.root]);
+    await host.restart();
+    expect([(await host.keeper.list()).pool.bytes / mebibyte, size()]).toEqual([640, 640]);
+    await shrinkPool(host.root, 384 * mebibyte);
+    await unmountPool(host.root);
+    await mountPool(host.root);
+    expect([size(), host.sh('shop/db', 'cksum file | cmp - sum')]).toEqual([384, '']);
+  });
+
+  it('is counted for a volume that has reached its limit', async () => {
+    await host.start({});
+    await host.create('shop/db', 'true');
+    await host.keeper.limit('shop/db', 8 * mebibyte);
+    execFileSync('btrfs', ['quota', 'rescan', '-w', host.root]);
+    expect(() => host.sh('shop/db', 'head -c 16M /dev/zero > big')).toThrow('quota exceeded');
+    host.sh('shop/db', 'sync -f .');
+    expect((await host.keeper.list()).volumes['shop/db']?.live?.chargedBytes).toBeGreaterThan(7 * mebibyte);
+  });
+});
