@@ -32,6 +32,7 @@ local capabilities = {}
 ---| 'tunnel'
 ---| 'ui'
 ---| 'backup-stops'
+---| 'disk'
 ---| 'volume-orders'
 
 local levels = {
@@ -65,6 +66,7 @@ local levels = {
   ['tunnel'] = 2,
   ['ui'] = 2,
   ['backup-stops'] = 3,
+  ['disk'] = 3,
   ['volume-orders'] = 3,
 }
 
