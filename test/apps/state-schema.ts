@@ -283,6 +283,11 @@ const volume = record<VolumeState>({
   away: flag,
   obstacle: optional(text),
   copies: optional(table(oneOf('new', 'current', 'behind'))),
+  damaged_copies: optional(table(number)),
+  damaged: flag,
+  inspection: optional(
+    record<At<VolumeState, 'inspection'>>({ token: text, at: number, host: optional(text), snapshot: optional(text) }),
+  ),
   formers: optional(table(oneOf('move', 'diverged'))),
   moving: optional(
     record<MoveState>({
@@ -292,6 +297,7 @@ const volume = record<VolumeState>({
       phase: oneOf('copy', 'stop', 'promote'),
       count: number,
       entered: number,
+      hurried: flag,
       done: optional(mark),
     }),
   ),

@@ -15,6 +15,7 @@ import {
   transferWarnings,
   unprotectedNotes,
 } from '../../apps/storage/model/copy-view.ts';
+import { damageWarnings } from '../../apps/storage/model/damage-view.ts';
 import { idleVolumes } from '../../apps/storage/model/volume-view.ts';
 import { type Period, parsePeriod } from '../../apps/usage/period.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
@@ -65,6 +66,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       warnings: [
         ...storageWarnings(state, app).map(({ text }) => text),
         ...transferWarnings(storage),
+        ...damageWarnings(app),
         ...killWarnings(app.name, notes.values()),
         ...refusalWarnings(state, app.name, notes.values()),
       ],

@@ -1,6 +1,7 @@
 import { appFindings } from './apps.ts';
 import { backupFindings } from './backups.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
+import { damageFindings } from './damage.ts';
 import { datacenterFindings } from './datacenters.ts';
 import { diskFindings } from './disks.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
@@ -32,6 +33,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   alertFindings,
   syncFindings,
   appFindings,
+  damageFindings,
   tunnelFindings,
   missingImageFindings,
   revokedImageFindings,

@@ -89,6 +89,8 @@ export interface KeeperFacts {
   readonly obstacle?: string | undefined;
   /** By `APP/VOLUME`. */
   readonly volumes: Table<StoredFacts>;
+  /** It answers the `inspection` of a volume. */
+  readonly verifies?: true;
   /** By the token of an open order. */
   readonly orders?: Table<OrderReport> | undefined;
 }
@@ -100,6 +102,14 @@ export interface StoredFacts {
   readonly snapshots: string;
   /** The copies that this host keeps. There are two while a new one replaces the last. */
   readonly replicas?: readonly Replica[] | undefined;
+  /** The copies with a damaged file. They are not among `replicas`. */
+  readonly damaged_replicas?: readonly Replica[] | undefined;
+  /** Those of `snapshots` that have a damaged file, in the same form. */
+  readonly damaged_snapshots?: string | undefined;
+  /** The live folder has a damaged file. */
+  readonly damaged?: true | undefined;
+  /** The token of the last `inspection` that this host has completed. */
+  readonly inspected?: string | undefined;
   /** The hosts whose copy of this host's volume has fallen behind. */
   readonly behind?: Table<true> | undefined;
   /** The last volume that was removed under this name, while its snapshots are kept. */

@@ -6,6 +6,7 @@ import avoid from './apps/avoid.lua';
 import backups from './apps/backups.lua';
 import capabilities from './apps/capabilities.lua';
 import copies from './apps/copies.lua';
+import damage from './apps/damage.lua';
 import domains from './apps/domains.lua';
 import doors from './apps/doors.lua';
 import drill from './apps/drill.lua';
@@ -60,6 +61,7 @@ const steps = {
   backups,
   capabilities,
   copies,
+  damage,
   domains,
   doors,
   drill,

@@ -6,10 +6,12 @@ import type { KeeperFacts, StoredFacts } from '../host/facts.ts';
 import { type AppsState, appsOf, storageOf } from '../model/state.ts';
 import { duePromotions, dueSnapshots, ownIdentities } from './claims.ts';
 import { HostOrders } from './host-orders.ts';
+import { copyFacts, dueInspections, Inspections } from './inspections.ts';
+import { liveDamageOf } from './model/damage-view.ts';
 import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
 import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './pool/api.ts';
 import { appOf } from './pool/context.ts';
-import { cleanupOf, dueOrders, replicasOf } from './replication/plan.ts';
+import { cleanupOf, dueOrders, identityAt, replicasOf } from './replication/plan.ts';
 import type { Sender } from './replication/sender/shell.ts';
 import type { CopyProgress } from './replication/sender/state.ts';
 
@@ -22,6 +24,8 @@ export interface HostStorageOptions {
   readonly isConfirmed: () => boolean;
   /** The facts or the folders have changed. */
   readonly onChange: () => void;
+  /** Asks for a pass. */
+  readonly wake: () => void;
 }
 
 /** By `APP/VOLUME`: what the holder knows about each copy by host, and the time of this host's own copy. */
@@ -35,6 +39,7 @@ const pauses = { waiting: 200, usual: 2_000, absent: 5_000, unused: 10_000 } as 
 export class HostStorage {
   readonly #options: HostStorageOptions;
   readonly #orders: HostOrders;
+  readonly #inspections: Inspections;
   #saved = new Map<string, NonNullable<StoredFacts['saved']>>();
   #refused = new Map<string, NonNullable<StoredFacts['refused']>>();
   /** Null: no keeper answers. */
@@ -45,6 +50,7 @@ export class HostStorage {
   constructor(options: HostStorageOptions) {
     this.#options = options;
     this.#orders = new HostOrders(options.keeper, options.hostId);
+    this.#inspections = new Inspections(options.keeper, options.wake);
   }
 
   /** Returns the time until the next pass. Passes must not overlap. */
@@ -55,14 +61,16 @@ export class HostStorage {
     const isOrderWaiting = await this.#orders.pass(confirmed);
     const promotions = await this.#promote(confirmed());
     await this.#save(confirmed());
+    const inspected = this.#inspections.ended();
     const list = await keeper.list().catch((error) => {
       if (!(error instanceof KeeperError && error.code === 'absent')) problems.push(`keeper: ${errorText(error)}`);
       return null;
     });
     const orders = dueOrders(state(), hostId).filter((order) => !isPremature(state(), order));
     if (list !== null) sender.follow(orders, list);
+    if (list !== null) this.#inspections.follow(dueInspections(state(), hostId, list));
     const before = JSON.stringify(this.facts);
-    [this.list, this.facts] = [list, list === null ? undefined : this.#factsOf(list)];
+    [this.list, this.facts] = [list, list === null ? undefined : this.#factsOf(list, inspected)];
     if (promotions > 0 || JSON.stringify(this.facts) !== before) onChange();
 
     for (const [volume, kept] of Object.entries(list?.volumes ?? {})) {
@@ -93,9 +101,12 @@ export class HostStorage {
     const { keeper, hostId } = this.#options;
     const [due, refused] = [duePromotions(state, hostId), new Map()];
     for (const { volume, ...request } of due) {
-      await keeper.promote(volume, request).catch((error) => {
+      try {
+        await keeper.promote(volume, request);
+        if (!identityAt(state, volume)?.moving) this.#inspections.catchUp(volume, request.snapshot);
+      } catch (error) {
         if (!isBusy(error)) refused.set(volume, { generation: request.generation, text: errorText(error) });
-      });
+      }
     }
     this.#refused = refused;
     return due.length;
@@ -132,14 +143,16 @@ export class HostStorage {
     if (retire) await keeper.retire(volume, retire);
   }
 
-  #factsOf({ pool, volumes }: KeeperList): KeeperFacts {
+  #factsOf({ pool, volumes }: KeeperList, inspected: ReadonlyMap<string, string>): KeeperFacts {
     const { sender, state } = this.#options;
-    const entries = Object.entries(volumes).map(([volume, { live, snapshots }]) => {
-      const [replicas, behind] = [replicasOf(snapshots), sender.behind(volume)];
+    const entries = Object.entries(volumes).map(([volume, kept]) => {
+      const [{ live, snapshots }, behind] = [kept, sender.behind(volume)];
       const facts: StoredFacts = {
         obstacle: live?.obstacle ?? undefined,
         snapshots: snapshots.flatMap(({ id, removedAtMs }) => (removedAtMs === undefined ? id : [])).join(' '),
-        replicas: replicas.length === 0 ? undefined : replicas,
+        ...copyFacts(snapshots),
+        damaged: liveDamageOf(kept) && true,
+        inspected: inspected.get(volume),
         behind: behind.length === 0 ? undefined : Object.fromEntries(behind.map((host) => [host, true])),
         removed: lastRemovalOf(snapshots),
         saved: this.#saved.get(volume),
@@ -149,7 +162,7 @@ export class HostStorage {
       return [volume, facts];
     });
     const orders = this.#orders.reports(state(), { volumes });
-    return { obstacle: pool.obstacle ?? undefined, volumes: Object.fromEntries(entries), orders };
+    return { obstacle: pool.obstacle ?? undefined, volumes: Object.fromEntries(entries), verifies: true, orders };
   }
 }
 

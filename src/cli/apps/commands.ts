@@ -178,7 +178,7 @@ export function moveCommand(): Command {
       .description('Move volumes with their data to another host, or continue lost ones from their copy')
       .argument('<name>', 'APP/PROCESS or APP/VOLUME; in a project folder, PROCESS or VOLUME')
       .argument('[host]', 'its new host, or its present one; default: the host with the newest copy')
-      .option('--use-copy', 'continue with the files on that host even if they are outdated', false)
+      .option('--use-copy', 'continue with the files on that host even if they are outdated or damaged', false)
       .option('--empty', 'start with an empty volume; files on that host are kept as an old copy', false)
       .option('--force', 'start with an empty volume instead of taking the data along', false),
   ).action((name: string, host: string | undefined, options: MoveOptions) =>

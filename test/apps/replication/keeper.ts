@@ -5,7 +5,10 @@ import { metaFields } from '../../../src/apps/storage/pool/requests.ts';
 import type { Disk } from './disk.ts';
 import type { World } from './world.ts';
 
-export type ReplicationKeeper = Omit<Keeper, 'suspend' | 'limit' | 'rename' | 'remove' | 'unremove'>;
+export type ReplicationKeeper = Omit<
+  Keeper,
+  'suspend' | 'limit' | 'rename' | 'remove' | 'unremove' | 'scrub' | 'salvage'
+>;
 
 export class KeeperProcess {
   readonly #world: World;
@@ -47,6 +50,7 @@ export class KeeperProcess {
       this.#call(() => this.#disk.retire(volume, generation, keepAs)).then(() => ({ kept: null })),
     hold: (volume, owner, ids) => this.#call(() => this.#disk.hold(volume, owner, ids)),
     release: (volume, owner) => this.#call(() => this.#disk.hold(volume, owner, [])),
+    verify: (volume, id) => this.#call(() => this.#disk.get(volume, id).damaged ?? []),
     discard: (volume, id) => this.#call(() => this.#disk.discard(volume, id)),
   };
 

@@ -7,11 +7,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
+import { damageOn } from '../../../src/apps/storage/model/damage-view.ts';
 import { bootClockMs } from '../../../src/lithos/tree/leases.ts';
 import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { DeployCluster, tunnelObstacle } from '../../support/cluster/deploy-cluster.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { flipBit, numberedLines } from '../../support/flip-bit.ts';
 import { skipped } from '../../support/skipped.ts';
 import { patiently } from '../deploy/deployed-shop.ts';
 
@@ -117,14 +119,19 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
     }, 300_000);
     afterAll(() => cluster?.stop());
 
-    it('moves with its data, and loses no write', async () => {
+    it('moves with its data, repairs a damaged copy first, and loses no write', async () => {
       const [from, to] = [await home(), otherPool(await home())];
+      const [file, rows] = ['data/volumes/ledger/data/invoices', numberedLines('invoice')];
+      writeFileSync(from.path(file), rows);
       await copied();
+      flipBit(to.path('data/volumes'), 'invoice-3000');
       expect((await volume()).copies).toMatchObject([{ host: to.name }]);
       expect(await underWrites(() => run(`move db ${to.name}`))).toContain('ledger/db: 1 of 1 ready');
       expect((await home()).name).toBe(to.name);
       expect(await lostWrites()).toEqual([]);
       await expect.poll(async () => (await snapshotsOn(from)).live, patiently).toBe(null);
+      expect(readFileSync(to.path(file), 'utf8')).toBe(rows);
+      await expect.poll(async () => damageOn(await to.keeper.list()), patiently).toEqual([]);
     });
 
     it('returns to the snapshot from before prepare', async () => {

@@ -4,6 +4,7 @@ import type { Severity } from '../../../base/severity.ts';
 import { appKinds } from './apps.ts';
 import { clusterKinds } from './cluster.ts';
 import { containerKinds } from './containers.ts';
+import { damageKinds } from './damage.ts';
 import { datacenterKinds } from './datacenters.ts';
 import type { Causes, Declaration } from './declaration.ts';
 import { diskKinds } from './disks.ts';
@@ -21,6 +22,7 @@ export const problemKinds = {
   ...containerKinds,
   ...schedulingKinds,
   ...appKinds,
+  ...damageKinds,
   ...imageKinds,
   ...datacenterKinds,
   ...monitoringKinds,

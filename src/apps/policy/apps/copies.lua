@@ -1,4 +1,5 @@
 --- Chooses the hosts that keep copies of volumes, and finds the newest copy of a lost one.
+local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local promote = require 'stellwerk/apps/promote'
 local stored = require 'stellwerk/apps/stored'
@@ -13,22 +14,39 @@ local replace_ms = 300000
 ---@field at integer
 ---@field snapshots table<string, string>
 ---@field is_outdated boolean It is of an earlier generation.
+---@field is_damaged boolean
+
+---@param host Host
+---@param app AppState
+---@param name string
+---@param with_damaged boolean?
+---@return Replica[]
+local function replicas_on(host, app, name, with_damaged)
+  local facts = stored.on(host, app, name)
+  if not (with_damaged and facts.damaged_replicas) then return facts.replicas or {} end
+  local all = { table.unpack(facts.replicas or {}) }
+  return table.move(facts.damaged_replicas, 1, #facts.damaged_replicas, #all + 1, all)
+end
 
 ---@param app AppState
 ---@param names string[]
 ---@param host Host
+---@param with_damaged boolean?
 ---@return Recovery?
-function copies.on(app, names, host)
+function copies.on(app, names, host, with_damaged)
   local best
-  for _, first in ipairs(stored.on(host, app, names[1]).replicas or {}) do
-    local found, count = { host = host, at = first.at, snapshots = {}, is_outdated = false }, 0
+  for _, first in ipairs(replicas_on(host, app, names[1], with_damaged)) do
+    local found, count = { host = host, at = first.at, snapshots = {}, is_outdated = false, is_damaged = false }, 0
     for _, name in ipairs(names) do
       local identity = app.identities[name]
       ---@type Replica?
-      local replica = func.filter(stored.on(host, app, name).replicas or {}, function(each) return each.at == first.at and each.id == identity.id end)[1]
+      local replica = func.filter(replicas_on(host, app, name, with_damaged), function(each)
+        return each.at == first.at and each.id == identity.id
+      end)[1]
       if replica then
         found.snapshots[name], count = replica.snapshot, count + 1
         found.is_outdated = found.is_outdated or replica.generation < identity.generation
+        found.is_damaged = found.is_damaged or damage.is_known(host, app, name, replica.snapshot)
       end
     end
     if count == #names and copies.is_newer(found, best) then best = found end
@@ -36,10 +54,12 @@ function copies.on(app, names, host)
   return best
 end
 
+--- A sound copy comes before a damaged one of any age.
 ---@param one Recovery
 ---@param other Recovery?
 ---@return boolean
 function copies.is_newer(one, other)
+  if other and one.is_damaged ~= other.is_damaged then return other.is_damaged end
   if not other or one.is_outdated ~= other.is_outdated then return not other or other.is_outdated end
   return one.at > other.at
 end
@@ -49,11 +69,12 @@ end
 ---@param app AppState
 ---@param group Group
 ---@param names string[]
+---@param with_damaged boolean?
 ---@return Recovery?
-function copies.newest(round, app, group, names)
+function copies.newest(round, app, group, names, with_damaged)
   local best
   for _, host in ipairs(round.host_list) do
-    local found = copies.on(app, names, host)
+    local found = copies.on(app, names, host, with_damaged)
     if found and copies.is_newer(found, best) and not promote.obstacle(app, group, host) then best = found end
   end
   return best
@@ -169,6 +190,7 @@ function copies.step(round, app)
   local spec, is_done = stored.spec(app), {}
   for first, identity in pairs(app.identities) do
     stored.observe(round, app, first, identity)
+    damage.observe(round, app, first, identity)
     if not (identity.lost or identity.away or identity.claim or stored.has_snapshots(round, identity)) then identity.copies = nil end
   end
   for first in pairs(app.identities) do

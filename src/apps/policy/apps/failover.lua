@@ -3,6 +3,7 @@
 -- never overlap, so safety does not depend on the times in this module.
 local capabilities = require 'stellwerk/apps/capabilities'
 local copies = require 'stellwerk/apps/copies'
+local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local promote = require 'stellwerk/apps/promote'
@@ -78,6 +79,7 @@ local function take_over(round, app, spec, first)
   for _, name in ipairs(names) do
     if app.volumes[name] ~= home or app.identities[name].moving or not stored.settings(spec, name).failover then return end
   end
+  if damage.awaits_copies(round, app, names) then return end
   local recovery = is_fenced(app, names) and has_recent_copy(round, app, names) and copies.newest(round, app, group, names)
   if not recovery or recovery.is_outdated then return end
   copies.recover(round, app, names, recovery)
@@ -103,7 +105,7 @@ local function hand_over(round, app, spec, first)
     local host = round:host(name)
     local can_take = state == 'current' and not promote.obstacle(app, group, host)
     if can_take and not host.facts.shutting_down then
-      transfer.begin(round, app, names, host)
+      transfer.begin(round, app, names, host, true)
       return
     end
   end

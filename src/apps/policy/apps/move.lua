@@ -1,5 +1,6 @@
 --- The action `move`: the operator names the host on which volumes continue, and with which data.
 local copies = require 'stellwerk/apps/copies'
+local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
@@ -14,7 +15,7 @@ local move = {}
 ---@class MoveButton
 ---@field process? string A process, or a volume.
 ---@field host? string Absent: the scheduler chooses.
----@field data? 'copy'|'empty'|'any' Accepts doubtful copies, starts empty, or starts empty only where there is no copy.
+---@field data? 'copy'|'empty'|'any' Accepts doubtful or damaged copies, starts empty, or starts empty only where there is no copy.
 ---@field careful? boolean Refuses to leave the data behind on a living host.
 ---@field lossless? boolean Refuses to continue a lost volume with a copy.
 
@@ -66,6 +67,10 @@ local function doubt_about(round, app, name, host, copy)
   local is_current = original and original.used and (copy.used or copy.born or 0) >= original.used
   return not is_current and ('is outdated: %s has used the volume since the copy was made'):format(identity.host) or nil
 end
+
+---@param host Host
+---@return string
+local function unmounted_text(host) return ('The pool of %s is not mounted. For its repair, see stellwerk status.'):format(host.name) end
 
 --- Returns the claim for one volume and a sentence about it, or nil and a refusal.
 ---@param round Round
@@ -127,7 +132,9 @@ end
 ---@return string? refusal
 local function choose_host(round, app, program, names, is_lost)
   local copied = func.filter(names, function(name) return stored.wanted_copies(stored.spec(app), name) > 0 end)
-  local newest = copies.newest(round, app, program, copied[1] and copied or names)
+  local newest = copies.newest(round, app, program, copied[1] and copied or names, is_lost)
+  local home = round:host(app.volumes[names[1]])
+  if is_lost and not newest and stored.is_unmounted(home) then return nil, unmounted_text(home) end
   if is_lost then
     return newest and newest.host, ('No host that can take it has a copy of the volume "%s". Restore a backup, and name its host.'):format(names[1])
   end
@@ -153,13 +160,20 @@ end
 ---@param button MoveButton
 ---@return Answer? answer
 local function from_copies(round, app, program, names, host, button)
-  local copied = func.filter(names, function(name) return copies.on(app, { name }, host) ~= nil end)
-  local recovery = copied[1] and copies.on(app, copied, host)
+  local copied = func.filter(names, function(name) return copies.on(app, { name }, host, true) ~= nil end)
+  local recovery = copied[1] and copies.on(app, copied, host, true)
   if not recovery then
     local has_files = volumes.has_files(volumes.copy_on(host, app, names[1]))
-    local newest = button.careful and not button.data and not has_files and copies.newest(round, app, program, names)
+    local newest = button.careful and not button.data and not has_files and copies.newest(round, app, program, names, true)
     local text = '%s has no copy of the volume "%s", but %s has. Omit the host to continue there, or add --empty.'
     return newest and { error = text:format(host.name, names[1], newest.host.name) } or nil
+  end
+  if recovery.is_damaged and not button.data then
+    local sound = copies.newest(round, app, program, copied)
+    local way = sound and ('Omit the host to continue with the copy on %s.'):format(sound.host.name)
+      or 'No host that can take it has a sound one. For the files, see stellwerk status.'
+    local text = 'The copy of the volume "%s" on %s is damaged. %s To use the damaged copy, add --use-copy.'
+    return { error = text:format(table.concat(copied, '", "'), host.name, way) }
   end
   if recovery.is_outdated and not button.data then
     local text = 'The copy of the volume "%s" on %s is from before its last move or restore. To use it anyway, add --use-copy.'
@@ -174,6 +188,7 @@ local function from_copies(round, app, program, names, host, button)
       if not claims[name] then return { error = notes[#notes] } end
     end
   end
+  if recovery.is_damaged then notes[#notes + 1] = 'That copy is damaged. For the files, see stellwerk status.' end
   copies.recover(round, app, copied, recovery)
   for name, claim in pairs(claims) do volumes.assign(round, app, name, host, claim) end
   return { note = table.concat(notes, ' '), host = host.name, dataUpTo = recovery.at }
@@ -223,6 +238,9 @@ function move.apply(round, app, button)
   local names = func.filter(program.volumes, function(name) return app.volumes[name] ~= nil end)
   local is_lost = #func.filter(names, function(name) return app.identities[name].lost or app.identities[name].away end) > 0
   if is_lost and button.lossless then return { error = 'Its volume is lost. See stellwerk status.' } end
+  if is_lost and button.data ~= 'empty' and damage.awaits_copies(round, app, names) then
+    return { error = 'The hosts are reading their copies.', retry = true }
+  end
   if not host then
     local refusal
     host, refusal = choose_host(round, app, program, names, is_lost)
@@ -230,6 +248,7 @@ function move.apply(round, app, button)
   end
   local answer = while_moving(round, app, names, host, button)
   if answer then return answer end
+  if stored.is_unmounted(host) then return { error = unmounted_text(host) } end
   local affected = func.filter(names, function(name) return app.volumes[name] ~= host.name or app.identities[name].lost or app.identities[name].snapshot end)
   if #affected == 0 and button.data ~= 'empty' then return {} end
   if host.name ~= home and is_regrouped(app, program) then

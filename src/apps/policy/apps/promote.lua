@@ -1,4 +1,5 @@
 --- Makes snapshots the next generation of volumes. Restores, moves and failovers all end here.
+local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
@@ -102,7 +103,7 @@ function promote.apply(round, app, button)
   if not (stored.keeper(host) and host.facts.volumes) then
     return { error = ('%s does not report its snapshots. See stellwerk doctor there.'):format(host.name), retry = true }
   end
-  local generations, due = {}, {}
+  local generations, due, is_reading = {}, {}, false
   for name, snapshot in pairs(button.snapshots) do
     local identity = app.identities[name]
     if identity and identity.moving and identity.moving.phase ~= 'copy' then
@@ -113,10 +114,12 @@ function promote.apply(round, app, button)
       return { error = ('%s has no snapshot %s of the volume "%s".'):format(host.name, snapshot, name), retry = true }
     else
       local problem = app.volumes[name] ~= host.name and relocation_problem(app, name, host, button.snapshots)
+        or damage.refusal(host, app, name, snapshot)
       if problem then return { error = problem } end
-      due[name] = snapshot
+      due[name], is_reading = snapshot, damage.inspect(round, app, name, host, snapshot) or is_reading
     end
   end
+  if is_reading then return { error = ('%s is reading the snapshot.'):format(host.name), retry = true } end
   for _, name in ipairs(func.keys(due)) do
     local before = app.identities[name]
     local identity = promote.claim(round, app, name, host, due[name], (button.ids or {})[name])

@@ -1,4 +1,5 @@
 --- Snapshots before an update that may change the data, and the rollback that returns to them.
+local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local promote = require 'stellwerk/apps/promote'
@@ -118,6 +119,8 @@ function saving.snapshots_of(round, app, number, spec)
       end
       return nil, ('%s does not report the snapshot %s of the volume "%s". See stellwerk volume list.'):format(host.name, snapshot, name)
     end
+    local refusal = app.volumes[name] and snapshot and damage.refusal(host, app, name, snapshot)
+    if refusal then return nil, refusal end
     found[name] = app.volumes[name] and snapshot
   end
   if not next(found) then return nil, ('r%d has no volume. Roll back without --with-data.'):format(number) end

@@ -24,6 +24,11 @@ function stored.has_snapshot(host, app, name, snapshot)
   return (' ' .. stored.on(host, app, name).snapshots .. ' '):find(' ' .. snapshot .. ' ', 1, true) ~= nil
 end
 
+--- Version 0.3.0 reports the same words, and nothing else about this.
+---@param host Host
+---@return boolean
+function stored.is_unmounted(host) return ((stored.keeper(host) or {}).obstacle or ''):find('^the pool of the volumes is not mounted') ~= nil end
+
 --- The release that is being deployed, or else the one that serves.
 ---@param app AppState
 ---@return Release?

@@ -1,6 +1,7 @@
 --- Moves volumes with their data. The phases are `copy` while the programs run, `stop` to send the rest, and `promote`.
 -- The source keeps its folders until the last phase has ended, so every failure can return to them.
 local capabilities = require 'stellwerk/apps/capabilities'
+local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local promote = require 'stellwerk/apps/promote'
@@ -34,12 +35,14 @@ end
 ---@param app AppState
 ---@param names string[]
 ---@param host Host
-function transfer.begin(round, app, names, host)
+---@param hurried true? The source shuts down.
+function transfer.begin(round, app, names, host, hurried)
   local token = ('%x-%x'):format(round.now // 1, math.random(0, 0xffffff))
   for _, name in ipairs(names) do
     local identity = app.identities[name]
     identity.stayed = nil
     identity.moving = { token = token, from = identity.host, to = host.name, phase = 'copy', count = #names, entered = round.now }
+    identity.moving.hurried = hurried
   end
   round:note(app, ('the volume "%s" moves to %s'):format(table.concat(names, '", "'), host.name))
 end
@@ -154,6 +157,7 @@ function phases.stop(round, app, names, moving)
   if not sent or instances.holder(app, { volumes = names }, function(instance) return not instance.held end) then return failure end
   local source, target = round:host(moving.from), round:host(moving.to)
   for name, each in pairs(sent) do
+    if damage.is_known(target, app, name, each.snapshot) then return ('its copy on %s is damaged'):format(target.name) end
     -- The source sends again if a container has had the volume since.
     local folder = volumes.copy_on(source, app, name)
     if not folder or folder.busy or folder.used ~= each.used or not stored.keeper(target) then return nil end

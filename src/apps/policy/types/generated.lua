@@ -426,6 +426,8 @@
 ---@field obstacle? string
 --- By `APP/VOLUME`.
 ---@field volumes table<string, StoredFacts>
+--- It answers the `inspection` of a volume.
+---@field verifies? true
 --- By the token of an open order.
 ---@field orders? table<string, OrderReport>
 
@@ -508,6 +510,8 @@
 ---@field count number
 --- When the phase began.
 ---@field entered number
+--- The source shuts down, so the target has little time to read its copy.
+---@field hurried? true
 --- The move cannot be undone any more. The programs start when all hosts know that.
 ---@field done? Mark
 
@@ -858,6 +862,14 @@
 ---@field snapshots string
 --- The copies that this host keeps. There are two while a new one replaces the last.
 ---@field replicas? Replica[]
+--- The copies with a damaged file. They are not among `replicas`.
+---@field damaged_replicas? Replica[]
+--- Those of `snapshots` that have a damaged file, in the same form.
+---@field damaged_snapshots? string
+--- The live folder has a damaged file.
+---@field damaged? true
+--- The token of the last `inspection` that this host has completed.
+---@field inspected? string
 --- The hosts whose copy of this host's volume has fallen behind.
 ---@field behind? table<string, true>
 --- The last volume that was removed under this name, while its snapshots are kept.
@@ -1031,6 +1043,12 @@
 ---@field obstacle? string
 --- By the names of the hosts that are to keep a copy.
 ---@field copies? table<string, CopyState>
+--- The hosts whose copy is damaged, with the time of that copy. It overrides `copies` of a lost volume.
+---@field damaged_copies? table<string, number>
+--- Its folder has a damaged file.
+---@field damaged? true
+--- Asks `host` to read `snapshot` before a restore. Without these two, all hosts read their copies of a lost volume.
+---@field inspection? VolumeState.inspection
 --- By the ids of the hosts whose folder a promotion elsewhere has replaced. A `diverged` one may have other writes.
 ---@field formers? table<string, 'diverged'|'move'>
 --- The move with its data that is under way.
@@ -1041,6 +1059,12 @@
 ---@field recovered? VolumeState.recovered
 --- With `failover: auto`: the name of its lease. It changes when the former holder may not have stopped.
 ---@field lease? string
+
+---@class VolumeState.inspection
+---@field token string
+---@field at number
+---@field host? string
+---@field snapshot? string
 
 ---@class VolumeState.recovered
 ---@field from string

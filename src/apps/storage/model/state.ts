@@ -104,6 +104,17 @@ export interface VolumeState extends VolumeIdentity {
   readonly obstacle?: string;
   /** By the names of the hosts that are to keep a copy. */
   readonly copies?: Readonly<Record<string, CopyState>>;
+  /** The hosts whose copy is damaged, with the time of that copy. It overrides `copies` of a lost volume. */
+  readonly damaged_copies?: Readonly<Record<string, number>>;
+  /** Its folder has a damaged file. */
+  readonly damaged?: true;
+  /** Asks `host` to read `snapshot` before a restore. Without these two, all hosts read their copies of a lost volume. */
+  readonly inspection?: {
+    readonly token: string;
+    readonly at: number;
+    readonly host?: string;
+    readonly snapshot?: string;
+  };
   /** By the ids of the hosts whose folder a promotion elsewhere has replaced. A `diverged` one may have other writes. */
   readonly formers?: Readonly<Record<string, 'move' | 'diverged'>>;
   /** The move with its data that is under way. */
@@ -143,6 +154,8 @@ export interface MoveState {
   readonly count: number;
   /** When the phase began. */
   readonly entered: number;
+  /** The source shuts down, so the target has little time to read its copy. */
+  readonly hurried?: true;
   /** The move cannot be undone any more. The programs start when all hosts know that. */
   readonly done?: Mark;
 }

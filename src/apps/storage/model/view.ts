@@ -48,6 +48,8 @@ export interface SnapshotView {
   readonly reason: SnapshotReason;
   readonly marks: readonly SnapshotMark[];
   readonly hosts: readonly string[];
+  /** Those of `hosts` on which it has a damaged file. Absent: none. */
+  readonly damagedOn?: readonly string[];
   /** The volume had these files at `atMs`. That is not so for an import, diverged data, or another volume of its name. */
   readonly isHistory: boolean;
   readonly set?: SnapshotSet;
@@ -157,7 +159,9 @@ function mergedSnapshots(
     const sets = shown.flatMap((each) => each.set ?? []);
     const [set] = sets.sort((a, b) => b.others.length - a.others.length);
     const hosts = shown.map(({ host }) => host);
-    return [{ id: first.id, atMs, reason, marks, hosts, isHistory, ...(set && { set }), removedAtMs }];
+    const damagedOn = shown.flatMap(({ host, damaged }) => (damaged ? host : []));
+    const damage = damagedOn.length > 0 && { damagedOn };
+    return [{ id: first.id, atMs, reason, marks, hosts, ...damage, isHistory, ...(set && { set }), removedAtMs }];
   });
   return views.sort((a, b) => a.atMs - b.atMs);
 }

@@ -5,7 +5,8 @@ import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
 import { type AppState, type AppsState, identityOf, specOf, volumesOf } from '../../model/state.ts';
-import type { VolumeState } from './state.ts';
+import { isUnmounted } from './damage-view.ts';
+import type { CopyState, VolumeState } from './state.ts';
 
 export interface LostVolume {
   readonly process: string;
@@ -29,7 +30,12 @@ function lossText(app: AppState, subject: string, volume: string): Advice | null
   const isAway = Object.values(app.instances).some(
     (each) => each.lost && each.host === host && volumesOf(app, each).includes(volume),
   );
-  const hasCopy = Object.values(identity?.copies ?? {}).some((state) => state !== 'new');
+  const damaged = Object.keys(identity?.damaged_copies ?? {});
+  const hasCopy = soundCopies(identity).some(([, state]) => state !== 'new');
+  const fromDamaged =
+    hasCopy || damaged.length === 0
+      ? ''
+      : advice`. Its copy on ${damaged.join(' and ')} is damaged. To continue with the readable files of it: ${stellwerk('move', subject, '--use-copy')}`;
   const fromCopy = advice`continue from its copy: ${stellwerk('move', subject)}`;
   if (isAway || identity?.away) {
     const restore = stellwerk('backups', 'restore', `${app.name}/${volume}`, '--host', 'HOST');
@@ -37,10 +43,16 @@ function lossText(app: AppState, subject: string, volume: string): Advice | null
     const target = failoverTarget(app, volume);
     const next =
       target === null
-        ? advice`If that host does not return, ${hasCopy ? fromCopy : fromBackup}`
+        ? advice`If that host does not return, ${hasCopy ? fromCopy : fromBackup}${fromDamaged}`
         : `It fails over automatically as soon as ${target} can continue from its copy.`;
     return advice`${subject} waits for ${host}, which is lost and has its volume "${volume}". ${next}`;
   }
+  if (identity?.lost === 'missing' && isUnmounted(identity.obstacle)) {
+    const otherwise = hasCopy ? advice`. If the pool is beyond repair, ${fromCopy}` : fromDamaged;
+    return advice`${subject}: the volume "${volume}" is in the pool of ${host}, which is not mounted. Run ${stellwerk('pool', 'mount')} there; if that fails, see docs/damage.md for the repair${otherwise}`;
+  }
+  if (identity?.lost === 'missing' && !hasCopy && damaged.length > 0)
+    return advice`${subject}: the volume "${volume}" is missing on ${host}. Mount its disk or restore it${fromDamaged}`;
   if (identity?.lost === 'missing' && hasCopy)
     return advice`${subject}: the volume "${volume}" is missing on ${host}. Mount its disk, or ${fromCopy}`;
   return identity?.lost
@@ -48,14 +60,22 @@ function lossText(app: AppState, subject: string, volume: string): Advice | null
     : null;
 }
 
+/** `copies` does not change while a volume is lost, but the hosts still report damage. */
+function soundCopies({
+  copies = {},
+  damaged_copies = {},
+}: Partial<VolumeState> = {}): readonly (readonly [string, CopyState])[] {
+  return Object.entries(copies).filter(([host]) => !Object.hasOwn(damaged_copies, host));
+}
+
 /** The hosts with a copy that failover.lua accepts. Null: the volume waits for the operator. */
 function failoverTarget(app: AppState, volume: string): string | null {
-  const { copies = {}, moving } = identityOf(app, volume) ?? {};
+  const identity = identityOf(app, volume);
   const holders = Object.values(app.instances).filter((each) => volumesOf(app, each).includes(volume));
   const releases = [app.release, ...holders.map(({ release }) => release)];
   const isAutomatic = releases.every((release) => specOf(app, release)?.storage?.[volume]?.failover === 'auto');
-  const current = Object.keys(copies).filter((host) => copies[host] === 'current');
-  return isAutomatic && moving === undefined && current.length > 0 ? current.sort().join(' or ') : null;
+  const current = soundCopies(identity).flatMap(([host, state]) => (state === 'current' ? host : []));
+  return isAutomatic && identity?.moving === undefined && current.length > 0 ? current.sort().join(' or ') : null;
 }
 
 function reasonOf(

@@ -75,6 +75,34 @@ export interface Snapshot extends SnapshotMeta {
   readonly receivedAtMs?: number;
   /** Set if its volume was removed. It is deleted a week later. */
   readonly removedAtMs?: number;
+  /** The first of the files that this host is known to be unable to read. Never empty. */
+  readonly damaged?: readonly DamagedFile[];
+}
+
+export interface DamagedFile {
+  /** In the volume. */
+  readonly path: string;
+  /** Where a read has failed. */
+  readonly offset: number;
+}
+
+export interface Salvaged {
+  readonly snapshot: string;
+  /** The paths of the damaged files. */
+  readonly omitted: readonly string[];
+}
+
+/** By the counter of btrfs: `read`, `write`, `flush`, `corruption` or `generation`. */
+export type ErrorCounts = Readonly<Record<string, number>>;
+
+export interface PoolHealth {
+  readonly scrubbedAtMs?: number | undefined;
+  /** New errors, while the keeper searches for their files. */
+  readonly unsearched?: ErrorCounts | undefined;
+  /** The errors since the last clean scrub for which it has found no damaged file. */
+  readonly unexplained?: ErrorCounts | undefined;
+  /** Why the last scrub has not finished. */
+  readonly failure?: string | undefined;
 }
 
 export interface LiveFolder {
@@ -115,6 +143,9 @@ export interface PoolState {
   readonly growthBytes: number;
   /** For example, that the pool is not mounted, or is nearly full and cannot grow. */
   readonly problem?: string;
+  /** The file or the device of a pool that is not mounted. */
+  readonly unmounted?: string;
+  readonly health?: PoolHealth;
 }
 
 /** What a volume takes of the pool. Data that several parts share counts for the first of them. */
@@ -262,7 +293,7 @@ export interface Keeper {
   send(volume: string, request: SendRequest): Promise<Readable>;
   /** How many bytes of this stream an interrupted `receive` has stored. */
   received(volume: string, request: Omit<SendRequest, 'offset'>): Promise<number>;
-  /** If `stream` fails, its bytes are kept for the next attempt. If it ends, it must be complete. */
+  /** If `stream` fails, its bytes are kept for the next attempt. If it ends, it must be complete. It replaces a damaged snapshot. */
   receive(volume: string, request: ReceiveRequest, stream: Readable): Promise<Snapshot>;
   /** An uncompressed tar stream with the ids of the container. It also works without btrfs. */
   export(volume: string, request?: ExportRequest): Promise<Exported>;
@@ -294,6 +325,12 @@ export interface Keeper {
   remove(volume: string, scope?: Scope): Promise<void>;
   /** Undoes the last `remove`. The live folder gets its former record, and counts as restored, so the scheduler accepts it. */
   unremove(volume: string, scope?: Scope): Promise<void>;
+  /** Reads a snapshot from the disk, and updates `damaged` of all snapshots that share its damage. */
+  verify(volume: string, snapshot: string): Promise<readonly DamagedFile[]>;
+  /** Checks the whole pool, and returns the list with what it has found. */
+  scrub(): Promise<KeeperList>;
+  /** Makes a new snapshot of those files of a snapshot that can be read. */
+  salvage(volume: string, snapshot: string): Promise<Salvaged>;
   /** Deletes a snapshot at once, on the operator's word. Refuses a held one. */
   discard(volume: string, snapshot: string): Promise<void>;
 }

@@ -94,6 +94,9 @@ export function keeperClient(socketPath: string): Keeper {
     retire: call('retire'),
     remove: call('remove'),
     unremove: call('unremove'),
+    verify: call('verify'),
+    scrub: call('scrub'),
+    salvage: call('salvage'),
     discard: call('discard'),
   };
 }

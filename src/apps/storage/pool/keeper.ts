@@ -6,11 +6,13 @@ import { type ImportRequest, type Keeper, KeeperError, type ReceiveRequest, type
 import { appOf, Context, type KeeperHost } from './context.ts';
 import { thawLeftovers } from './freeze.ts';
 import { Relief } from './give-way.ts';
+import { Inspector } from './inspector.ts';
 import { applyLimit } from './limits.ts';
 import { completePlan } from './live.ts';
 import { promote, remove, rename, renameWithin, retire, unremove } from './promote.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
 import { metaFields } from './requests.ts';
+import { Scrubber } from './scrub.ts';
 import { shrinker } from './shrink.ts';
 import { surveyor } from './survey.ts';
 import { suspend } from './suspend.ts';
@@ -29,6 +31,7 @@ export interface Operations extends Omit<Keeper, 'receive' | 'import'> {
 export interface LocalKeeper {
   readonly operations: Operations;
   readonly upkeep: Upkeep;
+  readonly scrubber: Scrubber;
   giveWay(): Promise<void>;
   shrink(): Promise<void>;
   /** Starts the work that needs no call, and returns the function that stops it. */
@@ -44,7 +47,9 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
   const { store } = context;
   const [upkeep, receiver] = [new Upkeep(context), new Receiver(context)];
   const [relief, shrink] = [new Relief(context), shrinker(context)];
-  const survey = surveyor(context, upkeep, relief);
+  const inspector = new Inspector(context);
+  const scrubber = new Scrubber(context, inspector);
+  const survey = surveyor(context, upkeep, relief, inspector, scrubber);
 
   async function ready(): Promise<void> {
     const problem = unmountedProblem(host.root);
@@ -101,6 +106,9 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     retire: (volume, { generation, keepAs }) => inTurn(volume, () => retire(context, volume, generation, keepAs)),
     remove: (volume, scope) => inTurn(volume, () => remove(context, volume, scope)),
     unremove: (volume, scope) => inTurn(volume, () => unremove(context, volume, scope)),
+    verify: (volume, id) => after(() => inspector.verify(volume, id)),
+    scrub: () => after(() => scrubber.scrub()).then(survey),
+    salvage: (volume, id) => after(() => inspector.salvage(volume, id)),
     discard: (volume, id) =>
       inTurn(volume, async () => {
         const [holder = context.isPinned(volume, id) ? 'a transfer' : null] = store.find(volume, id)?.holds ?? [];
@@ -119,12 +127,15 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
       every(4 * roomEveryMs, () => relief.giveWay()),
       every(10 * roomEveryMs, shrink),
       every(roundEveryMs, () => upkeep.round()),
+      every(roundEveryMs, () => upkeep.recover().then(() => scrubber.watch())),
+      every(roundEveryMs, () => upkeep.recover().then(() => scrubber.scrubIfDue())),
     ];
     for (const each of repeaters) each.wake();
     return () => {
       for (const each of repeaters) each.stop();
+      scrubber.stop();
     };
   }
 
-  return { operations, upkeep, giveWay: () => relief.giveWay(), shrink, start };
+  return { operations, upkeep, scrubber, giveWay: () => relief.giveWay(), shrink, start };
 }

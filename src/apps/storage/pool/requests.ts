@@ -86,6 +86,9 @@ const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
   retire: [volume, fields({ generation: whole(0), keepAs: oneOf('move', 'diverged') })],
   remove: [volume, scope],
   unremove: [volume, scope],
+  verify: [volume, id],
+  scrub: [],
+  salvage: [volume, id],
   discard: [volume, id],
 };
 

@@ -1,13 +1,16 @@
 // Answers `list`.
 import { formatBytes } from '../../../base/quantities.ts';
+import { unmountedProblem } from '../../../lithos/volumes/pool.ts';
 import { inspectVolume } from '../../../lithos/volumes/record.ts';
-import type { KeeperList, KeptVolume, LiveFolder } from './api.ts';
+import type { KeeperList, KeptVolume, LiveFolder, PoolState } from './api.ts';
 import type { Context } from './context.ts';
 import { earlyDeletions } from './early-deletions.ts';
 import { isLow, type Relief } from './give-way.ts';
+import type { Inspector } from './inspector.ts';
 import { chargedBytesOf } from './limits.ts';
-import { poolState } from './pool.ts';
+import { poolFileOf, poolState, readPoolSettings } from './pool.ts';
 import { run } from './programs.ts';
+import type { Scrubber } from './scrub.ts';
 import { growthUnit } from './space.ts';
 import { volumesBelow } from './store.ts';
 import { lastOf, obstacleOf, unchangedOf } from './take.ts';
@@ -23,7 +26,13 @@ interface Size {
   sameAs: string | null;
 }
 
-export function surveyor(context: Context, upkeep: Upkeep, relief: Relief): () => Promise<KeeperList> {
+export function surveyor(
+  context: Context,
+  upkeep: Upkeep,
+  relief: Relief,
+  inspector: Inspector,
+  scrubber: Scrubber,
+): () => Promise<KeeperList> {
   const { store, host } = context;
   const sizes = new Map<string, Size>();
 
@@ -58,6 +67,13 @@ export function surveyor(context: Context, upkeep: Upkeep, relief: Relief): () =
     charges.set(volume, { bytes: await chargedBytesOf(context.live(volume)), atMs: host.nowMs(), key });
   }
 
+  function withHealth(pool: PoolState): PoolState {
+    if (pool.obstacle === null) return { ...pool, health: scrubber.health() };
+    if (unmountedProblem(host.root) === null) return pool;
+    const settings = readPoolSettings(host.root);
+    return { ...pool, unmounted: settings?.kind === 'device' ? settings.device : poolFileOf(host.root) };
+  }
+
   return async () => {
     const checkedAtMs = host.nowMs();
     const obstacles = new Map(volumesBelow(host.root).map((volume) => [volume, obstacleOf(context, volume)]));
@@ -65,6 +81,8 @@ export function surveyor(context: Context, upkeep: Upkeep, relief: Relief): () =
       context,
       [...obstacles.keys()].filter((volume) => obstacles.get(volume) === null),
     );
+    // A new snapshot must not hide the damage that it has inherited. The next call repeats what fails.
+    for (const volume of volumesBelow(store.folder)) await inspector.follow(volume).catch(() => {});
     for (const volume of sizes.keys()) if (!obstacles.has(volume)) sizes.delete(volume);
     for (const volume of charges.keys()) if (obstacles.get(volume) !== null) charges.delete(volume);
     for (const [volume, obstacle] of obstacles) if (obstacle === null) await charge(volume, unchanged.includes(volume));
@@ -84,7 +102,7 @@ export function surveyor(context: Context, upkeep: Upkeep, relief: Relief): () =
       if (live !== null || snapshots.length > 0 || limitBytes !== null)
         volumes[volume] = { live, limitBytes, snapshots, ...(problem !== undefined && { problem }) };
     }
-    const pool = poolState(host.root);
+    const pool = withHealth(poolState(host.root));
     const isFull =
       pool.kind !== 'none' && pool.problem === undefined && isLow(host.root) && pool.growthBytes < growthUnit;
     const problem = `${host.root} has only ${formatBytes(pool.freeBytes)} free, so no timed snapshots are taken; run "stellwerk disk" to see what can be freed`;

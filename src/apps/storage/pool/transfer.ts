@@ -1,7 +1,7 @@
 // Sends and receives snapshots as compressed btrfs streams. The same two snapshots always give the same bytes, so a
 // transfer continues by skipping. The receiver collects the bytes in a file, and applies them when all are there.
 import { randomBytes } from 'node:crypto';
-import { createReadStream, mkdirSync, realpathSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { createReadStream, mkdirSync, realpathSync, renameSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -107,8 +107,9 @@ export class Receiver {
       try {
         const known = await context.inTurn(volume, () => {
           const found = context.store.find(volume, meta.id);
-          if (found === null) this.#check(volume, parent);
-          return found && revived(context, volume, found);
+          if (found !== null && !found.damaged) return revived(context, volume, found);
+          this.#check(volume, parent);
+          return null;
         });
         if (known !== null) return known;
         const file = this.#fileOf(volume, meta.id, parent);
@@ -126,6 +127,8 @@ export class Receiver {
     if (obstacle !== null) throw new KeeperError('unsupported', `this host cannot receive snapshots: ${obstacle}`);
     if (parent === undefined) return;
     subvolumeOf(this.#context, volume, parent);
+    if (store.get(volume, parent).damaged)
+      throw new KeeperError('missing', `the snapshot ${parent} of ${volume} is damaged, and cannot be a parent`);
     if (store.get(volume, parent).firstId !== host.firstIdOf(appOf(volume)))
       throw new KeeperError('missing', `the snapshot ${parent} of ${volume} has other owners, and cannot be a parent`);
   }
@@ -174,10 +177,18 @@ export class Receiver {
       ).finally(() => unpacked.destroy());
       rmdirSync(view);
       await syncDisk(work);
-      return context.inTurn(
-        volume,
-        () => store.find(volume, meta.id) ?? store.add(volume, work, arrived(context, volume, meta, 'subvolume')),
-      );
+      return context.inTurn(volume, () => this.#add(volume, work, arrived(context, volume, meta, 'subvolume')));
+    });
+  }
+
+  async #add(volume: string, work: string, snapshot: Snapshot): Promise<Snapshot> {
+    const { store } = this.#context;
+    const present = store.find(volume, snapshot.id);
+    if (present === null) return store.add(volume, work, snapshot);
+    if (!present.damaged) return present;
+    return store.withWork(async (discarded) => {
+      renameSync(store.path(volume, snapshot.id), discarded);
+      return store.add(volume, work, { ...snapshot, marks: present.marks, holds: present.holds });
     });
   }
 }

@@ -48,7 +48,7 @@ export function replicationParts(ports: ReplicationPorts, steps = replicationSte
     },
     onChange: wake,
   });
-  const storage = new HostStorage({ keeper, sender, hostId, state, isConfirmed, onChange });
+  const storage = new HostStorage({ keeper, sender, hostId, state, isConfirmed, onChange, wake });
   const office = new LeaseOffice({ ...ports, steps });
   return {
     storage,

@@ -7,6 +7,7 @@ import { type AppsState, identityOf, storageOf } from '../../model/state.ts';
 import { isHeld, ownIdentities } from '../claims.ts';
 import type { VolumeState } from '../model/state.ts';
 import type { KeptVolume, Snapshot } from '../pool/api.ts';
+import type { Check } from './wire.ts';
 
 export interface OrderedVolume extends VolumeIdentity {
   readonly volume: string;
@@ -21,10 +22,17 @@ export interface Order {
   readonly target: string;
   readonly volumes: readonly OrderedVolume[];
   readonly move?: { readonly token: string; readonly phase: 'copy' | 'stop' } | undefined;
+  /** What the target of a move does with its copy. */
+  readonly check?: Check | undefined;
 }
 
 function isSteady({ lost, away, claim }: VolumeState): boolean {
   return !lost && !away && !claim;
+}
+
+/** The target reads its copy while the programs still run. */
+export function checkOf({ moving }: VolumeState): Check | undefined {
+  return moving?.phase === 'copy' ? { token: moving.token, isHurried: moving.hurried === true } : undefined;
 }
 
 export function dueOrders(state: AppsState | null, hostId: string): readonly Order[] {
@@ -35,6 +43,7 @@ export function dueOrders(state: AppsState | null, hostId: string): readonly Ord
       lane: [app.name, target, move?.token, move?.phase].join(' '),
       target,
       move,
+      check: move && checkOf(identity),
       volume: { volume: `${app.name}/${name}`, id, generation, isMissing: copies[target] !== 'current' },
     });
     const others = Object.keys(copies).flatMap((target) => (target === moving?.to ? [] : part(target)));
@@ -48,11 +57,11 @@ export function dueOrders(state: AppsState | null, hostId: string): readonly Ord
     if (first === undefined) return [];
     const volumes = [first, ...rest].map(({ volume }) => volume);
     const key = [lane, ...volumes.map(({ volume, id, generation }) => `${volume} ${id} ${generation}`)].join(' ');
-    return [{ key, target: first.target, volumes, move: first.move }];
+    return [{ key, target: first.target, volumes, move: first.move, check: first.check }];
   });
 }
 
-function identityAt(state: AppsState | null, volume: string): VolumeState | undefined {
+export function identityAt(state: AppsState | null, volume: string): VolumeState | undefined {
   const [app = '', name = ''] = volume.split('/');
   const found = state !== null && Object.hasOwn(state.apps, app) ? state.apps[app] : undefined;
   return found && !found.wipe && Object.hasOwn(found.volumes, name) ? identityOf(found, name) : undefined;
@@ -95,6 +104,13 @@ export interface Cleanup {
   readonly discard: readonly string[];
 }
 
+/** Whether it is damaged, and a sound copy of the same generation has arrived since. */
+function isRepaired({ damaged, volume, atMs }: Snapshot, snapshots: readonly Snapshot[]): boolean {
+  const isSuccessor = (each: Snapshot): boolean =>
+    each.volume?.id === volume?.id && each.volume?.generation === volume?.generation && each.atMs >= atMs;
+  return !!damaged && snapshots.some((each) => !each.damaged && each.receivedAtMs !== undefined && isSuccessor(each));
+}
+
 /** What a host no longer needs of a volume. It keeps everything while the volume is lost, moving or unknown. */
 export function cleanupOf(state: AppsState | null, hostId: string, volume: string, kept: KeptVolume): Cleanup {
   const identity = identityAt(state, volume);
@@ -113,19 +129,20 @@ export function cleanupOf(state: AppsState | null, hostId: string, volume: strin
     /^(?:copy \d+|arriving)$/.test(owner)
       ? isHolder || isSpare
       : /^(?:parent|sending) /.test(owner) && !needed.includes(owner);
-  // Earlier generations may have writes that the volume lacks, so they are left to the keeper's rules.
-  const isRedundant = (each: Snapshot): boolean =>
+  const { live, snapshots } = kept;
+  const isRoutine = (each: Snapshot): boolean =>
     each.receivedAtMs !== undefined &&
     each.volume?.id === id &&
-    each.volume.generation === generation &&
     each.holds.every(isStale) &&
     each.marks.every(({ reason }) => reason === 'copy' || reason === 'timer');
-  const { live, snapshots } = kept;
+  // Earlier generations may have writes that the volume lacks, so they are left to the keeper's rules.
+  const isRedundant = (each: Snapshot): boolean =>
+    (isSpare && each.volume?.generation === generation) || isRepaired(each, snapshots);
   const isFormer = live?.obstacle === null && live.identity?.id === id && live.identity.generation < generation;
   const keepAs = formers[hostId] && (live?.changed ? 'diverged' : formers[hostId]);
   return {
     retire: isFormer && keepAs && !isHolder ? { generation: generation - 1, keepAs } : undefined,
     release: [...new Set(snapshots.flatMap((each) => each.holds))].filter(isStale),
-    discard: isSpare ? snapshots.filter(isRedundant).map((each) => each.id) : [],
+    discard: snapshots.filter((each) => isRoutine(each) && isRedundant(each)).map((each) => each.id),
   };
 }

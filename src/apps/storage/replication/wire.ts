@@ -27,6 +27,16 @@ export interface Contents {
   /** The snapshots have all writes up to this time. */
   readonly atMs: number;
   readonly parts: readonly Part[];
+  /** Version 0.3.0 neither sends nor reads it. */
+  readonly check?: Check | undefined;
+}
+
+/** The receiver reads the snapshots from its disk before it accepts them, because they are to replace the volumes. */
+export interface Check {
+  /** Of the move. One reading is enough for it: its later transfers add only what has just been written. */
+  readonly token: string;
+  /** The holder shuts down. */
+  readonly isHurried: boolean;
 }
 
 export interface Part {

@@ -44,6 +44,15 @@ export function poolCommand(): Command {
     .action((options: PoolOptions & { readonly by: number }) =>
       attempt('pool grow', async () => (await run()).grow(options)),
     );
+  add('scrub', 'read the whole pool and name the damaged files; the keeper does this once a week').action(
+    (options: PoolOptions) => attempt('pool scrub', async () => (await import('./scrub.ts')).scrub(options)),
+  );
+  add('salvage', 'make a new snapshot of the readable files of a damaged one')
+    .argument('<volume>', 'APP/VOLUME')
+    .argument('<snapshot>', 'the id of a snapshot on this host')
+    .action((volume: string, snapshot: string, options: PoolOptions) =>
+      attempt('pool salvage', async () => (await import('./scrub.ts')).salvage(volume, snapshot, options)),
+    );
   add('mount', 'mount the pool; stellwerk-pool.service does this at boot').action((options: PoolOptions) =>
     attempt('pool mount', async () => (await run()).mount(options)),
   );
@@ -59,7 +68,7 @@ export function poolCommand(): Command {
     ],
     exitStatus: [
       ['0', 'done'],
-      ['1', 'refused or failed; the message says what to do'],
+      ['1', 'refused or failed, or a scrub has found errors; the message says what to do'],
       ['2', 'wrong options'],
     ],
     examples: [['stellwerk pool convert', 'Give the existing volumes of this host snapshots.']],

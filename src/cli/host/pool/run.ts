@@ -15,6 +15,7 @@ import {
 } from '../../../apps/storage/pool/pool.ts';
 import { run } from '../../../apps/storage/pool/programs.ts';
 import { serveKeeper } from '../../../apps/storage/pool/serve.ts';
+import { errorText } from '../../../base/error-text.ts';
 import { nameProcess } from '../../../base/process-name.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { keepHeapSmall } from '../../../base/small-heap.ts';
@@ -70,7 +71,10 @@ export async function keep(options: PoolOptions): Promise<number> {
 export async function mount(options: PoolOptions): Promise<number> {
   const root = volumesRootOf((await hostOf(options)).master);
   await completeSwitch(root);
-  for (const warning of await mountPool(root)) say(warning);
+  const warnings = await mountPool(root).catch((error: unknown) => {
+    throw new Error(`${errorText(error)}\nIf the pool is damaged, docs/damage.md has the steps of its repair.`);
+  });
+  for (const warning of warnings) say(warning);
   return exits.fine;
 }
 

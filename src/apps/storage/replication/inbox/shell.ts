@@ -5,12 +5,14 @@ import { isObject } from '../../../../base/json.ts';
 import { PeerError } from '../../../../http/peers/peer-http.ts';
 import { type HttpReply, json, problem, type Route } from '../../../../http/route.ts';
 import type { AppsState } from '../../../model/state.ts';
-import { type Keeper, KeeperError } from '../../pool/api.ts';
+import { filesText } from '../../model/damage-view.ts';
+import { type DamagedFile, type Keeper, KeeperError } from '../../pool/api.ts';
 import { type Clock, within } from '../clock.ts';
-import { holds } from '../plan.ts';
+import { awaitedIdentity, checkOf, holds } from '../plan.ts';
 import {
   answerMs,
   type Channel,
+  type Check,
   type ChunkRequest,
   type Contents,
   chunkBytes,
@@ -50,6 +52,9 @@ interface Job {
 
 const stopping = 'the agent of this host is stopping';
 
+/** A host that shuts down waits 60 s for the whole move. Without the move, the same copy would take over later. */
+const hurriedMs = 20_000;
+
 export class Inbox {
   readonly #options: InboxOptions;
   #state = emptyInbox;
@@ -57,6 +62,8 @@ export class Inbox {
   readonly #jobs = new Map<number, Job>();
   /** Each ends the wait of one offer with a failure. */
   readonly #waits = new Set<(failure: string) => void>();
+  /** By volume: the token of the move for which its copy has been read. */
+  readonly #checked = new Map<string, string>();
   #isStopped = false;
 
   readonly route: Route = encryptedRoute(paths.offer, 'a copy of volumes that their holder offers', ({ body }) => {
@@ -126,7 +133,8 @@ export class Inbox {
 
   async #fetch(addr: string, { ticket, volumes }: Offer, signal: AbortSignal): Promise<void> {
     const { keeper, channel, state, hostId, onReceived } = this.#options;
-    const { atMs, parts } = (await channel.postJson(addr, paths.contents, { ticket }, requestMs, 2 ** 22)) as Contents;
+    const contents = (await channel.postJson(addr, paths.contents, { ticket }, requestMs, 2 ** 22)) as Contents;
+    const { atMs, parts } = contents;
     if (parts.map(({ volume }) => volume).join() !== volumes.join() || !Number.isSafeInteger(atMs))
       throw new Error('the holder has offered other volumes');
     const kept = (await keeper.list()).volumes;
@@ -136,19 +144,60 @@ export class Inbox {
       if (other !== undefined) throw new Error(`the schedule of this host has another generation of ${other.volume}`);
     };
     check();
-    for (const part of parts) {
-      await this.#receive(part, parentOf(this.#state, part, kept), (request) =>
+    const receive = async (part: Part, parent?: string): Promise<void> => {
+      await this.#receive(part, parent, (request) =>
         this.#chunks(addr, { ticket, volume: part.volume, ...request }, signal),
       );
       // The keeper would thin it while the other parts arrive.
       await keeper.hold(part.volume, holds.arriving, [part.meta.id]);
-    }
+    };
+    for (const part of parts) await receive(part, parentOf(this.#state, part, kept));
+    const awaited = awaitedIdentity(state(), hostId, volumes[0] ?? '');
+    const isNext = awaited?.moving && state()?.hosts[awaited.moving.to]?.id === hostId;
+    const due = contents.check ?? (isNext ? checkOf(awaited) : undefined);
+    if (due !== undefined) await this.#check(parts, due, receive, signal);
     check();
     for (const effect of this.#handle({ kind: 'complete', contents: { atMs, parts }, kept })) {
       if (effect.kind === 'hold') await keeper.hold(effect.volume, effect.owner, [effect.snapshot]);
       else if (effect.kind === 'release') await keeper.release(effect.volume, effect.owner);
     }
     onReceived();
+  }
+
+  /** Reads the snapshots, and fetches the damaged ones again in full. */
+  async #check(
+    parts: readonly Part[],
+    { token, isHurried }: Check,
+    receive: (part: Part) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock } = this.#options;
+    const endMs = isHurried ? clock.nowMs() + hurriedMs : Number.POSITIVE_INFINITY;
+    for (const part of parts) {
+      if (part.parents === null || this.#checked.get(part.volume) === token) continue;
+      if ((await this.#damageOf(part, endMs, signal)).length > 0) {
+        await receive(part);
+        const files = await this.#damageOf(part, endMs, signal);
+        if (files.length > 0)
+          throw new Error(`the disk of the target has damaged ${filesText(files)} of ${part.volume} again`);
+      }
+      this.#checked.set(part.volume, token);
+    }
+  }
+
+  /** The keeper reads on after `endMs` or an abort, which must not delay the next transfer. */
+  async #damageOf({ volume, meta }: Part, endMs: number, signal: AbortSignal): Promise<readonly DamagedFile[]> {
+    const { keeper, clock } = this.#options;
+    const reading = keeper.verify(volume, meta.id).catch((error: unknown) => {
+      // The keeper still has version 0.3.0.
+      if (error instanceof KeeperError && error.code === 'invalid') return [];
+      throw error;
+    });
+    for (;;) {
+      const files = await within(clock, answerMs, reading);
+      signal.throwIfAborted();
+      if (files !== undefined || clock.nowMs() >= endMs) return files ?? [];
+    }
   }
 
   async #receive(

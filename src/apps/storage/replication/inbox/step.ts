@@ -97,8 +97,10 @@ export function unawaitedOf(schedule: AppsState | null, hostId: string, parts: r
 }
 
 /** Undefined: the full stream. */
-export function parentOf({ failures }: InboxState, { volume, parents }: Part, kept: Kept): string | undefined {
+export function parentOf({ failures }: InboxState, { volume, meta, parents }: Part, kept: Kept): string | undefined {
   const usable = (failures.get(volume) ?? 0) < failuresPerParent ? (parents ?? []) : [];
   const present = kept[volume]?.snapshots ?? [];
-  return usable.find((id) => present.some((each) => each.id === id && each.kind === 'subvolume'));
+  // An older snapshot may have the same damaged blocks in another file.
+  if (present.some((each) => each.damaged && (each.id === meta.id || each.holds.length > 0))) return undefined;
+  return usable.find((id) => present.some((each) => each.id === id && each.kind === 'subvolume' && !each.damaged));
 }

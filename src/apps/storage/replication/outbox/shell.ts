@@ -52,7 +52,7 @@ export class Outbox {
 
   readonly routes: readonly Route[] = [
     this.#route(paths.contents, 'the snapshots of a copy that this host has offered', async ({ delivery }) =>
-      json({ atMs: delivery.atMs, parts: delivery.parts } satisfies Contents),
+      json({ atMs: delivery.atMs, parts: delivery.parts, check: delivery.check } satisfies Contents),
     ),
     this.#route(paths.chunk, 'a part of a copy that this host has offered', (open, body) => this.#chunk(open, body)),
   ];

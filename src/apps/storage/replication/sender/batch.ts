@@ -1,4 +1,5 @@
 // Decides which snapshots an attempt sends, and which may serve as their parents.
+import { filesText, liveDamageOf } from '../../model/damage-view.ts';
 import type { LiveFolder, Snapshot } from '../../pool/api.ts';
 import { holds, type Order } from '../plan.ts';
 import type { Attempt, Batch, Progress, SenderState } from './state.ts';
@@ -28,7 +29,9 @@ export function planBatch({ progress }: SenderState, { order, list }: Attempt, h
   const isUndated = begun.some(
     ({ snapshot, upToMs }) => upToMs === null && snapshot.holds.includes(holds.parent(target)),
   );
-  if (move?.phase === 'stop' || begun.length < volumes.length || isOld || isUndated)
+  // The file may have been replaced since.
+  const isDamaged = begun.some(({ snapshot }) => snapshot.damaged);
+  if (move?.phase === 'stop' || begun.length < volumes.length || isOld || isUndated || isDamaged)
     return { kind: 'take', volumes, abandoned: volumes.filter((volume) => heldOf(volume).length > 0) };
   const snapshots = new Map(begun.map(({ volume, snapshot }) => [volume, snapshot]));
   const atMs = Math.min(
@@ -46,6 +49,20 @@ function completeUpTo(
 ): number | null {
   if (known?.offered?.snapshot === id) return known.offered.atMs;
   return live?.last === id && !live.changed ? live.checkedAtMs : null;
+}
+
+/** A clause for each volume of the attempt that has damaged files on this host. */
+export function ownDamageOf({ order, list }: Attempt): readonly string[] {
+  return order.volumes.flatMap(({ volume }) => {
+    const files = list.volumes[volume] && liveDamageOf(list.volumes[volume]);
+    return files ? `the live volume ${volume} is damaged: ${filesText(files)} cannot be read` : [];
+  });
+}
+
+/** The receiver learns only that a stream has broken off. */
+export function withDamage(attempt: Attempt, failure: string): string {
+  const damage = ownDamageOf(attempt);
+  return damage.length === 0 ? failure : `${damage.join('; ')} (${failure})`;
 }
 
 export function isOrdered({ volumes }: Order, volume: string, { volume: identity }: Snapshot): boolean {

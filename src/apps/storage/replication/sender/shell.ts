@@ -7,7 +7,7 @@ import type { Clock } from '../clock.ts';
 import type { Outbox } from '../outbox/shell.ts';
 import { holds, type Order } from '../plan.ts';
 import type { Part } from '../wire.ts';
-import { isOrdered, parentsOf, planBatch } from './batch.ts';
+import { isOrdered, parentsOf, planBatch, withDamage } from './batch.ts';
 import {
   type Attempt,
   type Batch,
@@ -84,7 +84,7 @@ export class Sender {
     try {
       await this.#send(attempt, abort.signal);
     } catch (error) {
-      this.#handle({ kind: 'failed', attempt, failure: errorText(error) });
+      this.#handle({ kind: 'failed', attempt, failure: withDamage(attempt, errorText(error)) });
     }
     this.#running.delete(attempt.id);
     this.#options.onChange();
@@ -142,7 +142,15 @@ export class Sender {
       }
       this.#handle({ kind: 'offered', attempt, batch });
       const onBytes = (count: number): void => this.#handle({ kind: 'bytes', attempt, count });
-      const delivery = { atMs: batch.atMs, parts, archives, isUrgent: isFinal, signal, onBytes };
+      const delivery = {
+        atMs: batch.atMs,
+        parts,
+        check: attempt.order.check,
+        archives,
+        isUrgent: isFinal,
+        signal,
+        onBytes,
+      };
       if (parts.length > 0) await outbox.deliver(addr, delivery);
       return parts;
     } finally {

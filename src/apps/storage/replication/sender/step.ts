@@ -2,6 +2,7 @@
 import type { Env } from '../../../../base/env.ts';
 import type { SentFacts } from '../../../host/facts.ts';
 import type { Order } from '../plan.ts';
+import { ownDamageOf } from './batch.ts';
 import type { Attempt, Lane, LastUses, Progress, SenderEffect, SenderEvent, SenderState } from './state.ts';
 
 /** With the 2 s between two looks and a transfer of a few seconds, a copy is at most 15 s behind. */
@@ -127,8 +128,8 @@ function failed(state: SenderState, { attempt, failure }: EventOf<'failed'>, now
   const { order, startMs } = attempt;
   const lane = laneOf(state, attempt);
   if (lane === undefined) return state;
-  // A long copy has made progress, and the next attempt continues it.
-  const hasProgressed = order.move?.phase === 'copy' && nowMs - startMs > giveUpMs;
+  // A long copy has made progress, and the next attempt continues it. None gets past a damaged file.
+  const hasProgressed = order.move?.phase === 'copy' && nowMs - startMs > giveUpMs && ownDamageOf(attempt).length === 0;
   const failingSinceMs = hasProgressed ? nowMs : (lane.failingSinceMs ?? nowMs);
   const sent = nowMs - failingSinceMs >= giveUpMs ? answerOf(order, () => ({ failure })) : lane.sent;
   const dueAtMs = nowMs + retryMs[order.move ? 'move' : 'copy'];
