@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Entry, type Records, readCatalog } from '../../../src/apps/certificates/catalog.ts';
 import { type Certificates, startCertificates } from '../../../src/apps/certificates/start.ts';
+import { drillKey } from '../../../src/apps/model/drill.ts';
 import type { Site } from '../../../src/apps/model/sites.ts';
 import { routerPath } from '../../../src/apps/router/layout.ts';
 import { peerHttp } from '../../../src/http/peers/peer-http.ts';
@@ -119,6 +120,13 @@ describe.skipIf(skipped(obstacle === null, 'certificates by ACME', obstacle ?? '
     aheadMs += 60_000;
     await until(() => entryOf('late.test')?.issued !== undefined, entries);
     expect(entryOf('late.test')?.failure).toBeUndefined();
+  });
+
+  it('orders nothing in a drill', async () => {
+    await records.set({ [drillKey]: { cluster: 'lost', backup: 'state', atMs: 0 } });
+    want('drill.test');
+    await until(() => others[0]?.views()[0]?.problem?.includes('drill'), entries);
+    expect(entryOf('drill.test')).toBeUndefined();
   });
 
   it('keeps keys in private files and sends them only over TLS', async () => {

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, createWriteStream, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
@@ -262,6 +263,12 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
           workDir,
           say,
         };
+        const notified: unknown[] = [];
+        const receiver = createServer(({ url }, reply) => reply.end(String(notified.push(url))));
+        onTestFinished(() => void receiver.close());
+        await once(receiver.listen(8335, `${cluster.network.prefix}.254`), 'listening');
+        const url = `http://${cluster.network.prefix}.254:8335/`;
+        await succeed(cluster.exec([...stellwerk, 'notify', 'add', url, '--no-test', '--to', host.addr]));
         await restoreData(recovering);
         expect(await awaitApps(client, 60_000, say), lines.join('\n')).toBe(true);
         expect(await inApp('cat /data/note; ls /cache; echo later > /data/note; echo new > /cache/page')).toBe(
@@ -273,6 +280,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
         expect((await run('status')).output).toContain('This cluster is a drill');
         expect(await backups('run')).toMatchObject({ code: 1, output: expect.stringContaining('is a drill') });
         expect(await listBackups(restic)).toEqual(catalog);
+        expect(notified).toEqual([]);
       });
     }, 180_000);
 });

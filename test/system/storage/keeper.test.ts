@@ -239,7 +239,7 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     // tar has begun the file, and waits for the reader.
     await until(() => stream.readableLength > 0);
     plain.sh('shop/shrinking', ': > invoices');
-    await expect(buffer(stream)).rejects.toThrow(/tar: .*invoices: File shrank/);
+    await expect(buffer(stream)).rejects.toThrow(/^tar: ..invoices: Input.output error .* or the file has shrunk/);
   });
 
   it('exports one path with the ids of the container, and follows no link', async () => {

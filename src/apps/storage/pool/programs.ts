@@ -12,6 +12,20 @@ export interface Started {
   readonly done: Promise<void>;
 }
 
+function reasonOf(said: string, name: string | undefined): string {
+  const lines = said.trim().split('\n');
+  return (
+    lines
+      .map((line) => (line.startsWith(`${name}: `) ? line.slice(`${name}: `.length) : line))
+      .join('; ')
+      // tar also says this if a read fails after it has returned some bytes, as it does at a damaged block.
+      .replace(
+        /File shrank by (\d+ bytes?); padding with zeros/g,
+        'Input/output error in its last $1, or the file has shrunk',
+      )
+  );
+}
+
 /** `name` stands for the program in errors. */
 export function start(
   words: readonly string[],
@@ -30,7 +44,7 @@ export function start(
       reject(new KeeperError('unsupported', `${program} cannot be started (${code})`)),
     );
     child.on('close', (code, signal) => {
-      const reason = said.trim().replaceAll('\n', '; ') || `ended with ${signal ?? code}`;
+      const reason = reasonOf(said, name) || `ended with ${signal ?? code}`;
       if (code === 0) resolve();
       else reject(new KeeperError(/No space left|quota exceeded/.test(said) ? 'full' : 'failed', `${name}: ${reason}`));
     });
