@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { mountPool, poolFileOf, shrinkPool, unmountPool } from '../../../src/apps/storage/pool/pool.ts';
+import { calmMs } from '../../../src/apps/storage/pool/space.ts';
 import { LocalHost } from '../../apps/keeper/local-host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -69,6 +70,16 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await unmountPool(host.root);
     await mountPool(host.root);
     expect([size(), host.sh('shop/db', 'cksum file | cmp - sum')]).toEqual([384, '']);
+  });
+
+  it('returns by itself when it has been unused for a while', async () => {
+    await host.start({ bytes: 2816 * mebibyte });
+    const sizes: number[] = [];
+    for (host.aheadMs of [0, calmMs / 2, calmMs]) {
+      await host.local.shrink();
+      sizes.push(statSync(poolFileOf(host.root)).size / mebibyte);
+    }
+    expect(sizes).toEqual([2816, 2816, expect.closeTo(2176, -2.5)]);
   });
 
   it('is counted for a volume that has reached its limit', async () => {
