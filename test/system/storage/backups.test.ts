@@ -222,14 +222,13 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
 
   // `backups recover` also runs `setup`, which needs systemd. One kind of repository is enough for it.
   if (kind === kinds.at(-1) || isThorough)
-    it('bring an earlier state back as a drill, with kept volumes, and a repetition replaces nothing', async () => {
+    it('bring earlier data back as a drill, with kept volumes, and a repetition replaces nothing', async () => {
       const kept = { cwd: cluster.sample('archive', { manifest }) };
       await succeed(cluster.run(['deploy'], kept));
       await succeed(cluster.run(['exec', '--', 'sh', '-c', 'echo kept > /data/note'], kept));
       await succeed(backups('run'));
       await succeed(cluster.run(['remove', 'archive'], kept));
-      await succeed(backups('run'));
-      const backup = (await view()).tasks.state?.last?.id;
+      const untilMs = Date.now();
       await inApp('echo damaged > /data/note');
       await succeed(backups('run'));
       await succeed(backups('off'));
@@ -237,7 +236,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       const workDir = join(cluster.home, 'restic');
       await inRepository(async (restic) => {
         const catalog = await listBackups(restic);
-        const state = chooseState(catalog.backups, { backup });
+        const state = chooseState(catalog.backups, {});
         const file = join(workDir, 'state.backup');
         await pipeline(readPart(restic, state.parts[0]), createWriteStream(file));
         const manifest = await checkBackup(file, null);
@@ -256,6 +255,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
           restic,
           backups: catalog.backups,
           state,
+          untilMs,
           cluster: client,
           host: host.name,
           keeper: host.keeper,
