@@ -234,14 +234,16 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     await machine.until(`curl -sf ${page}v1`);
   });
 
-  it('stops containers when it is removed, and leaves nothing after a purge', async () => {
+  it('stops containers when it is removed, starts after a new installation, and leaves nothing after a purge', async () => {
     expect(await containers()).not.toBe('');
     // This also applies to containers of a tree that is not running.
     await machine.must('systemctl stop lithos-tree; umount /usr/lib/stellwerk || true');
     await machine.must('dpkg -r stellwerk', { timeoutMs: 120_000 });
     expect(await containers()).toBe('');
     expect((await machine.run('systemctl is-active lithos.scope')).output).toBe('inactive\n');
-    await machine.must('rm -r /etc/verwalter /etc/lithos/sandboxes/app.yaml; dpkg -P stellwerk');
+    await machine.must('rm /etc/lithos/sandboxes/app.yaml; dpkg -i /root/stellwerk.deb', { timeoutMs: 120_000 });
+    await machine.must('systemctl is-active lithos-tree && systemctl is-active stellwerk-agent');
+    await machine.must('dpkg -r stellwerk; rm -r /etc/verwalter; dpkg -P stellwerk', { timeoutMs: 120_000 });
     const left = 'ls -d /etc/lithos /etc/verwalter /var/lib/verwalter /var/log/verwalter /var/log/lithos 2>/dev/null';
     expect((await machine.run(left)).output).toBe('');
     expect((await machine.run('systemctl list-unit-files | grep -E "lithos|stellwerk|cantal"')).output).toBe('');
