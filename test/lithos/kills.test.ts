@@ -38,3 +38,7 @@ it('is one problem for each process, in the terms of its configuration', () => {
     { subject: 'site/cache', sinceMs: 7, advice: expect.stringContaining('kill-timeout in the container config') },
   ]);
 });
+
+it('does not record the container of stellwerk doctor', () => {
+  expect(killsAfter([], { ...stopped(), sandbox: 'stellwerk-doctor' }, killed, 0)).toEqual([]);
+});

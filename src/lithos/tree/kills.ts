@@ -3,6 +3,7 @@ import { constants } from 'node:os';
 import type { KnotStatus } from '../instance/knot-status.ts';
 import type { Instance } from '../supervise/state.ts';
 import type { Kill } from './status.ts';
+import { trialSandbox } from './trial.ts';
 
 /** As long as the alert rule for OOM kills looks back. */
 export const killsKeptMs = 15 * 60_000;
@@ -19,6 +20,8 @@ export function recentKills(kills: readonly Kill[], nowMs: number): readonly Kil
 /** The record after the end of a container, oldest first. A stop that needs no kill removes the entry of its name. */
 export function killsAfter(kills: readonly Kill[], ended: Ended, status: LastStatus, nowMs: number): readonly Kill[] {
   const { name, sandbox, process, knot, stopSentAtMs } = ended;
+  // It has no work to lose, and nobody could follow the advice for it.
+  if (sandbox === trialSandbox) return kills;
   const others = recentKills(kills, nowMs).filter((each) => each.name !== name);
   if (knot === null || !wasKilled(ended, status)) return stopSentAtMs === null ? kills : others;
   return [...others, { name, sandbox, process, atMs: nowMs, timeoutMs: knot.killTimeoutMs }].slice(-maxKills);

@@ -5,8 +5,8 @@ import { replaceFile } from '../../../base/replace-file.ts';
 import type { MasterConfig } from '../../../lithos/config/master-config.ts';
 import { doorAddress } from '../../../lithos/doors/api.ts';
 import { makeHostImage } from '../../../lithos/instance/host-image.ts';
+import { trialSandbox } from '../../../lithos/tree/trial.ts';
 
-export const trialSandbox = 'stellwerk-doctor';
 export const trialInstance = `${trialSandbox}/trial.0`;
 export const trialLimitMiB = 64;
 export const trialUseMiB = 16;
@@ -28,6 +28,7 @@ const server = http.createServer((asked, reply) => {
   } else reply.end(fs.readFileSync('/data/word'));
 });
 server.listen(Number(port), host, () => fs.writeFileSync('/data/port', String(server.address().port)));
+process.on('SIGTERM', () => process.exit());
 setTimeout(process.exit, 120000);
 `;
 
@@ -54,7 +55,7 @@ export function writeTrial(master: MasterConfig, word: string, door: number | nu
     `executable: ${JSON.stringify(node)}
 arguments: ${JSON.stringify(['-e', program, ...addresses])}
 memory-limit: ${trialLimitMiB}Mi
-kill-timeout: 0.1
+kill-timeout: 5
 restart-timeout: 3600
 volumes:
 ${programs.map((path) => `  ${JSON.stringify(path)}: !Readonly ${JSON.stringify(path)}`).join('\n')}

@@ -14,6 +14,7 @@ import { testDoor } from '../../../lithos/paths/api.ts';
 import type { TreeClient } from '../../../lithos/tree/client.ts';
 import { memoryFault, readKernelCgroups } from '../../../lithos/tree/host-faults.ts';
 import type { ContainerStatus } from '../../../lithos/tree/status.ts';
+import { trialSandbox } from '../../../lithos/tree/trial.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
 import type { Finding } from './finding.ts';
 import {
@@ -21,7 +22,6 @@ import {
   removeTrialFiles,
   trialInstance,
   trialLimitMiB,
-  trialSandbox,
   trialUseMiB,
   trialVolume,
   writeTrial,

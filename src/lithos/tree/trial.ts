@@ -1,0 +1,2 @@
+/** The sandbox in which `stellwerk doctor` tries a container. */
+export const trialSandbox = 'stellwerk-doctor';
