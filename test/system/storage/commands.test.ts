@@ -128,6 +128,8 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await write('third');
     writeFileSync(at('cut.tar'), readFileSync(at('data.tar')).subarray(0, 2 ** 21));
     await refusal('volume', 'import', 'data', at('cut.tar'));
+    writeFileSync(at('empty.tar'), Buffer.alloc(10_240));
+    expect(await refusal('volume', 'import', 'data', at('empty.tar'))).toContain('--allow-empty');
     expect(note()).toBe('third');
     execFileSync('gzip', ['-1', at('data.tar')]);
     expect(await output('volume', 'import', 'data', at('data.tar.gz'))).toContain('To undo it');

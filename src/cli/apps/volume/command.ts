@@ -140,6 +140,7 @@ function importCommand(): Command {
     .argument('<volume>', oneVolume)
     .argument('[file]', 'the archive, plain or compressed with gzip or zstd; - for standard input', '-')
     .option('--host <name>', "the host for the volume (default: its present one, or that of the app's other volumes)")
+    .option('--allow-empty', 'accept an archive that has no files, or only folders', false)
     .action((word: string, file: string, options: ReplaceOptions & { readonly host?: string }) =>
       onCluster('volume import', options, (session) => importVolume(session, word, file, options)),
     );

@@ -8,6 +8,7 @@ import type { Writable } from 'node:stream';
 import { plainNamePattern } from '../../../apps/model/names.ts';
 import type { Moment } from '../../../apps/storage/model/choose.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
+import { requireFiles } from '../../../apps/storage/tar/has-files.ts';
 import type { TarResult } from '../../../apps/storage/tar/messages.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { decompressed } from '../../../oci/compression.ts';
@@ -129,7 +130,7 @@ export async function importVolume(
   session: Session,
   word: string,
   file: string,
-  options: ReplaceOptions & { readonly host?: string },
+  options: ReplaceOptions & { readonly host?: string; readonly allowEmpty?: boolean },
 ): Promise<number> {
   if (file === standardStream && process.stdin.isTTY) throw new UsageError('name a file, or redirect the input');
   const { app, name } = await volumeName(session, word);
@@ -141,7 +142,16 @@ export async function importVolume(
     const isNew = !view.volumes.some((volume) => volume.name === name && volume.host !== null);
     if (isNew) session.print({ app, volume: name, host }, `${app}/${name} is a new volume on ${host}.`);
     else await announce(session, app, [name], options.yes);
-    const { snapshot } = await upload(session.cluster, `${app}/${name}`, host, await decompressed(input));
+    const tar = await decompressed(input);
+    const empty = new Error(
+      'the input is not a tar archive with files, so nothing was changed; to import an empty archive, add --allow-empty',
+    );
+    const { snapshot } = await upload(
+      session.cluster,
+      `${app}/${name}`,
+      host,
+      options.allowEmpty ? tar : requireFiles(tar, empty),
+    );
     if (snapshot === null) throw new Error(`${host} has not named a snapshot`);
     session.print({ app, volume: name, host, snapshot }, `The archive is on ${host} as the snapshot ${snapshot}.`);
     return await promote(session, app, [{ name, host, snapshot }], options);
