@@ -4,10 +4,12 @@ import { isKind } from '../../agent/problems/kinds/all.ts';
 import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
 import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
+import { canAsk } from '../../terminal/ask.ts';
 import { plainText } from '../../terminal/plain.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { poll } from '../remote/watch.ts';
+import { confirmLoss, listedVolumes, removalLoss } from './data-loss.ts';
 import { KillWatch } from './kill-watch.ts';
 import { appNamed, appsView, appView, overviewOf, sendAction, usageOf } from './requests.ts';
 import { placeText, shortfallLines } from './status-text.ts';
@@ -79,12 +81,19 @@ export async function setPause({ cluster, print }: Session, app: string, message
   return late.length === 0 ? exits.fine : exits.partly;
 }
 
+export interface RemoveOptions extends WaitOptions {
+  readonly volumes: boolean;
+  readonly yes: boolean;
+}
+
 export async function remove(
   { cluster, print }: Session,
   app: string,
-  { volumes, deadline }: WaitOptions & { readonly volumes: boolean },
+  { volumes, deadline, yes }: RemoveOptions,
 ): Promise<number> {
   const before = await appView(cluster, app);
+  if (volumes && !yes && canAsk())
+    await confirmLoss(removalLoss(app, await listedVolumes(cluster, app), before), 'Delete the data?');
   await sendAction(cluster, app, { action: 'remove', volumes });
   const look = (): Promise<AppView | null> => appView(cluster, app);
   // A removed app reappears while its volumes are deleted.

@@ -7,7 +7,7 @@ import { type RemoteOptions, type WaitOptions, withRemoteOptions, withWaiting } 
 import { inSession, onCluster } from '../remote/session.ts';
 import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
-import { remove, scale, setPause } from './change.ts';
+import { type RemoveOptions, remove, scale, setPause } from './change.ts';
 import { type MoveOptions, move } from './move.ts';
 import { measuredApps, usageOf } from './requests.ts';
 import { type StageOptions, withStage } from './stage-option.ts';
@@ -156,14 +156,13 @@ export function removeCommand(): Command {
         '--volumes',
         'also delete the data in its volumes; "stellwerk volume list" shows if that can be undone',
         false,
-      ),
-  ).action(
-    (app: string | undefined, options: WaitOptions & StageOptions & { readonly volumes: boolean }, self: Command) => {
-      if (app === undefined && (options.stage ?? production) === production)
-        self.error("error: missing required argument 'app'");
-      return onCluster('remove', options, async (session) => remove(session, await session.appOr(app), options));
-    },
-  );
+      )
+      .option('-y, --yes', 'do not ask before volumes are deleted', false),
+  ).action((app: string | undefined, options: RemoveOptions & StageOptions, self: Command) => {
+    if (app === undefined && (options.stage ?? production) === production)
+      self.error("error: missing required argument 'app'");
+    return onCluster('remove', options, async (session) => remove(session, await session.appOr(app), options));
+  });
   return withNotes(command, {
     text: [
       'Without --volumes, the next app with this name gets the volumes. --volumes also works after the removal. The stages of an app stay until they are removed themselves.',
@@ -180,7 +179,8 @@ export function moveCommand(): Command {
       .argument('[host]', 'its new host, or its present one; default: the host with the newest copy')
       .option('--use-copy', 'continue with the files on that host even if they are outdated or damaged', false)
       .option('--empty', 'start with an empty volume; files on that host are kept as an old copy', false)
-      .option('--force', 'start with an empty volume instead of taking the data along', false),
+      .option('--force', 'do not take the data along: start empty, or with a current copy on that host', false)
+      .option('-y, --yes', 'do not ask before --force, --empty or --use-copy leaves data behind', false),
   ).action((name: string, host: string | undefined, options: MoveOptions) =>
     onCluster('move', options, async (session) => {
       const slash = name.indexOf('/');

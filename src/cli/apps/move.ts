@@ -1,9 +1,11 @@
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
 import { exits } from '../../client/exits.ts';
+import { canAsk } from '../../terminal/ask.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
+import { confirmLoss, moveLoss } from './data-loss.ts';
 import { followMove, moveText, type StartedMove } from './follow-move.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
 
@@ -11,6 +13,7 @@ export interface MoveOptions extends WaitOptions {
   readonly force: boolean;
   readonly empty: boolean;
   readonly useCopy: boolean;
+  readonly yes: boolean;
 }
 
 /** `name` is a process or a volume. Without `host`, the scheduler chooses one. */
@@ -18,14 +21,25 @@ export async function move(
   session: Session,
   app: string,
   { name, host }: { readonly name: string; readonly host: string | undefined },
-  { deadline, force, empty, useCopy }: MoveOptions,
+  { deadline, force, empty, useCopy, yes }: MoveOptions,
 ): Promise<number> {
   const { cluster, print } = session;
-  const processes = (await appView(cluster, app))?.processes ?? [];
+  const view = await appView(cluster, app);
+  const processes = view?.processes ?? [];
   const process =
     processes.find((each) => each.name === name) ??
     processes.find(({ volumes }) => volumes.some((volume) => volume.name === name));
   const data = useCopy ? (empty ? 'any' : 'copy') : empty ? 'empty' : undefined;
+  if (!yes && canAsk()) {
+    const group = process === undefined ? [] : sharers(processes, process);
+    const used = processes.flatMap((each) => (group.includes(each.name) ? each.volumes : []));
+    const volumes =
+      process === undefined
+        ? (view?.idleVolumes ?? []).filter((each) => each.name === name && each.kind === 'unused')
+        : used;
+    await confirmLoss(moveLoss(app, volumes, { host, force, empty, useCopy }), 'Move anyway?');
+  }
+  // After the question, because the operator may have copied files meanwhile.
   if (!(await survey(session, app))) {
     if (data !== undefined) throw new Error('the leader has a version without this option; upgrade it first');
     if (host === undefined) throw new Error('the leader has a version that needs the name of a host');

@@ -47,10 +47,14 @@ export function execCommand(): Command {
 
 export function runCommand(): Command {
   const command = optionsOf('run')
-    .description('Run a program in a new container with the image, variables and secrets of an app')
+    .description('Run a program in a new container with the image, variables, secrets and volumes of an app')
     .argument('<app>', 'name of the app');
   return withNotes(withProgram('run', command), {
-    text: ['The container gets no requests and has no volumes. It is removed when the program ends.', ...commonText],
+    text: [
+      'The container gets no requests, and is removed when the program ends.',
+      'It mounts the live volumes of the main process, usually "web". What the program changes or deletes there is changed for the app.',
+      ...commonText,
+    ],
     exitStatus,
     examples: [['stellwerk run -t shop ./manage.py shell', 'Open a console that can reach the database of the app.']],
   });
