@@ -113,6 +113,7 @@ const release = record<Release>({
   note: optional(text),
   source: optional(oneOf('compose')),
   sourceFiles: optional(list(text)),
+  sourceVolumes: optional(table(text)),
   promotion: optional(record<At<Release, 'promotion'>>({ images: list(text), variants: text })),
   image: text,
   processes: table(releaseProcess),

@@ -104,7 +104,7 @@ export function programChanges(before: Configured, after: Configured): readonly 
 }
 
 const coveredOfApp = [
-  ...['format', 'app', 'by', 'commit', 'note', 'source', 'sourceFiles', 'image', 'shell', 'promotion'],
+  ...['format', 'app', 'by', 'commit', 'note', 'source', 'sourceFiles', 'sourceVolumes', 'image', 'shell', 'promotion'],
   ...['processes', 'jobs', 'prepare', 'secrets', 'routes', 'limits', 'tls'],
 ];
 

@@ -24,6 +24,8 @@ export interface Release {
   readonly source?: 'compose';
   /** The Compose files, relative to the project. */
   readonly sourceFiles?: readonly string[];
+  /** The `name` that a volume has in Compose, by its name here. Only `deploy` reads it. */
+  readonly sourceVolumes?: Readonly<Record<string, string>>;
   /** The image /apps/APP/ID with the files of the project. */
   readonly image: string;
   /** Empty for a static site. */

@@ -173,6 +173,7 @@ async function addPrograms(
     content: {
       format: 1,
       ...(context.project.compose && { source: 'compose', sourceFiles: context.project.compose.files }),
+      ...(context.project.compose?.volumeNames && { sourceVolumes: context.project.compose.volumeNames }),
       image: imageOf(served).id,
       processes: byName(processes),
       jobs: byName(jobs.filter(([{ declared }]) => !isIdle(declared))),

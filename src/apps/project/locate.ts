@@ -10,6 +10,8 @@ import type { Starter } from './starter/starter.ts';
 
 /** What a build needs of a Compose project, beside its manifest. */
 export interface ComposeSource {
+  /** The `name` that a volume has in Compose, by its name here. */
+  readonly volumeNames?: Readonly<Record<string, string>>;
   /** Relative to the project. */
   readonly files: readonly string[];
   /** The values of build secrets that come from variables. */

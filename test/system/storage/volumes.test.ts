@@ -85,8 +85,16 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
       code: 1,
       output: expect.stringContaining('anyway? [y/N]'),
     });
+    expect(await run(1, 'deploy', cwd)).toMatch(
+      /"store" at \/\S+ instead of "data".*rename ledger\/data store.*--yes/s,
+    );
+    for (const line of ['remove ledger --volumes', `move ledger/db ${host.name} --empty --force`])
+      expect(await onTerminal(line, 'n')).toMatchObject({
+        code: 1,
+        output: expect.stringMatching(/ledger\/data .*\[y\/N]/s),
+      });
     expect((await cluster.app('ledger')).release).toBe(1);
-    expect(await run(0, 'deploy', cwd)).toContain(warning);
+    expect(await run(0, 'deploy --yes', cwd)).toContain(warning);
     await expect.poll(status, patiently).toMatch(new RegExp(`ledger/data +unused volume +${host.name} +\\d`));
     expect(await onTerminal('rollback', 'y')).toMatchObject({
       code: 0,

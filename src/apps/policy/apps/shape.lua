@@ -87,6 +87,7 @@ local release = record {
   note = optional(any),
   source = optional(name),
   sourceFiles = optional(list(any)),
+  sourceVolumes = optional(map(name, any)),
   image = id,
   processes = map(name, program {
     instances = optional(whole(0, shape.most_instances)),

@@ -665,6 +665,8 @@
 ---@field source? 'compose'
 --- The Compose files, relative to the project.
 ---@field sourceFiles? string[]
+--- The `name` that a volume has in Compose, by its name here. Only `deploy` reads it.
+---@field sourceVolumes? table<string, string>
 --- The image /apps/APP/ID with the files of the project.
 ---@field image string
 --- Empty for a static site.

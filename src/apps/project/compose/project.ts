@@ -6,16 +6,16 @@ import { type ManifestKeys, manifestSchema } from '../manifest/keys.ts';
 import { type Declared, type Manifest, withoutVariables } from '../manifest/manifest.ts';
 import { Conversion, processNameOf, type Service } from './convert/conversion.ts';
 import { convertServices } from './convert/convert.ts';
+import { type KnownVolumes, nameVolumes } from './convert/volume-names.ts';
 import type { ComposeProblem } from './load/model.ts';
 import { extensionLayers, type Layer, mergeLayers, Overlay } from './overlay.ts';
 import { routingOf, webLine } from './routing.ts';
 import type { Stack } from './stack.ts';
 
 /** What the cluster knows of the app. */
-export interface Deployed {
+export interface Deployed extends KnownVolumes {
   /** The processes that get requests. */
   readonly routed: readonly string[];
-  readonly volumes: readonly string[];
 }
 
 export interface Converted {
@@ -38,7 +38,8 @@ export function convertStack(stack: Stack, deployed: Deployed, isPreview = false
   const conversion = new Conversion(loaded);
   const layers = [...extensionLayers(conversion), own].map((layer) => forServices(layer, stack, conversion));
   const { routed, choices, overlay } = routingOf(conversion, new Overlay(layers), deployed.routed);
-  const withheld = convertServices(conversion, { folder, overlay, routed, volumes: deployed.volumes });
+  const { meanings, names } = nameVolumes(loaded.model, deployed);
+  const withheld = convertServices(conversion, { folder, overlay, routed, volumes: deployed.volumes, meanings });
   const { services, places } = conversion;
   const processes = Object.fromEntries(services.map(({ process, keys }) => [process, keys]));
   const base = readValues({ processes }, { file: loaded.files[0] ?? 'compose.yaml', places }, manifestSchema);
@@ -57,6 +58,7 @@ export function convertStack(stack: Stack, deployed: Deployed, isPreview = false
   );
   const compose = {
     files: loaded.files,
+    ...(Object.keys(names).length > 0 && { volumeNames: names }),
     variables: Object.fromEntries(variables),
     withholds: (top: string, path: string) => path !== '' && withheld.includes(top + path),
   };

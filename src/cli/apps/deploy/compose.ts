@@ -77,9 +77,15 @@ async function deployedOf(session: Session, stage: string | undefined): Promise<
   const view = own ?? (await appView(session.cluster, session.app));
   const release = await servingRelease({ ...session, app: view?.name ?? session.app }, view);
   const volumes = [...(view?.processes.flatMap((each) => each.volumes) ?? []), ...(view?.idleVolumes ?? [])];
+  // A volume that was renamed or removed has no host, and its record no longer counts.
+  const names = release?.sourceVolumes ?? {};
   return {
     routed: release?.routes.flatMap(({ process }) => process ?? []) ?? [],
-    volumes: volumes.map(({ name }) => name),
+    volumes: volumes.filter(({ name, host }) => host !== null || !Object.hasOwn(names, name)).map(({ name }) => name),
+    names: Object.fromEntries(
+      Object.entries(names).filter(([volume]) => volumes.some(({ name, host }) => name === volume && host !== null)),
+    ),
+    isBorrowed: stage !== undefined && own === null,
   };
 }
 

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { DataChanges } from '../../../apps/changes/data-places.ts';
 import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { buildProject, packRelease } from '../../../apps/project/build.ts';
@@ -21,6 +22,7 @@ import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
+import { warnOfData } from './data-changes.ts';
 import { keptChanges, plannedLines } from './differences.ts';
 import { hostsForBuild } from './hosts.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
@@ -33,6 +35,7 @@ import {
   type ReleaseOptions,
   type Session,
   secretsOf,
+  servingRelease,
   start,
   storedRelease,
 } from './session.ts';
@@ -112,12 +115,15 @@ async function deployStored(session: Session, number: number, request: DeployReq
   const { app, report } = session;
   const release = await storedRelease(session, number);
   const plan = await planOf(session, { release, bytes: 0 });
+  const view = await appView(session.cluster, app, '');
+  const old = await servingRelease(session, view).catch(() => null);
+  const dataChanges = await warnOfData(session, view, old, { release });
   if (request.isPlan) {
-    const from = (await appView(session.cluster, app, ''))?.release;
+    const from = view?.release;
     const changes = from && (await keptChanges(session.cluster, app, from, number));
     return printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
   }
-  await confirmWarnings(plan, request);
+  await confirmWarnings(plan, request, dataChanges);
   report.print({ kind: 'release', app, release: number }, [
     `${app} r${number}   made by ${release.by}`,
     ...takeLines(plan),
@@ -186,6 +192,8 @@ async function deployProject(
   const dataFrom = request.stage?.dataFrom ?? null;
   const copies = dataFrom === null ? null : await import('./data-from.ts');
   const lacking = (dataFrom && (await copies?.missingData(session, dataFrom, release))) || [];
+  const seeded = lacking.map(({ name }) => name);
+  const dataChanges = await warnOfData(session, view, old, { release, built: built.images, seeded });
   if (sign === null) {
     for (const { app: source, name } of lacking)
       report.note(`The volume "${name}" would start with the data of ${source}.`);
@@ -216,7 +224,7 @@ async function deployProject(
     );
   }
 
-  await confirmWarnings(plan, request, doubts.length > 0);
+  await confirmWarnings(plan, request, dataChanges, doubts.length > 0);
   const number = serving?.id === packed.id ? serving.number : plan.release;
   const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
   report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
@@ -241,13 +249,18 @@ export async function planOf({ app, cluster, report, options }: Session, request
   return plan;
 }
 
-/** The plan has printed the warnings. Scripts cannot answer, so they continue. */
+/** The plan has printed the warnings. Scripts cannot answer, so they continue unless a volume would be replaced. */
 export async function confirmWarnings(
   { unused = [], refusal }: PlanAnswer,
   { yes }: Pick<DeployRequest, 'yes'>,
+  { replaced, doubts }: DataChanges,
   hasDoubts = false,
 ): Promise<void> {
-  if ((unused.length > 0 || hasDoubts) && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
+  if (refusal !== null || yes) return;
+  if (canAsk()) {
+    if (hasDoubts || [...unused, ...replaced, ...doubts].length > 0) await confirm('Deploy anyway?');
+  } else if (replaced.length > 0)
+    throw new Error('a new volume would replace one with data; if you want that, add --yes\nNothing was sent.');
 }
 
 export function printPlan(

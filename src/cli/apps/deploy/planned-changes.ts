@@ -14,14 +14,23 @@ export async function plannedChanges(
   release: Release,
   built: readonly PackedImage[],
 ): Promise<readonly string[]> {
+  const images = await imageReader(client, serving, built, imagesOf(serving.release));
+  return (await compareReleases(serving.release, release, images)).changes;
+}
+
+/** Reads the built images, the configs of the serving release, and the indexes of its images in `indexed`. */
+export async function imageReader(
+  client: Pick<AgentClient, 'get'>,
+  serving: { readonly number: number; readonly release: Release },
+  built: readonly PackedImage[],
+  indexed: readonly string[] = [],
+): Promise<ImageReader> {
   const scanOf = (image: string) => built.find(({ id }) => id === image)?.scan;
-  const query = new URLSearchParams(
-    imagesOf(serving.release).flatMap((id): [string, string][] => (scanOf(id) ? [] : [['index', id]])),
-  );
-  const reply = await client.get(`/v1/apps/${release.app}/releases/${serving.number}/contents?${query}`);
+  const query = new URLSearchParams(indexed.flatMap((id): [string, string][] => (scanOf(id) ? [] : [['index', id]])));
+  const reply = await client.get(`/v1/apps/${serving.release.app}/releases/${serving.number}/contents?${query}`);
   // Version 0.2.0 has no such route. The comparison then says what it lacks.
   const { configs = {}, indexes = {} } = reply.status === 200 ? (reply.value as Partial<ContentsView>) : {};
-  const images: ImageReader = {
+  return {
     async config(image, path) {
       const scan = scanOf(image);
       if (scan === undefined) return configs[`${image}${path}`] ?? null;
@@ -34,5 +43,4 @@ export async function plannedChanges(
       return scanOf(image)?.index() ?? (deflated === undefined ? null : inflateSync(Buffer.from(deflated, 'base64')));
     },
   };
-  return (await compareReleases(serving.release, release, images)).changes;
 }

@@ -15,6 +15,7 @@ import { digestOf } from '../../../native/sync.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
 import { layoutOf } from '../../../sync/image/layout.ts';
 import { appNamed, appsView, appView, patiently } from '../requests.ts';
+import { warnOfData } from './data-changes.ts';
 import { confirmWarnings, planOf, printPlan } from './deploy.ts';
 import { send, signerOf } from './send.ts';
 import {
@@ -78,8 +79,11 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   if (lacks.length > 0) throw new Error(lacks.join('\n'));
   if (kept.length > 0) report.note(`${app} keeps its own values for ${kept.join(', ')}.`);
   const origin = `from ${source.app} r${from}`;
+  // The variables of the stage may have given its volumes other names in Compose.
+  const { sourceVolumes: _ofStage, ...shared } = content;
   const release: Release = {
-    ...content,
+    ...shared,
+    ...(old?.sourceVolumes && { sourceVolumes: old.sourceVolumes }),
     app,
     by: cluster.user,
     ...(commit && { commit }),
@@ -92,6 +96,7 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   const present = old === null ? [] : keptImagesOf(old);
   const bytes = images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
   const plan = await planOf(target, { release, bytes });
+  const dataChanges = await warnOfData(target, view, old, { release });
   if (sign === null) return printPlan(target, [], plan, null);
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   const packed = packRelease(release);
@@ -100,7 +105,7 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
     await renewExpiry(target, view);
     return deployUnchanged(target, sign, { release, packed, images }, view);
   }
-  await confirmWarnings(plan, options, doubts.length > 0);
+  await confirmWarnings(plan, options, dataChanges, doubts.length > 0);
   report.print({ kind: 'release', app, release: plan.release }, [
     `${app} r${plan.release}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
   ]);

@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import type { Deployed } from '../../../../src/apps/project/compose/project.ts';
 import { skippedWithout } from '../../../support/skipped.ts';
 import { folder, useProjectFolder, write } from '../project-folder.ts';
 import { convert, services, useGit } from './converted.ts';
@@ -147,4 +148,33 @@ describe('a bound path', () => {
     ['./dist:/www:ro', /dist does not exist/],
     ['/:/host:ro', /belongs to the host's system/],
   ])('%s is refused', (mount, message) => expect(storage(`"${mount}"`)).rejects.toThrow(message));
+});
+
+describe('the name of a volume', () => {
+  const store = { volumes: ['store'], names: { store: 'shop-rows' } };
+  const both = { volumes: ['one', 'two'], names: { one: 'x', two: 'y' } };
+
+  it.each<[string, Record<string, string>, Partial<Deployed>, readonly string[]]>([
+    ['leaves a new volume its key', { store: 'shop-rows' }, {}, ['store']],
+    ['keeps the volume of version 0.3.0', { store: 'shop-rows' }, { volumes: ['store', 'shop-rows'] }, ['store']],
+    ['keeps the data when the key changes', { rows: 'shop-rows' }, store, ['store']],
+    ['wins over an unused volume', { rows: 'shop-rows' }, { ...store, volumes: ['store', 'rows'] }, ['store']],
+    ['follows swapped keys', { one: 'y', two: 'x' }, both, ['two', 'one']],
+    ['selects another volume when it changes', { store: 'other' }, store, ['other']],
+    ['may differ in a new stage', { store: 'other' }, { ...store, isBorrowed: true }, ['store']],
+    ['may be the default of a former key', { rows: 'shop_store' }, { volumes: ['store'] }, ['store']],
+    ['finds a renamed volume', { store: 'other' }, { volumes: ['other'] }, ['other']],
+    ['joins two keys', { one: 'x', two: 'x' }, {}, ['one', 'one']],
+    ['does not join volumes of version 0.3.0', { one: 'x', two: 'x' }, { volumes: ['one', 'two'] }, ['one', 'two']],
+    ['keeps a reused key apart', { store: 'shop_store', rows: 'shop-rows' }, store, ['shop-store', 'store']],
+  ])('%s', async (_title, declared, deployed, expected) => {
+    const mounts = Object.keys(declared).map((key) => `"${key}:/${key}"`);
+    const top = Object.entries(declared).map(([key, name]) => `${key}: {name: ${name}}`);
+    const text = services({ a: `volumes: [${mounts}]` }, `name: shop\nvolumes: {${top.join(', ')}}`);
+    const first = await convert(text, {}, deployed);
+    expect([...first.keys('a').volumes!.values()]).toEqual(expected);
+    const names = first.project.compose!.volumeNames!;
+    const second = await convert(text, {}, { volumes: [...(deployed.volumes ?? []), ...expected], names });
+    expect([second.keys('a').volumes, second.project.compose!.volumeNames]).toEqual([first.keys('a').volumes, names]);
+  });
 });

@@ -20,6 +20,8 @@ export interface ConvertInput {
   readonly routed: readonly Service[];
   /** The volumes that the app has from earlier deployments. */
   readonly volumes: readonly string[];
+  /** See NamedVolumes. */
+  readonly meanings: ReadonlyMap<string, string>;
 }
 
 /** Fills the keys of all services. Returns the paths on this machine that mounts must leave out. */
@@ -27,7 +29,7 @@ export function convertServices(conversion: Conversion, input: ConvertInput): re
   for (const [process, [first, second]] of groupBy(conversion.services, (each) => each.process))
     second?.refuse([], `${first?.name} and ${second.name} would both become the process ${process}; rename one`);
   checkNetworks(conversion);
-  const withheld = convertStorage(conversion, input.overlay, input.folder, input.volumes);
+  const withheld = convertStorage(conversion, input.overlay, input.folder, input.volumes, input.meanings);
   for (const service of conversion.services) convertService(service, input);
   const secretFiles = Object.values(conversion.loaded.model.secrets ?? {}).flatMap(({ file }) => file ?? []);
   return [...withheld, ...secretFiles];

@@ -15,6 +15,7 @@ export function convertStorage(
   overlay: Overlay,
   folder: string,
   existing: readonly string[],
+  meanings: ReadonlyMap<string, string>,
 ): readonly string[] {
   const volumes = new Volumes();
   const isGiven = (key: 'volumes' | 'mounts' | 'tmpfs', { service, target }: MountUse): boolean =>
@@ -28,7 +29,7 @@ export function convertStorage(
     if (isBind(use) || hasOwnVolume(use)) continue;
     if (mount.type === 'bind')
       addSecretFile(service, { source: basename(target), target, mode: '0555' }, Buffer.from(`${mount.content}`), from);
-    else if (mount.type === 'volume') convertVolume(use, volumes);
+    else if (mount.type === 'volume') convertVolume(use, volumes, meanings);
     else if (mount.type === 'tmpfs') addTmpfs(service, target, tmpfsOptions(mount), from);
     else
       service.refuse(

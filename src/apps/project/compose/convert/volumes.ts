@@ -37,7 +37,7 @@ export function volumeNameOf(meaning: string): string {
   return nameFrom(meaning.replace(/^(?:\.\.?\/)+/, ''));
 }
 
-export function convertVolume(use: MountUse, volumes: Volumes): void {
+export function convertVolume(use: MountUse, volumes: Volumes, meanings: ReadonlyMap<string, string>): void {
   const { service, mount, target, from, owner } = use;
   const { conversion } = service;
   if (mount.volume?.nocopy) service.noEffect('nocopy', from);
@@ -49,6 +49,7 @@ export function convertVolume(use: MountUse, volumes: Volumes): void {
     return;
   }
   const { external, driver = 'local', driver_opts = {} } = conversion.loaded.model.volumes?.[mount.source] ?? {};
+  const meaning = meanings.get(mount.source) ?? mount.source;
   const { type = 'none', o = '' } = driver_opts;
   if (type === 'tmpfs') {
     addTmpfs(service, target, o, from);
@@ -62,7 +63,8 @@ export function convertVolume(use: MountUse, volumes: Volumes): void {
     );
   else if (external || driver_opts.device)
     conversion.notes.push(
-      `The volume ${volumeNameOf(mount.source)} does not get the data that Docker has for it. To bring that along, see "stellwerk volume import --help".`,
+      `The volume ${volumeNameOf(meaning)} does not get the data that Docker has for it. To bring that along, see "stellwerk volume import --help".`,
     );
-  volumes.add(use, mount.source, mount.volume?.subpath?.replace(/^\.?\/+|\/+$/g, ''));
+  const reason = volumeNameOf(meaning) === volumeNameOf(mount.source) ? undefined : 'identified by its name in Compose';
+  volumes.add(use, meaning, mount.volume?.subpath?.replace(/^\.?\/+|\/+$/g, ''), reason);
 }
