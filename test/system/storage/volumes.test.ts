@@ -274,4 +274,34 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
       expect(readdirSync(files(to, 'files/pages'))).toHaveLength(5_000);
     }, 400_000);
   });
+
+  it('follows the name of a Compose volume, and warns of an image that moves its data', async () => {
+    const cwd = join(cluster.home, 'stack');
+    mkdirSync(cwd);
+    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
+    const files = ['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) }));
+    const writeImage = (declared: string, data: string) =>
+      writeArchive(
+        join(cwd, 'image.tar'),
+        { Cmd: ['/bin/busybox', 'httpd', '-f', '-p', '8080'], Env: [`PGDATA=${data}`], Volumes: { [declared]: {} } },
+        files,
+      );
+    const service = 'image: ./image.tar, ports: ["8080:8080"], x-stellwerk: {memory: 32Mi, update: {watch: 0s}}';
+    const writeStack = (key: string, name: string) =>
+      writeFileSync(
+        join(cwd, 'compose.yaml'),
+        `services: {app: {${service}, volumes: ["${key}:/pg/data"]}}\nvolumes: {${key}: {name: ${name}}}\n`,
+      );
+    await writeImage('/pg/data', '/pg/data');
+    writeStack('store', 'shop-rows');
+    await run(0, 'deploy', cwd);
+    writeStack('rows', 'shop-rows');
+    await run(0, 'deploy', cwd);
+    expect(await cluster.app('stack')).toMatchObject({ release: 1, processes: [{ volumes: [{ name: 'store' }] }] });
+    writeStack('store', 'other');
+    expect(await run(1, 'deploy', cwd)).toContain('"other" at /pg/data instead of "store"');
+    writeStack('rows', 'shop-rows');
+    await writeImage('/pg', '/pg/18/docker');
+    expect(await run(0, 'deploy --plan', cwd)).toMatch(/warning: app gets PGDATA=.*above "store"/s);
+  });
 });
