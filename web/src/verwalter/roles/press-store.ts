@@ -1,4 +1,5 @@
 import { isJson } from '../../cantal/poll.ts';
+import { member } from '../../client/json.ts';
 import { checkSession } from '../../session/session.ts';
 import { addPress, isWaiting, type Outcome, outcomeOf, type Press } from './press.ts';
 import { store } from './store.ts';
@@ -10,6 +11,8 @@ let last = 0;
 const requestTimeoutMs = 70_000;
 /** Success messages disappear after this time. Errors stay until dismissed. */
 const shownMs = 10_000;
+/** The scheduler answers a restore with `retry` while the host reads the snapshot, for up to 30 s. */
+const restorePatienceMs = 45_000;
 
 export function usePresses(): readonly Press[] {
   return presses.use();
@@ -41,13 +44,13 @@ export async function press({ key, title, path, body, done }: Request): Promise<
   const mine = { number: last, key, title };
   const startMs = performance.now();
   presses.set(addPress(presses.get(), { ...mine, kind: 'waiting' }));
-  const outcome = await send(path, body, done);
+  const outcome = await send(path, body, done, startMs + restorePatienceMs);
   presses.set(addPress(presses.get(), { ...mine, ...outcome, tookMs: performance.now() - startMs }));
   if (outcome.kind === 'done') setTimeout(() => putAway(mine.number), shownMs);
   return outcome;
 }
 
-async function send(path: string, body: unknown, done: string | undefined): Promise<Outcome> {
+async function send(path: string, body: unknown, done: string | undefined, endMs: number): Promise<Outcome> {
   try {
     const reply = await fetch(path, {
       method: 'POST',
@@ -56,7 +59,11 @@ async function send(path: string, body: unknown, done: string | undefined): Prom
       signal: AbortSignal.timeout(requestTimeoutMs),
     });
     if (reply.status === 401) void checkSession();
-    return outcomeOf(reply.status, isJson(reply) && reply.status !== 204 ? await reply.json() : undefined, done);
+    const answer: unknown = isJson(reply) && reply.status !== 204 ? await reply.json() : undefined;
+    const isEarly = member(answer, 'retry') === true && member(member(body, 'button'), 'action') === 'promote';
+    if (!isEarly || performance.now() >= endMs) return outcomeOf(reply.status, answer, done);
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    return await send(path, body, done, endMs);
   } catch (error) {
     if (error instanceof DOMException && error.name === 'TimeoutError')
       return { kind: 'timed-out', words: `no answer within ${requestTimeoutMs / 1000} s` };
