@@ -34,9 +34,9 @@ export function otherName(database: Shape['database']): Shape['database'] {
 
 const databaseScript = `set -eu
 if [ ! -d "$FOLDER/db" ]; then
-  rm -rf "$FOLDER/new"
+  rm -rf "$FOLDER/new" \${LOG:+"$LOG"}
   echo "$PGPASSWORD" > /tmp/password
-  initdb --username=postgres --pwfile=/tmp/password --locale=C "$FOLDER/new"
+  initdb --username=postgres --pwfile=/tmp/password --locale=C \${LOG:+--waldir="$LOG"} "$FOLDER/new"
   echo 'host all all all scram-sha-256' > "$FOLDER/new/pg_hba.conf"
   mv "$FOLDER/new" "$FOLDER/db"
 fi
@@ -68,7 +68,7 @@ export function writeImage(folder: string, version: string): void {
   const libraries = linked.match(/\/\S+(?= \()/g) ?? [];
   for (const path of new Set([...programs, ...modules, ...libraries, `/usr/share/postgresql/${version}`]))
     cpSync(path, join(folder, path), { recursive: true, dereference: true });
-  for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp', 'usr/share/zoneinfo'])
+  for (const name of ['bin', 'data', 'dev', 'log', 'proc', 'sys', 'tmp', 'usr/share/zoneinfo'])
     mkdirSync(join(folder, name), { recursive: true });
   cpSync(realpathSync(busybox), join(folder, 'bin/busybox'));
   for (const name of ['sh', 'httpd', 'mv', 'rm']) symlinkSync('busybox', join(folder, 'bin', name));

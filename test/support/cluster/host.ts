@@ -185,6 +185,13 @@ export class Host {
     await Promise.all([this.start('tree'), this.start('agent')]);
   }
 
+  /** Stops the daemons as the units of systemd do at a shutdown, and switches the host off. */
+  async shutDown(): Promise<void> {
+    await this.kill('agent', 'SIGUSR2');
+    await this.kill('tree', 'SIGTERM');
+    await this.switchOff();
+  }
+
   /** Packets to the host are lost from now on, and all its processes end. */
   async switchOff(): Promise<void> {
     const machine = this.#machine;

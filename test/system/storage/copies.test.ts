@@ -99,12 +99,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
         (await volume()).copies.some(({ state, upTo }) => state === 'current' && (upTo ?? 0) > nowMs);
       await expect.poll(isCurrent, patiently).toBe(true);
     }
-    /** As the units of systemd do it. */
-    async function shutDown(host: AppHost) {
-      await cluster.until('a write', write);
-      await host.kill('agent', 'SIGUSR2');
-      await host.kill('tree', 'SIGTERM');
-    }
+    const shutDown = (host: AppHost) => underWrites(() => cluster.until('a write', write).then(() => host.shutDown()));
     const snapshotsOn = async (host: AppHost) => (await host.keeper.list()).volumes['ledger/data']!;
 
     beforeAll(async () => {
@@ -239,14 +234,13 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
 
     it('stops before a shutdown of its host, which then sends the last writes', async () => {
       const host = await home();
-      await underWrites(() => shutDown(host));
+      await shutDown(host);
       const copy = (await snapshotsOn(otherPool(host))).snapshots.at(-1)!;
       const folders = [
         host.path('data/volumes/ledger/data'),
         otherPool(host).path('data/volumes/.snapshots/ledger/data', copy.id, 'data'),
       ];
       expect(spawnSync('diff', ['-rq', ...folders], { encoding: 'utf8' })).toMatchObject({ status: 0, stdout: '' });
-      await host.switchOff();
       await host.switchOn();
       expect(await lostWrites()).toEqual([]);
     });
@@ -255,9 +249,8 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       await deploy({ storage: { data: { failover: 'auto' } } });
       await copied();
       const host = await home();
-      await underWrites(() => shutDown(host));
+      await shutDown(host);
       expect(await volume()).toMatchObject({ host: otherPool(host).name, recovered: null });
-      await host.switchOff();
       await host.switchOn();
       expect(await lostWrites()).toEqual([]);
     });

@@ -17,9 +17,12 @@ export interface Database {
   readonly app: string;
   /** The process with the volume. */
   readonly process: string;
+  /** Its write-ahead log is in a second volume, named `log`. */
+  readonly hasLogVolume?: true;
 }
 
 export const postgres: Database = { engine: 'PostgreSQL', app: 'ledger', process: 'db' };
+export const splitPostgres: Database = { ...postgres, hasLogVolume: true };
 export const sqlite: Database = { engine: 'SQLite', app: 'notes', process: 'web' };
 export const password = 'test';
 
@@ -79,7 +82,11 @@ export function postgresProcess(volume: string): object {
 function processesOf(database: Database): object {
   if (database === sqlite) return { web: { ...server, volumes: { '/data': 'data' } } };
   const web = { ...server, instances: 2, environ: { PGPASSWORD: password, DATABASE: 'DB' } };
-  return { web, db: postgresProcess('data') };
+  const log = {
+    environ: { PGPASSWORD: password, FOLDER: '/data', LOG: '/log/wal' },
+    volumes: { '/data': 'data', '/log': 'log' },
+  };
+  return { web, db: { ...postgresProcess('data'), ...(database.hasLogVolume && log) } };
 }
 
 /** Runs `stellwerk` and returns its output. Throws if it fails. */

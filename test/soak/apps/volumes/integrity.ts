@@ -44,12 +44,16 @@ async function postgresRows(folder: string): Promise<string> {
 }
 
 /** Returns the stored numbers. Throws if the database does not recover, or fails its integrity check. */
-export async function checkedRows(database: Database, files: string): Promise<ReadonlySet<number>> {
+export async function checkedRows(database: Database, files: string, logFiles?: string): Promise<ReadonlySet<number>> {
   const scratch = mkdtempSync(join(tmpdir(), 'copy-'));
   try {
     chmodSync(scratch, 0o711);
     const folder = join(scratch, 'data');
     await run('cp', '-a', files, folder);
+    if (logFiles !== undefined) {
+      rmSync(join(folder, 'db/pg_wal'));
+      await run('cp', '-a', join(logFiles, 'wal'), join(folder, 'db/pg_wal'));
+    }
     const rows = await (database === sqlite ? sqliteRows(folder) : postgresRows(folder));
     return new Set(rows.split('\n').map(Number));
   } finally {

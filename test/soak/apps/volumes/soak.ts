@@ -1,10 +1,11 @@
-// Moves, restores and destroys the volumes of two databases under writes, and checks their copies after each step.
+// Moves, restores, damages, fills and destroys the volumes of two databases under writes, and checks their copies.
 import { KeeperError } from '../../../../src/apps/storage/pool/api.ts';
 import type { Random } from '../../../../src/base/random.ts';
 import type { AppHost } from '../../../support/cluster/app-host.ts';
+import { enterServiceCgroup } from '../../../support/cluster/cgroups.ts';
 import type { DeployCluster } from '../../../support/cluster/deploy-cluster.ts';
 import { seconds } from '../judge.ts';
-import { command, copied, deploy, postgres, query, sqlite, writeProject } from './databases.ts';
+import { command, copied, deploy, query, splitPostgres, sqlite, writeProject } from './databases.ts';
 import { checkedRows } from './integrity.ts';
 import { refuse, type VolumeStep, volumeSteps } from './steps.ts';
 import { Writer } from './writer.ts';
@@ -24,21 +25,29 @@ async function checkCopies(host: AppHost, writer: Writer, checked: Set<string>):
   const volume = `${writer.database.app}/data`;
   // Earlier snapshots may be from before the table was created.
   const sinceMs = writer.writes[0]?.atMs ?? 0;
-  for (const { id, atMs, receivedAtMs } of (await host.keeper.list()).volumes[volume]?.snapshots ?? []) {
+  const log = `${writer.database.app}/log`;
+  const { volumes } = await host.keeper.list();
+  const filesOf = (name: string, id: string): string => host.path('data/volumes/.snapshots', name, id, 'data');
+  for (const { id, atMs, receivedAtMs, set } of volumes[volume]?.snapshots ?? []) {
     const title = `the copy ${id} of ${volume} on ${host.name}`;
+    const logId = volumes[log]?.snapshots.find((each) => set?.others.includes(each.id))?.id;
     if (receivedAtMs === undefined || atMs < sinceMs || checked.has(title)) continue;
+    // The rest of its set is on its way.
+    if (writer.database.hasLogVolume && logId === undefined) continue;
     try {
       await host.keeper.hold(volume, 'soak', [id]);
-      const rows = await checkedRows(writer.database, host.path('data/volumes/.snapshots', volume, id, 'data'));
+      if (logId !== undefined) await host.keeper.hold(log, 'soak', [logId]);
+      const rows = await checkedRows(writer.database, filesOf(volume, id), logId && filesOf(log, logId));
       refuse(
         writer.writes.filter((write) => write.atMs < atMs && !rows.has(write.id)),
         'from before its time are missing',
       );
       checked.add(title);
-      await host.keeper.release(volume, 'soak');
     } catch (error) {
       const isThinned = error instanceof KeeperError && error.code === 'missing';
       if (!isThinned) throw new Error(`${title}: ${(error as Error).message}`);
+    } finally {
+      for (const name of [volume, log]) await host.keeper.release(name, 'soak');
     }
   }
 }
@@ -46,13 +55,14 @@ async function checkCopies(host: AppHost, writer: Writer, checked: Set<string>):
 /** Returns the broken promises. The first one ends the run. */
 export async function runVolumeSoak(options: VolumeSoakOptions): Promise<readonly string[]> {
   const { cluster, kinds, random, durationMs, signal, say, log } = options;
-  await cluster.start({ pool: { bytes: 2 ** 31 } });
-  for (const database of [postgres, sqlite]) {
+  enterServiceCgroup();
+  await cluster.start({ pool: { bytes: 2 ** 30, maxBytes: 1.25 * 2 ** 30 } });
+  for (const database of [splitPostgres, sqlite]) {
     writeProject(cluster, database);
     await deploy(cluster, database);
     await cluster.untilPasses('the table', () => query(cluster.entry, database, 'create'));
   }
-  const writers = [postgres, sqlite].map((database) => new Writer(cluster, database, 200));
+  const writers = [splitPostgres, sqlite].map((database) => new Writer(cluster, database, 200));
   const checked = new Set<string>();
   const startMs = Date.now();
 

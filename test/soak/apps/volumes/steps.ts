@@ -1,10 +1,13 @@
 // What happens to the volumes. Each step throws if a promise is broken, and otherwise returns what it has observed.
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatBytes } from '../../../../src/base/quantities.ts';
 import type { AppHost } from '../../../support/cluster/app-host.ts';
 import type { DeployCluster } from '../../../support/cluster/deploy-cluster.ts';
+import { flipBit, numberedLines } from '../../../support/flip-bit.ts';
 import { picked } from '../draw.ts';
 import { seconds } from '../judge.ts';
-import { volumeOf } from './databases.ts';
+import { copied, volumeOf } from './databases.ts';
 import type { Acknowledged, Writer } from './writer.ts';
 
 export interface Scene {
@@ -34,14 +37,25 @@ async function move({ cluster, writer, pick, run }: Scene): Promise<string> {
   return `from ${from.host} to ${to}, which had ${from.copies.some((copy) => copy.host === to) ? 'the' : 'no'} copy`;
 }
 
-async function restore({ writer, run }: Scene): Promise<string> {
-  const volume = `${writer.database.app}/data`;
+/** The id of a new snapshot, or a time shortly after one. */
+async function newMoment({ cluster, writer, pick, run }: Scene): Promise<string> {
+  if (pick < 0.5) {
+    const output = await run(`volume snapshot ${writer.database.app}`);
+    return /\d{8}T\d{6}-\w+/.exec(output)?.[0] ?? Promise.reject(new Error(`no snapshot is named: ${output}`));
+  }
+  await copied(cluster, writer.database, Date.now());
+  const atMs = Math.ceil(Date.now() / 1000) * 1000;
+  await sleep(atMs + 1_000 - Date.now());
+  return new Date(atMs).toISOString().replace('.000', '');
+}
+
+async function restore(scene: Scene): Promise<string> {
+  const { writer, run } = scene;
   const beforeMs = Date.now();
-  const output = await run(`volume snapshot ${volume}`);
-  const [id] = /\d{8}T\d{6}-\w+/.exec(output) ?? [];
-  if (id === undefined) throw new Error(`volume snapshot names no snapshot: ${output}`);
+  const moment = await newMoment(scene);
   const later = await writer.next();
-  await run(`volume restore ${volume} --at ${id}`);
+  const output = await run(`volume restore ${writer.database.app} --at ${moment}`);
+  if (output.includes('may not show one moment')) throw new Error(`the restore has mixed snapshots: ${output}`);
   const afterMs = Date.now();
   const lost = await writer.takeLost();
   refuse(
@@ -49,16 +63,20 @@ async function restore({ writer, run }: Scene): Promise<string> {
     'from before the snapshot or after the restore are lost',
   );
   if (!lost.includes(later)) throw new Error(`write ${later.id} is newer than the snapshot, but is still there`);
-  return `${lost.length} writes undone`;
+  return `to ${moment}, ${lost.length} writes undone`;
 }
 
-/** Continues from the copy, and compares the losses with the time that `move` reports. */
-async function recover({ cluster, run }: Scene, writer: Writer, destroyedAtMs: number): Promise<string> {
-  const { app, process, engine } = writer.database;
+async function moveLost({ cluster, run }: Scene, { database: { app, process } }: Writer): Promise<string> {
   await cluster.until(`the loss of ${app}/data`, async () =>
     (await cluster.app(app)).warnings.some((text) => text.includes('which is lost')),
   );
-  const output = await run(`move ${app}/${process}`);
+  return run(`move ${app}/${process}`);
+}
+
+/** Continues from the copy, and compares the losses with the time that `move` reports. */
+async function recover(scene: Scene, writer: Writer, destroyedAtMs: number): Promise<string> {
+  const { engine } = writer.database;
+  const output = await moveLost(scene, writer);
   const [, day, time] = /present up to (\S+) (\S+) UTC/.exec(output) ?? [];
   if (day === undefined) throw new Error(`move reports no time: ${output}`);
   const upToMs = Date.parse(`${day}T${time}Z`);
@@ -102,5 +120,51 @@ async function destroyCopy(scene: Scene): Promise<string> {
   return destroy(scene, cluster.host(copies.find(({ state }) => state === 'current')?.host ?? ''));
 }
 
-export const volumeSteps = { move, restore, 'destroy holder': destroyHolder, 'destroy copy': destroyCopy };
+/** The check after the step finds any write that the copies lack. */
+async function shutdown(scene: Scene): Promise<string> {
+  const { cluster, writers, writer, pick } = scene;
+  const host = cluster.host((await volumeOf(cluster, writer.database)).host);
+  const homes = await Promise.all(writers.map(async ({ database }) => (await volumeOf(cluster, database)).host));
+  await sleep(pick * 8_000);
+  await host.shutDown();
+  await cluster.leader();
+  for (const [index, each] of writers.entries()) if (homes[index] === host.name) await moveLost(scene, each);
+  await host.switchOn();
+  return host.name;
+}
+
+/** Damages a file of the copy, and moves the volume there. */
+async function flip({ cluster, writer, pick, run }: Scene): Promise<string> {
+  const { database } = writer;
+  const [file, word] = [`data/volumes/${database.app}/data/lines`, `line-${Date.now()}`];
+  const from = cluster.host((await volumeOf(cluster, database)).host);
+  writeFileSync(from.path(file), numberedLines(word));
+  const to = cluster.host(await copied(cluster, database, Date.now()));
+  flipBit(to.path('data/volumes'), `${word}-${1000 + Math.floor(pick * 4000)}`);
+  await run(`move ${database.app}/${database.process} ${to.name}`);
+  if (readFileSync(to.path(file), 'utf8') !== numberedLines(word)) throw new Error(`${file} has changed`);
+  return `in the copy on ${to.name}`;
+}
+
+/** Fills the pool from one volume, long enough for snapshots and copies to get the file. Writes may fail meanwhile. */
+async function fill({ cluster, writer }: Scene): Promise<string> {
+  const { database } = writer;
+  const host = cluster.host((await volumeOf(cluster, database)).host);
+  const file = host.path(`data/volumes/${database.app}/data/filler`);
+  await host.exec(['dd', 'if=/dev/zero', `of=${file}`, 'bs=1M', 'conv=fsync']);
+  const { size } = statSync(file);
+  await sleep(20_000);
+  rmSync(file);
+  return `${formatBytes(size)} on ${host.name}`;
+}
+
+export const volumeSteps = {
+  move,
+  restore,
+  shutdown,
+  'flip bit': flip,
+  'fill pool': fill,
+  'destroy holder': destroyHolder,
+  'destroy copy': destroyCopy,
+};
 export type VolumeStep = keyof typeof volumeSteps;
