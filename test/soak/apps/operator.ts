@@ -67,7 +67,7 @@ export class Operator {
   /** Deploys the serving shape with these changes. */
   async deploy(changes: Partial<Shape>): Promise<Ended> {
     writeManifest(this.folder, { ...(await this.shape()), ...changes });
-    return this.run(changes.volume === undefined ? ['deploy'] : ['deploy', '--yes']);
+    return this.run(['deploy']);
   }
 
   /** Derived from the cluster, because a fault leaves open whether a release has been taken back. */

@@ -85,16 +85,15 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
       code: 1,
       output: expect.stringContaining('anyway? [y/N]'),
     });
-    expect(await run(1, 'deploy', cwd)).toMatch(
-      /"store" at \/\S+ instead of "data".*rename ledger\/data store.*--yes/s,
-    );
     for (const line of ['remove ledger --volumes', `move ledger/db ${host.name} --empty --force`])
       expect(await onTerminal(line, 'n')).toMatchObject({
         code: 1,
         output: expect.stringMatching(/ledger\/data .*\[y\/N]/s),
       });
     expect((await cluster.app('ledger')).release).toBe(1);
-    expect(await run(0, 'deploy --yes', cwd)).toContain(warning);
+    const output = await run(0, 'deploy', cwd);
+    expect(output).toContain(warning);
+    expect(output).toMatch(/"store" at \/\S+ instead of "data".*rename ledger\/data store/s);
     await expect.poll(status, patiently).toMatch(new RegExp(`ledger/data +unused volume +${host.name} +\\d`));
     expect(await onTerminal('rollback', 'y')).toMatchObject({
       code: 0,
@@ -299,7 +298,7 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
     await run(0, 'deploy', cwd);
     expect(await cluster.app('stack')).toMatchObject({ release: 1, processes: [{ volumes: [{ name: 'store' }] }] });
     writeStack('store', 'other');
-    expect(await run(1, 'deploy', cwd)).toContain('"other" at /pg/data instead of "store"');
+    expect(await run(0, 'deploy --plan', cwd)).toContain('"other" at /pg/data instead of "store"');
     writeStack('rows', 'shop-rows');
     await writeImage('/pg', '/pg/18/docker');
     expect(await run(0, 'deploy --plan', cwd)).toMatch(/warning: app gets PGDATA=.*above "store"/s);

@@ -55,7 +55,7 @@ export function deployCommand(): Command {
       new Option('--data-from <app>', 'start new volumes of the stage with snapshots of that app').conflicts('release'),
     )
     .addOption(expiresOption())
-    .option('-y, --yes', 'do not ask after a warning, and let a new volume replace one with data', false)
+    .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
     );
@@ -114,7 +114,7 @@ export function promoteCommand(): Command {
     .option('--release <rN>', 'an earlier release of the stage instead of the one that serves', releaseNumber)
     .option('--plan', 'print the addresses and the placement; send nothing', false)
     .addOption(expiresOption())
-    .option('-y, --yes', 'do not ask after a warning, and let a new volume replace one with data', false)
+    .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .action(async (from: string, to: string, options: PromoteOptions) =>
       (await import('./promote.ts')).promote(from, to, options),
     );

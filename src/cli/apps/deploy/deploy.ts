@@ -249,18 +249,15 @@ export async function planOf({ app, cluster, report, options }: Session, request
   return plan;
 }
 
-/** The plan has printed the warnings. Scripts cannot answer, so they continue unless a volume would be replaced. */
+/** The plan has printed the warnings. Scripts cannot answer, so they continue. */
 export async function confirmWarnings(
   { unused = [], refusal }: PlanAnswer,
   { yes }: Pick<DeployRequest, 'yes'>,
   { replaced, doubts }: DataChanges,
   hasDoubts = false,
 ): Promise<void> {
-  if (refusal !== null || yes) return;
-  if (canAsk()) {
-    if (hasDoubts || [...unused, ...replaced, ...doubts].length > 0) await confirm('Deploy anyway?');
-  } else if (replaced.length > 0)
-    throw new Error('a new volume would replace one with data; if you want that, add --yes\nNothing was sent.');
+  const hasWarnings = hasDoubts || [...unused, ...replaced, ...doubts].length > 0;
+  if (hasWarnings && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
 }
 
 export function printPlan(
