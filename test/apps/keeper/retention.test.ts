@@ -113,3 +113,11 @@ describe('a pool file', () => {
     expect(growthOf({ bytes: 100 * gibibyte, freeBytes: 0 }, 3 * gibibyte)).toBe(3 * gibibyte);
   });
 });
+
+it('lets the snapshots that a sender holds give way last, also after the last one of the live folder', () => {
+  const held = [snapshot(1, 'copy', { holds: ['parent web2'] }), snapshot(2, 'copy', { holds: ['sending web2'] })];
+  const history = { last: 's4', live: { id: 'db', generation: 1 }, nowMs: hour };
+  const snapshots = [...held, snapshot(3, 'backup', { holds: ['backup'] }), snapshot(4)];
+  expect(expendable({ ...history, snapshots }).map(({ id }) => id)).toEqual(['s4', 's1', 's2']);
+  expect(expendable({ ...history, last: null, snapshots: held })).toEqual(held);
+});

@@ -44,6 +44,13 @@ function begin(list: KeeperList, atMs: number) {
   return { state, attempt, batch };
 }
 
+it('a copy for which the target had no room starts again with new snapshots, and other copies resume', () => {
+  const { state, attempt } = begin(listOf({ data: { atMs: 1, changed: true }, logs: { atMs: 1, changed: true } }), 1);
+  const next = (more: object) =>
+    planBatch(step(state, { kind: 'failed', attempt, failure: '', ...more }).state, attempt, true).kind;
+  expect([next({ isFull: true }), next({})]).toEqual(['take', 'resume']);
+});
+
 describe('the time of a resumed copy', () => {
   const resumed = (atMs: number) => ({ kind: 'resume', batch: { atMs } });
 

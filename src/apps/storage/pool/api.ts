@@ -306,7 +306,7 @@ export interface Keeper {
   import(volume: string, request: ImportRequest, stream: Readable): Promise<Snapshot>;
   /** Makes a snapshot the live folder. Does nothing if the record has this id, and this generation or a later one. */
   promote(volume: string, request: PromoteRequest): Promise<Promoted>;
-  /** Makes `snapshots` the only ones of the volume that `owner` holds. A held snapshot is not deleted. */
+  /** Makes `snapshots` the only ones of the volume that `owner` holds. A held snapshot is not deleted, except by `expendable`. */
   hold(volume: string, owner: string, snapshots: readonly string[]): Promise<void>;
   release(volume: string, owner: string): Promise<void>;
   /** Null: no limit. It also applies to a later live folder, and to streams. */

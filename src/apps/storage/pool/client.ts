@@ -52,6 +52,8 @@ function post(
     if (body === undefined) return void asked.end();
     // The keeper may answer without reading the stream, so the stream is sent only when it asks for it.
     asked.setHeader('expect', '100-continue');
+    // Otherwise it closes the connection after an early refusal, and the next write fails before that is read.
+    asked.setHeader('connection', 'keep-alive');
     asked.flushHeaders();
     asked.on('continue', () => body.pipe(asked));
     asked.on('close', () => body.readableEnded || body.destroy());

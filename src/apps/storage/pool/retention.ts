@@ -1,4 +1,5 @@
 // Decides which snapshots of a volume are deleted.
+import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
 import type { Snapshot, SnapshotReason } from './api.ts';
 
 const minute = 60_000;
@@ -26,6 +27,8 @@ export interface History {
   readonly snapshots: readonly Snapshot[];
   /** The id of the snapshot from which the live folder descends. */
   readonly last: string | null;
+  /** That of the live folder. It still counts after `last` has given way. */
+  readonly live?: VolumeIdentity | undefined;
   readonly nowMs: number;
 }
 
@@ -34,8 +37,8 @@ function isMarked({ marks }: Snapshot, reasons: readonly SnapshotReason[], since
 }
 
 /** Whether it stays even if the disk is full. */
-function isProtected(snapshot: Snapshot, { snapshots, last, nowMs }: History): boolean {
-  const { holds, removedAtMs, volume, id } = snapshot;
+function isProtected(snapshot: Snapshot, { snapshots, last, live: folder, nowMs }: History): boolean {
+  const { holds, removedAtMs, receivedAtMs, volume, id } = snapshot;
   if (holds.length > 0) return true;
   if (removedAtMs !== undefined && nowMs - removedAtMs >= weekMs) return false;
   if (isMarked(snapshot, ['diverged'], Number.NEGATIVE_INFINITY)) return true;
@@ -45,6 +48,8 @@ function isProtected(snapshot: Snapshot, { snapshots, last, nowMs }: History): b
   // The live folder has all that its own snapshots have.
   const live = related.find((each) => each.id === last);
   if (live?.volume?.generation === volume.generation) return false;
+  const isOwn = folder?.id === volume.id && folder.generation === volume.generation;
+  if (isOwn && receivedAtMs === undefined && removedAtMs === undefined) return false;
   // Clocks differ, so the order of arrival counts as well.
   const peers = related.filter((each) => each.volume?.generation === volume.generation);
   const arrived = peers.reduce((a, b) => ((b.receivedAtMs ?? b.atMs) >= (a.receivedAtMs ?? a.atMs) ? b : a));
@@ -81,8 +86,14 @@ export function expired(history: History): readonly Snapshot[] {
   });
 }
 
+/** The holds of a sender only save work: without them, it starts again or sends more. They must not keep a pool full. */
+const senderHold = /^(?:parent|sending) /;
+
 /** The snapshots that may be deleted to free space, in that order. */
 export function expendable(history: History): readonly Snapshot[] {
-  const rank = (snapshot: Snapshot): number => Number(isMarked(snapshot, landmarks, history.nowMs - weekMs));
-  return history.snapshots.filter((each) => !isProtected(each, history)).sort((a, b) => rank(a) - rank(b));
+  const rank = (snapshot: Snapshot): number =>
+    snapshot.holds.length > 0 ? 2 : Number(isMarked(snapshot, landmarks, history.nowMs - weekMs));
+  return history.snapshots
+    .filter((each) => !isProtected({ ...each, holds: each.holds.filter((hold) => !senderHold.test(hold)) }, history))
+    .sort((a, b) => rank(a) - rank(b));
 }

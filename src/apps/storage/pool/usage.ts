@@ -1,5 +1,6 @@
 // Measures what a volume and its snapshots take, and what their deletion would free.
 import { existsSync } from 'node:fs';
+import { inspectVolume } from '../../../lithos/volumes/record.ts';
 import type { Snapshot, VolumeUsage } from './api.ts';
 import { describeSubvolume } from './btrfs.ts';
 import type { Context } from './context.ts';
@@ -18,7 +19,9 @@ export function historyOf(context: Context, volume: string): History {
   const snapshots = context.store
     .snapshots(volume)
     .map((each) => (context.isPinned(volume, each.id) ? { ...each, holds: ['a stream'] } : each));
-  return { snapshots, last, nowMs: context.host.nowMs() };
+  const { state, id, generation } = inspectVolume(context.live(volume)) ?? {};
+  const live = state === 'original' && id !== undefined && generation !== undefined ? { id, generation } : undefined;
+  return { snapshots, last, live, nowMs: context.host.nowMs() };
 }
 
 export interface Measured {

@@ -6,6 +6,9 @@ import { type PeerBytes, type PeerClient, peerHttp } from '../../../http/peers/p
 import { problem, type Route } from '../../../http/route.ts';
 import type { SnapshotMeta } from '../pool/api.ts';
 
+/** The answer to an offer for which the receiver has no room. Version 0.3.0 answers 409. */
+export const fullStatus = 507;
+
 export const paths = {
   offer: '/v1/peer/copy-offer',
   contents: '/v1/peer/copy-contents',

@@ -17,6 +17,7 @@ import {
   type Contents,
   chunkBytes,
   encryptedRoute,
+  fullStatus,
   type Offer,
   type OfferAnswer,
   type Part,
@@ -46,8 +47,8 @@ export interface InboxOptions {
 
 interface Job {
   readonly abort: AbortController;
-  /** Resolves with the failure, or null. */
-  readonly outcome: Promise<string | null>;
+  /** Resolves with the refusal, or null. */
+  readonly outcome: Promise<HttpReply | null>;
 }
 
 const stopping = 'the agent of this host is stopping';
@@ -61,7 +62,7 @@ export class Inbox {
   /** By id: those that the state names. */
   readonly #jobs = new Map<number, Job>();
   /** Each ends the wait of one offer with a failure. */
-  readonly #waits = new Set<(failure: string) => void>();
+  readonly #waits = new Set<(failure: HttpReply) => void>();
   /** By volume: the token of the move for which its copy has been read. */
   readonly #checked = new Map<string, string>();
   #isStopped = false;
@@ -81,7 +82,7 @@ export class Inbox {
     this.#isStopped = true;
     for (const { abort } of this.#jobs.values()) abort.abort();
     // An aborted job may still wait for the keeper or the holder, and the timer of its offer would delay the exit.
-    for (const end of this.#waits) end(stopping);
+    for (const end of this.#waits) end(problem(409, stopping));
   }
 
   #handle(event: InboxEvent): readonly InboxEffect[] {
@@ -102,14 +103,14 @@ export class Inbox {
       else if (effect.kind === 'answer') job = this.#jobs.get(effect.id);
     }
     const failure = job && (await this.#outcomeOf(job));
-    if (typeof failure === 'string') return problem(409, failure);
+    if (failure) return failure;
     return json({ state: failure === null ? 'done' : 'running' } satisfies OfferAnswer);
   }
 
   /** Undefined: the job still runs. */
-  async #outcomeOf({ outcome }: Job): Promise<string | null | undefined> {
-    let end = (_failure: string | null): void => {};
-    const ended = new Promise<string | null>((resolve) => {
+  async #outcomeOf({ outcome }: Job): Promise<HttpReply | null | undefined> {
+    let end = (_failure: HttpReply | null): void => {};
+    const ended = new Promise<HttpReply | null>((resolve) => {
       end = resolve;
     });
     void outcome.then(end);
@@ -125,7 +126,7 @@ export class Inbox {
     for (const each of earlier) each.abort.abort();
     const outcome = Promise.all(earlier.map((each) => each.outcome))
       .then(() => this.#fetch(addr, offer, abort.signal))
-      .then(() => null, errorText);
+      .then(() => null, refusalOf);
     this.#jobs.set(id, { abort, outcome });
     const named = new Set([...this.#state.jobs.values()].map((job) => job.id));
     for (const each of replaces) if (!named.has(each)) this.#jobs.delete(each);
@@ -240,4 +241,8 @@ export class Inbox {
       if (chunk.length > 1) yield chunk.subarray(1);
     }
   }
+}
+
+function refusalOf(error: unknown): HttpReply {
+  return problem(error instanceof KeeperError && error.code === 'full' ? fullStatus : 409, errorText(error));
 }

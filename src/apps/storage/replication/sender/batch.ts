@@ -10,7 +10,7 @@ export type BatchPlan =
   | { readonly kind: 'take'; readonly volumes: readonly string[]; readonly abandoned: readonly string[] };
 
 /** An interrupted transfer continues with its snapshots, also after a restart of the agent. */
-export function planBatch({ progress }: SenderState, { order, list }: Attempt, hasPool: boolean): BatchPlan {
+export function planBatch({ progress, lanes }: SenderState, { order, list }: Attempt, hasPool: boolean): BatchPlan {
   const { target, move } = order;
   const volumes = order.volumes.flatMap(({ volume }) =>
     hasPool && !list.volumes[volume]?.live?.obstacle ? volume : [],
@@ -31,7 +31,9 @@ export function planBatch({ progress }: SenderState, { order, list }: Attempt, h
   );
   // The file may have been replaced since.
   const isDamaged = begun.some(({ snapshot }) => snapshot.damaged);
-  if (move?.phase === 'stop' || begun.length < volumes.length || isOld || isUndated || isDamaged)
+  // The files for which the target had no room may have been deleted since.
+  const isHopeless = isDamaged || lanes.get(order.key)?.wasFull;
+  if (move?.phase === 'stop' || begun.length < volumes.length || isOld || isUndated || isHopeless)
     return { kind: 'take', volumes, abandoned: volumes.filter((volume) => heldOf(volume).length > 0) };
   const snapshots = new Map(begun.map(({ volume, snapshot }) => [volume, snapshot]));
   const atMs = Math.min(

@@ -1,12 +1,13 @@
 // Carries out the orders of a holder: it keeps copies current, and sends the data of moves.
 import type { Readable } from 'node:stream';
 import { errorText } from '../../../../base/error-text.ts';
+import { PeerError } from '../../../../http/peers/peer-http.ts';
 import type { SentFacts } from '../../../host/facts.ts';
 import type { Keeper, KeeperList, Snapshot } from '../../pool/api.ts';
 import type { Clock } from '../clock.ts';
 import type { Outbox } from '../outbox/shell.ts';
 import { holds, type Order } from '../plan.ts';
-import type { Part } from '../wire.ts';
+import { fullStatus, type Part } from '../wire.ts';
 import { isOrdered, parentsOf, planBatch, withDamage } from './batch.ts';
 import {
   type Attempt,
@@ -84,7 +85,13 @@ export class Sender {
     try {
       await this.#send(attempt, abort.signal);
     } catch (error) {
-      this.#handle({ kind: 'failed', attempt, failure: withDamage(attempt, errorText(error)) });
+      const isFull = error instanceof PeerError && error.status === fullStatus;
+      this.#handle({
+        kind: 'failed',
+        attempt,
+        failure: withDamage(attempt, errorText(error)),
+        ...(isFull && { isFull }),
+      });
     }
     this.#running.delete(attempt.id);
     this.#options.onChange();

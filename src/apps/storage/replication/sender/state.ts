@@ -29,6 +29,8 @@ export interface Lane {
   readonly dueAtMs: number;
   readonly offeredAtMs: number;
   readonly failingSinceMs: number | null;
+  /** The target had no room for the last attempt. */
+  readonly wasFull?: true | undefined;
   readonly passes: number;
   readonly sent: ReadonlyMap<string, SentFacts> | null;
 }
@@ -72,7 +74,7 @@ export type SenderEvent =
   /** The target has the batch, and the holds of this volume say so. */
   | { readonly kind: 'stored'; readonly attempt: Attempt; readonly batch: Batch; readonly volume: string }
   | { readonly kind: 'done'; readonly attempt: Attempt; readonly batch: Batch; readonly parts: readonly Part[] }
-  | { readonly kind: 'failed'; readonly attempt: Attempt; readonly failure: string };
+  | { readonly kind: 'failed'; readonly attempt: Attempt; readonly failure: string; readonly isFull?: true };
 
 export type SenderEffect =
   | { readonly kind: 'send'; readonly attempt: Attempt }

@@ -7,7 +7,8 @@ import type { Attempt, Lane, LastUses, Progress, SenderEffect, SenderEvent, Send
 
 /** With the 2 s between two looks and a transfer of a few seconds, a copy is at most 15 s behind. */
 const intervalMs = 6_000;
-const retryMs = { copy: 5_000, move: 500 } as const;
+/** Each attempt brings a target without room to its limit again. */
+const retryMs = { copy: 5_000, move: 500, full: 30_000 } as const;
 /** How often an idle volume is offered while the schedule misses its copy. */
 const remindMs = 30_000;
 /** A move fails if its transfer has not succeeded this long after an error. */
@@ -121,10 +122,19 @@ function done(state: SenderState, { attempt, batch, parts }: EventOf<'done'>, no
   const isAnswered = isFinal || isShort || passes >= maxPasses;
   const sent = isAnswered ? answerOf(order, isFinal ? finalFacts : () => ({})) : lane.sent;
   const dueAtMs = isFinal || (order.move && sent === null) ? 0 : startMs + intervalMs;
-  return withLane(state, { ...lane, running: null, offeredAtMs: startMs, failingSinceMs: null, passes, sent, dueAtMs });
+  return withLane(state, {
+    ...lane,
+    running: null,
+    offeredAtMs: startMs,
+    failingSinceMs: null,
+    wasFull: undefined,
+    passes,
+    sent,
+    dueAtMs,
+  });
 }
 
-function failed(state: SenderState, { attempt, failure }: EventOf<'failed'>, nowMs: number): SenderState {
+function failed(state: SenderState, { attempt, failure, isFull }: EventOf<'failed'>, nowMs: number): SenderState {
   const { order, startMs } = attempt;
   const lane = laneOf(state, attempt);
   if (lane === undefined) return state;
@@ -132,9 +142,9 @@ function failed(state: SenderState, { attempt, failure }: EventOf<'failed'>, now
   const hasProgressed = order.move?.phase === 'copy' && nowMs - startMs > giveUpMs && ownDamageOf(attempt).length === 0;
   const failingSinceMs = hasProgressed ? nowMs : (lane.failingSinceMs ?? nowMs);
   const sent = nowMs - failingSinceMs >= giveUpMs ? answerOf(order, () => ({ failure })) : lane.sent;
-  const dueAtMs = nowMs + retryMs[order.move ? 'move' : 'copy'];
+  const dueAtMs = nowMs + retryMs[order.move ? 'move' : isFull ? 'full' : 'copy'];
   const noted = withProgress(state, order, () => ({ problem: failure }));
-  return withLane(noted, { ...lane, running: null, failingSinceMs, sent, dueAtMs });
+  return withLane(noted, { ...lane, running: null, failingSinceMs, wasFull: isFull, sent, dueAtMs });
 }
 
 /** Only a move has an answer for the scheduler. */
