@@ -129,7 +129,11 @@ export class Disk {
   thin(): void {
     for (const [volume, snapshots] of this.#snapshots) {
       const history = { snapshots, last: this.folders.get(volume)?.last ?? null, nowMs: this.#wallMs() };
-      for (const { id } of this.isFull ? expendable(history) : expired(history)) this.discard(volume, id);
+      const due = this.isFull ? expendable(history) : expired(history);
+      this.#snapshots.set(
+        volume,
+        snapshots.filter((each) => !due.includes(each)),
+      );
     }
   }
 
