@@ -63,6 +63,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       ...(isAlone && { changes: ({ at }) => options.changesOf(app.name, at) }),
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
+      evidence: { storage, idle, backups },
       warnings: [
         ...storageWarnings(state, app).map(({ text }) => text),
         ...transferWarnings(storage),

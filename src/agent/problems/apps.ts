@@ -27,7 +27,7 @@ export function appFindings({
         message: text,
       }),
     ),
-    ...appsOf(apps.state).flatMap((app) => [...ofApp(app), ...killedJobFindings(app, nowMs)]),
+    ...appsOf(apps.state).flatMap((app) => [...ofApp(app, apps.state?.hosts), ...killedJobFindings(app, nowMs)]),
     ...(apps.state === null ? [] : ofCopies(apps.state)),
   ];
 }
@@ -48,9 +48,9 @@ function ofCopies(state: AppsState): readonly Finding[] {
   );
 }
 
-function ofApp(app: AppState): readonly Finding[] {
+function ofApp(app: AppState, hosts: AppsState['hosts'] | undefined): readonly Finding[] {
   const common = { host: null, role: app.name, app: app.name };
-  const warnings = appWarnings(app).map(
+  const warnings = appWarnings(app, { hosts }).map(
     ({ kind, subject, text }): Finding => ({
       ...common,
       ...declared(kind, { app: app.name }),

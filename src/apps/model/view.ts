@@ -1,6 +1,7 @@
 // Derives the answers of /v1/apps from the scheduler's state.
 
 import { lostVolumes } from '../storage/model/volume-view.ts';
+import type { Evidence } from '../storage/model/ways-out.ts';
 import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView } from './api.ts';
 import { jobTimesOf } from './job-times.ts';
 import { addressOf } from './moved.ts';
@@ -22,6 +23,7 @@ export interface AppDetails {
   readonly httpsPort: number;
   readonly volumeBytes: (host: string, volume: string) => number | null;
   readonly warnings: readonly string[];
+  readonly evidence?: Evidence;
   readonly changes?: (release: KeptRelease) => readonly string[] | undefined;
 }
 
@@ -73,7 +75,10 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
       failure,
       successor,
     })),
-    warnings: [...appWarnings(app).map(({ text }) => text), ...details.warnings],
+    warnings: [
+      ...appWarnings(app, { hosts: state.hosts, ...details.evidence }).map(({ text }) => text),
+      ...details.warnings,
+    ],
   };
 }
 
@@ -184,8 +189,8 @@ export interface AppWarning {
   readonly text: string;
 }
 
-export function appWarnings(app: AppState): readonly AppWarning[] {
-  const lost = lostVolumes(app).map(
+export function appWarnings(app: AppState, evidence: Evidence = {}): readonly AppWarning[] {
+  const lost = lostVolumes(app, evidence).map(
     ({ process, text }): AppWarning => ({ kind: 'volume-lost', subject: `${app.name}/${process}`, text }),
   );
   const jobs = Object.entries(app.jobs).flatMap(

@@ -1,4 +1,5 @@
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
+import { identityOf } from '../../apps/model/state.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
 import { exits } from '../../client/exits.ts';
 import { canAsk } from '../../terminal/ask.ts';
@@ -7,7 +8,9 @@ import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
 import { confirmLoss, moveLoss } from './data-loss.ts';
 import { followMove, moveText, type StartedMove } from './follow-move.ts';
+import { holdingsOf, knownState, lostAmong, waysLines } from './lost-volumes.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
+import { warn } from './volume/requests.ts';
 
 export interface MoveOptions extends WaitOptions {
   readonly force: boolean;
@@ -30,6 +33,10 @@ export async function move(
     processes.find((each) => each.name === name) ??
     processes.find(({ volumes }) => volumes.some((volume) => volume.name === name));
   const data = useCopy ? (empty ? 'any' : 'copy') : empty ? 'empty' : undefined;
+  const state = await knownState(cluster);
+  const lost = lostAmong(state?.apps[app], process?.volumes.map((each) => each.name) ?? [name]);
+  const ways = async (): Promise<readonly string[]> =>
+    state === null || lost.length === 0 ? [] : waysLines(await holdingsOf(cluster, state), lost);
   if (!yes && canAsk()) {
     const group = process === undefined ? [] : sharers(processes, process);
     const used = processes.flatMap((each) => (group.includes(each.name) ? each.volumes : []));
@@ -37,7 +44,8 @@ export async function move(
       process === undefined
         ? (view?.idleVolumes ?? []).filter((each) => each.name === name && each.kind === 'unused')
         : used;
-    await confirmLoss(moveLoss(app, volumes, { host, force, empty, useCopy }), 'Move anyway?');
+    const loss = moveLoss(app, volumes, { host, force, empty, useCopy });
+    if (loss.length > 0) await confirmLoss([...loss, ...(await ways())], 'Move anyway?');
   }
   // After the question, because the operator may have copied files meanwhile.
   if (!(await survey(session, app))) {
@@ -52,7 +60,13 @@ export async function move(
     careful: !force,
     ...(data && { data }),
   };
-  const { revision, note, dataUpTo, moving, host: target = host ?? '' } = await sendAction(cluster, app, action);
+  const answer = await sendAction(cluster, app, action).catch(async (error: unknown) => {
+    throw error instanceof Refusal ? new Refusal({ error: [error.message, ...(await ways())].join('\n') }) : error;
+  });
+  const { revision, note, dataUpTo, moving, host: target = host ?? '' } = answer;
+  const away = lost.map((each) => identityOf(each.app, each.volume)).find((identity) => identity?.away);
+  if (away !== undefined && away.host !== target)
+    warn(`${away.host} may still run the program. If it is not off, switch it off now.`);
   if (note !== undefined) print({ app }, note);
   if (dataUpTo !== undefined) print({ app, host: target, dataUpTo }, presenceText(dataUpTo));
   const code = moving && (await transfer(session, name, { app, revision, volumes: moving, host: target }, deadline));

@@ -293,7 +293,7 @@ class Operator {
     await this.inspect();
     for (let attempts = 0; attempts < 4 && cluster.lost().length > 0; attempts++) {
       const [, process = '', name, option] =
-        /stellwerk move shop\/(\w+) (\w+)(?: --(\S+))?$/.exec(cluster.lost()[0]!.text) ?? [];
+        [...cluster.lost()[0]!.text.matchAll(/stellwerk move shop\/(\w+) (\w+)(?: --([\w-]+))?/g)].at(-1) ?? [];
       const host = cluster.machines.find((each) => each.name === name);
       const data = option === 'use-copy' ? 'copy' : option;
       // The advice for a host that is gone names no other one.

@@ -72,6 +72,15 @@ end
 ---@return string
 local function unmounted_text(host) return ('The pool of %s is not mounted. For its repair, see stellwerk status.'):format(host.name) end
 
+--- A host that is only silent or cut off still runs the program.
+---@param app AppState
+---@param name string
+---@return string
+local function switch_off_text(app, name)
+  local identity = app.identities[name]
+  return identity.away and (' Switch %s off first.'):format(identity.host) or ''
+end
+
 --- Returns the claim for one volume and a sentence about it, or nil and a refusal.
 ---@param round Round
 ---@param app AppState
@@ -95,7 +104,7 @@ local function decide(round, app, name, host, button)
   end
   local is_expected = button.data == 'copy' or host.name == identity.host or copy and copy.state == 'missing'
   if button.data ~= 'empty' and button.data ~= 'any' and is_expected and not volumes.cannot_check(host) then
-    return nil, ('%s has no data for the volume "%s". Mount its disk or restore it there, or add --empty.'):format(host.name, name)
+    return nil, ('%s has no data for the volume "%s". See stellwerk status, or add --empty to give it up.'):format(host.name, name)
   end
   if button.careful and not identity.lost and not identity.away then
     return nil, ('%s is alive and has the volume "%s". On %s, %s would start without this data; if you want that, add --force')
@@ -136,7 +145,7 @@ local function choose_host(round, app, program, names, is_lost)
   local home = round:host(app.volumes[names[1]])
   if is_lost and not newest and stored.is_unmounted(home) then return nil, unmounted_text(home) end
   if is_lost then
-    return newest and newest.host, ('No host that can take it has a copy of the volume "%s". Restore a backup, and name its host.'):format(names[1])
+    return newest and newest.host, ('No host that can take it has a copy of the volume "%s". For the other ways, see stellwerk status.'):format(names[1])
   end
   local moving, best, reasons = app.identities[names[1]].moving, nil, {}
   if moving then return round:host(moving.to) end
@@ -165,12 +174,12 @@ local function from_copies(round, app, program, names, host, button)
   if not recovery then
     local has_files = volumes.has_files(volumes.copy_on(host, app, names[1]))
     local newest = button.careful and not button.data and not has_files and copies.newest(round, app, program, names, true)
-    local text = '%s has no copy of the volume "%s", but %s has. Omit the host to continue there, or add --empty.'
-    return newest and { error = text:format(host.name, names[1], newest.host.name) } or nil
+    local text = '%s has no copy of the volume "%s", but %s has. Omit the host to continue there.%s'
+    return newest and { error = text:format(host.name, names[1], newest.host.name, switch_off_text(app, names[1])) } or nil
   end
   if recovery.is_damaged and not button.data then
     local sound = copies.newest(round, app, program, copied)
-    local way = sound and ('Omit the host to continue with the copy on %s.'):format(sound.host.name)
+    local way = sound and ('Omit the host to continue with the copy on %s.%s'):format(sound.host.name, switch_off_text(app, names[1]))
       or 'No host that can take it has a sound one. For the files, see stellwerk status.'
     local text = 'The copy of the volume "%s" on %s is damaged. %s To use the damaged copy, add --use-copy.'
     return { error = text:format(table.concat(copied, '", "'), host.name, way) }

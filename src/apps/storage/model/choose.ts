@@ -8,7 +8,7 @@ export type Moment = { readonly atMs: number } | { readonly ids: readonly string
 export interface Choice {
   readonly volume: VolumeView;
   readonly snapshot: SnapshotView;
-  /** One that has the snapshot; the host of the volume if possible. */
+  /** One that has the snapshot; a sound one, and the host of the volume, if possible. */
   readonly host: string;
 }
 
@@ -65,6 +65,18 @@ const togetherMs = 1_000;
 
 /** A choice for each volume, or null if it has no such snapshot. Volumes without one of the ids follow the first id. */
 export function choose(volumes: readonly VolumeView[], moment: Moment): readonly (Choice | null)[] {
+  const choices = chooseSnapshots(volumes, moment);
+  return choices.map((choice) => {
+    if (choice === null) return null;
+    // Volumes of one host may belong together, so they avoid damage only together.
+    const group = choices.filter((each): each is Choice => each?.host === choice.host);
+    const isSound = (host: string): boolean =>
+      group.every(({ snapshot }) => snapshot.hosts.includes(host) && !snapshot.damagedOn?.includes(host));
+    return { ...choice, host: [choice.host, ...choice.snapshot.hosts].find(isSound) ?? choice.host };
+  });
+}
+
+function chooseSnapshots(volumes: readonly VolumeView[], moment: Moment): readonly (Choice | null)[] {
   if ('atMs' in moment) {
     const groups = [...groupBy(volumes, ({ host }) => host ?? '').values()].filter(({ length }) => length > 1);
     const together = groups.flatMap((group) => lastSetUpTo(group, moment.atMs) ?? []);

@@ -142,6 +142,10 @@ export function storageHints(app: AppState, views: readonly StorageView[], nowMs
   ];
 }
 
+export function utcText(atMs: number): string {
+  return new Date(atMs).toISOString().replace(/T(.*)\..*/, ' $1 UTC');
+}
+
 export function presenceText(upToMs: number): string {
-  return `Its data is present up to ${new Date(upToMs).toISOString().replace(/T(.*)\..*/, ' $1 UTC')}.`;
+  return `Its data is present up to ${utcText(upToMs)}.`;
 }

@@ -1,10 +1,11 @@
 import { Command } from 'commander';
 import type { Danger, LastWork } from '../../../agent/removal/remove.ts';
-import { appOfSandbox } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import type { ClientReply } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
+import { plainText } from '../../../terminal/plain.ts';
+import { holdingsOf, knownState, moveFirstLines, volumesOfHost, waysLines } from '../../apps/lost-volumes.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 
@@ -72,6 +73,12 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   ];
   const ask = (): Promise<ClientReply> =>
     cluster.post('/v1/forget', { node, accept, undo: options.undo }, { timeoutMs });
+  // Before the removal, because the agent then drops what the host has last reported about its copies.
+  const state = options.undo ? null : await knownState(cluster);
+  const held = state === null ? [] : volumesOfHost(state, node);
+  const holdings = state === null || held.length === 0 ? null : await holdingsOf(cluster, state);
+  const ways = (leaving: 'lost' | 'removed'): readonly string[] =>
+    holdings === null ? [] : waysLines(holdings, held, leaving);
   const endMs = performance.now() + longestSilenceMs;
   let reply = await ask();
   while (reply.status === 409 && (reply.value as Answer).silent === true && performance.now() < endMs) {
@@ -80,13 +87,14 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   }
   const answer = reply.value as Answer;
   if (answer?.danger === undefined) {
-    print(answer, ...doneText(node, accepted(reply) as Answer));
+    print(answer, ...doneText(node, accepted(reply) as Answer), ...ways('removed'));
     return exits.fine;
   }
   const option = answer.danger === 'alive' ? '--force' : '--without-majority';
   process.stderr.write(
     `stellwerk forget: ${answer.error}.\nNothing was changed. To ${options.undo ? 'take it back' : 'remove it'} nevertheless, add ${option}.\n`,
   );
+  process.stderr.write(plainText(answer.danger === 'alive' ? moveFirstLines(held) : ways('lost')));
   return exits.notFine;
 }
 
@@ -120,11 +128,8 @@ function workText({ containers, roles, folders }: LastWork): readonly string[] {
   if (folders.length === 0) return ran;
   return [
     ...ran,
-    `They could write to ${folders.join(', ')}. What these folders contained exists only on that host and in your backups.`,
-    'On other hosts, containers that are not apps start with what is in these folders there. To continue with a backup, run on the host that takes over:',
-    ...folders.map((folder) => `  stellwerk restore BACKUP --only ${folder}`),
-    ...(containers?.some((name) => appOfSandbox(name) !== null)
-      ? ['Processes of apps wait for their volumes. After the restore, run: stellwerk move APP/PROCESS HOST']
-      : []),
+    `They could write to ${folders.join(', ')}. Only the volumes of apps can have copies on other hosts; see docs/recovery.md.`,
+    'On other hosts, containers that are not apps start with what is in their folders there. To fill such a folder from a backup file, run on the host that takes over:',
+    '  stellwerk restore BACKUP --only FOLDER',
   ];
 }

@@ -1,0 +1,206 @@
+// Ranks the ways to continue a lost volume by the data that they lose. `status`, `forget` and `move` all show this list.
+import { type AdvisedCommand, stellwerk } from '../../../base/advice.ts';
+import type { IdleVolumeView, StorageView } from '../../model/api.ts';
+import { type AppState, type AppsState, identityOf, specOf } from '../../model/state.ts';
+import type { BackupsView } from '../backup/api.ts';
+import { isUnmounted } from './damage-view.ts';
+import type { VolumeState } from './state.ts';
+import type { VolumeView } from './view.ts';
+
+/** What is known besides the state of the app. An absent field means unknown. */
+export interface Evidence {
+  readonly hosts?: AppsState['hosts'] | undefined;
+  /** Of this app. */
+  readonly storage?: readonly Pick<StorageView, 'name' | 'copies'>[] | undefined;
+  readonly idle?: readonly IdleVolumeView[] | undefined;
+  readonly volumes?: readonly Pick<VolumeView, 'app' | 'name' | 'snapshots'>[] | undefined;
+  readonly backups?: Pick<BackupsView, 'repository' | 'tasks'> | undefined;
+}
+
+export interface Way {
+  /** In the order of their rank. The first four lose nothing. */
+  readonly kind:
+    | 'host'
+    | 'pool'
+    | 'disk'
+    | 'rival'
+    | 'copy'
+    | 'older-copy'
+    | 'outdated-copy'
+    | 'folder'
+    | 'damaged-copy'
+    | 'snapshot'
+    | 'backup'
+    | 'backup-file'
+    | 'empty';
+  /** Where the data is, or where the volume continues. */
+  readonly host: string;
+  /** It has the writes up to this time. Null: unknown, or it has all or none. */
+  readonly upToMs: number | null;
+  /** Null: the process starts by itself. */
+  readonly command: AdvisedCommand | null;
+  /** That data may not exist. */
+  readonly isUncertain?: true;
+}
+
+export interface Loss {
+  readonly app: AppState;
+  readonly volume: string;
+  /** `APP/PROCESS` or `APP/VOLUME`, for `move`. */
+  readonly subject: string;
+  /** The host is lost or removed. It may still run the program. */
+  readonly isAway: boolean;
+}
+
+interface Situation extends Loss, Evidence {
+  readonly home: string;
+  readonly identity: Partial<VolumeState>;
+  /** The host for data that no host has yet. */
+  readonly target: string;
+  /** `APP/VOLUME` of all that a restore must name. */
+  readonly together: readonly string[];
+}
+
+/** Best first. */
+export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
+  const situation = situationOf(loss, evidence);
+  const copies = soundCopies(situation);
+  const lossy = [
+    ...copies.filter(({ kind }) => kind !== 'copy'),
+    ...folders(situation),
+    ...damagedCopies(situation),
+    ...snapshots(situation, copies),
+    ...backups(situation),
+  ];
+  // The time of a current copy is that of the last write, so the later backup of an idle volume has no more data.
+  const current = copies.filter(({ kind }) => kind === 'copy');
+  return [original(situation), ...current, ...newestFirst(lossy), ...empty(situation)];
+}
+
+/** Sound data of a known time changes places, so that yesterday's copy does not precede today's backup. */
+function newestFirst(ways: readonly Way[]): readonly Way[] {
+  const isDated = ({ kind, upToMs }: Way): boolean => upToMs !== null && kind !== 'damaged-copy';
+  const dated = ways.filter(isDated).sort(byTime);
+  return ways.map((way) => (isDated(way) ? (dated.shift() ?? way) : way));
+}
+
+function byTime(a: Way, b: Way): number {
+  return (b.upToMs ?? 0) - (a.upToMs ?? 0);
+}
+
+function isAlive({ hosts }: Evidence, host: string): boolean {
+  return hosts === undefined || (Object.hasOwn(hosts, host) && hosts[host]?.lost === undefined);
+}
+
+function situationOf(loss: Loss, evidence: Evidence): Situation {
+  const { app, volume, isAway } = loss;
+  const [home, identity] = [app.volumes[volume] ?? '', identityOf(app, volume)];
+  const mustLeave = isAway || isUnmounted(identity?.obstacle);
+  const others = Object.keys(evidence.hosts ?? {}).filter((host) => host !== home && isAlive(evidence, host));
+  const other = others.sort().find((host) => evidence.hosts?.[host]?.pool) ?? others[0] ?? 'HOST';
+  const together = (mustLeave ? groupOf(app, volume) : [volume]).map((name) => `${app.name}/${name}`);
+  return { ...loss, ...evidence, home, identity: identity ?? {}, target: mustLeave ? other : home, together };
+}
+
+/** The volume, and all that programs connect to it. They change their host only together. */
+export function groupOf(app: AppState, volume: string): readonly string[] {
+  const { processes = {}, jobs = {} } = specOf(app, app.release) ?? {};
+  const lists = [...Object.values(processes), ...Object.values(jobs)].map(({ volumes = [] }) => volumes);
+  const group = new Set([volume]);
+  for (const name of group) for (const other of lists.filter((list) => list.includes(name)).flat()) group.add(other);
+  return [...group].filter((name) => Object.hasOwn(app.volumes, name)).sort();
+}
+
+function original({ isAway, home: host, hosts, identity, subject }: Situation): Way {
+  const isRemoved = hosts !== undefined && !Object.hasOwn(hosts, host);
+  const { lost, rival = 'HOST', obstacle } = identity;
+  if (isAway)
+    return { kind: 'host', host, upToMs: null, command: isRemoved ? stellwerk('forget', '--undo', host) : null };
+  if (lost === 'newer') return { kind: 'rival', host: rival, upToMs: null, command: stellwerk('move', subject, rival) };
+  if (isUnmounted(obstacle)) return { kind: 'pool', host, upToMs: null, command: stellwerk('pool', 'mount') };
+  return { kind: 'disk', host, upToMs: null, command: null };
+}
+
+function snapshotsOf({ volumes, app, volume }: Situation): VolumeView['snapshots'] | undefined {
+  const listed = volumes?.find((each) => each.app === app.name && each.name === volume);
+  return listed?.snapshots.filter(({ isHistory, removedAtMs }) => isHistory && removedAtMs === null);
+}
+
+/** `copies` does not change while a volume is lost, but the hosts still report damage. */
+function soundCopies(situation: Situation): readonly Way[] {
+  const { identity, storage, volume, subject } = situation;
+  const views = storage?.find(({ name }) => name === volume)?.copies;
+  const sound = Object.entries(identity.copies ?? {}).filter(
+    ([host]) => isAlive(situation, host) && !Object.hasOwn(identity.damaged_copies ?? {}, host),
+  );
+  const ways = sound.flatMap(([host, state]): readonly Way[] => {
+    const there = snapshotsOf(situation)?.filter(({ hosts }) => hosts.includes(host));
+    const upToMs = views?.find((each) => each.host === host)?.upTo ?? there?.at(-1)?.atMs ?? null;
+    if (state !== 'new') {
+      const command = stellwerk('move', subject, ...(sound.length > 1 ? [host] : []));
+      return [{ kind: state === 'current' ? 'copy' : 'older-copy', host, upToMs, command }];
+    }
+    const command = stellwerk('move', subject, host, '--use-copy');
+    return there?.length === 0 ? [] : [{ kind: 'outdated-copy', host, upToMs, command, isUncertain: true }];
+  });
+  return ways.toSorted(
+    (a, b) => Number(a.kind === 'outdated-copy') - Number(b.kind === 'outdated-copy') || byTime(a, b),
+  );
+}
+
+function folders(situation: Situation): readonly Way[] {
+  const { app, volume, subject, home, isAway, identity, idle = [] } = situation;
+  const { lost, rival } = identity;
+  const elsewhere = idle
+    .filter((each) => each.app === app.name && each.name === volume)
+    .map(({ host }) => host)
+    .filter((host) => host !== home && host !== rival && isAlive(situation, host));
+  const isReplaced = !isAway && (lost === 'copy' || lost === 'outdated' || lost === 'other');
+  return [...(isReplaced ? [home] : []), ...elsewhere].map((host) => {
+    const options = host === home && lost === 'copy' ? [] : ['--use-copy'];
+    return { kind: 'folder', host, upToMs: null, command: stellwerk('move', subject, host, ...options) };
+  });
+}
+
+function damagedCopies(situation: Situation): readonly Way[] {
+  return Object.entries(situation.identity.damaged_copies ?? {})
+    .filter(([host]) => isAlive(situation, host))
+    .map(([host, upToMs]): Way => {
+      return { kind: 'damaged-copy', host, upToMs, command: stellwerk('move', situation.subject, host, '--use-copy') };
+    })
+    .sort(byTime);
+}
+
+/** The newest sound snapshot that is not part of one of `copies`. */
+function snapshots(situation: Situation, copies: readonly Way[]): readonly Way[] {
+  const restore = (at: string): AdvisedCommand => stellwerk('volume', 'restore', ...situation.together, '--at', at);
+  const known = snapshotsOf(situation);
+  if (known === undefined)
+    return [{ kind: 'snapshot', host: situation.target, upToMs: null, command: restore('now'), isUncertain: true }];
+  const isUsable = (host: string): boolean =>
+    isAlive(situation, host) &&
+    !(situation.isAway && host === situation.home) &&
+    !copies.some((copy) => copy.host === host && !copy.isUncertain);
+  const ways = known.flatMap(({ id, atMs, hosts, damagedOn = [] }): readonly Way[] => {
+    const host = hosts.find((each) => isUsable(each) && !damagedOn.includes(each));
+    return host === undefined ? [] : [{ kind: 'snapshot', host, upToMs: atMs, command: restore(id) }];
+  });
+  return ways.slice(-1);
+}
+
+function backups({ backups: view, together, target: host, home, subject, isAway }: Situation): readonly Way[] {
+  const command = stellwerk('backups', 'restore', ...together, ...(host === home ? [] : ['--host', host]));
+  const times = together.map((volume) => view?.tasks[volume]?.last?.atMs ?? 0);
+  const upToMs = Math.min(...times) || null;
+  // A volume without a task may have backups from the time when a release used it.
+  const inRepository: Way = { kind: 'backup', host, upToMs, command, ...(upToMs === null && { isUncertain: true }) };
+  const move = stellwerk('move', subject, 'HOST');
+  const inFile: Way = { kind: 'backup-file', host: 'HOST', upToMs: null, command: move, isUncertain: true };
+  return [...(view?.repository === null ? [] : [inRepository]), ...(isAway ? [inFile] : [])];
+}
+
+/** The data of a pool that is not mounted is usually intact, and a replaced folder still has some. */
+function empty({ isAway, identity, subject, target: host }: Situation): readonly Way[] {
+  const isGone = isAway || (identity.lost === 'missing' && !isUnmounted(identity.obstacle));
+  return isGone ? [{ kind: 'empty', host, upToMs: null, command: stellwerk('move', subject, host, '--empty') }] : [];
+}

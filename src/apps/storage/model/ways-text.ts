@@ -1,0 +1,55 @@
+// The words for the ways out of a lost volume.
+import { type Advice, advice } from '../../../base/advice.ts';
+import { utcText } from './copy-view.ts';
+import type { Way } from './ways-out.ts';
+
+/** One sentence for each way, best first. Guesses and the empty volume are left out where better data is known. */
+export function waysAdvice(ways: readonly Way[]): readonly Advice[] {
+  const hasCurrent = ways.some(({ kind }) => kind === 'copy');
+  const hasData = ways.slice(1).some(({ kind, isUncertain }) => kind !== 'empty' && kind !== 'folder' && !isUncertain);
+  return ways
+    .filter(({ kind, isUncertain }) => !(isUncertain && hasCurrent) && !(kind === 'empty' && hasData))
+    .flatMap((way) => [wayAdvice(way), ...(way.kind === 'host' ? [otherwiseText(way.host)] : [])]);
+}
+
+function otherwiseText(host: string): string {
+  return `Otherwise take the first of the following ways that works. Switch ${host} off first, because it may still run the program`;
+}
+
+function wayAdvice({ kind, host, upToMs, command, isUncertain }: Way): Advice {
+  const run = command ?? '';
+  const time = upToMs === null ? '' : ` (data up to ${utcText(upToMs)})`;
+  const source = `${time}${isUncertain ? ', if there is one' : ''}`;
+  switch (kind) {
+    case 'host':
+      return advice`To lose nothing, bring ${host} back${command === null ? '' : advice` and run: ${run}`}`;
+    case 'pool':
+      return advice`To lose nothing, run ${run} on ${host}; if that fails, see docs/damage.md for the repair`;
+    case 'disk':
+      return `To lose nothing, mount the disk with the original on ${host}`;
+    case 'rival':
+      return advice`To continue with the newer one on ${host}: ${run}`;
+    case 'copy':
+      return advice`To continue from its copy on ${host}${source}: ${run}`;
+    case 'older-copy':
+      return advice`To continue from its copy on ${host}, which was behind${source}: ${run}`;
+    case 'outdated-copy':
+      return advice`To continue from an outdated copy on ${host}${source}: ${run}`;
+    case 'folder':
+      return command?.args.includes('--use-copy')
+        ? advice`To continue with the folder on ${host}, which may be old: ${run}`
+        : advice`If that copy is complete, run: ${run}`;
+    case 'damaged-copy':
+      return advice`Its copy on ${host} is damaged${source}. To continue with its readable files: ${run}`;
+    case 'snapshot':
+      return advice`To continue from a snapshot${isUncertain ? '' : ` on ${host}`}${source}: ${run}`;
+    case 'backup':
+      return advice`To continue from a backup in the repository${source}: ${run}`;
+    case 'backup-file':
+      return advice`If you have a backup file, restore the folder on another host (docs/recovery.md) and run: ${run}`;
+    case 'empty':
+      return advice`To start without its data: ${run}`;
+    default:
+      return kind satisfies never;
+  }
+}

@@ -1,0 +1,86 @@
+// What `forget` and `move` say about volumes that are lost, or are about to be.
+import type { AppsView } from '../../apps/model/api.ts';
+import { type AppState, type AppsState, appsStateOf, identityOf } from '../../apps/model/state.ts';
+import { type BackupsView, backupsPath } from '../../apps/storage/backup/api.ts';
+import { type VolumesView, volumesPath } from '../../apps/storage/model/view.ts';
+import { groupOf, waysOut } from '../../apps/storage/model/ways-out.ts';
+import { waysAdvice } from '../../apps/storage/model/ways-text.ts';
+import { adviceText, stellwerk } from '../../base/advice.ts';
+import type { JsonObject } from '../../base/json.ts';
+import type { Cluster } from '../../client/cluster.ts';
+
+export interface Holdings {
+  readonly state: AppsState;
+  readonly apps?: Pick<AppsView, 'apps' | 'idleVolumes'> | undefined;
+  readonly volumes?: Pick<VolumesView, 'volumes'> | undefined;
+  readonly backups?: BackupsView | undefined;
+}
+
+export interface Held {
+  readonly app: AppState;
+  readonly volume: string;
+}
+
+/** Advice must not keep the command from working, also without a leader or with an older agent. */
+async function optional<T>(cluster: Pick<Cluster, 'get'>, path: string): Promise<T | undefined> {
+  const reply = await cluster.get(path).catch(() => null);
+  return reply?.status === 200 ? (reply.value as T) : undefined;
+}
+
+export async function knownState(cluster: Pick<Cluster, 'get'>): Promise<AppsState | null> {
+  return appsStateOf((await optional<{ readonly data?: JsonObject } | null>(cluster, '/v1/schedule'))?.data);
+}
+
+export async function holdingsOf(cluster: Pick<Cluster, 'get'>, state: AppsState): Promise<Holdings> {
+  const [apps, volumes, backups] = await Promise.all([
+    optional<AppsView>(cluster, '/v1/apps'),
+    optional<VolumesView>(cluster, volumesPath),
+    optional<BackupsView>(cluster, backupsPath),
+  ]);
+  return { state, apps, volumes, backups };
+}
+
+/** `node` is a host name or a machine id. Includes unused volumes, and those of removed apps. */
+export function volumesOfHost(state: AppsState, node: string): readonly Held[] {
+  return Object.values(state.apps).flatMap((app) =>
+    Object.keys(app.volumes)
+      .filter((volume) => app.volumes[volume] === node || identityOf(app, volume)?.host_id === node)
+      .sort()
+      .map((volume) => ({ app, volume })),
+  );
+}
+
+/** The lost ones of these volumes, and of those that move with them. */
+export function lostAmong(app: AppState | undefined, names: readonly string[]): readonly Held[] {
+  if (app === undefined) return [];
+  return [...new Set(names.flatMap((name) => groupOf(app, name)))]
+    .filter((volume) => identityOf(app, volume)?.lost || identityOf(app, volume)?.away)
+    .map((volume) => ({ app, volume }));
+}
+
+/** With `leaving`, the host counts as lost, or also as removed, before the scheduler has noticed that. */
+export function waysLines(
+  { state, apps, volumes, backups }: Holdings,
+  held: readonly Held[],
+  leaving?: 'lost' | 'removed',
+): readonly string[] {
+  return held.flatMap(({ app, volume }) => {
+    const [subject, home, identity] = [`${app.name}/${volume}`, app.volumes[volume], identityOf(app, volume)];
+    // If a new host has taken the name, the volume is missing there.
+    const isAway = identity?.away === true || (leaving !== undefined && identity?.lost === undefined);
+    const isRemoved = (host: string): boolean => isAway && leaving === 'removed' && host === home;
+    const hosts = Object.fromEntries(Object.entries(state.hosts).filter(([host]) => !isRemoved(host)));
+    const storage = apps?.apps.find(({ name }) => name === app.name)?.storage;
+    const evidence = { hosts, storage, idle: apps?.idleVolumes, volumes: volumes?.volumes, backups };
+    const ways = waysAdvice(waysOut({ app, volume, subject, isAway }, evidence));
+    const title = `The volume ${subject}${app.removed ? ' of a removed app' : ''} on ${home}:`;
+    return [title, ...ways.map((way) => `  ${adviceText(way)}`)];
+  });
+}
+
+/** For a host that still runs. */
+export function moveFirstLines(held: readonly Held[]): readonly string[] {
+  if (held.length === 0) return [];
+  const moves = held.map(({ app, volume }) => `  ${adviceText(stellwerk('move', `${app.name}/${volume}`))}`);
+  return ['It has volumes. To lose no data, move them while it runs:', ...moves];
+}
