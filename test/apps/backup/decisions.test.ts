@@ -13,17 +13,18 @@ import {
   receiptTags,
   viewOf,
 } from '../../../src/apps/storage/backup/catalog.ts';
-import { isTaskOf, planTasks, type Task } from '../../../src/apps/storage/backup/plan.ts';
+import { isTaskOf, planTasks, setRulesOf, type Task } from '../../../src/apps/storage/backup/plan.ts';
 import { changedPolicy, type Result, type Shared } from '../../../src/apps/storage/backup/records.ts';
 import { chooseVolumes } from '../../../src/apps/storage/backup/recovery-point.ts';
 import { versionProblem } from '../../../src/apps/storage/backup/restic-version.ts';
 import {
   expiredBackups,
   expiredDespiteForgery,
+  silentStages,
   snapshotsToForget,
 } from '../../../src/apps/storage/backup/retention.ts';
 import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
-import { chooseBackups } from '../../../src/cli/apps/backups/choose.ts';
+import { chooseBackups, lastSaved } from '../../../src/cli/apps/backups/choose.ts';
 import { chooseState } from '../../../src/cli/host/backup/choose-state.ts';
 import { wishesOf } from '../../../src/cli/host/backup/recover.ts';
 
@@ -92,6 +93,15 @@ describe('retention', () => {
         expect(kept(forged)).toEqual(expect.arrayContaining(safe));
       }),
     );
+  });
+
+  it('from another machine keeps the last backups of a stage until the operator drops it', () => {
+    const stage = [2, 1].map((atMs): Backup => ({ ...backup(atMs, { subject: 'wiki_pr/data' }), expires: true }));
+    const all = [backup(3), ...stage];
+    const policy = { ...onlyLast, keepWithinMs: day };
+    expect(expiredDespiteForgery(all, policy, start)).toEqual(stage.slice(1));
+    expect(silentStages(all, start)).toEqual(['wiki_pr']);
+    expect(expiredDespiteForgery(all, { ...policy, droppedStages: ['wiki_pr', 'wiki'] }, start)).toEqual(stage);
   });
 
   it('keeps the last backups, and the last one of each day, week and month', () => {
@@ -188,6 +198,34 @@ describe('a recovery', () => {
     expect(chooseState([second, first], { cluster: 'ours' })).toBe(first);
   });
 
+  const both = new Map([...ids, ['wiki/log', 'l']]);
+  const times = (state: Backup, others: readonly Backup[], rules = {}) => {
+    const { backups, warnings } = chooseVolumes({ backups: newestFirst([state, ...others]), state }, both, rules);
+    return [...[...backups.values()].map(({ atMs }) => atMs), ...warnings];
+  };
+
+  it('does not go back to the last backup of an unused volume, also in a removed app', () => {
+    const all = [backup(0), log(0), backup(hour)];
+    const volumes = { data: 'web1', log: 'web1' };
+    expect(times(stateAt(hour), all, setRulesOf(wiki({}, { volumes }), hour))).toEqual([hour, 0]);
+    const removed = setRulesOf(wiki({}, { volumes, release: undefined, removed: true }), hour);
+    expect(times(stateAt(hour), all, removed)).toEqual([hour, 0, expect.stringContaining('not from one moment')]);
+  });
+
+  it('gives a late first backup only to its own volume, and says so', () => {
+    const all = [backup(0), backup(hour + day), log(hour + day), stateAt(2 * day)];
+    expect(times(stateAt(hour), all)).toEqual([
+      ...[0, hour + day],
+      expect.stringMatching(/^wiki.log has no backup from the time of the state.* later/),
+      expect.stringContaining('not from one moment'),
+    ]);
+  });
+
+  it.each(['state', 'data'] as const)('accepts the same relative time again in the step %s', (step) => {
+    const begun = { backup: 'abcdef12', step, untilMs: 5, atText: '2h ago' };
+    expect(wishesOf(begun, { at: 6, atText: '2h ago' })).toMatchObject({ at: 5, atText: '2h ago' });
+  });
+
   it('keeps its time and stays a drill when it is repeated', () => {
     const begun = { backup: 'abcdef12', step: 'data', untilMs: 5, isDrill: true } as const;
     expect(wishesOf(begun, {})).toEqual({ backup: 'abcdef12', at: 5, drill: true });
@@ -211,8 +249,21 @@ describe('a restore', () => {
     expect(() => choose(all, { backup: all[4]?.id })).toThrow('wiki/log has no backup from the moment');
   });
 
+  it('goes back by about one period for a set, and no further', () => {
+    const all = [backup(0), log(0), backup(day)];
+    expect(choose(all, { everyMs: day })).toEqual([0, 0, expect.stringContaining('newer')]);
+    expect(choose(all, { everyMs: hour })).toEqual([day, 0, expect.stringContaining('not from one moment')]);
+  });
+
+  it('of a removed app takes the volumes of its last run', () => {
+    const views = [backup(day), backup(0), log(0)].map(viewOf);
+    const kept = ['wiki/data', 'wiki/log', 'wiki/cache'];
+    expect(lastSaved(views, kept, { cluster: 'ours' })).toEqual(['wiki/data']);
+    expect(lastSaved(views, kept, { cluster: 'ours', at: 1 })).toEqual(['wiki/data', 'wiki/log']);
+  });
+
   it('announces a mix of moments', () => {
-    expect(choose([backup(0), log(minute)])[2]).toMatch(/not from one moment.*no common backup.*1 min apart/);
+    expect(choose([backup(0), log(minute)])[2]).toMatch(/not from one moment.*no recent common backup.*1 min apart/);
     expect(choose([backup(0), { ...log(minute), host: 'web2' }])[2]).toContain('different hosts');
   });
 

@@ -231,12 +231,13 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       const untilMs = Date.now();
       await inApp('echo damaged > /data/note');
       await succeed(backups('run'));
+      const ours = (await view()).cluster ?? undefined;
       await succeed(backups('off'));
       await host.reinstall();
       const workDir = join(cluster.home, 'restic');
       await inRepository(async (restic) => {
         const catalog = await listBackups(restic);
-        const state = chooseState(catalog.backups, {});
+        const state = chooseState(catalog.backups, { cluster: ours });
         const file = join(workDir, 'state.backup');
         await pipeline(readPart(restic, state.parts[0]), createWriteStream(file));
         const manifest = await checkBackup(file, null);

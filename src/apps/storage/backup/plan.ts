@@ -4,6 +4,7 @@ import { type AppState, type AppsState, appsOf, identityOf, specOf } from '../..
 import type { RequestKind, TaskView } from './api.ts';
 import { stateSubject } from './catalog.ts';
 import type { Result, Shared } from './records.ts';
+import type { SetRules } from './sets.ts';
 
 export interface Task extends TaskView {
   /** `APP/VOLUME`, `state`, `verify` or `prune`. */
@@ -39,6 +40,15 @@ export function volumesOfCluster(
       .filter((name) => app.volumes[name] !== undefined)
       .map((name) => ({ app, name, isExcluded: spec?.storage?.[name]?.backup === false }));
   });
+}
+
+/** Without a serving release, nothing tells which volumes belong together, so each gets its newest backup. */
+export function setRulesOf(app: AppState | undefined, everyMs: number): SetRules {
+  if (app === undefined) return { everyMs };
+  if (app.release === undefined) return { everyMs: 0 };
+  const used = volumesOfCluster({ apps: { [app.name]: app }, hosts: {}, serial: 0 }).map(({ name }) => name);
+  const unused = Object.keys(app.volumes).filter((name) => !used.includes(name));
+  return { everyMs, unused: unused.map((name) => `${app.name}/${name}`) };
 }
 
 /** Identifies the run to which a backup belongs that begins now. */

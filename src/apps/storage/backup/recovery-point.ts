@@ -1,6 +1,7 @@
 // Decides which backups a recovery of the whole cluster takes.
+import { formatDuration } from '../../../base/quantities.ts';
 import { type Backup, shortId, viewOf } from './catalog.ts';
-import { type Chosen, chooseSets, setOf, withoutSuperseded } from './sets.ts';
+import { type Chosen, chooseSets, type SetRules, setOf, withoutSuperseded } from './sets.ts';
 
 export interface RecoveryPoint {
   /** All in the repository, newest first. */
@@ -17,7 +18,7 @@ export type VolumeIds = ReadonlyMap<string, string | undefined>;
 const maxRunMs = 3_600_000;
 
 /** The newest state gets the newest backups, and an earlier one those of its own time. */
-export function chooseVolumes(point: RecoveryPoint, ids: VolumeIds): Chosen {
+export function chooseVolumes(point: RecoveryPoint, ids: VolumeIds, rules: SetRules = {}): Chosen {
   const { backups, state, untilMs } = point;
   const own = backups.filter(({ cluster }) => cluster === state.cluster);
   const isNewest = own.find(({ subject }) => subject === state.subject)?.id === state.id;
@@ -28,12 +29,25 @@ export function chooseVolumes(point: RecoveryPoint, ids: VolumeIds): Chosen {
       return series.filter(({ atMs }) => atMs <= limitMs).map(setOf);
     }),
   );
-  const candidates = volumes.map(
-    ({ name, series }) =>
-      [name, withoutSuperseded(series.filter((each) => sets.has(setOf(each))).map(viewOf))] as const,
+  const warnings: string[] = [];
+  const candidates = volumes.map(({ name, series }) => {
+    const timely = series.filter((each) => sets.has(setOf(each)));
+    const first = series.at(-1);
+    if (timely.length > 0 || first === undefined || untilMs !== undefined)
+      return [name, withoutSuperseded(timely.map(viewOf))] as const;
+    // It may be from after the damage, so the other volumes must not follow it into its set.
+    warnings.push(
+      `${name} has no backup from the time of the state. It gets its oldest one, which is ${formatDuration(first.atMs - state.atMs)} later.`,
+    );
+    return [name, [viewOf(first)]] as const;
+  });
+  const lacking = new Map([...ids].filter(([name]) => !new Map(candidates).get(name)?.length));
+  const inherited = ofOrigin(point, lacking, rules);
+  const chosen = chooseSets(
+    new Map(candidates.map(([name, all]) => [name, all.length > 0 ? all : inherited(name)])),
+    rules,
   );
-  const inherited = ofOrigin(point, new Map([...ids].filter(([name]) => !new Map(candidates).get(name)?.length)));
-  return chooseSets(new Map(candidates.map(([name, all]) => [name, all.length > 0 ? all : inherited(name)])));
+  return { ...chosen, warnings: [...warnings, ...chosen.warnings] };
 }
 
 /** The id also finds the backups from before a rename. */
@@ -46,7 +60,7 @@ function isOf({ subject, meta }: Backup, name: string, id: string | undefined): 
 function endOfRun(state: Backup, series: readonly Backup[]): number {
   const before = series.find(({ atMs }) => atMs <= state.atMs);
   const after = series.findLast(({ atMs }) => atMs > state.atMs);
-  if (after === undefined || before === undefined) return after?.atMs ?? state.atMs;
+  if (after === undefined || before === undefined) return state.atMs;
   const isSameRun =
     state.run === undefined || after.run === undefined
       ? after.atMs - state.atMs < state.atMs - before.atMs
@@ -55,10 +69,10 @@ function endOfRun(state: Backup, series: readonly Backup[]): number {
 }
 
 /** A recovered cluster may have no backup of its own yet, and never makes one of a volume that no release uses. */
-function ofOrigin({ backups, state: { cluster, origin } }: RecoveryPoint, ids: VolumeIds) {
+function ofOrigin({ backups, state: { cluster, origin } }: RecoveryPoint, ids: VolumeIds, rules: SetRules) {
   // The original may have continued to run.
   const earlier = backups.filter((each) => each.cluster !== cluster && each.atMs <= (origin?.atMs ?? 0));
   const state = origin && earlier.find(({ id }) => shortId(id) === shortId(origin.backup));
-  const chosen = state && chooseVolumes({ backups: earlier, state, untilMs: origin.untilMs }, ids);
+  const chosen = state && chooseVolumes({ backups: earlier, state, untilMs: origin.untilMs }, ids, rules);
   return (name: string) => [chosen?.backups.get(name) ?? []].flat();
 }

@@ -32,22 +32,37 @@ export function expiredBackups(
  * For a repository to which a compromised cluster may have added backups with any time. Such backups would displace
  * the real ones from rules that count. So further rules look only at the time of each backup itself: they keep all
  * recent ones, and all of the first days of weeks and months.
+ *
+ * The repository does not tell whether a stage has expired or has only lost its backups' writer. So only the operator
+ * can name the `droppedStages`, which keep nothing but their recent backups.
  */
 export function expiredDespiteForgery(
   backups: readonly Backup[],
-  policy: Policy & { readonly keepWithinMs: number },
+  policy: Policy & { readonly keepWithinMs: number; readonly droppedStages?: readonly string[] },
   nowMs: number,
 ): readonly Backup[] {
   const monthOf = (date: Date): number => date.getUTCFullYear() * 12 + date.getUTCMonth();
-  const isProtected = ({ atMs, expires }: Backup): boolean => {
+  const isDropped = (each: Backup): boolean =>
+    each.expires === true && policy.droppedStages?.includes(appOf(each)) === true;
+  const isProtected = (backup: Backup): boolean => {
+    const { atMs } = backup;
     if (nowMs - atMs <= policy.keepWithinMs) return true;
     const date = new Date(atMs);
     const isWeekly = date.getUTCDay() === 1 && nowMs - atMs <= policy.keepWeekly * 7 * dayMs;
     const isMonthly = date.getUTCDate() === 1 && monthOf(new Date(nowMs)) - monthOf(date) < policy.keepMonthly;
-    return !expires && (isWeekly || isMonthly);
+    return !isDropped(backup) && (isWeekly || isMonthly);
   };
-  const counted = keptSets(seriesOf(backups.filter(({ atMs, expires }) => atMs <= nowMs && !expires)), policy);
+  const counted = keptSets(seriesOf(backups.filter((each) => each.atMs <= nowMs && !isDropped(each))), policy);
   return backups.filter((each) => !isProtected(each) && !counted.has(setOf(each)));
+}
+
+/** The stages with an expiry that have had no backup since `sinceMs`. */
+export function silentStages(backups: readonly Backup[], sinceMs: number): readonly string[] {
+  return [...groupBy(backups, appOf)].flatMap(([app, [last]]) => (last?.expires && last.atMs < sinceMs ? app : []));
+}
+
+function appOf({ subject }: Backup): string {
+  return subject.split('/')[0] ?? '';
 }
 
 function seriesOf(backups: readonly Backup[]): readonly (readonly Backup[])[] {

@@ -1,7 +1,7 @@
 // A set is the backups of an app's volumes that one host has captured at one moment.
 import { groupBy } from '../../../base/group-by.ts';
 import { formatDuration } from '../../../base/quantities.ts';
-import type { BackupView } from './api.ts';
+import { type BackupView, usualPolicy } from './api.ts';
 
 /** The backups from which a volume may be restored, newest first, by the name of the volume. */
 export type Candidates = ReadonlyMap<string, readonly BackupView[]>;
@@ -28,16 +28,34 @@ export function withoutSuperseded(series: readonly BackupView[]): readonly Backu
   return series.filter((each, index) => !series.slice(index).some((older) => generationOf(older) > generationOf(each)));
 }
 
-/** Takes the newest set that has all volumes of a host. Without such a set, each volume gets its newest backup. */
-export function chooseSets(candidates: Candidates): Chosen {
+export interface SetRules {
+  /** The time between two backups. Zero: no volume goes back for the sake of a set. */
+  readonly everyMs?: number | undefined;
+  /** The volumes that the serving release does not use. They get no more backups, so no later set has them. */
+  readonly unused?: readonly string[] | undefined;
+}
+
+/** Whether at most one run lies between the times. A run may begin late. */
+export function isWithinPeriod(earlierMs: number, laterMs: number, everyMs = usualPolicy.everyMs): boolean {
+  return laterMs - earlierMs <= 1.5 * everyMs;
+}
+
+/**
+ * Takes the newest set that has all used volumes of a host, unless that loses more than about one period. Otherwise
+ * each volume gets its newest backup.
+ */
+export function chooseSets(candidates: Candidates, { everyMs, unused = [] }: SetRules = {}): Chosen {
   const volumes = [...candidates].flatMap(([name, all]) => (all[0] ? [{ name, all, newest: all[0] }] : []));
-  const backups = new Map<string, BackupView>();
+  const backups = new Map(volumes.map(({ name, newest }) => [name, newest]));
   const warnings: string[] = [];
-  for (const group of groupBy(volumes, ({ newest }) => newest.host).values()) {
+  const used = volumes.filter(({ name }) => !unused.includes(name));
+  for (const group of groupBy(used, ({ newest }) => newest.host).values()) {
     const sets = group.map(({ all }) => new Set(all.map(setOf)));
-    const common = [...(sets[0] ?? [])].find((set) => sets.every((each) => each.has(set)));
+    const common = group[0]?.all.find((backup) => sets.every((each) => each.has(setOf(backup))));
+    if (common === undefined || !group.every(({ newest }) => isWithinPeriod(common.atMs, newest.atMs, everyMs)))
+      continue;
     for (const { name, all, newest } of group) {
-      const backup = all.find((each) => setOf(each) === common) ?? newest;
+      const backup = all.find((each) => setOf(each) === setOf(common)) ?? newest;
       backups.set(name, backup);
       if (backup !== newest)
         warnings.push(
@@ -45,7 +63,8 @@ export function chooseSets(candidates: Candidates): Chosen {
         );
     }
   }
-  return { backups, warnings: [...warnings, ...mixWarnings(backups)] };
+  const matching = new Map([...backups].filter(([name]) => !unused.includes(name)));
+  return { backups, warnings: [...warnings, ...mixWarnings(matching)] };
 }
 
 function mixWarnings(backups: Chosen['backups']): readonly string[] {
@@ -54,7 +73,9 @@ function mixWarnings(backups: Chosen['backups']): readonly string[] {
   const times = all.map(({ atMs }) => atMs);
   const apart = formatDuration(Math.max(...times) - Math.min(...times));
   const reason =
-    new Set(all.map(({ host }) => host)).size > 1 ? 'different hosts have saved them' : 'they have no common backup';
+    new Set(all.map(({ host }) => host)).size > 1
+      ? 'different hosts have saved them'
+      : 'they have no recent common backup';
   return [
     `${[...backups.keys()].join(', ')} are not from one moment, because ${reason}. They are up to ${apart} apart. A program that needs them to match may fail.`,
   ];

@@ -1,9 +1,16 @@
 // Chooses the backups for `backups restore`.
 import type { BackupView } from '../../../apps/storage/backup/api.ts';
-import { type Chosen, chooseSets, setOf, withoutSuperseded } from '../../../apps/storage/backup/sets.ts';
+import {
+  type Chosen,
+  chooseSets,
+  isWithinPeriod,
+  type SetRules,
+  setOf,
+  withoutSuperseded,
+} from '../../../apps/storage/backup/sets.ts';
 import { timeText } from './show.ts';
 
-export interface Wishes {
+export interface Wishes extends SetRules {
   /** The id of this cluster. */
   readonly cluster: string | null;
   readonly backup?: string | undefined;
@@ -29,7 +36,18 @@ export function chooseBackups(all: readonly BackupView[], volumes: readonly stri
       : '; see: stellwerk backups list --all';
     throw new Error(`this cluster has no backup of ${volume}${until}${way}`);
   };
-  return chooseSets(new Map(volumes.map((volume) => [volume, candidatesOf(volume)])));
+  return chooseSets(new Map(volumes.map((volume) => [volume, candidatesOf(volume)])), wishes);
+}
+
+/** Those of a removed app's volumes that its last run has saved. All, if none has a backup. */
+export function lastSaved(all: readonly BackupView[], volumes: readonly string[], wishes: Wishes): readonly string[] {
+  const named = all.find(({ id }) => id === wishes.backup);
+  const [cluster, untilMs] = named ? [named.cluster, named.atMs] : [wishes.cluster, wishes.at];
+  const own = all.filter(
+    (each) => each.cluster === cluster && volumes.includes(each.subject) && each.atMs <= (untilMs ?? each.atMs),
+  );
+  const recent = own.filter(({ atMs }) => isWithinPeriod(atMs, own[0]?.atMs ?? atMs, wishes.everyMs));
+  return own.length === 0 ? volumes : volumes.filter((volume) => recent.some(({ subject }) => subject === volume));
 }
 
 /** The backup of the volume in the set of `named`. If another host has saved the volume, the nearest one. */

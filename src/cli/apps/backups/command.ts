@@ -80,6 +80,11 @@ export function backupsCommand(): Command {
       `keep all backups of this time (default: "${formatDuration(usualKeepWithinMs)}")`,
       duration,
     )
+    .option(
+      '--drop-stage <name>',
+      'of this stage with an expiry, such as shop_pr-12, keep only the backups of --keep-within; can be repeated',
+      (name: string, all: readonly string[] = []) => [...all, name],
+    )
     .option('--dry-run', 'print the expired backups, and delete nothing', false)
     .action((repository: string, options: ExpireOptions) =>
       attempt('backups expire', async () => (await import('./direct.ts')).expire(repository, options)),
@@ -106,7 +111,7 @@ export function backupsCommand(): Command {
   const restore = add('restore', 'Take volumes back to a backup; their present files are kept')
     .argument(
       '<volumes...>',
-      'APP for all its volumes, or APP/VOLUME; volumes that share a process can change their host only together',
+      'APP for the volumes that it uses, or APP/VOLUME; volumes that share a process can change their host only together',
     )
     .option(
       '--backup <id>',
@@ -131,6 +136,7 @@ export function backupsCommand(): Command {
         (await import('../../host/backup/recover.ts')).recover(repository, options),
       ),
     );
+  recover.on('option:at', (text: string) => recover.setOptionValue('atText', text));
   withNotes(withAccess(recover), {
     text: [
       'Run it as root, in place of "stellwerk setup". It restores keys, people, secrets, certificates, apps, images and volumes, and ends when the apps serve. After an interruption, run the same command again.',

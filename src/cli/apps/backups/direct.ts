@@ -7,7 +7,7 @@ import { viewOf } from '../../../apps/storage/backup/catalog.ts';
 import { patienceMs } from '../../../apps/storage/backup/context.ts';
 import { forget, listBackups } from '../../../apps/storage/backup/repository.ts';
 import { type Restic, withRestic } from '../../../apps/storage/backup/restic.ts';
-import { expiredDespiteForgery, snapshotsToForget } from '../../../apps/storage/backup/retention.ts';
+import { expiredDespiteForgery, silentStages, snapshotsToForget } from '../../../apps/storage/backup/retention.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { type PolicyOptions, policyOf } from './change.ts';
@@ -16,6 +16,7 @@ import { backupLines } from './show.ts';
 
 export interface ExpireOptions extends AccessOptions, PolicyOptions {
   readonly keepWithin?: number;
+  readonly dropStage?: readonly string[];
   readonly dryRun: boolean;
 }
 
@@ -43,7 +44,11 @@ export function expire(repository: string, options: ExpireOptions): Promise<numb
   const say = (...lines: readonly string[]): void => void process.stdout.write(plainText(lines));
   return withoutCluster(repository, options, patienceMs.prune, async (restic) => {
     const [catalog, nowMs] = [await listBackups(restic), Date.now()];
-    const expired = expiredDespiteForgery(catalog.backups, policy, nowMs);
+    const expired = expiredDespiteForgery(
+      catalog.backups,
+      { ...policy, droppedStages: options.dropStage ?? [] },
+      nowMs,
+    );
     if (!options.dryRun) {
       // This removes only stale locks, such as that of a host that was lost during a backup.
       await restic.run(['unlock']);
@@ -52,6 +57,13 @@ export function expire(repository: string, options: ExpireOptions): Promise<numb
     }
     const verb = options.dryRun ? 'Would delete' : 'Deleted';
     say(...backupLines(expired.map(viewOf), true), `${verb} ${expired.length} of ${catalog.backups.length} backups.`);
+    const deleted = new Set(expired);
+    const kept = catalog.backups.filter((each) => !deleted.has(each));
+    const stages = silentStages(kept, nowMs - policy.keepWithinMs).filter((each) => !options.dropStage?.includes(each));
+    if (stages.length > 0)
+      say(
+        `These stages had an expiry and get no more backups: ${stages.join(', ')}. To delete the backups of one, add --drop-stage NAME.`,
+      );
     const future = catalog.backups.filter(({ atMs }) => atMs > nowMs + skewMs).map(viewOf);
     if (future.length > 0)
       say('These claim a time in the future. They are forged, or a clock is wrong:', ...backupLines(future, true));

@@ -1,6 +1,7 @@
 // Restores volumes from their backups into a running cluster.
 import { type AppsState, appsStateOf, identityOf } from '../../../apps/model/state.ts';
 import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
+import { setRulesOf } from '../../../apps/storage/backup/plan.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import { formatBytes } from '../../../base/quantities.ts';
@@ -15,7 +16,7 @@ import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
 import { appView, patiently, sendAction } from '../requests.ts';
 import { post } from './change.ts';
-import { chooseBackups } from './choose.ts';
+import { chooseBackups, lastSaved } from './choose.ts';
 import { backupLines, backupsIn, backupsView } from './show.ts';
 
 export interface RestoreOptions extends WaitOptions {
@@ -61,20 +62,29 @@ export async function restoreVolumes(
   const isWholeApp = subjects.length === 1 && subjects[0] === app;
   if (!isWholeApp && !subjects.every((each) => /^[^/]+\/[^/]+$/.test(each) && each.startsWith(`${app}/`)))
     throw new UsageError('expected an app, or volumes of one app as APP/VOLUME');
-  const hosts = (await stateOf(cluster))?.apps[app]?.volumes ?? {};
+  const state = (await stateOf(cluster))?.apps[app];
+  const hosts = state?.volumes ?? {};
   const view = await backupsView(cluster);
+  const { everyMs } = view.policy;
+  const rules = setRulesOf(state, everyMs);
   const saved = Object.keys(hosts)
     .map((name) => `${app}/${name}`)
-    .filter((volume) => !view.excluded.includes(volume));
-  const volumes = isWholeApp ? saved : [...new Set(subjects)];
+    .filter((volume) => !view.excluded.includes(volume) && !rules.unused?.includes(volume));
+  const all = await backupsIn(cluster);
+  const wishes = { ...options, cluster: view.cluster, everyMs };
+  const whole = state?.release === undefined ? lastSaved(all, saved, wishes) : saved;
+  const volumes = isWholeApp ? whole : [...new Set(subjects)];
   if (volumes.length === 0) throw new Error(`${app} has no volumes that get backups`);
   const nameOf = (volume: string): string => volume.slice(app.length + 1);
   const hostOf = (volume: string): string => options.host ?? hosts[nameOf(volume)] ?? '';
   const unknown = volumes.find((volume) => hostOf(volume) === '');
   if (unknown !== undefined) throw new Error(`the cluster has no volume ${unknown}; to create it, add --host HOST`);
-  const chosen = chooseBackups(await backupsIn(cluster), volumes, { ...options, cluster: view.cluster });
+  const chosen = chooseBackups(all, volumes, { ...wishes, ...rules });
   const others = saved.filter((volume) => !volumes.includes(volume));
-  const rest = `The present data stays in ${others.join(', ')}. If it must match, restore all volumes:  stellwerk backups restore ${app}`;
+  const way = others.every((volume) => whole.includes(volume))
+    ? ` If it must match, restore all volumes:  stellwerk backups restore ${app}`
+    : '';
+  const rest = `The present data stays in ${others.join(', ')}.${way}`;
   const warnings = [...chosen.warnings, ...(others.length === 0 ? [] : [rest])];
   const backups = [...chosen.backups.values()];
   print({ backups, warnings }, ...backupLines(backups, false), ...warnings.map((text) => `warning: ${text}`));

@@ -8,7 +8,7 @@ import { missingImages, type PlacedImages } from '../../../apps/model/missing-im
 import { type AppState, identityOf } from '../../../apps/model/state.ts';
 import { type Backup, backupNamed, shortId } from '../../../apps/storage/backup/catalog.ts';
 import { scanOfStream } from '../../../apps/storage/backup/image.ts';
-import { volumesOfCluster } from '../../../apps/storage/backup/plan.ts';
+import { setRulesOf, volumesOfCluster } from '../../../apps/storage/backup/plan.ts';
 import { chooseVolumes, type RecoveryPoint } from '../../../apps/storage/backup/recovery-point.ts';
 import { readPart } from '../../../apps/storage/backup/repository.ts';
 import type { Restic } from '../../../apps/storage/backup/restic.ts';
@@ -22,7 +22,7 @@ import type { Signer } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { promote, stateOf } from '../../apps/backups/restore.ts';
-import { timeText } from '../../apps/backups/show.ts';
+import { backupsView, timeText } from '../../apps/backups/show.ts';
 import { allApps, overviewOf, patiently } from '../../apps/requests.ts';
 import { poll } from '../../remote/watch.ts';
 
@@ -50,9 +50,10 @@ export async function restoreData(recovering: Recovering): Promise<void> {
     if (part.image !== undefined && missingImages([part.image], placed).length > 0)
       await restoreImage(recovering, part, part.image).catch(note(part.image));
   }
+  const { everyMs } = (await backupsView(cluster)).policy;
   // A removed app keeps its volumes, unless they were removed with it.
   for (const app of Object.values((await stateOf(cluster))?.apps ?? {}).filter(({ wipe }) => !wipe))
-    await restoreApp(recovering, app).catch(note(app.name));
+    await restoreApp(recovering, app, everyMs).catch(note(app.name));
   if (failures.length > 0)
     throw new Error(
       [...failures, 'Everything else is restored. Correct this, then run the same command again.'].join('\n'),
@@ -74,7 +75,7 @@ async function restoreImage(recovering: Recovering, part: Backup['parts'][number
   }
 }
 
-async function restoreApp(recovering: Recovering, app: AppState): Promise<void> {
+async function restoreApp(recovering: Recovering, app: AppState, everyMs: number): Promise<void> {
   const { restic, backups, state, cluster, host, keeper, say } = recovering;
   const { volumes } = await keeper.list();
   const excluded = volumesOfCluster({ apps: { [app.name]: app }, hosts: {}, serial: 0 }).flatMap((each) =>
@@ -87,6 +88,7 @@ async function restoreApp(recovering: Recovering, app: AppState): Promise<void> 
   const chosen = chooseVolumes(
     recovering,
     new Map(saved.map((name) => [`${app.name}/${name}`, identityOf(app, name)?.id])),
+    setRulesOf(app, everyMs),
   );
   for (const name of Object.keys(app.volumes)) {
     const volume = `${app.name}/${name}`;
@@ -108,9 +110,10 @@ async function restoreApp(recovering: Recovering, app: AppState): Promise<void> 
       );
     }
   }
-  if (lines.length > 0) await promote(cluster, app.name, { host, snapshots }, promotionMs);
+  if (lines.length === 0) return;
+  for (const text of chosen.warnings) say(`  warning: ${text}`);
+  await promote(cluster, app.name, { host, snapshots }, promotionMs);
   lines.forEach(say);
-  if (lines.length > 0) for (const text of chosen.warnings) say(`  warning: ${text}`);
 }
 
 function lackText({ backups, host, untilMs }: Recovering, volume: string): string {

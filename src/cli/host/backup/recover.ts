@@ -43,6 +43,7 @@ import { awaitApps, restoreData } from './recover-apps.ts';
 export interface RecoverOptions extends AccessOptions, StateWishes {
   readonly drill: boolean;
   readonly list: boolean;
+  readonly atText?: string;
   readonly address?: string;
   readonly deadline: number;
 }
@@ -72,7 +73,7 @@ export async function recover(repository: string, options: RecoverOptions): Prom
   try {
     const { backups } = await withRestic(access, { workDir, user, stalledMs: patienceMs.request }, listBackups);
     const state = chooseState(backups, wishes);
-    const found = { access, backups, state, untilMs: wishes.at, isDrill: wishes.drill };
+    const found = { access, backups, state, untilMs: wishes.at, atText: wishes.atText, isDrill: wishes.drill };
     return await withRestic(access, { workDir, user, stalledMs: patienceMs.transfer, isReadOnly: true }, (restic) =>
       perform(begun?.step ?? 'state', { ...found, restic }, options),
     );
@@ -82,11 +83,17 @@ export async function recover(repository: string, options: RecoverOptions): Prom
 }
 
 /** The part of a recovery that the operator has chosen. It cannot change once the state is restored. */
-export function wishesOf(begun: Recovery | null, options: StateWishes & { readonly drill?: boolean }) {
-  const { backup, cluster, at, drill = false } = options;
+export function wishesOf(
+  begun: Recovery | null,
+  options: StateWishes & Partial<Pick<RecoverOptions, 'drill' | 'atText'>>,
+) {
+  const { backup, cluster, atText, drill = false } = options;
+  const at = atText !== undefined && atText === begun?.atText ? begun.untilMs : options.at;
   if (begun === null || begun.step === 'state') {
     const isSame = backup === undefined && cluster === undefined && at === undefined;
-    const wishes = isSame ? { backup: begun?.backup, at: begun?.untilMs } : { backup, cluster, at };
+    const wishes = isSame
+      ? { backup: begun?.backup, at: begun?.untilMs, atText: begun?.atText }
+      : { backup, cluster, at, atText };
     return { ...wishes, drill: drill || begun?.isDrill === true };
   }
   if (!begun.backup.startsWith(backup ?? ''))
@@ -94,7 +101,7 @@ export function wishesOf(begun: Recovery | null, options: StateWishes & { readon
   if (at !== undefined && at !== begun.untilMs)
     throw new Error('the recovery of this host has begun with another time; omit --at');
   if (drill && !begun.isDrill) throw new Error('this host has begun a real recovery, and cannot become a drill');
-  return { backup: begun.backup, cluster, at: begun.untilMs, drill: begun.isDrill === true };
+  return { backup: begun.backup, cluster, at: begun.untilMs, atText: begun.atText, drill: begun.isDrill === true };
 }
 
 async function listStates(repository: string, options: RecoverOptions): Promise<number> {
@@ -106,11 +113,12 @@ async function listStates(repository: string, options: RecoverOptions): Promise<
 interface Found extends RecoveryPoint {
   readonly restic: Restic;
   readonly access: Access;
+  readonly atText: string | undefined;
   readonly isDrill: boolean;
 }
 
 async function perform(first: Recovery['step'], found: Found, { address, deadline }: RecoverOptions): Promise<number> {
-  const { restic, access, backups, state, untilMs, isDrill } = found;
+  const { restic, access, backups, state, untilMs, atText, isDrill } = found;
   const origin: Origin = {
     cluster: state.cluster,
     backup: state.id,
@@ -119,7 +127,7 @@ async function perform(first: Recovery['step'], found: Found, { address, deadlin
   };
   const file = recoveryFileOf(installedDataDir);
   const begin = (step: Recovery['step']): void =>
-    replaceFile(file, `${JSON.stringify({ backup: state.id, step, untilMs, isDrill } satisfies Recovery)}\n`, {
+    replaceFile(file, `${JSON.stringify({ backup: state.id, step, untilMs, atText, isDrill } satisfies Recovery)}\n`, {
       mode: 0o644,
       durable: true,
     });
