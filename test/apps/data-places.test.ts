@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
-import { dataChanges, type Places } from '../../src/apps/changes/data-places.ts';
+import { changesAfterRemoval, dataChanges, type Places } from '../../src/apps/changes/data-places.ts';
+import type { AppView } from '../../src/apps/model/api.ts';
+import { filledVolumes } from '../../src/cli/apps/deploy/known-volumes.ts';
 
 function places(mounts: Record<string, string>, environ: Record<string, string> = {}, name = 'db'): Places {
   const volumes = Object.values(mounts);
@@ -45,4 +47,35 @@ it('warns of a new volume that hides files', () => {
 it('accepts a mount point that moves with its variable, and a further volume', () => {
   const coming = places({ '/srv': 'store', '/logs': 'logs' }, { PGDATA: '/srv' });
   expect(dataChanges('shop', old, coming, ['store'])).toEqual(nothing);
+});
+
+it('advises no rename of a volume that the release still uses', () => {
+  const coming = new Map([...places({ '/pg/data': 'rows' }), ...places({ '/old': 'store' }, {}, 'export')]);
+  expect(dataChanges('shop', old, coming, ['store']).replaced).toEqual([
+    expect.stringMatching(/still uses "store" elsewhere\.$/),
+  ]);
+});
+
+it('does not guess among several volumes if the mount points are unknown', () => {
+  const coming: Places = new Map([['db', { volumes: ['c', 'd'], mounts: null, environ: new Map() }]]);
+  expect(dataChanges('shop', places({ '/a': 'a', '/b': 'b' }), coming, ['a', 'b']).replaced).toEqual([
+    expect.stringMatching(/"c", "d" instead of "a", "b".*shop.OLD NEW$/),
+  ]);
+});
+
+it('warns if a removed app returns with another volume than it has kept', () => {
+  expect(changesAfterRemoval('shop', ['store'], ['rows']).replaced).toEqual([
+    expect.stringContaining('stellwerk volume rename shop/store rows'),
+  ]);
+  expect(changesAfterRemoval('shop', ['store'], ['store', 'rows'])).toEqual(nothing);
+  expect(changesAfterRemoval('shop', [], ['rows'])).toEqual(nothing);
+});
+
+it('knows a renamed volume by its new name while its host still reports the former one', () => {
+  const view = {
+    processes: [{ volumes: [{ name: 'store', host: null }] }],
+    storage: [{ name: 'rows', host: 'web1' }],
+    idleVolumes: [{ name: 'store', host: 'web1', kind: 'unused' }],
+  };
+  expect(filledVolumes(view as unknown as AppView)).toEqual(['rows']);
 });

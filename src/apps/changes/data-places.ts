@@ -38,38 +38,91 @@ export async function placesOf({ processes }: Release, images: ImageReader | nul
   return places;
 }
 
-/** `filled` are the volumes that exist, or that get data before the start. Returns complete sentences. */
-export function dataChanges(app: string, before: Places, after: Places, filled: readonly string[]): DataChanges {
-  const [replaced, doubts] = [new Set<string>(), new Set<string>()];
+/** The volumes that the processes and jobs of a release use. */
+export function usedVolumes({ processes, jobs }: Pick<Release, 'processes' | 'jobs'>): readonly string[] {
+  return [...new Set([...Object.values(processes), ...Object.values(jobs)].flatMap(({ volumes = [] }) => volumes))];
+}
+
+/** A process loses the filled volumes `from`, and gets the new ones `to`. */
+interface Replacement {
+  readonly from: readonly string[];
+  readonly to: readonly string[];
+  /** Absent: the mount points are unknown. */
+  readonly path?: string;
+}
+
+/**
+ * `filled` are the volumes that exist, or that get data before the start. `used` are those of the new release.
+ * Returns complete sentences.
+ */
+export function dataChanges(
+  app: string,
+  before: Places,
+  after: Places,
+  filled: readonly string[],
+  used: readonly string[] = [...after.values()].flatMap(({ volumes }) => volumes),
+): DataChanges {
+  const found: (Replacement & { readonly name: string })[] = [];
+  const doubts = new Set<string>();
   for (const [name, now] of after) {
     // A new process may be a renamed one.
     const formers = [...before].filter(([other]) => (before.has(name) ? other === name : !after.has(other)));
     for (const [former, old] of formers) {
-      for (const [from, to, place] of replacements(old, now, former === name)) {
-        if (!filled.includes(from) || filled.includes(to)) continue;
-        replaced.add(
-          `${name} would get the new volume "${to}"${place} instead of "${from}", which has its data. To keep the data, first run:  stellwerk volume rename ${app}/${from} ${to}`,
-        );
+      for (const each of replacements(old, now, former === name)) {
+        const [from, to] = [each.from.filter((volume) => filled.includes(volume)), without(each.to, filled)];
+        if (from.length > 0 && to.length > 0) found.push({ ...each, from, to, name });
       }
       if (former === name) for (const text of displacements(old, now, filled)) doubts.add(`${name} ${text}`);
     }
   }
-  return { replaced: [...replaced], doubts: [...doubts] };
+  const replaced = found.map(({ name, ...each }) => {
+    const { from, to, path } = each;
+    const head = `${name} would get ${newVolumes(to)}${path === undefined ? '' : ` at ${path}`} instead of ${quoted(from)}, which ${from.length > 1 ? 'have' : 'has'} its data.`;
+    const movable = without(from, used);
+    if (movable.length === 0) return `${head} The release still uses ${quoted(from)} elsewhere.`;
+    const isDisputed = found.some((other) => shares(other.from, from) !== shares(other.to, to));
+    if (isDisputed) return `${head} ${renameAdvice(app)}`;
+    return path === undefined
+      ? `${head} ${renameAdvice(app, { from: movable, to })}`
+      : `${head} To keep the data, first run:  stellwerk volume rename ${app}/${from[0]} ${to[0]}`;
+  });
+  return { replaced: [...new Set(replaced)], doubts: [...doubts] };
 }
 
-function replacements(
-  old: DataPlaces,
-  now: DataPlaces,
-  isSame: boolean,
-): readonly (readonly [string, string, string])[] {
+/** For an app without a serving release, such as a removed one. Nothing tells where its `kept` volumes were mounted. */
+export function changesAfterRemoval(app: string, kept: readonly string[], used: readonly string[]): DataChanges {
+  const [from, to] = [without(kept, used), without(used, kept)];
+  const text = `${app} would get ${newVolumes(to)}, and would not use the data that it has kept in ${quoted(from)}. ${renameAdvice(app, { from, to })}`;
+  return { replaced: from.length > 0 && to.length > 0 ? [text] : [], doubts: [] };
+}
+
+/** Names the volumes only if there is one way to pair them. */
+function renameAdvice(app: string, { from, to }: Replacement = { from: [], to: [] }): string {
+  return from.length === 1 && to.length === 1
+    ? `If "${to[0]}" is the new name of "${from[0]}", first run:  stellwerk volume rename ${app}/${from[0]} ${to[0]}`
+    : `If a volume only has a new name, first run:  stellwerk volume rename ${app}/OLD NEW`;
+}
+
+function quoted(names: readonly string[]): string {
+  return names.map((name) => `"${name}"`).join(', ');
+}
+
+function newVolumes(names: readonly string[]): string {
+  return `the new ${names.length > 1 ? 'volumes' : 'volume'} ${quoted(names)}`;
+}
+
+function replacements(old: DataPlaces, now: DataPlaces, isSame: boolean): readonly Replacement[] {
   if (old.mounts !== null && now.mounts !== null) {
     return [...old.mounts].flatMap(([path, from]) => {
       const to = now.mounts?.get(path);
-      return to === undefined ? [] : [[from, to, ` at ${path}`] as const];
+      return to === undefined ? [] : [{ from: [from], to: [to], path }];
     });
   }
-  const [dropped, added] = [without(old.volumes, now.volumes), without(now.volumes, old.volumes)];
-  return isSame ? dropped.flatMap((from) => added.map((to) => [from, to, ''] as const)) : [];
+  return isSame ? [{ from: without(old.volumes, now.volumes), to: without(now.volumes, old.volumes) }] : [];
+}
+
+function shares(names: readonly string[], others: readonly string[]): boolean {
+  return names.some((name) => others.includes(name));
 }
 
 function without(names: readonly string[], others: readonly string[]): readonly string[] {

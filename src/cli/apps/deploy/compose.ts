@@ -14,6 +14,7 @@ import { inStage } from '../../../apps/project/stages/names.ts';
 import { formatProblem } from '../../../config/problem.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { appView } from '../requests.ts';
+import { keptVolumes } from './known-volumes.ts';
 import { type Session, servingRelease } from './session.ts';
 
 export interface ComposeDeployment {
@@ -75,8 +76,10 @@ export async function composeDeployment(session: Session, stack: Stack, stage?: 
 async function deployedOf(session: Session, stage: string | undefined): Promise<Deployed> {
   const own = stage === undefined ? null : await appView(session.cluster, inStage(session.app, stage));
   const view = own ?? (await appView(session.cluster, session.app));
-  const release = await servingRelease({ ...session, app: view?.name ?? session.app }, view);
-  const volumes = [...(view?.processes.flatMap((each) => each.volumes) ?? []), ...(view?.idleVolumes ?? [])];
+  if (view === null)
+    return { ...notDeployed, volumes: await keptVolumes(session.cluster, inStage(session.app, stage)) };
+  const release = await servingRelease({ ...session, app: view.name }, view);
+  const volumes = [...view.processes.flatMap((each) => each.volumes), ...(view.idleVolumes ?? [])];
   // A volume that was renamed or removed has no host, and its record no longer counts.
   const names = release?.sourceVolumes ?? {};
   return {

@@ -1,7 +1,14 @@
-import { type DataChanges, dataChanges, placesOf } from '../../../apps/changes/data-places.ts';
+import {
+  changesAfterRemoval,
+  type DataChanges,
+  dataChanges,
+  placesOf,
+  usedVolumes,
+} from '../../../apps/changes/data-places.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
+import { filledVolumes, keptVolumes } from './known-volumes.ts';
 import type { Session } from './session.ts';
 
 interface Coming {
@@ -14,20 +21,35 @@ interface Coming {
 
 /** Prints a warning for each process that may start without its data. `old` is the release that serves. */
 export async function warnOfData(
-  { app, cluster, report }: Session,
+  session: Session,
+  view: AppView | null,
+  old: Release | null | undefined,
+  coming: Coming,
+): Promise<DataChanges> {
+  const changes = await changesOf(session, view, old, coming);
+  for (const text of [...changes.replaced, ...changes.doubts]) session.report.warn(text);
+  return changes;
+}
+
+async function changesOf(
+  { app, cluster }: Session,
   view: AppView | null,
   old: Release | null | undefined,
   { release, built, seeded = [] }: Coming,
 ): Promise<DataChanges> {
-  const known = [...(view?.processes.flatMap(({ volumes }) => volumes) ?? []), ...(view?.idleVolumes ?? [])];
-  const filled = known.filter(({ host }) => host !== null).map(({ name }) => name);
-  if (!old || view?.release == null || filled.length === 0) return { replaced: [], doubts: [] };
+  const nothing = { replaced: [], doubts: [] };
+  const used = usedVolumes(release);
+  if (view?.release == null)
+    return used.length === 0
+      ? nothing
+      : changesAfterRemoval(
+          app,
+          await keptVolumes(cluster, app),
+          used.filter((name) => !seeded.includes(name)),
+        );
+  const filled = filledVolumes(view);
+  if (!old || filled.length === 0) return nothing;
   const serving = { number: view.release, release: old };
   const images = built ? await (await import('./planned-changes.ts')).imageReader(cluster, serving, built) : null;
-  const changes = dataChanges(app, await placesOf(old, images), await placesOf(release, images), [
-    ...filled,
-    ...seeded,
-  ]);
-  for (const text of [...changes.replaced, ...changes.doubts]) report.warn(text);
-  return changes;
+  return dataChanges(app, await placesOf(old, images), await placesOf(release, images), [...filled, ...seeded], used);
 }
