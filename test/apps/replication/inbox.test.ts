@@ -5,7 +5,7 @@ import type { Keeper } from '../../../src/apps/storage/pool/api.ts';
 import { systemClock } from '../../../src/apps/storage/replication/clock.ts';
 import { Inbox } from '../../../src/apps/storage/replication/inbox/shell.ts';
 import { stepInbox } from '../../../src/apps/storage/replication/inbox/step.ts';
-import type { Channel } from '../../../src/apps/storage/replication/wire.ts';
+import { type Channel, damagedStatus } from '../../../src/apps/storage/replication/wire.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 
 const data = { id: 'v', generation: 1, host: 'web1', host_id: 'web1', copies: { web2: 'new' } };
@@ -40,4 +40,34 @@ it('a stopped inbox answers the offers that wait, and leaves no timer that would
   expect(timers.size).toBe(0);
   const refusal = { status: 409, json: { error: 'the agent of this host is stopping' } };
   expect(await Promise.all([waiting, late])).toEqual([refusal, refusal]);
+});
+
+it('a copy that the disk has damaged twice is not fetched again for the same move', async () => {
+  let [token, transfers] = ['first move', 0];
+  const parts = [{ volume: 'shop/data', meta: { id: 's1', volume: data }, parents: [] }];
+  const keeper = {
+    list: async () => ({ volumes: {} }),
+    received: async () => 0,
+    receive: async () => transfers++,
+    hold: async () => {},
+    verify: async () => [{ path: 'rows', offset: 0 }],
+  };
+  const inbox = new Inbox({
+    step: stepInbox,
+    clock: { ...systemClock, after: () => () => {} },
+    keeper: keeper as unknown as Keeper,
+    channel: { postJson: async () => ({ atMs: 1, parts, check: { token, isHurried: false } }) } as unknown as Channel,
+    hostId: 'web2',
+    state: () => state,
+    addrOf: (id) => id,
+    onReceived() {},
+  });
+  const offer = async (ticket: string) => {
+    const request = { encrypted: true, body: { ticket, volumes: ['shop/data'] } } as HttpRequest;
+    return [(await inbox.route.handle(request)).status, transfers];
+  };
+  expect(await offer('a')).toEqual([damagedStatus, 2]);
+  expect(await offer('b')).toEqual([damagedStatus, 2]);
+  token = 'second move';
+  expect(await offer('c')).toEqual([damagedStatus, 4]);
 });

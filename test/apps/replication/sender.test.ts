@@ -8,6 +8,7 @@ import {
   idleSender,
   type SenderEvent,
   type SenderState,
+  sentOf,
 } from '../../../src/apps/storage/replication/sender/state.ts';
 import { stepSender } from '../../../src/apps/storage/replication/sender/step.ts';
 
@@ -94,4 +95,14 @@ it('a failed attempt is repeated even if the copy is current, so that its holds 
   ];
   const failed = events.reduce((before, event) => step(before, event).state, state);
   expect(step(failed, ordersOf(list), 5_000).effects).toMatchObject([{ kind: 'send' }]);
+});
+
+it('a move fails at once if the target has damaged its copy again, however long the transfer took', () => {
+  const list = listOf({ data: { atMs: 10, changed: true }, logs: { atMs: 10, changed: true } });
+  const move = { ...order, move: { token: 'm1', phase: 'copy' } } as const;
+  const { state, effects } = step(idleSender, { kind: 'orders', orders: [move], list, uses: new Map() });
+  const { attempt } = effects[0] as { readonly attempt: Attempt };
+  const failureAfter = (more: object) =>
+    sentOf(step(state, { kind: 'failed', attempt, failure: 'damaged', ...more }, 60_000).state, 'shop/data')?.failure;
+  expect([failureAfter({ isFinal: true }), failureAfter({})]).toEqual(['damaged', undefined]);
 });

@@ -8,6 +8,8 @@ import type { SnapshotMeta } from '../pool/api.ts';
 
 /** The answer to an offer for which the receiver has no room. Version 0.3.0 answers 409. */
 export const fullStatus = 507;
+/** The answer to an offer whose copy the disk of the receiver has damaged twice. The move cannot succeed. */
+export const damagedStatus = 422;
 
 export const paths = {
   offer: '/v1/peer/copy-offer',

@@ -16,6 +16,7 @@ import {
   type ChunkRequest,
   type Contents,
   chunkBytes,
+  damagedStatus,
   encryptedRoute,
   fullStatus,
   type Offer,
@@ -51,6 +52,8 @@ interface Job {
   readonly outcome: Promise<HttpReply | null>;
 }
 
+class RepeatedDamage extends Error {}
+
 const stopping = 'the agent of this host is stopping';
 
 /** A host that shuts down waits 60 s for the whole move. Without the move, the same copy would take over later. */
@@ -65,6 +68,8 @@ export class Inbox {
   readonly #waits = new Set<(failure: HttpReply) => void>();
   /** By volume: the token of the move for which its copy has been read. */
   readonly #checked = new Map<string, string>();
+  /** By volume: the move for which a second transfer was damaged too. Holders of version 0.3.0 offer it again. */
+  readonly #refused = new Map<string, { readonly token: string; readonly error: RepeatedDamage }>();
   #isStopped = false;
 
   readonly route: Route = encryptedRoute(paths.offer, 'a copy of volumes that their holder offers', ({ body }) => {
@@ -152,10 +157,15 @@ export class Inbox {
       // The keeper would thin it while the other parts arrive.
       await keeper.hold(part.volume, holds.arriving, [part.meta.id]);
     };
+    const dueCheck = (): Check | undefined => {
+      const awaited = awaitedIdentity(state(), hostId, volumes[0] ?? '');
+      const isNext = awaited?.moving && state()?.hosts[awaited.moving.to]?.id === hostId;
+      return contents.check ?? (isNext ? checkOf(awaited) : undefined);
+    };
+    for (const refused of volumes.flatMap((volume) => this.#refused.get(volume) ?? []))
+      if (refused.token === dueCheck()?.token) throw refused.error;
     for (const part of parts) await receive(part, parentOf(this.#state, part, kept));
-    const awaited = awaitedIdentity(state(), hostId, volumes[0] ?? '');
-    const isNext = awaited?.moving && state()?.hosts[awaited.moving.to]?.id === hostId;
-    const due = contents.check ?? (isNext ? checkOf(awaited) : undefined);
+    const due = dueCheck();
     if (due !== undefined) await this.#check(parts, due, receive, signal);
     check();
     for (const effect of this.#handle({ kind: 'complete', contents: { atMs, parts }, kept })) {
@@ -179,8 +189,11 @@ export class Inbox {
       if ((await this.#damageOf(part, endMs, signal)).length > 0) {
         await receive(part);
         const files = await this.#damageOf(part, endMs, signal);
-        if (files.length > 0)
-          throw new Error(`the disk of the target has damaged ${filesText(files)} of ${part.volume} again`);
+        if (files.length > 0) {
+          const error = new RepeatedDamage(`the disk of the target has damaged ${filesText(files)} of ${part.volume} again`);
+          this.#refused.set(part.volume, { token, error });
+          throw error;
+        }
       }
       this.#checked.set(part.volume, token);
     }
@@ -244,5 +257,6 @@ export class Inbox {
 }
 
 function refusalOf(error: unknown): HttpReply {
+  if (error instanceof RepeatedDamage) return problem(damagedStatus, error.message);
   return problem(error instanceof KeeperError && error.code === 'full' ? fullStatus : 409, errorText(error));
 }

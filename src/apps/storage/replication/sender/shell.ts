@@ -7,7 +7,7 @@ import type { Keeper, KeeperList, Snapshot } from '../../pool/api.ts';
 import type { Clock } from '../clock.ts';
 import type { Outbox } from '../outbox/shell.ts';
 import { holds, type Order } from '../plan.ts';
-import { fullStatus, type Part } from '../wire.ts';
+import { damagedStatus, fullStatus, type Part } from '../wire.ts';
 import { isOrdered, parentsOf, planBatch, withDamage } from './batch.ts';
 import {
   type Attempt,
@@ -85,12 +85,14 @@ export class Sender {
     try {
       await this.#send(attempt, abort.signal);
     } catch (error) {
+      const isFinal = error instanceof PeerError && error.status === damagedStatus;
       const isFull = error instanceof PeerError && error.status === fullStatus;
       this.#handle({
         kind: 'failed',
         attempt,
         failure: withDamage(attempt, errorText(error)),
         ...(isFull && { isFull }),
+        ...(isFinal && { isFinal }),
       });
     }
     this.#running.delete(attempt.id);

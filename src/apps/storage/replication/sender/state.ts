@@ -74,7 +74,8 @@ export type SenderEvent =
   /** The target has the batch, and the holds of this volume say so. */
   | { readonly kind: 'stored'; readonly attempt: Attempt; readonly batch: Batch; readonly volume: string }
   | { readonly kind: 'done'; readonly attempt: Attempt; readonly batch: Batch; readonly parts: readonly Part[] }
-  | { readonly kind: 'failed'; readonly attempt: Attempt; readonly failure: string; readonly isFull?: true };
+  /** `isFinal`: no further attempt of this move can succeed. */
+  | { readonly kind: 'failed'; readonly attempt: Attempt; readonly failure: string; readonly isFull?: true; readonly isFinal?: true };
 
 export type SenderEffect =
   | { readonly kind: 'send'; readonly attempt: Attempt }
