@@ -32,13 +32,13 @@ function poolFindings({ pool, shortage }: KeeperList): readonly Finding[] {
   if (shortage === undefined) return [];
   const users = shortage
     .flatMap((usage) => [
-      { text: usage.volume, bytes: totalOf(usage) - usage.keptBytes },
-      { text: keptText(usage), bytes: usage.keptBytes },
+      { text: usage.volume, bytes: totalOf(usage) - usage.keptBytes, estimate: usage.estimate },
+      { text: keptText(usage), bytes: usage.keptBytes, estimate: usage.estimate },
     ])
     .filter(({ bytes }) => bytes >= worthwhileBytes(pool))
     .sort((a, b) => b.bytes - a.bytes)
     .slice(0, maxNamed)
-    .map(({ text, bytes }) => `${text} (${formatBytes(bytes)})`);
+    .map(({ text, bytes, estimate }) => `${text} (${estimate ? 'an estimated ' : ''}${formatBytes(bytes)})`);
   const [kept] = shortage
     .filter((usage) => usage.kept.length > 0 && usage.keptBytes >= worthwhileBytes(pool))
     .sort((a, b) => b.keptBytes - a.keptBytes);

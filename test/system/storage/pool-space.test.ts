@@ -1,8 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { Context } from '../../../src/apps/storage/pool/context.ts';
+import { Relief } from '../../../src/apps/storage/pool/give-way.ts';
 import { mountPool, poolFileOf, shrinkPool, unmountPool } from '../../../src/apps/storage/pool/pool.ts';
+import { shrinker } from '../../../src/apps/storage/pool/shrink.ts';
 import { calmMs } from '../../../src/apps/storage/pool/space.ts';
+import { Upkeep } from '../../../src/apps/storage/pool/upkeep.ts';
 import { LocalHost } from '../../apps/keeper/local-host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -53,6 +57,63 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(earlyDeletions.flatMap(({ cause, snapshots }) => snapshots.map(({ id }) => [cause, id]))).toEqual(
       [hog[1], hog[2], blog[0]].map((id) => ['hog', id]),
     );
+  });
+
+  it('is freed by the app that writes if there is no time to measure, and not measured again while idle', async () => {
+    await host.start({});
+    for (const volume of ['blog/db', 'hog/rows']) await host.create(volume, 'true');
+    const blog = [await change('blog/db', 'fallocate -l 20M old'), await change('blog/db', 'rm old')];
+    const hog = [await change('hog/rows', 'fallocate -l 150M old')];
+    hog.push(await change('hog/rows', 'rm old; fallocate -l 190M big'));
+    const context = new Context(host.keeperHost());
+    const relief = new Relief(context, { allMs: 0, minMs: 30_000 });
+    const left = () => ['blog/db', 'hog/rows'].map((volume) => context.store.snapshots(volume).map(({ id }) => id));
+    await relief.giveWay();
+    expect(left()).toEqual([blog, [hog[1]]]);
+
+    // No write shows what blog has deleted.
+    const last = await change('hog/rows', 'fallocate -l 160M more');
+    await relief.giveWay();
+    expect(left()).toEqual([[blog[1]], [last]]);
+    const { usage } = relief;
+    expect(usage?.map(({ estimate }) => estimate)).toEqual(['partial', 'partial']);
+    host.aheadMs += 3600_000;
+    await relief.giveWay();
+    expect(relief.usage).toBe(usage);
+
+    // This frees nothing by itself.
+    host.sh('hog/rows', 'rm big; sync -f .');
+    host.aheadMs += 3600_000;
+    await relief.giveWay();
+    expect(left()).toEqual([[blog[1]], []]);
+  });
+
+  it('does not return while data is damaged, and failed attempts become rare and delay no snapshot', async () => {
+    await host.start({ bytes: 2816 * mebibyte });
+    await host.create('shop/db', 'true');
+    const snapshot = await host.snapshot('shop/db');
+    const log = vi.fn();
+    const context = new Context({ ...host.keeperHost(), log });
+    const shrink = shrinker(context);
+    // btrfs refuses to resize a file system that is read-only.
+    const remount = (mode: string) => execFileSync('mount', ['-o', `remount,${mode}`, host.root]);
+    context.store.write('shop/db', { ...snapshot, damaged: [{ path: 'rows', offset: 0 }] });
+    for (host.aheadMs of [0, calmMs]) await shrink();
+    expect(log).not.toHaveBeenCalled();
+    context.store.write('shop/db', snapshot);
+    remount('ro');
+    const failures: number[] = [];
+    for (const minutes of [0, 3, 3, 2, 7]) {
+      host.aheadMs += minutes * 60_000;
+      await shrink();
+      failures.push(log.mock.calls.length);
+    }
+    remount('rw');
+    expect(failures).toEqual([1, 2, 2, 3, 3]);
+
+    host.sh('shop/db', 'echo 1 > row');
+    await context.inTurn('growth', () => new Upkeep(context).round());
+    expect(context.store.snapshots('shop/db').at(-1)?.id).not.toBe(snapshot.id);
   });
 
   it('returns to the host with all data kept, also after an interruption', async () => {

@@ -161,6 +161,8 @@ export interface VolumeUsage {
   readonly historyBytes: number;
   /** The part of `liveBytes` and `neededBytes` that was written in about the last day. */
   readonly recentBytes: number;
+  /** `sample`: a sample of the extents was counted. `partial`: the time ran out, and `historyBytes` is what was written. */
+  readonly estimate?: 'sample' | 'partial';
 }
 
 /** Snapshots of a volume that were deleted before their time, to free space. */

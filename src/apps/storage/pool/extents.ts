@@ -3,7 +3,7 @@ import { lstatSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { isOnBtrfs, isSubvolume } from '../../../lithos/volumes/pool.ts';
-import { run, start } from './programs.ts';
+import { start } from './programs.ts';
 
 export interface Extent {
   /** The same wherever the extent is shared. */
@@ -30,23 +30,49 @@ export function extentOf(line: string): Extent | null {
 /**
  * Visits the extents from the transaction `since` on. This reads only the metadata that has changed since then.
  * An ordinary folder counts as one extent, and as none if it is outside the pool at `root`.
+ * Returns false if it has stopped at `endMs` of the monotonic clock.
  */
 export async function visitExtents(
   root: string,
   path: string,
-  since: number,
+  { since, endMs }: { readonly since: number; readonly endMs: number },
   visit: (extent: Extent) => void,
-): Promise<void> {
+): Promise<boolean> {
   if (!isSubvolume(path)) {
-    if (isOnBtrfs(path) !== isOnBtrfs(root)) return;
+    if (isOnBtrfs(path) !== isOnBtrfs(root)) return true;
+    const key = lstatSync(path).ino + 0.5;
+    const use = (line: string): void => visit({ key, bytes: Number.parseInt(line, 10) || 0, writtenIn: 0 });
     // Programs delete files meanwhile, which du(1) reports as errors.
-    const bytes = Number.parseInt(await run('sh', '-c', 'du -sxB1 "$1" || true', 'sh', path), 10) || 0;
-    return visit({ key: lstatSync(path).ino + 0.5, bytes, writtenIn: 0 });
+    return visitLines(['du', '-sxB1', path], endMs, use).catch(() => true);
   }
-  const { child, done } = start(['btrfs', 'subvolume', 'find-new', path, String(since)]);
-  createInterface({ input: child.stdout as Readable }).on('line', (line) => {
+  return visitLines(['btrfs', 'subvolume', 'find-new', path, String(since)], endMs, (line) => {
     const extent = extentOf(line);
     if (extent !== null) visit(extent);
   });
-  await done;
+}
+
+/** Returns false if it has ended the program at `endMs`. An error of `visit` ends the program too, and rejects. */
+export async function visitLines(
+  words: readonly string[],
+  endMs: number,
+  visit: (line: string) => void,
+): Promise<boolean> {
+  const leftMs = endMs - performance.now();
+  if (leftMs <= 0) return false;
+  const { child, done } = start(words);
+  const timer = Number.isFinite(leftMs) ? setTimeout(() => child.kill('SIGKILL'), leftMs) : undefined;
+  const errors: unknown[] = [];
+  createInterface({ input: child.stdout as Readable }).on('line', (line) => {
+    try {
+      if (errors.length === 0) visit(line);
+    } catch (error) {
+      // An error that leaves a listener ends the keeper.
+      errors.push(error);
+      child.kill('SIGKILL');
+    }
+  });
+  await done.catch((error: unknown) => child.killed || errors.push(error));
+  clearTimeout(timer);
+  if (errors.length > 0) throw errors[0];
+  return !child.killed;
 }

@@ -119,7 +119,8 @@ export class Upkeep {
       );
     }
     await repairQuotas(context);
-    if (readPoolSettings(host.root)?.kind === 'file') await context.inTurn('growth', () => fillHoles(host.root));
+    // A shrinking can take minutes, and timed snapshots must not wait for it.
+    if (readPoolSettings(host.root)?.kind === 'file' && !context.isAtWork('growth')) await context.inTurn('growth', () => fillHoles(host.root));
   }
 
   async #keepLimit(volume: string): Promise<void> {

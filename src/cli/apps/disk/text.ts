@@ -6,6 +6,7 @@ import {
   keptText,
   totalOf,
 } from '../../../apps/storage/model/disk.ts';
+import type { VolumeUsage } from '../../../apps/storage/pool/api.ts';
 import { calmMs, excessBytes } from '../../../apps/storage/pool/space.ts';
 import { adviceText } from '../../../base/advice.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
@@ -19,6 +20,16 @@ const titles: Readonly<Record<DiskPart['name'], string>> = {
   history: 'history of metrics',
   state: 'state and events',
 };
+
+const estimates = {
+  sample: 'estimated from a sample of its data',
+  partial: 'a rough estimate, because the measurement took too long. The volume may take much more',
+} as const;
+
+function sizeText(bytes: number, estimate: VolumeUsage['estimate']): string {
+  if (bytes === 0) return estimate === 'partial' ? '?' : '-';
+  return `${estimate ? '~' : ''}${formatBytes(bytes)}`;
+}
 
 export function diskLines({ hosts, silent }: DisksView): readonly string[] {
   return [
@@ -47,9 +58,9 @@ function hostLines(name: string, { disk, roomBytes, parts, pool }: HostDisk): re
 function poolLines(pool: Exclude<HostDisk['pool'], string>): readonly string[] {
   const volumes = [...pool.volumes].sort((a, b) => totalOf(b) - totalOf(a));
   const growth = pool.kind === 'file' ? `, can grow by ${formatBytes(pool.growthBytes)}` : '';
-  const rows = volumes.map(({ volume, liveBytes, historyBytes, keptBytes, neededBytes }) => [
+  const rows = volumes.map(({ volume, liveBytes, historyBytes, keptBytes, neededBytes, estimate }) => [
     volume,
-    ...[liveBytes, historyBytes, keptBytes, neededBytes].map((bytes) => (bytes === 0 ? '-' : formatBytes(bytes))),
+    ...[liveBytes, historyBytes, keptBytes, neededBytes].map((bytes) => sizeText(bytes, estimate)),
   ]);
   const excess = pool.kind === 'file' ? excessBytes(pool) : 0;
   const ways = [
@@ -59,7 +70,7 @@ function poolLines(pool: Exclude<HostDisk['pool'], string>): readonly string[] {
     ...volumes
       .filter(({ kept }) => kept.length > 0)
       .flatMap((usage) => [
-        `${formatBytes(usage.keptBytes)} in ${keptText(usage)}. To delete that data for good:`,
+        `${usage.estimate ? '~' : ''}${formatBytes(usage.keptBytes)} in ${keptText(usage)}. To delete that data for good:`,
         ...freeingCommands(usage).map((command) => `  ${adviceText(command)}`),
       ]),
   ];
@@ -68,6 +79,7 @@ function poolLines(pool: Exclude<HostDisk['pool'], string>): readonly string[] {
       ? []
       : [`  pool: ${formatBytes(pool.freeBytes)} of ${formatBytes(pool.bytes)} free${growth}`]),
     ...(rows.length === 0 ? [] : table([['VOLUME', 'FILES', 'SNAPSHOTS', 'PROTECTED', 'COPIES'], ...rows])),
+    ...volumes.flatMap(({ volume, estimate }) => (estimate ? `  ~ ${volume}: ${estimates[estimate]}` : [])),
     '',
     ...(ways.length === 0
       ? ['  To get more room, delete files in volumes, remove apps that you do not need, or enlarge the disk.']
