@@ -24,6 +24,7 @@ const messages: Readonly<Record<string, readonly string[]>> = {
     'Error: ENOSPC: no space left on device, write',
     'initdb: error: could not write file "/data/PG_VERSION": No space left on device',
   ],
+  '`stellwerk disk`': ['sh: write error: No space left on device'],
   'Raise shm': [
     'FATAL:  could not resize shared memory segment "/PostgreSQL.40" to 26976 bytes: No space left on device',
   ],

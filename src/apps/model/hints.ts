@@ -160,10 +160,11 @@ function readOnly({ program }: FailedStart): string {
 
 function noSpace({ program }: FailedStart): string {
   const [key, bytes] = [limitKey(program), program && memoryLimitOf(program)];
-  if (bytes === null) return 'A volume or a tmpfs is full. If it is a volume, the disk of the host is full.';
+  const ifVolume = `If it is a volume, see what takes the space with \`${adviceText(stellwerk('disk'))}\`.`;
+  if (bytes === null) return `A volume or a tmpfs is full. ${ifVolume}`;
   const limit =
     program?.imageMode && bytes ? `${formatBytes(0.75 * bytes)}, which is 3/4 of ${key}` : `a part of ${key}`;
-  return `Files outside of volumes may use only ${limit}. Raise ${key}, or add the folder to volumes. If it is a volume, the disk of the host is full.`;
+  return `Files outside of volumes may use only ${limit}. Raise ${key}, or add the folder to volumes. ${ifVolume}`;
 }
 
 function outOfMemory({ program }: FailedStart): string {
