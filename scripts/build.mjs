@@ -82,7 +82,7 @@ export async function buildTools() {
   await installPackages();
   await makeIfStale('tools', {
     what: 'the simulator, the soak run and the benches',
-    inputs: [...bundleInputs, 'bench', 'test/support', 'test/soak/apps', 'test/datacenters'],
+    inputs: [...bundleInputs, 'bench', 'test/support', 'test/soak', 'test/datacenters'],
     outputs: ['build/tools/bench.js', 'build/tools/sim.js', 'build/tools/soak.js', 'build/tools/soak-apps.js'],
     make: bundleTools,
   });

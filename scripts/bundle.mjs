@@ -192,6 +192,8 @@ export async function bundleTools(outdir = 'build/tools') {
       sim: 'src/sim/main.ts',
       soak: 'examples/quickstart/soak/main.ts',
       'soak-apps': 'test/soak/apps/main.ts',
+      'soak-power-cuts': 'test/soak/power-cuts/main.ts',
+      'soak-power-cuts-guest': 'test/soak/power-cuts/guest/main.ts',
     },
   });
 }
