@@ -206,7 +206,7 @@ describe('a host that shuts down', () => {
     expect(awaitsHandover(cluster.state, home.id, 0)).toBe(true);
     await cluster.round();
     expect(awaitsHandover(cluster.state, home.id, limitsMs.handover)).toBe(false);
-    await until(cluster, () => !awaitsHandover(cluster.state, home.id, limitsMs.answer));
+    await until(cluster, () => !awaitsHandover(cluster.state, home.id, 0));
     expect(copiedVolumes(cluster.state, home.id)).toEqual([]);
     home.link = 'off';
     await until(cluster, () => cluster.holders().includes(copy));
@@ -220,10 +220,17 @@ describe('a host that shuts down', () => {
     const { cluster, home, copy } = await clusterWith(['data'], more);
     for (const machine of isAll ? [home, copy] : [home]) shutDown(machine);
     await cluster.pass(3);
-    expect([cluster.home('data'), awaitsHandover(cluster.state, home.id, limitsMs.answer)]).toEqual([home, false]);
+    expect([cluster.home('data'), awaitsHandover(cluster.state, home.id, 0)]).toEqual([home, false]);
     expect(copiedVolumes(cluster.state, home.id)).toMatchObject([
       { volumes: ['shop/data'], containers: ['app@shop/db-r1-0.0'] },
     ]);
+  });
+
+  it('waits for the last transfer of a move whose programs the scheduler has not seen end', async () => {
+    const { cluster, home, copy } = await clusterWith(['data'], auto);
+    shutDown(home);
+    await until(cluster, () => identity(cluster).moving?.phase === 'stop');
+    expect(missingCopies(cluster.state, home.id, {}, 0)).toMatchObject([{ target: copy.name }]);
   });
 
   it('gives that as the reason for an instance that is not ready', async () => {

@@ -388,6 +388,7 @@ const host = record<HostState>({
   strict: flag,
   architecture: optional(text),
   stopped: flag,
+  shutting_down: flag,
   pool: flag,
   lost: optional(number),
   tunnel: optional(

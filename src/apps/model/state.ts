@@ -56,6 +56,8 @@ export interface HostState {
   readonly strict?: true;
   /** It is drained, and the operator has stopped the instances that cannot leave it. */
   readonly stopped?: true;
+  /** `shutting_down` of its facts. It tells the host that the scheduler has begun all moves for that. */
+  readonly shutting_down?: true;
   /** It can take and receive snapshots, as its keeper has last reported. */
   readonly pool?: true;
   /** Since when a host with a pool is lost. */

@@ -117,16 +117,22 @@ export class HostStorage {
     const saved = new Map<string, NonNullable<StoredFacts['saved']>>();
     for (const due of groupBy(dueSnapshots(state, hostId), ({ volume }) => appOf(volume)).values()) {
       const [volumes, { label = '', release = '' } = {}] = [due.map(({ volume }) => volume), due[0]];
-      const known = volumes.flatMap((volume) => this.#saved.get(volume) ?? []).filter((each) => each.label === label);
-      // One request, so that the snapshots are from one moment.
-      const outcomes =
-        known.length === volumes.length
-          ? known
-          : await keeper.snapshot(volumes, { reason: 'release', label, release }).then(
-              (taken) => taken.map(({ id }) => ({ label, snapshot: id })),
-              (error) => volumes.map(() => ({ label, failure: errorText(error) })),
-            );
-      for (const [index, outcome] of outcomes.entries()) saved.set(volumes[index] as string, outcome);
+      const take = async (set: readonly string[]): Promise<void> => {
+        try {
+          const taken = await keeper.snapshot(set, { reason: 'release', label, release });
+          for (const [index, { id }] of taken.entries()) saved.set(set[index] as string, { label, snapshot: id });
+        } catch (error) {
+          // One volume must not cost the others their snapshots.
+          if (set.length > 1) for (const volume of set) await take([volume]);
+          else saved.set(set[0] as string, { label, failure: errorText(error) });
+        }
+      };
+      for (const [volume, known] of this.#saved)
+        if (volumes.includes(volume) && known.label === label) saved.set(volume, known);
+      const open = volumes.filter((volume) => !saved.has(volume));
+      // One request gives snapshots of one moment. A volume has no folder before its first use.
+      const hasFolder = (volume: string): string => `${this.list?.volumes[volume]?.live != null}`;
+      for (const set of groupBy(open, hasFolder).values()) await take(set);
     }
     this.#saved = saved;
   }

@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { HostStorage } from '../../../src/apps/storage/host-storage.ts';
 import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
 import { thawLeftovers } from '../../../src/apps/storage/pool/freeze.ts';
 import { weekMs } from '../../../src/apps/storage/pool/retention.ts';
@@ -87,9 +88,24 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
 
     // As a keeper leaves it that is killed together with its children.
     writeFileSync(join(cgroup, 'cgroup.freeze'), '1');
-    writeFileSync(join(b.dir, 'keeper-frozen-ledger'), cgroup);
+    writeFileSync(join(b.dir, 'frozen-ledger'), cgroup);
     thawLeftovers(b.keeperHost());
     expect(read(join(cgroup, 'cgroup.freeze'))).toBe('0');
+  });
+
+  it('gives a release the snapshots of the other volumes if one has no folder', async () => {
+    await a.create('blog/posts', 'echo 1 > file');
+    const volumes = ['posts', 'unused'];
+    const identities = Object.fromEntries(volumes.map((id) => [id, { id, generation: 1, host: 'a', host_id: 'a' }]));
+    const updates = [{ release: 2, saving: { label: 'r2', volumes } }];
+    const blog = { name: 'blog', volumes: { posts: 'a', unused: 'a' }, identities, updates, instances: {}, specs: {} };
+    const storage = new HostStorage({
+      ...{ keeper: a.keeper, hostId: 'a', isConfirmed: () => true, onChange() {} },
+      sender: { follow() {}, behind: () => [], sent() {} } as never,
+      state: () => ({ apps: { blog }, hosts: {} }) as never,
+    });
+    await storage.pass();
+    expect(storage.facts?.volumes['blog/posts']?.saved).toEqual({ label: 'r2', snapshot: expect.any(String) });
   });
 
   it('sends changes to a host with other ids, and back after a move', async () => {

@@ -290,6 +290,8 @@
 ---@field strict? true
 --- It is drained, and the operator has stopped the instances that cannot leave it.
 ---@field stopped? true
+--- `shutting_down` of its facts. It tells the host that the scheduler has begun all moves for that.
+---@field shutting_down? true
 --- It can take and receive snapshots, as its keeper has last reported.
 ---@field pool? true
 --- Since when a host with a pool is lost.

@@ -10,7 +10,8 @@ import type { KeeperHost } from './context.ts';
 import { start } from './programs.ts';
 
 const limitSeconds = 5;
-const notePrefix = 'keeper-frozen-';
+/** A keeper that starts deletes the temporary files, whose names begin with `keeper-`. */
+const notePrefix = 'frozen-';
 
 /** A process of its own thaws them, so that a keeper that hangs or dies leaves nothing frozen. */
 const script = `trap 'for each; do echo 0 > "$each/cgroup.freeze"; done; true' EXIT; trap 'exit 1' TERM INT HUP PIPE

@@ -14,11 +14,12 @@ const everyMs = 60_000;
 export async function takeTimed(context: Context, live: readonly string[]): Promise<ReadonlyMap<string, unknown>> {
   const { store, host } = context;
   const ready = live.filter((volume) => lastOf(context, volume) !== null || !awaitsSeed(context.live(volume)));
+  const isOld = (atMs: number | null): boolean => atMs === null || Math.abs(host.nowMs() - atMs) >= everyMs;
   const lastsOf = (set: readonly string[]) => set.flatMap((volume) => lastOf(context, volume) ?? []);
   const due = [...groupBy(ready, appOf).values()].filter((set) => {
     const lasts = lastsOf(set);
     const atMs = lastSetMs(set.length === 1 ? lasts : set.flatMap((each) => store.snapshots(each)), set.length);
-    return lasts.length < set.length || atMs === null || Math.abs(host.nowMs() - atMs) >= everyMs;
+    return lasts.length < set.length || isOld(atMs);
   });
   const unchanged = await unchangedOf(context, due.flat());
   const errors = new Map<string, unknown>();
@@ -26,13 +27,18 @@ export async function takeTimed(context: Context, live: readonly string[]): Prom
     if (set.every((volume) => unchanged.includes(volume)) && leadOf(lastsOf(set)) !== undefined) continue;
     // A long operation on one app must not delay the others.
     if (set.some((volume) => context.isAtWork(volume))) continue;
-    const take = async (): Promise<void> => {
-      for (const volume of set) await completePlan(context, volume);
-      const present = set.filter((volume) => existsSync(context.live(volume)));
-      await takeSet(context, present, { reason: 'timer' });
-    };
-    await context.inTurns(set, take).catch((error: unknown) => {
-      for (const volume of set) errors.set(volume, error);
+    const take = (volumes: readonly string[]): Promise<void> =>
+      context.inTurns(volumes, async () => {
+        for (const volume of volumes) await completePlan(context, volume);
+        const present = volumes.filter((volume) => existsSync(context.live(volume)));
+        await takeSet(context, present, { reason: 'timer' });
+      });
+    await take(set).catch(async (error: unknown) => {
+      for (const volume of set) {
+        errors.set(volume, error);
+        // One volume must not cost the others their snapshots.
+        if (set.length > 1 && isOld(lastOf(context, volume)?.atMs ?? null)) await take([volume]).catch(() => {});
+      }
     });
   }
   return errors;

@@ -3,10 +3,9 @@ import { type AppsState, appsOf } from '../../model/state.ts';
 import { ownIdentities } from '../claims.ts';
 import type { CopyNotes } from '../host-storage.ts';
 import { type Containers, containersOf } from '../model/users.ts';
-import { dueOrders } from '../replication/plan.ts';
 
 /** Providers cut the power a few minutes after they have asked for a shutdown, some after 90 s. */
-export const limitsMs = { answer: 5_000, handover: 60_000, copy: 60_000, failingCopy: 15_000 } as const;
+export const limitsMs = { answer: 20_000, handover: 60_000, copy: 60_000, failingCopy: 15_000 } as const;
 
 /** Whether a volume with `failover: auto` is about to leave the host, or any move has stopped its programs. */
 export function awaitsHandover(state: AppsState | null, hostId: string, waitedMs: number): boolean {
@@ -16,7 +15,9 @@ export function awaitsHandover(state: AppsState | null, hostId: string, waitedMs
     ),
   );
   const mayLeave = ownIdentities(state, hostId).some(({ identity }) => identity.lease && identity.copies);
-  return waitedMs < limitsMs.handover && (isLeaving || (mayLeave && waitedMs < limitsMs.answer));
+  // A cluster without a leader, or with one of version 0.3.0, never answers.
+  const isAnswered = Object.values(state?.hosts ?? {}).some(({ id, shutting_down }) => id === hostId && shutting_down);
+  return waitedMs < limitsMs.handover && (isLeaving || (mayLeave && !isAnswered && waitedMs < limitsMs.answer));
 }
 
 /** For each app, the volumes that have copies and the containers that write to them. */
@@ -44,12 +45,15 @@ export function missingCopies(
   notes: CopyNotes,
   stoppedAtMs: number,
 ): readonly MissingCopy[] {
-  return dueOrders(state, hostId).flatMap(({ target, volumes }) =>
-    volumes.flatMap(({ volume }) => {
+  return ownIdentities(state, hostId).flatMap(({ app, volume: name, identity: { copies, moving, lost, claim } }) => {
+    const volume = `${app.name}/${name}`;
+    // The last transfer of a move is ordered only when the scheduler has seen the programs end.
+    const targets = new Set([...Object.keys(copies ?? {}), ...(moving?.phase === 'stop' ? [moving.to] : [])]);
+    return [...(lost || claim || app.wipe ? [] : targets)].flatMap((target) => {
       const { upTo = null, problem = null } = notes[volume]?.sent[target] ?? {};
       return (upTo ?? 0) > stoppedAtMs ? [] : [{ volume, target, problem }];
-    }),
-  );
+    });
+  });
 }
 
 /** A copy whose transfer fails gets less time, because its host is probably down as well. */
