@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Rises } from '../../../src/apps/host/feedback/rises.ts';
 import { MustWait, Stops, type StopsOptions } from '../../../src/apps/storage/backup/stops.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { ready, shopWith } from '../scheduled.ts';
@@ -57,6 +58,20 @@ describe('the stop for a backup without snapshots', { timeout: 60_000 }, () => {
     shop.behave = () => ready;
     await rounds();
     expect([stop.revoked.aborted, shop.state]).toEqual([false, before]);
+  });
+
+  it('does not count as a rise of errors after an update', async () => {
+    const { shop, rounds, obtain } = await clusterWith();
+    await shop.deploy(release('b'));
+    const [rises, startMs] = [new Rises(), shop.nowMs];
+    const count = (_app: string, _process: string, _fromMs: number, toMs: number) =>
+      ({ requests: 50, errors: toMs > startMs ? 50 : 0 }) as never;
+    const hasRisen = (laterMs: number) => rises.measure(shop.state, count, shop.nowMs + laterMs) !== undefined;
+    const stop = await obtain();
+    expect(hasRisen(0)).toBe(false);
+    stop.end();
+    await rounds();
+    expect([hasRisen(0), hasRisen(60_000)]).toEqual([false, true]);
   });
 
   it('delays a job until its end', async () => {

@@ -100,7 +100,7 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     const updates = [{ release: 2, saving: { label: 'r2', volumes } }];
     const blog = { name: 'blog', volumes: { posts: 'a', unused: 'a' }, identities, updates, instances: {}, specs: {} };
     const storage = new HostStorage({
-      ...{ keeper: a.keeper, hostId: 'a', isConfirmed: () => true, onChange() {} },
+      ...{ keeper: a.keeper, hostId: 'a', isConfirmed: () => true, onChange() {}, wake() {} },
       sender: { follow() {}, behind: () => [], sent() {} } as never,
       state: () => ({ apps: { blog }, hosts: {} }) as never,
     });

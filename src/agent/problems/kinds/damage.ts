@@ -18,7 +18,7 @@ export const damageKinds = {
       const earlier =
         sound === undefined
           ? 'with one from a backup'
-          : advice`with an earlier version (${stellwerk('volume', 'fetch', volume, 'FILE', '--at', sound)})`;
+          : advice`with an earlier version (${stellwerk('volume', 'fetch', volume, 'FILE', '--at', sound)}, if it existed then)`;
       const byHand = advice`${copyHost === undefined ? 'Replace' : 'In that case, replace'} the file ${earlier}, or delete it. Until then, backups and new copies fail. For a database, see docs/damage.md.`;
       return copyHost === undefined
         ? byHand

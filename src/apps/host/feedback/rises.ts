@@ -8,17 +8,25 @@ type Count = (app: string, process: string, fromMs: number, toMs: number) => Req
 const watchedMs = 600_000;
 const beforeMs = 300_000;
 const recentMs = 60_000;
+/** For the start of the programs after a backup has stopped them. */
+const restartMs = 30_000;
 
 export class Rises {
   /** By `APP/PROCESS ID`. The router forgets these requests before the watch ends. */
   #before = new Map<string, Requests | null>();
   #facts: Readonly<Record<string, RiseFacts>> = {};
+  /** By app: until when its errors are those of a stop for a backup. */
+  readonly #stoppedUntil = new Map<string, number>();
 
   /** By `APP/PROCESS`. */
   measure(state: AppsState | null, count: Count, nowMs: number): Readonly<Record<string, RiseFacts>> | undefined {
     const [known, facts] = [this.#before, {} as Record<string, RiseFacts>];
     this.#before = new Map();
+    for (const [name, untilMs] of this.#stoppedUntil) if (untilMs < nowMs - recentMs) this.#stoppedUntil.delete(name);
     for (const app of appsOf(state)) {
+      if (Object.values(app.backup_stops ?? {}).some(({ granted }) => granted))
+        this.#stoppedUntil.set(app.name, nowMs + restartMs);
+      const fromMs = Math.max(nowMs - recentMs, this.#stoppedUntil.get(app.name) ?? 0);
       const [update] = app.updates;
       if (!update?.careful || update.from === undefined || update.failure) continue;
       const isReported = app.regression?.update === update.id;
@@ -27,7 +35,8 @@ export class Rises {
         const [key, id] = [`${app.name}/${process}`, `${app.name}/${process} ${update.id}`];
         const before = known.get(id) ?? count(app.name, process, update.since - beforeMs, update.since);
         this.#before.set(id, before);
-        const rise = update.outcome === 'done' && before && riseOf(app, process, before, count, nowMs);
+        const rise =
+          update.outcome === 'done' && before && fromMs < nowMs && riseOf(app, process, before, count, fromMs, nowMs);
         // New figures would cause rounds, and the scheduler only needs to know that the errors continue.
         if (rise) facts[key] = (isReported && app.regression?.text && this.#facts[key]) || rise;
       }
@@ -38,11 +47,18 @@ export class Rises {
 }
 
 /** Less strict than the scheduler, which adds the counts of all routers. */
-function riseOf(app: AppState, process: string, before: Requests, count: Count, nowMs: number): RiseFacts | null {
+function riseOf(
+  app: AppState,
+  process: string,
+  before: Requests,
+  count: Count,
+  fromMs: number,
+  nowMs: number,
+): RiseFacts | null {
   const { id, entered } = app.updates[0]!;
   // The errors of an instance that has been replaced say nothing about the release.
   const since = Math.max(entered, app.feedback?.[process]?.at ?? 0);
-  const { requests = 0, errors = 0 } = count(app.name, process, Math.max(since, nowMs - recentMs), nowMs) ?? {};
+  const { requests = 0, errors = 0 } = count(app.name, process, Math.max(since, fromMs), nowMs) ?? {};
   if (errors < 2 || errors / requests < before.errors / Math.max(1, before.requests) + 0.02) return null;
   return { update: id, since, requests, errors, requests_before: before.requests, errors_before: before.errors };
 }

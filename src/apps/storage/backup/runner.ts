@@ -59,7 +59,7 @@ export async function runNext(context: BackupContext): Promise<number | null> {
 }
 
 async function saveVolumes(context: BackupContext, tasks: readonly Task[]): Promise<void> {
-  const sources = new Sources(context, tasks);
+  const sources = new Sources(context, tasks, () => endWaits(context, tasks));
   const results = new Map<Task, Result | null>();
   try {
     for (const task of tasks) {
@@ -71,6 +71,14 @@ async function saveVolumes(context: BackupContext, tasks: readonly Task[]): Prom
     await sources.end();
   }
   for (const [task, result] of results) await share(context, task, result);
+}
+
+/** A long stop must not be shown with the reason for which the last attempt has waited. */
+async function endWaits(context: BackupContext, tasks: readonly Task[]): Promise<void> {
+  for (const task of tasks) {
+    const { failure, ...rest } = readShared(context.records).results.get(task.name) ?? { series: task.stamp.series };
+    if (failure?.isWaiting) await share(context, task, rest);
+  }
 }
 
 function successOf(backup: Backup): Success {

@@ -23,11 +23,13 @@ export class Sources {
   hasStopped = false;
   readonly #context: BackupContext;
   readonly #tasks: readonly Task[];
+  readonly #onStop: () => Promise<void>;
   readonly #ends: (() => unknown)[] = [];
   #revoked: AbortSignal | undefined;
   #taken: Promise<ReadonlyMap<string, Source>> | null = null;
 
-  constructor(context: BackupContext, tasks: readonly Task[]) {
+  constructor(context: BackupContext, tasks: readonly Task[], onStop: () => Promise<void>) {
+    this.#onStop = onStop;
     this.#context = context;
     this.#tasks = tasks;
   }
@@ -93,7 +95,7 @@ export class Sources {
       for (const each of await Promise.allSettled(asked)) if (each.status === 'fulfilled') each.value.stream.destroy();
       await resumed;
     });
-    return Promise.all(asked);
+    return (await Promise.all([Promise.all(asked), this.#onStop()]))[0];
   }
 
   /** The interruption then does not depend on the network. */

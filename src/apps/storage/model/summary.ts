@@ -51,7 +51,11 @@ export function volumeNotes(volume: VolumeSummary, timeOf: (atMs: number) => str
     isPlain ? `It gets no snapshots and no copies on ${host}: ${obstacle}.` : storage?.hint,
     problem && `${host}: ${problem}`,
     ...(storage?.copies ?? []).map((copy) => copy.problem && `The copy on ${copy.host} has failed: ${copy.problem}`),
-    backup !== 'excluded' && backup?.failure && `The last backup has failed: ${backup.failure.text}`,
+    backup !== 'excluded' &&
+      backup?.failure &&
+      (backup.failure.isWaiting
+        ? `The backup waits ${backup.failure.text}`
+        : `The last backup has failed: ${backup.failure.text}`),
   ].filter((note) => typeof note === 'string');
 }
 

@@ -96,6 +96,8 @@ export interface Salvaged {
 export type ErrorCounts = Readonly<Record<string, number>>;
 
 export interface PoolHealth {
+  /** The errors that the last scrub of this keeper has counted. */
+  readonly found?: ErrorCounts | undefined;
   readonly scrubbedAtMs?: number | undefined;
   /** New errors, while the keeper searches for their files. */
   readonly unsearched?: ErrorCounts | undefined;

@@ -44,6 +44,7 @@ export class Scrubber {
   /** Errors whose files have not been searched for yet. */
   #pending: ErrorCounts | undefined;
   #failure: string | undefined;
+  #found: ErrorCounts | undefined;
   #scrubbing: Promise<void> | null = null;
   #child: ChildProcess | null = null;
   #searchAtMs = 0;
@@ -57,7 +58,7 @@ export class Scrubber {
   health(): PoolHealth {
     const { scrubbedAtMs, unexplained } = this.#read();
     const unsearched = unexplainedOf(this.#pending, this.#inspector.hasSeenDamage);
-    return { scrubbedAtMs, unexplained, unsearched, failure: this.#failure };
+    return { scrubbedAtMs, unexplained, unsearched, found: this.#found, failure: this.#failure };
   }
 
   /** Searches for the files behind new errors. Call it several times a minute. */
@@ -115,7 +116,8 @@ export class Scrubber {
       if (child.exitCode !== 3) throw error;
     });
     const after = await this.#counts();
-    const isClean = newErrors(before, after) === undefined && child.exitCode === 0;
+    this.#found = newErrors(before, after);
+    const isClean = this.#found === undefined && child.exitCode === 0;
     if (!isClean || newErrors(this.#read().searched, after) || this.#inspector.hasDamage()) await this.#search();
     const nowMs = host.nowMs();
     this.#write({ ...this.#read(), sinceMs: nowMs, scrubbedAtMs: nowMs, ...(isClean && { unexplained: undefined }) });

@@ -21,7 +21,12 @@ export async function scrub(options: PoolOptions): Promise<number> {
   if (errors) lines.push(`btrfs has counted errors (${errorsText(errors)}) that no damaged file explains`);
   for (const line of lines) print(`${line}.`);
   if (lines.length > 0) throw new Error('the pool has errors; "stellwerk status" says what to do');
-  print('The pool has no errors.');
+  const found = list.pool.health?.found;
+  print(
+    found
+      ? `The scrub has found errors (${errorsText(found)}), but the damaged data has been replaced or deleted since. Check the disk.`
+      : 'The pool has no errors.',
+  );
   return exits.fine;
 }
 
