@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type LeaderHttp, leaderAsker, passedOnRoute } from '../../src/agent/peers/leader.ts';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import { type HttpReply, type HttpRequest, problem, type Route } from '../../src/http/route.ts';
 import type { OtherNodes } from '../../src/verwalter/api/other-nodes.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
@@ -59,7 +60,8 @@ function cluster(leader: Leader) {
         : leader === name
           ? { role: 'leader', epoch: 1 }
           : { role: 'follower', epoch: 1, leaderId: leader, schedule: null };
-    const verwalter: Pick<Verwalter, 'schedule' | 'act' | 'actionState' | 'decideHeld'> = {
+    const verwalter: Pick<Verwalter, 'policy' | 'schedule' | 'act' | 'actionState' | 'decideHeld'> = {
+      policy: appsPolicy,
       schedule: () => null,
       async act({ value, wait, deadlineMs, sender, idempotencyKey }) {
         if (leadership.role === 'follower') return { leader: addrs[leadership.leaderId as Name] };

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { AppState } from '../../src/apps/model/state.ts';
 import type { TaskView } from '../../src/apps/storage/backup/api.ts';
 import { choose } from '../../src/apps/storage/model/choose.ts';
@@ -6,7 +6,7 @@ import type { VolumeState } from '../../src/apps/storage/model/state.ts';
 import type { SnapshotView, VolumeView } from '../../src/apps/storage/model/view.ts';
 import { type Evidence, waysOut } from '../../src/apps/storage/model/ways-out.ts';
 import { adviceText } from '../../src/base/advice.ts';
-import { volumesOfHost, waysLines } from '../../src/cli/apps/lost-volumes.ts';
+import { moveFirstLines, volumesOfHost, waysLines } from '../../src/cli/apps/lost-volumes.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 
 function waysFor(identity: Partial<VolumeState>, evidence: Evidence): readonly string[] {
@@ -38,10 +38,10 @@ it('ranks the ways by what they lose', () => {
     'host null',
     'copy 90 stellwerk move shop/data b',
     'older-copy 80 stellwerk move shop/data c',
-    'folder null stellwerk move shop/data d --use-copy',
-    'damaged-copy 95 stellwerk move shop/data e --use-copy',
     'snapshot 70 stellwerk volume restore shop/data --at s',
     'backup 60 stellwerk backups restore shop/data --host HOST',
+    'folder null stellwerk move shop/data d --use-copy',
+    'damaged-copy 95 stellwerk move shop/data e --use-copy',
     'backup-file null stellwerk move shop/data HOST',
     'empty null stellwerk move shop/data HOST --empty',
   ]);
@@ -77,6 +77,45 @@ it.each(['in use', 'of a removed app'])('forget names the copy of a volume %s, a
   await cluster.pass(2);
   expect(Object.keys(cluster.state.hosts)).not.toContain(home.name);
   expect(await cluster.round({ action: 'move', process: 'data', careful: true })).toMatchObject({ host: copy });
+});
+
+describe('volumes of one process, of which the first has neither a copy nor a backup', () => {
+  async function lose(backups?: Evidence['backups']) {
+    const cluster = new PoolCluster(1);
+    await cluster.deploy(['cache', 'data'], { storage: { cache: { copies: 0, backup: false } } });
+    const home = cluster.home('data')!;
+    const [copy] = Object.keys(cluster.app!.identities!.data!.copies!);
+    const held = volumesOfHost(cluster.state, home.name);
+    const lines = waysLines({ state: cluster.state, backups: backups as never }, held, 'lost');
+    return { cluster, home, copy, held, lines };
+  }
+
+  it('get one move while their host runs', async () => {
+    expect(moveFirstLines((await lose()).held).slice(1)).toEqual(['  stellwerk move shop/data']);
+  });
+
+  it('get one command that keeps the copy, and it works', async () => {
+    const { cluster, home, copy, lines } = await lose();
+    const way = `with "cache" empty: stellwerk move shop/data ${copy} --use-copy --empty`;
+    expect([lines[0], lines.slice(3)]).toEqual([
+      expect.stringContaining('shop/cache, shop/data'),
+      [expect.stringContaining(way)],
+    ]);
+    home.link = 'off';
+    await cluster.pass(2);
+    expect(cluster.lost()[0]?.text).toContain(way.replace('shop/data', 'shop/db'));
+    const move = { action: 'move', process: 'data', host: copy, careful: true };
+    expect((await cluster.round(move)).error).toContain('add --use-copy --empty');
+    expect(await cluster.round({ ...move, data: 'any' })).toMatchObject({
+      note: expect.stringMatching(/"cache" starts empty.*"data" continues/),
+    });
+  });
+
+  it('change their host before the restore of a backup', async () => {
+    expect((await lose(backupAt(60))).lines.at(-1)).toMatch(
+      /move shop\/data (\w+) --empty, and then: stellwerk backups restore shop\/data --host \1$/,
+    );
+  });
 });
 
 it('a restore avoids a host with a damaged snapshot, with all volumes of that host', () => {

@@ -3,7 +3,7 @@ import type { AppsView } from '../../apps/model/api.ts';
 import { type AppState, type AppsState, appsStateOf, identityOf } from '../../apps/model/state.ts';
 import { type BackupsView, backupsPath } from '../../apps/storage/backup/api.ts';
 import { type VolumesView, volumesPath } from '../../apps/storage/model/view.ts';
-import { groupOf, waysOut } from '../../apps/storage/model/ways-out.ts';
+import { groupOf, leadVolume, waysOut } from '../../apps/storage/model/ways-out.ts';
 import { waysAdvice } from '../../apps/storage/model/ways-text.ts';
 import { adviceText, stellwerk } from '../../base/advice.ts';
 import type { JsonObject } from '../../base/json.ts';
@@ -58,22 +58,37 @@ export function lostAmong(app: AppState | undefined, names: readonly string[]): 
     .map((volume) => ({ app, volume }));
 }
 
+/** One volume of each group. A second command for the same group would undo the first. */
+function leadsOf(held: readonly Held[]): readonly (Held & { readonly members: readonly string[] })[] {
+  return held.flatMap(({ app, volume }) => {
+    const members = groupOf(app, volume).filter((name) =>
+      held.some((each) => each.app === app && each.volume === name),
+    );
+    return leadVolume(app, members) === volume ? [{ app, volume, members }] : [];
+  });
+}
+
 /** With `leaving`, the host counts as lost, or also as removed, before the scheduler has noticed that. */
 export function waysLines(
   { state, apps, volumes, backups }: Holdings,
   held: readonly Held[],
   leaving?: 'lost' | 'removed',
 ): readonly string[] {
-  return held.flatMap(({ app, volume }) => {
-    const [subject, home, identity] = [`${app.name}/${volume}`, app.volumes[volume], identityOf(app, volume)];
+  const isAwayOf = ({ app, volume }: Held): boolean => {
+    const identity = identityOf(app, volume);
     // If a new host has taken the name, the volume is missing there.
-    const isAway = identity?.away === true || (leaving !== undefined && identity?.lost === undefined);
+    return identity?.away === true || (leaving !== undefined && identity?.lost === undefined);
+  };
+  // Volumes that are missing on a living host are restored one by one.
+  const singles = held.filter((each) => !isAwayOf(each)).map((each) => ({ ...each, members: [each.volume] }));
+  return [...leadsOf(held.filter(isAwayOf)), ...singles].flatMap(({ app, volume, members }) => {
+    const [subject, home, isAway] = [`${app.name}/${volume}`, app.volumes[volume], isAwayOf({ app, volume })];
     const isRemoved = (host: string): boolean => isAway && leaving === 'removed' && host === home;
     const hosts = Object.fromEntries(Object.entries(state.hosts).filter(([host]) => !isRemoved(host)));
     const storage = apps?.apps.find(({ name }) => name === app.name)?.storage;
     const evidence = { hosts, storage, idle: apps?.idleVolumes, volumes: volumes?.volumes, backups };
     const ways = waysAdvice(waysOut({ app, volume, subject, isAway }, evidence));
-    const title = `The volume ${subject}${app.removed ? ' of a removed app' : ''} on ${home}:`;
+    const title = `The ${members.length > 1 ? 'volumes' : 'volume'} ${members.map((name) => `${app.name}/${name}`).join(', ')}${app.removed ? ' of a removed app' : ''} on ${home}:`;
     return [title, ...ways.map((way) => `  ${adviceText(way)}`)];
   });
 }
@@ -81,6 +96,6 @@ export function waysLines(
 /** For a host that still runs. */
 export function moveFirstLines(held: readonly Held[]): readonly string[] {
   if (held.length === 0) return [];
-  const moves = held.map(({ app, volume }) => `  ${adviceText(stellwerk('move', `${app.name}/${volume}`))}`);
+  const moves = leadsOf(held).map(({ app, volume }) => `  ${adviceText(stellwerk('move', `${app.name}/${volume}`))}`);
   return ['It has volumes. To lose no data, move them while it runs:', ...moves];
 }

@@ -194,6 +194,10 @@ local function from_copies(round, app, program, names, host, button)
       notes[#notes + 1] = ('The volume "%s" continues with the copy on %s. Writes since the time of that copy are not in it.'):format(name, host.name)
     else
       claims[name], notes[#notes + 1] = decide(round, app, name, host, button.data and button or { data = 'copy' })
+      if not claims[name] and not volumes.has_files(volumes.copy_on(host, app, name)) then
+        local text = '%s has no data for the volume "%s". To start it empty and use the copies of the others, add --use-copy --empty.'
+        return { error = text:format(host.name, name) }
+      end
       if not claims[name] then return { error = notes[#notes] } end
     end
   end

@@ -7,7 +7,7 @@ import { appOfSandbox, sandboxOf } from '../../model/names.ts';
 import { type AppState, type AppsState, identityOf, specOf, volumesOf } from '../../model/state.ts';
 import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
-import { type Evidence, waysOut } from './ways-out.ts';
+import { type Evidence, leadVolume, waysOut } from './ways-out.ts';
 import { waysAdvice } from './ways-text.ts';
 
 export interface LostVolume {
@@ -16,14 +16,18 @@ export interface LostVolume {
   readonly text: string;
 }
 
-/** For each process, the first of its volumes that it waits for. */
+/** For each process, one of the volumes that it waits for. */
 export function lostVolumes(app: AppState, evidence: Evidence = {}): readonly LostVolume[] {
   return Object.entries(app.processes).flatMap(([process, { release }]) => {
     const found = volumesOf(app, { process, release }).flatMap((volume) => {
       const text = lossText(app, `${app.name}/${process}`, volume, evidence);
       return text === null ? [] : [{ process, volume, text }];
     });
-    return found.slice(0, 1);
+    const lead = leadVolume(
+      app,
+      found.map(({ volume }) => volume),
+    );
+    return found.filter(({ volume }) => volume === lead);
   });
 }
 

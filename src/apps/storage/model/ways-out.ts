@@ -39,6 +39,10 @@ export interface Way {
   readonly upToMs: number | null;
   /** Null: the process starts by itself. */
   readonly command: AdvisedCommand | null;
+  /** It must run before `command`. */
+  readonly first?: AdvisedCommand;
+  /** The volumes that must move with it, and start empty because they have no such data. */
+  readonly emptied?: readonly string[];
   /** That data may not exist. */
   readonly isUncertain?: true;
 }
@@ -57,18 +61,18 @@ interface Situation extends Loss, Evidence {
   readonly identity: Partial<VolumeState>;
   /** The host for data that no host has yet. */
   readonly target: string;
-  /** `APP/VOLUME` of all that a restore must name. */
-  readonly together: readonly string[];
+  /** The volumes that must continue on the same host, including this one. */
+  readonly group: readonly string[];
 }
 
 /** Best first. */
 export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
   const situation = situationOf(loss, evidence);
-  const copies = soundCopies(situation);
+  const copies = soundCopies(situation).map((way) => withUncopied(way, situation));
   const lossy = [
     ...copies.filter(({ kind }) => kind !== 'copy'),
     ...folders(situation),
-    ...damagedCopies(situation),
+    ...damagedCopies(situation).map((way) => withUncopied(way, situation)),
     ...snapshots(situation, copies),
     ...backups(situation),
   ];
@@ -77,11 +81,10 @@ export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
   return [original(situation), ...current, ...newestFirst(lossy), ...empty(situation)];
 }
 
-/** Sound data of a known time changes places, so that yesterday's copy does not precede today's backup. */
+/** Sound data of a known time comes first, so that neither an old copy nor a guess precedes today's backup. */
 function newestFirst(ways: readonly Way[]): readonly Way[] {
   const isDated = ({ kind, upToMs }: Way): boolean => upToMs !== null && kind !== 'damaged-copy';
-  const dated = ways.filter(isDated).sort(byTime);
-  return ways.map((way) => (isDated(way) ? (dated.shift() ?? way) : way));
+  return [...ways.filter(isDated).sort(byTime), ...ways.filter((way) => !isDated(way))];
 }
 
 function byTime(a: Way, b: Way): number {
@@ -98,8 +101,8 @@ function situationOf(loss: Loss, evidence: Evidence): Situation {
   const mustLeave = isAway || isUnmounted(identity?.obstacle);
   const others = Object.keys(evidence.hosts ?? {}).filter((host) => host !== home && isAlive(evidence, host));
   const other = others.sort().find((host) => evidence.hosts?.[host]?.pool) ?? others[0] ?? 'HOST';
-  const together = (mustLeave ? groupOf(app, volume) : [volume]).map((name) => `${app.name}/${name}`);
-  return { ...loss, ...evidence, home, identity: identity ?? {}, target: mustLeave ? other : home, together };
+  const group = mustLeave ? groupOf(app, volume) : [volume];
+  return { ...loss, ...evidence, home, identity: identity ?? {}, target: mustLeave ? other : home, group };
 }
 
 /** The volume, and all that programs connect to it. They change their host only together. */
@@ -109,6 +112,27 @@ export function groupOf(app: AppState, volume: string): readonly string[] {
   const group = new Set([volume]);
   for (const name of group) for (const other of lists.filter((list) => list.includes(name)).flat()) group.add(other);
   return [...group].filter((name) => Object.hasOwn(app.volumes, name)).sort();
+}
+
+/** Of volumes that belong together, the one with the most ways out. Its commands also concern the others. */
+export function leadVolume(app: AppState, names: readonly string[]): string | undefined {
+  const hasCopy = (name: string): boolean => Object.keys(identityOf(app, name)?.copies ?? {}).length > 0;
+  return names.find(hasCopy) ?? names.find((name) => !isExcluded(app, name)) ?? names[0];
+}
+
+function isExcluded(app: AppState, volume: string): boolean {
+  return specOf(app, app.release)?.storage?.[volume]?.backup === false;
+}
+
+function titlesOf({ app }: Situation, names: readonly string[]): readonly string[] {
+  return names.map((name) => `${app.name}/${name}`);
+}
+
+/** `--empty` alone would give up the copies too. */
+function withUncopied(way: Way, { app, group, volume, subject }: Situation): Way {
+  const emptied = group.filter((name) => name !== volume && identityOf(app, name)?.copies?.[way.host] === undefined);
+  const command = stellwerk('move', subject, way.host, '--use-copy', '--empty');
+  return emptied.length === 0 ? way : { ...way, emptied, command };
 }
 
 function original({ isAway, home: host, hosts, identity, subject }: Situation): Way {
@@ -173,7 +197,8 @@ function damagedCopies(situation: Situation): readonly Way[] {
 
 /** The newest sound snapshot that is not part of one of `copies`. */
 function snapshots(situation: Situation, copies: readonly Way[]): readonly Way[] {
-  const restore = (at: string): AdvisedCommand => stellwerk('volume', 'restore', ...situation.together, '--at', at);
+  const restore = (at: string): AdvisedCommand =>
+    stellwerk('volume', 'restore', ...titlesOf(situation, situation.group), '--at', at);
   const known = snapshotsOf(situation);
   if (known === undefined)
     return [{ kind: 'snapshot', host: situation.target, upToMs: null, command: restore('now'), isUncertain: true }];
@@ -188,12 +213,27 @@ function snapshots(situation: Situation, copies: readonly Way[]): readonly Way[]
   return ways.slice(-1);
 }
 
-function backups({ backups: view, together, target: host, home, subject, isAway }: Situation): readonly Way[] {
+function backups(situation: Situation): readonly Way[] {
+  const { app, backups: view, group, volume: own, target: host, home, subject, isAway } = situation;
+  const emptied = group.filter((name) => name !== own && isExcluded(app, name));
+  const together = titlesOf(
+    situation,
+    group.filter((name) => !emptied.includes(name)),
+  );
   const command = stellwerk('backups', 'restore', ...together, ...(host === home ? [] : ['--host', host]));
+  // A restore cannot take a volume to another host without the others.
+  const before = emptied.length > 0 && { emptied, first: stellwerk('move', subject, host, '--empty') };
   const times = together.map((volume) => view?.tasks[volume]?.last?.atMs ?? 0);
   const upToMs = Math.min(...times) || null;
   // A volume without a task may have backups from the time when a release used it.
-  const inRepository: Way = { kind: 'backup', host, upToMs, command, ...(upToMs === null && { isUncertain: true }) };
+  const inRepository: Way = {
+    kind: 'backup',
+    host,
+    upToMs,
+    command,
+    ...before,
+    ...(upToMs === null && { isUncertain: true }),
+  };
   const move = stellwerk('move', subject, 'HOST');
   const inFile: Way = { kind: 'backup-file', host: 'HOST', upToMs: null, command: move, isUncertain: true };
   return [...(view?.repository === null ? [] : [inRepository]), ...(isAway ? [inFile] : [])];

@@ -16,10 +16,11 @@ function otherwiseText(host: string): string {
   return `Otherwise take the first of the following ways that works. Switch ${host} off first, because it may still run the program`;
 }
 
-function wayAdvice({ kind, host, upToMs, command, isUncertain }: Way): Advice {
-  const run = command ?? '';
+function wayAdvice({ kind, host, upToMs, command, first, emptied, isUncertain }: Way): Advice {
+  const run = first === undefined ? (command ?? '') : advice`${first}, and then: ${command ?? ''}`;
   const time = upToMs === null ? '' : ` (data up to ${utcText(upToMs)})`;
-  const source = `${time}${isUncertain ? ', if there is one' : ''}`;
+  const loss = emptied === undefined ? '' : `, with "${emptied.join('", "')}" empty`;
+  const source = `${time}${isUncertain ? ', if there is one' : ''}${loss}`;
   switch (kind) {
     case 'host':
       return advice`To lose nothing, bring ${host} back${command === null ? '' : advice` and run: ${run}`}`;

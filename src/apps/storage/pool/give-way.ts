@@ -18,6 +18,8 @@ export function isLow(root: string): boolean {
 
 /** While volumes change but nothing can give way, the keeper spends at most one part in this many of its time on measuring. */
 const restFactor = 20;
+/** A file that the operator deletes must not wait longer for the deletion of its snapshots. */
+const maxRestMs = 5 * 60_000;
 /** How often a resting keeper looks for changes of the volumes. */
 const lookEveryMs = 10_000;
 /** The time for a large volume after all else has failed. */
@@ -38,6 +40,10 @@ export class Relief {
   readonly #limits: TimeLimits;
   /** Set after a measurement that found nothing to delete. */
   #rest: (Conditions & { readonly sinceMs: number; readonly minMs: number }) | null = null;
+  /** The last deletion without a measurement, and the free space before it. */
+  #guess: { readonly volume: string; readonly freeBytes: number } | null = null;
+  /** The volumes for which such a deletion has freed little during this shortage. */
+  readonly #misjudged = new Set<string>();
 
   constructor(context: Context, limits = timeLimits) {
     this.#context = context;
@@ -52,11 +58,16 @@ export class Relief {
       if (this.#rest !== null) return;
       const [startMs, conditions] = [performance.now(), await this.#conditions()];
       if (await this.#deleteSome()) continue;
-      this.#rest = { ...conditions, sinceMs: nowMs(), minMs: restFactor * (performance.now() - startMs) };
+      this.#rest = {
+        ...conditions,
+        sinceMs: nowMs(),
+        minMs: Math.min(restFactor * (performance.now() - startMs), maxRestMs),
+      };
       return;
     }
     this.usage = null;
-    this.#rest = null;
+    [this.#rest, this.#guess] = [null, null];
+    this.#misjudged.clear();
   }
 
   /** Returns whether it has deleted any snapshot. */
@@ -64,6 +75,10 @@ export class Relief {
     const context = this.#context;
     const { root } = context.host;
     const canYield = (volume: string): boolean => this.#expendable(volume).length > 0;
+    const before = spaceOf(root);
+    if (this.#guess && before.freeBytes - this.#guess.freeBytes < worthwhileBytes(before))
+      this.#misjudged.add(this.#guess.volume);
+    this.#guess = null;
     // Only a pool reports its shortage.
     const usage = await measureAll(context, this.#limits, isOnBtrfs(root) ? undefined : canYield);
     this.usage = usage;
@@ -72,10 +87,14 @@ export class Relief {
     for (const volume of volumes) {
       const limitMs = isOnBtrfs(root) ? this.#limits.allMs / 2 : thoroughMs;
       const chosen = large.includes(volume) ? null : await this.#choose(volume, limitMs);
-      if (await this.#delete(volume, chosen ?? this.#oldest(volume), cause)) return true;
+      if (chosen === null && this.#misjudged.has(volume)) continue;
+      const { freeBytes } = spaceOf(root);
+      if (!(await this.#delete(volume, chosen ?? this.#oldest(volume), cause))) continue;
+      if (chosen === null) this.#guess = { volume, freeBytes };
+      return true;
     }
     // Their writes say nothing about the files that were deleted from them.
-    for (const volume of large.filter(canYield))
+    for (const volume of [...new Set([...large, ...this.#misjudged])].filter(canYield))
       if (await this.#delete(volume, (await this.#choose(volume, thoroughMs)) ?? [], cause)) return true;
     return false;
   }

@@ -120,7 +120,8 @@ export class Upkeep {
     }
     await repairQuotas(context);
     // A shrinking can take minutes, and timed snapshots must not wait for it.
-    if (readPoolSettings(host.root)?.kind === 'file' && !context.isAtWork('growth')) await context.inTurn('growth', () => fillHoles(host.root));
+    if (readPoolSettings(host.root)?.kind === 'file' && !context.isAtWork('growth'))
+      await context.inTurn('growth', () => fillHoles(host.root));
   }
 
   async #keepLimit(volume: string): Promise<void> {

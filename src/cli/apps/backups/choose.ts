@@ -1,4 +1,5 @@
 // Chooses the backups for `backups restore`.
+
 import type { BackupView } from '../../../apps/storage/backup/api.ts';
 import {
   type Chosen,
@@ -8,7 +9,7 @@ import {
   setOf,
   withoutSuperseded,
 } from '../../../apps/storage/backup/sets.ts';
-import { timeText } from './show.ts';
+import { utcText } from '../../../apps/storage/model/copy-view.ts';
 
 export interface Wishes extends SetRules {
   /** The id of this cluster. */
@@ -29,10 +30,10 @@ export function chooseBackups(all: readonly BackupView[], volumes: readonly stri
       (each) => each.subject === volume && each.cluster === cluster && each.atMs <= (at ?? each.atMs),
     );
     if (own.length > 0) return withoutSuperseded(own.filter((each) => each.volume?.id === own[0]?.volume?.id));
-    const until = at === undefined ? '' : ` up to ${timeText(at)}`;
+    const until = at === undefined ? '' : ` up to ${utcText(at)}`;
     const other = all.find((each) => each.subject === volume && each.atMs <= (at ?? each.atMs));
     const way = other
-      ? `. The cluster ${other.cluster} has one of ${timeText(other.atMs)}; to take it, use --backup ${other.id}`
+      ? `. The cluster ${other.cluster} has one of ${utcText(other.atMs)}; to take it, use --backup ${other.id}`
       : '; see: stellwerk backups list --all';
     throw new Error(`this cluster has no backup of ${volume}${until}${way}`);
   };

@@ -1,5 +1,6 @@
 import { drillText } from '../../../apps/model/drill.ts';
 import { type BackupsView, type BackupView, backupsPath, type TaskView } from '../../../apps/storage/backup/api.ts';
+import { utcText } from '../../../apps/storage/model/copy-view.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
@@ -25,14 +26,10 @@ export async function backupsIn(cluster: Pick<AgentClient, 'get'>): Promise<read
   return accepted(await cluster.get(`${backupsPath}/list`, repositoryMs)) as readonly BackupView[];
 }
 
-export function timeText(atMs: number): string {
-  return `${new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
-}
-
 /** Empty unless it is the state of a recovered cluster. */
 export function originText({ origin }: BackupView): string {
   return origin
-    ? `recovered on ${timeText(origin.atMs)} from ${origin.backup.slice(0, 8)} of the cluster ${origin.cluster}`
+    ? `recovered on ${utcText(origin.atMs)} from ${origin.backup.slice(0, 8)} of the cluster ${origin.cluster}`
     : '';
 }
 
@@ -85,7 +82,7 @@ export async function showStatus({ cluster, print }: Session): Promise<number> {
 export function backupLines(backups: readonly BackupView[], withCluster: boolean): readonly string[] {
   return aligned(
     backups.map((each) => [
-      ...[each.id, ...(withCluster ? [`cluster ${each.cluster}`] : []), timeText(each.atMs)],
+      ...[each.id, ...(withCluster ? [`cluster ${each.cluster}`] : []), utcText(each.atMs)],
       ...[each.subject, each.host, formatBytes(each.bytes), ...(withCluster && each.origin ? [originText(each)] : [])],
     ]),
   );

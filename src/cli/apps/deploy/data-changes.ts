@@ -8,6 +8,7 @@ import {
 import type { AppView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
+import { canAsk } from '../../../terminal/ask.ts';
 import { filledVolumes, keptVolumes } from './known-volumes.ts';
 import type { Session } from './session.ts';
 
@@ -28,6 +29,11 @@ export async function warnOfData(
 ): Promise<DataChanges> {
   const changes = await changesOf(session, view, old, coming);
   for (const text of [...changes.replaced, ...changes.doubts]) session.report.warn(text);
+  // Nobody can stop the deployment in time for the rename.
+  if (changes.replaced.length > 0 && !canAsk())
+    session.report.warn(
+      'The old volume keeps its data. After the deployment, a rename needs a rollback and the removal of the new volume first.',
+    );
   return changes;
 }
 

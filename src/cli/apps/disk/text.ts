@@ -66,7 +66,9 @@ function poolLines(pool: Exclude<HostDisk['pool'], string>): readonly string[] {
   const ways = [
     ...(excess === 0
       ? []
-      : [`${formatBytes(excess)} of the pool file returns to the host after ${formatDuration(calmMs)} without use.`]),
+      : [
+          `${formatBytes(excess)} of the pool file returns to the host after ${formatDuration(calmMs)} without use, unless a snapshot is damaged.`,
+        ]),
     ...volumes
       .filter(({ kept }) => kept.length > 0)
       .flatMap((usage) => [

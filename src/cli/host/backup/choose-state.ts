@@ -1,8 +1,10 @@
 // Chooses the backup of the state from which a cluster is recovered.
+
 import { type Backup, backupNamed, shortId, stateSubject, viewOf } from '../../../apps/storage/backup/catalog.ts';
+import { utcText } from '../../../apps/storage/model/copy-view.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { aligned } from '../../../terminal/table.ts';
-import { originText, timeText } from '../../apps/backups/show.ts';
+import { originText } from '../../apps/backups/show.ts';
 
 export interface StateWishes {
   readonly backup?: string | undefined;
@@ -31,14 +33,14 @@ export function chooseState(backups: readonly Backup[], { backup, cluster, at }:
   }
   const state = states.find(({ atMs }) => atMs <= (at ?? atMs));
   if (state !== undefined) return state;
-  throw new Error(`the oldest backup of the state is of ${timeText(states.at(-1)?.atMs ?? 0)}`);
+  throw new Error(`the oldest backup of the state is of ${utcText(states.at(-1)?.atMs ?? 0)}`);
 }
 
 export function stateLines(states: readonly Backup[]): readonly string[] {
   return aligned(
     states.map((state) => {
       const apps = new Set(state.parts.flatMap(({ image }) => image?.split('/')[2] ?? []));
-      const head = [shortId(state.id), `cluster ${state.cluster}`, timeText(state.atMs), state.host];
+      const head = [shortId(state.id), `cluster ${state.cluster}`, utcText(state.atMs), state.host];
       return [...head, `apps: ${[...apps].join(', ') || 'none'}`, originText(viewOf(state))];
     }),
   );

@@ -1,4 +1,5 @@
 // The second half of a recovery: the cluster runs with its former state, and gets its images and volumes.
+
 import { createWriteStream, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -13,6 +14,7 @@ import { chooseVolumes, type RecoveryPoint } from '../../../apps/storage/backup/
 import { readPart } from '../../../apps/storage/backup/repository.ts';
 import type { Restic } from '../../../apps/storage/backup/restic.ts';
 import { fetchBackup } from '../../../apps/storage/backup/volumes.ts';
+import { utcText } from '../../../apps/storage/model/copy-view.ts';
 import type { Keeper } from '../../../apps/storage/pool/api.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
@@ -22,7 +24,7 @@ import type { Signer } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { promote, stateOf } from '../../apps/backups/restore.ts';
-import { backupsView, timeText } from '../../apps/backups/show.ts';
+import { backupsView } from '../../apps/backups/show.ts';
 import { allApps, overviewOf, patiently } from '../../apps/requests.ts';
 import { poll } from '../../remote/watch.ts';
 
@@ -106,7 +108,7 @@ async function restoreApp(recovering: Recovering, app: AppState, everyMs: number
       const show = (read: number) => progress.show(`${volume}: ${formatBytes(read)} of ${formatBytes(bytes)}`);
       snapshots[name] = await fetchBackup(restic, keeper, volume, backup, show).finally(progress.clear);
       lines.push(
-        `  volume  ${volume}, ${formatBytes(bytes)}, with the writes up to ${timeText(backup.atMs)}${app.removed ? '; its app is removed' : ''}`,
+        `  volume  ${volume}, ${formatBytes(bytes)}, with the writes up to ${utcText(backup.atMs)}${app.removed ? '; its app is removed' : ''}`,
       );
     }
   }
@@ -117,11 +119,11 @@ async function restoreApp(recovering: Recovering, app: AppState, everyMs: number
 }
 
 function lackText({ backups, host, untilMs }: Recovering, volume: string): string {
-  const head = `  volume  ${volume} has no backup${untilMs === undefined ? '' : ` up to ${timeText(untilMs)}`}`;
+  const head = `  volume  ${volume} has no backup${untilMs === undefined ? '' : ` up to ${utcText(untilMs)}`}`;
   const other = backups.find(({ subject }) => subject === volume);
   if (other === undefined) return head;
   const command = `stellwerk backups restore ${volume} --host ${host} --backup ${shortId(other.id)}`;
-  return `${head}. One of ${timeText(other.atMs)} has that name, but is of a later time or another volume. To take it:  ${command}`;
+  return `${head}. One of ${utcText(other.atMs)} has that name, but is of a later time or another volume. To take it:  ${command}`;
 }
 
 /** Unlike `move --empty`, a snapshot can change its host together with restored ones. It gets the files of the image. */

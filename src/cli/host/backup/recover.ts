@@ -1,4 +1,5 @@
 // Brings a lost cluster back on a new host. Each step can be repeated, and a file records which ones are complete.
+
 import { createWriteStream, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -19,6 +20,7 @@ import { hostnameOf, storageDirOf } from '../../../apps/storage/backup/state/hos
 import { checkBackup } from '../../../apps/storage/backup/state/read.ts';
 import { restoreBackup } from '../../../apps/storage/backup/state/restore.ts';
 import { hostServices } from '../../../apps/storage/backup/state/services.ts';
+import { utcText } from '../../../apps/storage/model/copy-view.ts';
 import { keeperOf } from '../../../apps/storage/pool/own-keeper.ts';
 import { isLoopback, splitAddr } from '../../../base/address.ts';
 import { removeFile, replaceFile } from '../../../base/replace-file.ts';
@@ -31,7 +33,6 @@ import { plainText } from '../../../terminal/plain.ts';
 import { post, sealedFor } from '../../apps/backups/change.ts';
 import { type AccessOptions, askPassword, readAccess } from '../../apps/backups/credentials.ts';
 import { withoutCluster } from '../../apps/backups/direct.ts';
-import { timeText } from '../../apps/backups/show.ts';
 import { localAddr, readAgentConfig } from '../setup/agent-config.ts';
 import { runSetup } from '../setup/run.ts';
 import { agentOwner, ensureService } from '../setup/service.ts';
@@ -131,7 +132,7 @@ async function perform(first: Recovery['step'], found: Found, { address, deadlin
       mode: 0o644,
       durable: true,
     });
-  say(`Recovering the cluster ${state.cluster} from the backup ${shortId(state.id)} of ${timeText(state.atMs)}.`);
+  say(`Recovering the cluster ${state.cluster} from the backup ${shortId(state.id)} of ${utcText(state.atMs)}.`);
   if (isDrill) say(drillText);
   if (first === 'state') {
     await refuseSurvivors(state);

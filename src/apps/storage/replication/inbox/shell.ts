@@ -190,7 +190,9 @@ export class Inbox {
         await receive(part);
         const files = await this.#damageOf(part, endMs, signal);
         if (files.length > 0) {
-          const error = new RepeatedDamage(`the disk of the target has damaged ${filesText(files)} of ${part.volume} again`);
+          const error = new RepeatedDamage(
+            `the disk of the target has damaged ${filesText(files)} of ${part.volume} again`,
+          );
           this.#refused.set(part.volume, { token, error });
           throw error;
         }

@@ -75,7 +75,13 @@ export type SenderEvent =
   | { readonly kind: 'stored'; readonly attempt: Attempt; readonly batch: Batch; readonly volume: string }
   | { readonly kind: 'done'; readonly attempt: Attempt; readonly batch: Batch; readonly parts: readonly Part[] }
   /** `isFinal`: no further attempt of this move can succeed. */
-  | { readonly kind: 'failed'; readonly attempt: Attempt; readonly failure: string; readonly isFull?: true; readonly isFinal?: true };
+  | {
+      readonly kind: 'failed';
+      readonly attempt: Attempt;
+      readonly failure: string;
+      readonly isFull?: true;
+      readonly isFinal?: true;
+    };
 
 export type SenderEffect =
   | { readonly kind: 'send'; readonly attempt: Attempt }

@@ -134,12 +134,17 @@ function done(state: SenderState, { attempt, batch, parts }: EventOf<'done'>, no
   });
 }
 
-function failed(state: SenderState, { attempt, failure, isFull, isFinal }: EventOf<'failed'>, nowMs: number): SenderState {
+function failed(
+  state: SenderState,
+  { attempt, failure, isFull, isFinal }: EventOf<'failed'>,
+  nowMs: number,
+): SenderState {
   const { order, startMs } = attempt;
   const lane = laneOf(state, attempt);
   if (lane === undefined) return state;
-  // A long copy has made progress, and the next attempt continues it. None gets past a damaged file.
-  const hasProgressed = order.move?.phase === 'copy' && nowMs - startMs > giveUpMs && ownDamageOf(attempt).length === 0;
+  // A long copy has made progress, and the next attempt continues it. None gets past a damaged file or a full disk.
+  const hasProgressed =
+    order.move?.phase === 'copy' && nowMs - startMs > giveUpMs && !isFull && ownDamageOf(attempt).length === 0;
   const failingSinceMs = hasProgressed ? nowMs : (lane.failingSinceMs ?? nowMs);
   const sent = isFinal || nowMs - failingSinceMs >= giveUpMs ? answerOf(order, () => ({ failure })) : lane.sent;
   const dueAtMs = nowMs + retryMs[order.move ? 'move' : isFull ? 'full' : 'copy'];
