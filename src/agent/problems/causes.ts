@@ -3,7 +3,6 @@ import { groupBy } from '../../base/group-by.ts';
 import { bySeverity } from '../../base/severity.ts';
 import { causesOf, isKind } from './kinds/all.ts';
 import type { Problem } from './problem.ts';
-import { isAboutVolumeSpace } from './space.ts';
 
 /** The part that problems and alerts have in common. Alerts of version 0.2.0 have no app. */
 export type Member = Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'since' | 'lostHosts'> &
@@ -38,7 +37,6 @@ export function groupByCause<T extends Member>(all: readonly T[]): readonly Grou
     (causesOf(member.kind).followsOutage ? stopped.get(member.app) : undefined) ??
     appGroupOf(member) ??
     (causesOf(member.kind).followsCrashLoop ? all.find((each) => isLoopOn(each, member.host)) : undefined) ??
-    (causesOf(member.kind).followsFullDisk ? all.find((each) => isFullDiskOn(each, member.host)) : undefined) ??
     member;
   const groups = new Map<T | string, readonly T[]>();
   for (const member of all) {
@@ -57,10 +55,6 @@ function isExplainedByLoss({ host, lostHosts = [] }: Member, lost: string | null
 
 function isLoopOn({ kind, host, app }: Member, other: string | null): boolean {
   return causesOf(kind).isCrashLoop === true && host === other && !app;
-}
-
-function isFullDiskOn({ kind, host, message }: Member, other: string | null): boolean {
-  return causesOf(kind).isFullDisk === true && host === other && isAboutVolumeSpace(message);
 }
 
 function byExplanation(a: Member, b: Member): number {

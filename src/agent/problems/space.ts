@@ -42,18 +42,12 @@ export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly F
 const names = { memory: 'Memory', disk: 'Disk space', inodes: 'Inodes' } as const;
 
 const maxNamedVolumes = 3;
-const volumesIntro = '. It has the volume';
-
-/** Whether a message of `disk-full` is about the space of volumes. Alerts have no other field that says so. */
-export function isAboutVolumeSpace(message: string): boolean {
-  return message.startsWith(names.disk) && message.includes(volumesIntro);
-}
 
 function volumesText(volumes: readonly string[]): string {
   if (volumes.length === 0) return '';
   const named = volumes.slice(0, maxNamedVolumes).map((name) => appOfSandbox(name) ?? name);
   const more = volumes.length > named.length ? ` and ${volumes.length - named.length} more` : '';
-  return `${volumesIntro}${volumes.length === 1 ? '' : 's'} ${named.join(', ')}${more}`;
+  return `. It has the volume${volumes.length === 1 ? '' : 's'} ${named.join(', ')}${more}`;
 }
 
 /** Names the volumes of each scanned file system, and adds the disks of volumes that the scan does not know. */

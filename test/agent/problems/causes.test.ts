@@ -4,7 +4,6 @@ import { groupByCause, type Member, symptomLines, ungrouped } from '../../../src
 import type { ContainerFacts } from '../../../src/agent/problems/facts.ts';
 import { instanceFindings } from '../../../src/agent/problems/instances.ts';
 import { remember } from '../../../src/agent/problems/memory.ts';
-import { spaceFindings } from '../../../src/agent/problems/space.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 
 function member(kind: string, part: Partial<Member> = {}): Member {
@@ -30,18 +29,6 @@ describe('problems are grouped', () => {
   it('not with those of another app or another cause', () => {
     const others = [member('app-errors', { app: 'wiki' }), member('job-failing'), member('job-failing')];
     expect(shown(...crashes, ...others, member('disk-full', { app: null, host: 'n1' }))).toHaveLength(5);
-  });
-
-  it.each([
-    ['disk', 'n1', ['shop/db'], 1],
-    ['disk', 'n1', [], 2],
-    ['disk', 'n2', ['shop/db'], 2],
-    ['inodes', 'n1', ['shop/db'], 2],
-  ] as const)('with a full pool on n1, and no %s left on %s for %j, into %d', (what, host, volumes, count) => {
-    const [full] = spaceFindings({ spaces: [{ what, mount: '/srv', free: 1, all: 100, shrinkPerMs: null, volumes }] });
-    const pool = member('pool-full', { app: null, host: 'n1', severity: 'warning' });
-    const groups = groupByCause([member('disk-full', { app: null, host, message: full!.message }), pool]);
-    expect([groups.length, groups[0]?.cause.kind]).toEqual([count, 'disk-full']);
   });
 
   it('under an error, and not under a lasting warning', () => {

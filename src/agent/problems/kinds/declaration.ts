@@ -57,10 +57,6 @@ export interface Causes {
   readonly isCrashLoop?: true;
   /** It counts the failures of all containers of a host that belong to no app. */
   readonly followsCrashLoop?: true;
-  /** It names a disk that runs out. If that disk has volumes, it explains `followsFullDisk` on the same host. */
-  readonly isFullDisk?: true;
-  /** It says what the lack of space does to the volumes of a host. */
-  readonly followsFullDisk?: true;
 }
 
 /** Infers the type of the details. */

@@ -19,7 +19,6 @@ export const diskKinds = {
     severity: 'warning',
     afterMs: 10_000,
     page: 'host',
-    causes: { followsFullDisk: true },
     advice({ kept }) {
       if (kept === undefined) return advice`Delete files in a volume, or enlarge the disk. ${seeDisk}`;
       const commands = freeingCommands(kept).map((each, index) => (index === 0 ? each : [', then ', each]));

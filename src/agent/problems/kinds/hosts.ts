@@ -33,7 +33,6 @@ export const hostKinds = {
     severity: 'warning',
     except: nearlyEmpty,
     page: 'host',
-    causes: { isFullDisk: true },
     advice: ({ hasVolumes }) =>
       hasVolumes
         ? advice`Programs cannot save their data on a full disk. See what takes the space and what can be freed: ${stellwerk('disk')}`
