@@ -83,6 +83,15 @@ describe('the snapshots of several volumes for a time', () => {
     expect(picked(volumes, { ids: ['a2'] })).toEqual([`a2 on ${home}`, `b1 on ${home}`]);
   });
 
+  it('follow the request that has named an idle snapshot, and not the timer that has taken it', () => {
+    const marks = [{ reason: 'manual', atMs: 50, label: 'x' }] as const;
+    const volumes = together({
+      data: [snapshot('a', 10, { ...set('b1'), marks })],
+      log: [snapshot('b1', 10, set('a')), snapshot('b2', 50, { ...set('a'), marks })],
+    });
+    expect(picked(volumes, { ids: ['a'] })).toEqual([`a on ${home}`, `b2 on ${home}`]);
+  });
+
   it('come with their distance if there is no set, as with version 0.3.0', () => {
     const volumes = together({ data: [snapshot('a', 100_000)], log: [snapshot('b', 9_000)] });
     expect(warning(volumes, { atMs: 200_000 })).toContain('91 s apart');

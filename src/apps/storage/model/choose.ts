@@ -56,8 +56,9 @@ export function takenWith(snapshot: SnapshotView, volume: VolumeView): Choice | 
   const found = snapshot.marks.flatMap(({ label }) =>
     present.filter(({ marks }) => label !== undefined && marks.some((mark) => mark.label === label)),
   );
-  // An idle volume gives one snapshot to several requests. The first of them is the one that created it.
-  return choiceOf(volume, member ?? found[0]);
+  // An idle volume gives one snapshot to several requests. The first one with a label counts, because a person has
+  // got this id from it, and not from the timer that may have created the snapshot.
+  return choiceOf(volume, found[0] ?? member);
 }
 
 /** Version 0.3.0 took the snapshots for a copy without a set or a label, and this close to each other. */
