@@ -38,11 +38,6 @@ export async function placesOf({ processes }: Release, images: ImageReader | nul
   return places;
 }
 
-/** The volumes that the processes and jobs of a release use. */
-export function usedVolumes({ processes, jobs }: Pick<Release, 'processes' | 'jobs'>): readonly string[] {
-  return [...new Set([...Object.values(processes), ...Object.values(jobs)].flatMap(({ volumes = [] }) => volumes))];
-}
-
 /** A process loses the filled volumes `from`, and gets the new ones `to`. */
 interface Replacement {
   readonly from: readonly string[];

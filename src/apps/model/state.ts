@@ -343,6 +343,15 @@ export function volumesOf(
   return (spec?.processes[process] ?? task)?.volumes ?? [];
 }
 
+/** The volumes that the processes and jobs of a release use. */
+export function usedVolumes({ processes, jobs }: Pick<Release, 'processes' | 'jobs'>): readonly string[] {
+  return [...new Set([...Object.values(processes), ...Object.values(jobs)].flatMap(({ volumes = [] }) => volumes))];
+}
+
+export function isExcludedFromBackups(app: AppState, volume: string): boolean {
+  return specOf(app, app.release)?.storage?.[volume]?.backup === false;
+}
+
 export function containerName(app: string, lithosProcess: string): string {
   return `${sandboxOf(app)}/${lithosProcess}.0`;
 }

@@ -1,6 +1,14 @@
 // Decides which tasks a cluster has, who does them, and when.
 import { hashJson } from '../../../base/canonical-json.ts';
-import { type AppState, type AppsState, appsOf, identityOf, specOf } from '../../model/state.ts';
+import {
+  type AppState,
+  type AppsState,
+  appsOf,
+  identityOf,
+  isExcludedFromBackups,
+  specOf,
+  usedVolumes,
+} from '../../model/state.ts';
 import type { RequestKind, TaskView } from './api.ts';
 import { stateSubject } from './catalog.ts';
 import type { Result, Shared } from './records.ts';
@@ -35,10 +43,9 @@ export function volumesOfCluster(
 ): readonly { readonly app: AppState; readonly name: string; readonly isExcluded: boolean }[] {
   return appsOf(state).flatMap((app) => {
     const spec = specOf(app, app.release);
-    const programs = [...Object.values(spec?.processes ?? {}), ...Object.values(spec?.jobs ?? {})];
-    return [...new Set(programs.flatMap(({ volumes = [] }) => volumes))]
+    return (spec === undefined ? [] : usedVolumes(spec))
       .filter((name) => app.volumes[name] !== undefined)
-      .map((name) => ({ app, name, isExcluded: spec?.storage?.[name]?.backup === false }));
+      .map((name) => ({ app, name, isExcluded: isExcludedFromBackups(app, name) }));
   });
 }
 

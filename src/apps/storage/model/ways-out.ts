@@ -1,7 +1,7 @@
 // Ranks the ways to continue a lost volume by the data that they lose. `status`, `forget` and `move` all show this list.
 import { type AdvisedCommand, stellwerk } from '../../../base/advice.ts';
 import type { IdleVolumeView, StorageView } from '../../model/api.ts';
-import { type AppState, type AppsState, identityOf, specOf } from '../../model/state.ts';
+import { type AppState, type AppsState, identityOf, isExcludedFromBackups, specOf } from '../../model/state.ts';
 import type { BackupsView } from '../backup/api.ts';
 import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
@@ -117,11 +117,7 @@ export function groupOf(app: AppState, volume: string): readonly string[] {
 /** Of volumes that belong together, the one with the most ways out. Its commands also concern the others. */
 export function leadVolume(app: AppState, names: readonly string[]): string | undefined {
   const hasCopy = (name: string): boolean => Object.keys(identityOf(app, name)?.copies ?? {}).length > 0;
-  return names.find(hasCopy) ?? names.find((name) => !isExcluded(app, name)) ?? names[0];
-}
-
-function isExcluded(app: AppState, volume: string): boolean {
-  return specOf(app, app.release)?.storage?.[volume]?.backup === false;
+  return names.find(hasCopy) ?? names.find((name) => !isExcludedFromBackups(app, name)) ?? names[0];
 }
 
 function titlesOf({ app }: Situation, names: readonly string[]): readonly string[] {
@@ -215,7 +211,7 @@ function snapshots(situation: Situation, copies: readonly Way[]): readonly Way[]
 
 function backups(situation: Situation): readonly Way[] {
   const { app, backups: view, group, volume: own, target: host, home, subject, isAway } = situation;
-  const emptied = group.filter((name) => name !== own && isExcluded(app, name));
+  const emptied = group.filter((name) => name !== own && isExcludedFromBackups(app, name));
   const together = titlesOf(
     situation,
     group.filter((name) => !emptied.includes(name)),

@@ -1,12 +1,7 @@
-import {
-  changesAfterRemoval,
-  type DataChanges,
-  dataChanges,
-  placesOf,
-  usedVolumes,
-} from '../../../apps/changes/data-places.ts';
+import { changesAfterRemoval, type DataChanges, dataChanges, placesOf } from '../../../apps/changes/data-places.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
+import { usedVolumes } from '../../../apps/model/state.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { canAsk } from '../../../terminal/ask.ts';
 import { filledVolumes, keptVolumes } from './known-volumes.ts';
