@@ -663,6 +663,29 @@ describe('draining', () => {
   });
 });
 
+describe('after a boot', () => {
+  const database = {
+    ...wanted('box/db.0'),
+    volumes: [{ path: '/volumes/data', isExclusive: true, expected: { id: 'a', generation: 1 } }],
+  };
+  const booted: Event[] = [
+    { kind: 'booted' },
+    { kind: 'configured', desired: desired([wanted(name), database]), nowMs: 0 },
+  ];
+  const confirmed: Event = { kind: 'confirmed', nowMs: 5 };
+
+  it('starts an instance with a volume only when the configs are confirmed, and the others at once', () => {
+    expect(acts(play(...booted).effects)).toEqual([`start ${name}`]);
+    expect(nextDeadlineMs(play(...booted).state)).toBe(null);
+    expect(acts(play(...booted, { kind: 'restart', name: database.name, nowMs: 1 }).effects)).toEqual([]);
+    expect(acts(play(...booted, confirmed).effects)).toEqual(['start box/db.0']);
+  });
+
+  it('never starts an instance that the current configs lack', () => {
+    expect(acts(play(...booted, configured(), confirmed).effects)).toEqual([]);
+  });
+});
+
 describe('an exclusive volume', () => {
   const path = '/volumes/data';
   const holder = (name: string, isExclusive = true) => ({

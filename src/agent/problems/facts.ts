@@ -66,6 +66,7 @@ export type ContainerFacts = Pick<
   | 'lastEnd'
   | 'nextStartAtMs'
   | 'waitsFor'
+  | 'unconfirmed'
   | 'failing'
   | 'lastOutput'
   | 'oomKillAtMs'

@@ -173,7 +173,7 @@ function missing(name: string, all: readonly ContainerFacts[], nowMs: number): r
   if (first === undefined) return [];
   return [
     {
-      ...declared('instance-missing', { waitsFor: first.waitsFor }),
+      ...declared('instance-missing', { waitsFor: first.waitsFor, unconfirmed: first.unconfirmed }),
       subject: name,
       message: `${found.length} of ${all.length} instances of ${name} ${found.length === 1 ? 'does' : 'do'} not start`,
       sandbox: first.sandbox,

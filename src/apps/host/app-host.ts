@@ -15,6 +15,7 @@ import { HostVolumes } from '../storage/claims.ts';
 import { appliedAfter } from './applied.ts';
 import { hostArchitectures } from './architecture.ts';
 import { Cleaner, type CleanerOptions } from './cleaner.ts';
+import { dueConfirmation } from './confirmation.ts';
 import type { AppFacts } from './facts.ts';
 import { Feedback } from './feedback/feedback.ts';
 import { imageFacts } from './images.ts';
@@ -86,6 +87,8 @@ export class AppHost {
     this.#applied = appliedAfter(this.#applied, { serial, hasDoors, hasRoles, hasRoutes, lagging });
 
     const confirmed = scheduleStatus === 'ok' ? state : null;
+    const confirmation = isRendered && scheduleStatus === 'ok' ? dueConfirmation({ state, roles }, status?.boot) : null;
+    const unconfirmed = confirmation && (await tree().confirm(confirmation).catch(errorText));
     const uncleaned = confirmed && (await this.#cleaner.pass(confirmed, settings).catch(errorText));
     const volumes = status?.checksVolumes
       ? await this.#volumes.pass(tree(), { state: confirmed, hostId: peers.self.id, hash, status, nowMs })
@@ -94,7 +97,7 @@ export class AppHost {
     const instances = status && this.#instances.facts(locals, status, renderErrors, nowMs);
     const untold = instances && (await this.#instances.tellReadiness(instances, locals, status).catch(errorText));
     this.problems = [
-      ...[status && problem, uncleaned, untold, status?.tunnel?.problem],
+      ...[status && problem, unconfirmed, uncleaned, untold, status?.tunnel?.problem],
       ...(volumes?.problems ?? []),
       ...(status?.publishing?.problems ?? []),
     ].filter((text) => typeof text === 'string');

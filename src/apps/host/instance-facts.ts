@@ -71,6 +71,7 @@ export function instanceFacts(
   const { phase, lastEnd, restarts } = container;
   if (phase === 'stopping') return {};
   if (container.waitsFor) return { detail: `waits for ${container.waitsFor}, which still has its volume` };
+  if (container.unconfirmed) return { detail: 'waits until its host has the current schedule after a boot' };
   if (phase === 'ended' && process !== undefined) return { ready: true, finished: true };
   if (phase === 'waiting' && awaitsKeeper(lastEnd)) return { detail: 'waits until the keeper releases its volume' };
   const end = endText(lastEnd, memoryLimit);

@@ -23,6 +23,8 @@ export interface ToldContainer {
   readonly nextStartAtMs: number | null;
   /** The container that still has one of its volumes. */
   readonly waitsFor?: string;
+  /** It waits for the agent after a boot. */
+  readonly unconfirmed?: true;
   /** How the previous run ended. Null during the first run. */
   readonly lastEnd: string | null;
 }
@@ -76,6 +78,7 @@ function containerOf(fields: Fields): ToldContainer | null {
     oomKills: numberOf(fields.oomKills) ?? 0,
     configRefused: fields.configRefused === true,
     nextStartAtMs: numberOf(fields.nextStartAtMs),
+    ...(fields.unconfirmed === true ? { unconfirmed: true } : {}),
     ...(typeof fields.waitsFor === 'string' ? { waitsFor: fields.waitsFor } : {}),
     lastEnd: isFields(fields.lastEnd) ? describeEnd(fields.lastEnd) : null,
   };

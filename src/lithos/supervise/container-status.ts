@@ -6,7 +6,7 @@ import type { ContainerStatus } from '../tree/status.ts';
 import type { CgroupLeaves } from './cgroup-leaves.ts';
 import type { TreeConfigs } from './configs.ts';
 import { stillFailing } from './failing.ts';
-import { blockerOf } from './holders.ts';
+import { awaitsConfirmation, blockerOf } from './holders.ts';
 import type { Instance, State } from './state.ts';
 
 export interface StatusSources {
@@ -39,6 +39,7 @@ export function containerStatus(sources: StatusSources, state: State, instance: 
     ...failingOf(sources, instance),
     nextStartAtMs: instance.nextStartAtMs,
     waitsFor: blockerOf(state, instance) ?? undefined,
+    unconfirmed: awaitsConfirmation(state, instance) || undefined,
     image: instance.desired?.image ?? '',
     oomKills: instance.oomKills,
     oomKillAtMs: instance.oomKillAtMs,

@@ -37,3 +37,8 @@ export function blockerOf(state: State, { phase, desired }: Instance): string | 
   }
   return null;
 }
+
+/** Whether this waiting instance has a volume that another host may hold by now. */
+export function awaitsConfirmation({ isUnconfirmed }: State, { phase, desired }: Instance): boolean {
+  return isUnconfirmed && phase === 'waiting' && (desired?.volumes ?? []).some(({ expected }) => expected !== null);
+}

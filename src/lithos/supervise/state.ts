@@ -77,6 +77,8 @@ export interface Remembered {
 export interface State {
   readonly instances: ReadonlyMap<string, Instance>;
   readonly stopping: boolean;
+  /** The host has booted, and its volumes may have continued elsewhere. */
+  readonly isUnconfirmed: boolean;
   /** By `SANDBOX.PROCESS`. */
   readonly counts: ReadonlyMap<string, Counts>;
   /** By name, for instances that this tree has not seen yet. */
@@ -86,6 +88,7 @@ export interface State {
 export const initialState: State = {
   instances: new Map(),
   stopping: false,
+  isUnconfirmed: false,
   counts: new Map(),
   remembered: new Map(),
 };
@@ -130,6 +133,9 @@ export type Event =
   /** A user requests a restart of a running instance, or an earlier start of a waiting one. */
   | { readonly kind: 'restart'; readonly name: string; readonly nowMs: number }
   | { readonly kind: 'sleep' | 'wake'; readonly name: string; readonly nowMs: number }
+  | { readonly kind: 'booted' }
+  /** The configs are current, or the wait for that has reached its limit. */
+  | { readonly kind: 'confirmed'; readonly nowMs: number }
   | { readonly kind: 'tick'; readonly nowMs: number }
   | { readonly kind: 'shutdown'; readonly nowMs: number };
 

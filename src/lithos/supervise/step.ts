@@ -3,7 +3,7 @@ import type { DesiredInstance } from '../instance/desired.ts';
 import type { KnotStatus } from '../instance/knot-status.ts';
 import type { ContainerEnd } from '../tree/status.ts';
 import { failedAgain, withGap } from './failing.ts';
-import { blockerOf } from './holders.ts';
+import { awaitsConfirmation, blockerOf } from './holders.ts';
 import { isRefused } from './keep.ts';
 import {
   type Counts,
@@ -33,6 +33,7 @@ const sigterm = 15;
  * - A daemon with `restart: on-failure` that has exited with 0 starts again only on request or with a new definition.
  * - An instance with `sleep-after` that is new or asleep starts only on request.
  * - An instance does not start while another one has one of its exclusive volumes, unless their configs share it.
+ * - After a boot, an instance whose volume has an identity does not start until the configs are confirmed.
  */
 export function step(state: State, event: Event): Step {
   switch (event.kind) {
@@ -58,6 +59,10 @@ export function step(state: State, event: Event): Step {
       return fallAsleep(state, event.name, event.nowMs);
     case 'wake':
       return then(wake(state, event.name, event.nowMs), event.nowMs);
+    case 'booted':
+      return done({ ...state, isUnconfirmed: true });
+    case 'confirmed':
+      return due({ ...state, isUnconfirmed: false }, event.nowMs);
     case 'tick':
       return due(state, event.nowMs);
     case 'shutdown':
@@ -464,10 +469,10 @@ function killAtMs({ knot, stopSentAtMs, killSent }: Instance): number | null {
   return knot === null || stopSentAtMs === null || killSent ? null : stopSentAtMs + knot.killTimeoutMs + knotGraceMs;
 }
 
-/** Null: no start is planned, or it depends on the end of another instance. */
+/** Null: no start is planned, or it depends on a confirmation or the end of another instance. */
 function startAtMs(state: State, instance: Instance): number | null {
   const mayStart = instance.phase === 'waiting' && !state.stopping && blockerOf(state, instance) === null;
-  return mayStart ? instance.nextStartAtMs : null;
+  return mayStart && !awaitsConfirmation(state, instance) ? instance.nextStartAtMs : null;
 }
 
 function due(state: State, nowMs: number): Step {

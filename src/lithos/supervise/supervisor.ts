@@ -6,12 +6,14 @@ import type { DoorNetwork } from '../doors/network.ts';
 import type { ExecTarget } from '../instance/exec.ts';
 import { findKnots } from '../instance/state-dirs.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import { bootWaitMs, type Confirmation, waitsAtBoot } from '../tree/boot-wait.ts';
 import { logCheck } from '../tree/check-log.ts';
 import type { ReloadAnswer } from '../tree/client.ts';
 import { memoryFault, readKernelCgroups } from '../tree/host-faults.ts';
 import type { HostFault, RestartAnswer, TreeStatus } from '../tree/status.ts';
 import { diskMeter, volumePlaces } from '../volumes/disks.ts';
 import { busyTickMs, type Chores, type ChoresOptions, treeChores } from './chores.ts';
+import { confirmationWait } from './confirmation.ts';
 import { containerStatus, containerStatuses } from './container-status.ts';
 import { entranceOf } from './entrance.ts';
 import { type Shell, startShell } from './shell.ts';
@@ -35,6 +37,8 @@ export interface Supervisor
   logCheck(name: string, problem: string): void;
   /** Keeps what `stellwerk doctor` has found. */
   putFaults(faults: readonly HostFault[]): void;
+  /** Ends the wait of the containers with volumes after a boot. */
+  confirm(confirmation: Confirmation): void;
   /** Starts an instance that is asleep. Resolves when it runs, but after a few seconds at the latest. */
   rouse(name: string): Promise<void>;
   /** Returns the target for running an additional program in a container. */
@@ -67,6 +71,11 @@ export function supervisor(options: ChoresOptions): Supervisor {
   const { state, configs, knots, leaves, network } = shell;
   const chores = treeChores(options, shell, () => options.journal.treeStarts + reloads);
   const sources = { stateDir: master.stateDir, configs, leaves, network, nowMs };
+  const dispatch: Shell['dispatch'] = (event) => {
+    shell.dispatch(event);
+    planTick();
+  };
+  const bootWait = confirmationWait(options, dispatch, bootWaitMs);
   const measureDisks = diskMeter(() => volumePlaces(configs.loaded()));
 
   function planTick(): void {
@@ -104,12 +113,12 @@ export function supervisor(options: ChoresOptions): Supervisor {
     putFaults(found) {
       toldFaults = found;
     },
+    confirm: bootWait.confirm,
     async rouse(name) {
       const isSleepy = (): boolean =>
         network.statusOf(name).network?.sleep !== undefined && state().instances.get(name)?.phase !== 'running';
       for (const untilMs = performance.now() + rouseMs; isSleepy() && performance.now() < untilMs; ) {
-        shell.dispatch({ kind: 'wake', name, nowMs: nowMs() });
-        planTick();
+        dispatch({ kind: 'wake', name, nowMs: nowMs() });
         await pause(busyTickMs);
       }
     },
@@ -128,6 +137,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
       );
       knots.adopt(found.knots.map(({ name }) => name));
       leaves.cgroups()?.leaveService();
+      bootWait.start();
       configs.load();
       for (const name of found.dead) if (!state().instances.has(name)) knots.forget(name);
       tick();
@@ -146,6 +156,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
       refused: refusalTexts(configs.loaded()),
       checksVolumes: true,
       knowsSleep: true,
+      boot: { isWaiting: state().isUnconfirmed, waitsAtBoot: waitsAtBoot(master) },
       faults: faults(),
       ...network.status(),
     }),
@@ -169,16 +180,14 @@ export function supervisor(options: ChoresOptions): Supervisor {
       log.info(`${name}: restart, requested by ${by}`);
       const killTimeoutMs = instance.knot === null ? 0 : instance.knot.killTimeoutMs + knotGraceMs;
       const before = containerStatus(sources, state(), instance);
-      shell.dispatch({ kind: 'restart', name, nowMs: nowMs() });
-      planTick();
+      dispatch({ kind: 'restart', name, nowMs: nowMs() });
       return { before, withinMs: drainMs + killTimeoutMs + instance.desired.restartTimeoutMs + startMs };
     },
     shutdown() {
       for (const { name, stopSentAtMs } of state().instances.values()) {
         if ((stopSentAtMs ?? 0) > nowMs()) knots.get(name)?.signal('SIGTERM');
       }
-      shell.dispatch({ kind: 'shutdown', nowMs: nowMs() });
-      planTick();
+      dispatch({ kind: 'shutdown', nowMs: nowMs() });
       return Math.max(0, ...[...state().instances.values()].map(({ knot }) => knot?.killTimeoutMs ?? 0));
     },
     clean() {
@@ -191,6 +200,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
     close() {
       shell.close();
       timer.close();
+      bootWait.close();
     },
   };
 }

@@ -5,6 +5,7 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import type { LocalBlockage } from '../paths/api.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
+import type { Confirmation } from './boot-wait.ts';
 import type { LeaseEnds } from './leases.ts';
 import type { HostFault, RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
 
@@ -45,6 +46,8 @@ export interface TreeClient {
   /** Rejects while the sandbox has containers, and unless it has `allow-remove-volumes`. */
   removeVolumes(sandbox: string): Promise<void>;
   extendLeases(ends: LeaseEnds): Promise<void>;
+  /** Only for a tree whose status has `boot`. */
+  confirm(confirmation: Confirmation): Promise<void>;
   /** Replaces the faults of the last such request. They last as long as the tree. */
   putFaults(faults: readonly HostFault[]): Promise<void>;
   /** Tests the paths of containers now, which can take several seconds. Version 0.2.0 refuses this. */
@@ -135,6 +138,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     claimVolume: async (sandbox, volume, claim) => void (await ask('PUT', `/v1/volumes/${sandbox}/${volume}`, claim)),
     removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
     extendLeases: async (ends) => void (await ask('PUT', '/v1/leases', ends)),
+    confirm: async (confirmation) => void (await ask('PUT', '/v1/confirmation', confirmation)),
     putFaults: async (faults) => void (await ask('PUT', '/v1/faults', faults)),
     testPaths: async () => ((await ask('POST', '/v1/paths')) as { readonly blocked: LocalBlockage | null }).blocked,
     shutdown: async () => {

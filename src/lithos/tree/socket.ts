@@ -9,6 +9,7 @@ import { checkSender } from '../instance/check-sender.ts';
 import type { ExecRefusal } from '../instance/exec.ts';
 import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
 import { BadRequest } from './bad-request.ts';
+import { type Confirmation, parseConfirmation } from './boot-wait.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { parseCheckProblem } from './check-log.ts';
 import { parseFaults } from './host-faults.ts';
@@ -29,6 +30,7 @@ export interface SocketHandlers {
   claimVolume(name: string, claim: VolumeClaim): void;
   removeVolumes(sandbox: string): void;
   extendLeases(ends: LeaseEnds): void;
+  confirm(confirmation: Confirmation): void;
   putFaults(faults: readonly HostFault[]): void;
   testPaths(): unknown;
   shutdown(): unknown;
@@ -124,6 +126,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
       DELETE: () => handlers.removeVolumes(name),
     },
     '/v1/leases': { PUT: (body) => handlers.extendLeases(parseLeaseEnds(jsonOf(body))) },
+    '/v1/confirmation': { PUT: (body) => handlers.confirm(parseConfirmation(jsonOf(body))) },
     '/v1/faults': { PUT: (body) => handlers.putFaults(parseFaults(jsonOf(body))) },
     '/v1/paths': { POST: handlers.testPaths },
     '/v1/copies': { GET: handlers.copies },

@@ -33,6 +33,8 @@ export interface TreeStatus {
   readonly checksVolumes?: true;
   /** It knows `sleep-after`. Older trees omit the field. */
   readonly knowsSleep?: true;
+  /** The wait for a confirmation of the process configs. Trees before version 0.4.0 omit the field. */
+  readonly boot?: { readonly isWaiting: boolean; readonly waitsAtBoot: boolean };
   /** Version 0.2.0 omits the field. */
   readonly faults?: readonly HostFault[];
 }
@@ -90,6 +92,8 @@ export interface ContainerStatus {
   readonly nextStartAtMs: number | null;
   /** The container that still has one of its volumes. */
   readonly waitsFor?: string | undefined;
+  /** It has a volume, and waits after a boot until the agent has confirmed the process configs. */
+  readonly unconfirmed?: true | undefined;
   /** Empty if the container keeps running only because its config is unreadable. */
   readonly image: string;
   /** Number of OOM kills in the running container. */

@@ -37,7 +37,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel, outdated: [] })),
   'instance-failing': [{ name: 'shop/web', end: 'other', hints: [] }],
   'out-of-memory': [{ hints: [] }],
-  'instance-missing': [{ waitsFor: undefined }],
+  'instance-missing': [{ waitsFor: undefined }, { waitsFor: undefined, unconfirmed: true }],
   'instance-killed': [{ sandbox: 'app@shop' }],
   'render-failed': [{ hasLeft: false }],
   'scheduler-error': [{ step: 'load' }],

@@ -162,9 +162,21 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       );
       expect((await lostWrites()).filter((atMs) => atMs < recovered!.upTo)).toEqual([]);
 
-      await lost.switchOn();
+      // Its process configs still have the database, which must not accept writes into the outdated folder.
+      const starts = () =>
+        readFileSync(lost.path('log/stdio/app@ledger.log'), 'utf8').split('starting PostgreSQL').length;
+      const before = starts();
+      expect(before).toBeGreaterThan(1);
+      await lost.boot();
+      await lost.start('tree');
+      expect((await lost.tree.status()).containers.filter(({ name }) => name.includes('/db-'))).toMatchObject([
+        { phase: 'waiting', unconfirmed: true },
+      ]);
+      await lost.start('agent');
       await copied();
       await expect.poll(async () => (await snapshotsOn(lost)).live, patiently).toBe(null);
+      expect(starts()).toBe(before);
+      expect((await lost.tree.status()).boot).toEqual({ isWaiting: false, waitsAtBoot: true });
       expect((await snapshotsOn(lost)).snapshots.flatMap(({ marks }) => marks.map(({ reason }) => reason))).toContain(
         'diverged',
       );

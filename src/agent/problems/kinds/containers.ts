@@ -52,16 +52,19 @@ export const containerKinds = {
     manual:
       'in the last 15 minutes, the kernel has killed an instance, one of its processes or a job for lack of memory; it ends earlier if the instance is replaced',
   }),
-  'instance-missing': kind<{ readonly waitsFor: string | undefined }>({
+  'instance-missing': kind<{ readonly waitsFor: string | undefined; readonly unconfirmed?: true | undefined }>({
     severity: 'error',
     // An image may have to be read from a slow disk first.
     afterMs: 30_000,
     page: 'instance-log',
     causes: { appFailureRank: 3 },
-    advice: ({ waitsFor }) =>
-      waitsFor === undefined
+    advice: ({ waitsFor, unconfirmed }) => {
+      if (unconfirmed)
+        return 'The host has booted, and its volume may have continued elsewhere. It starts when the host has the schedule of a leader, or after a minute.';
+      return waitsFor === undefined
         ? 'Read the log of the tree: master.log in the default-log-dir of lithos.'
-        : `It starts when ${waitsFor} has ended, which still has its volume.`,
+        : `It starts when ${waitsFor} has ended, which still has its volume.`;
+    },
     manual: 'instances do not start',
   }),
   'instance-killed': kind<{ readonly sandbox: string }>({

@@ -1,0 +1,58 @@
+import { errorText } from '../../base/error-text.ts';
+import type { TreeLog } from '../logs/tree-log.ts';
+import { type Confirmation, type Folders, isBootWaitDue, noteEndOfBootWait, setWaitAtBoot } from '../tree/boot-wait.ts';
+import type { Event } from './state.ts';
+
+/** Holds back the containers with volumes after a boot. */
+export interface ConfirmationWait {
+  /** Must be called before the configs are loaded. */
+  start(): void;
+  confirm(confirmation: Confirmation): void;
+  close(): void;
+}
+
+export interface ConfirmationOptions {
+  readonly master: Folders;
+  readonly log: Pick<TreeLog, 'info' | 'warn'>;
+  readonly nowMs: () => number;
+}
+
+export function confirmationWait(
+  { master, log, nowMs }: ConfirmationOptions,
+  dispatch: (event: Event) => void,
+  limitMs: number,
+): ConfirmationWait {
+  // Not a deadline of step(), because the wall clock often jumps soon after a boot.
+  let timer: NodeJS.Timeout | undefined;
+
+  function end(): void {
+    clearTimeout(timer);
+    dispatch({ kind: 'confirmed', nowMs: nowMs() });
+    noteEndOfBootWait(master);
+  }
+
+  function giveUp(): void {
+    log.warn(
+      `no agent has confirmed the process configs in ${limitMs / 1_000} s; containers with volumes start anyway`,
+    );
+    try {
+      end();
+    } catch (error) {
+      log.warn(errorText(error));
+    }
+  }
+
+  return {
+    start() {
+      if (!isBootWaitDue(master)) return;
+      log.info('containers with volumes wait until the agent has confirmed the process configs');
+      dispatch({ kind: 'booted' });
+      timer = setTimeout(giveUp, limitMs);
+    },
+    confirm({ waitsAtBoot }) {
+      end();
+      setWaitAtBoot(master, waitsAtBoot);
+    },
+    close: () => clearTimeout(timer),
+  };
+}

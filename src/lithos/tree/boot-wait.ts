@@ -1,0 +1,45 @@
+// While a host is off, its volumes may continue on other hosts. After a boot, its process configs may therefore name
+// outdated folders, and a program would accept writes that the volume never gets.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { isObject } from '../../base/json.ts';
+import { removeFile, replaceFile } from '../../base/replace-file.ts';
+import type { MasterConfig } from '../config/master-config.ts';
+import { BadRequest } from './bad-request.ts';
+
+/** PUT /v1/confirmation of tree.sock: the process configs are current. */
+export interface Confirmation {
+  /** Whether the tree is to wait for a confirmation after each boot. */
+  readonly waitsAtBoot: boolean;
+}
+
+/** A host without an agent or a leader must still run its programs. */
+export const bootWaitMs = 60_000;
+
+export type Folders = Pick<MasterConfig, 'processesDir' | 'runtimeDir'>;
+
+const settingOf = ({ processesDir }: Folders): string => join(processesDir, '.wait-at-boot');
+/** A boot empties this folder, and a restart of the tree does not. */
+const endOf = ({ runtimeDir }: Folders): string => join(runtimeDir, 'boot-wait-ended');
+
+export function parseConfirmation(value: unknown): Confirmation {
+  if (isObject(value) && typeof value.waitsAtBoot === 'boolean') return { waitsAtBoot: value.waitsAtBoot };
+  throw new BadRequest('the body is {"waitsAtBoot": true or false}');
+}
+
+export function waitsAtBoot(folders: Folders): boolean {
+  return existsSync(settingOf(folders));
+}
+
+export function isBootWaitDue(folders: Folders): boolean {
+  return waitsAtBoot(folders) && !existsSync(endOf(folders));
+}
+
+export function noteEndOfBootWait(folders: Folders): void {
+  replaceFile(endOf(folders), '', { durable: false });
+}
+
+export function setWaitAtBoot(folders: Folders, isWanted: boolean): void {
+  if (!isWanted) removeFile(settingOf(folders));
+  else if (!waitsAtBoot(folders)) replaceFile(settingOf(folders), '', { durable: true });
+}
