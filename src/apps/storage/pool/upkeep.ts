@@ -108,8 +108,9 @@ export class Upkeep {
       await this.#attempt(volume, () =>
         context.inTurn(volume, async () => {
           await completePlan(context, volume);
-          const members = membersOf(volume);
-          for (const { id, removedAtMs } of expired(historyOf(context, volume)))
+          const due = expired(historyOf(context, volume));
+          const members = due.length === 0 ? new Set<string>() : membersOf(volume);
+          for (const { id, removedAtMs } of due)
             if (removedAtMs !== undefined || !members.has(id)) await store.delete(volume, id);
           this.#dropLeftovers(volume);
           if (!live.includes(volume) || !existsSync(context.live(volume))) return;
