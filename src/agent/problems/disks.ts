@@ -5,6 +5,7 @@ import { formatBytes } from '../../base/quantities.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
+import { emptyShare, lowShare } from './space.ts';
 
 const mebibyte = 2 ** 20;
 const minRoomBytes = 64 * mebibyte;
@@ -45,7 +46,10 @@ function poolFindings({ pool, shortage }: KeeperList): readonly Finding[] {
   const left = `${formatBytes(pool.freeBytes)} of ${formatBytes(pool.bytes)} left`;
   const taken = users.length === 0 ? '' : `. The space is taken by ${users.join(', ')}`;
   const message = `The pool of the volumes has ${left} and cannot grow, so timed snapshots are paused${taken}`;
-  return [{ ...declared('pool-full', { kept }), message }];
+  const share = pool.freeBytes / pool.bytes;
+  const finding = { ...declared('pool-full', { kept, isNearlyEmpty: share < emptyShare }), message };
+  // It takes the place of `disk-full`, which has no delay.
+  return [share < lowShare ? { ...finding, afterMs: 0 } : finding];
 }
 
 function limitFindings({ volumes }: KeeperList): readonly Finding[] {

@@ -1,4 +1,5 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
+import type { KeeperList } from '../../apps/storage/pool/api.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { SeriesSource } from '../../cantal/query/source.ts';
 import { isBelow } from '../../config/paths.ts';
@@ -9,15 +10,16 @@ import type { Finding } from './problem.ts';
 
 /** The trend is computed only below this share, so that a short burst on an empty disk is no alarm. */
 const trendShare = 0.15;
-const lowShare = 0.05;
-const emptyShare = 0.02;
+export const lowShare = 0.05;
+export const emptyShare = 0.02;
 /** On a very large disk, a small share is still enough. */
 const plentyBytes = 100 * 1024 ** 3;
 const minTrendMs = 600_000;
 const soonMs = { memory: 3_600_000, disk: 24 * 3_600_000, inodes: 24 * 3_600_000 } as const;
 
-export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly Finding[] {
+export function spaceFindings({ spaces, apps }: Pick<NodeFacts, 'spaces' | 'apps'>): readonly Finding[] {
   return spaces.flatMap((space) => {
+    if (isFullPool(space, apps?.kept)) return [];
     const { what, mount, free, all, shrinkPerMs, volumes = [] } = space;
     const share = free / all;
     const leftMs = shrinkPerMs === null ? Number.POSITIVE_INFINITY : free / shrinkPerMs;
@@ -37,6 +39,11 @@ export function spaceFindings({ spaces }: Pick<NodeFacts, 'spaces'>): readonly F
       },
     ];
   });
+}
+
+/** `pool-full` reports such a file system, and knows what takes its space. */
+function isFullPool({ what, all, volumes }: Space, kept: KeeperList | null | undefined): boolean {
+  return kept?.shortage !== undefined && what === 'disk' && volumes !== undefined && all === kept.pool.bytes;
 }
 
 const names = { memory: 'Memory', disk: 'Disk space', inodes: 'Inodes' } as const;

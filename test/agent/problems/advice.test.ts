@@ -24,8 +24,11 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'host-fault': [{ fix: 'boot another kernel', stopsApps: true }],
   'disk-full': [true, false].map((hasVolumes) => ({ isNearlyEmpty: true, hasVolumes })),
   'pool-full': [
-    { kept: undefined },
-    { kept: { volume: 'shop/db', kept: [true, true, false].map((isRemoved) => ({ id: 's1', isRemoved })) } },
+    { kept: undefined, isNearlyEmpty: true },
+    {
+      kept: { volume: 'shop/db', kept: [true, true, false].map((isRemoved) => ({ id: 's1', isRemoved })) },
+      isNearlyEmpty: false,
+    },
   ],
   'volume-limit': [{ volume: 'db', isReached: true }],
   'memory-low': [{ isNearlyEmpty: true }],

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { earlyDeletionEvents } from '../../../src/agent/events/of-pool.ts';
 import { diskFindings } from '../../../src/agent/problems/disks.ts';
+import { spaceFindings } from '../../../src/agent/problems/space.ts';
 import type { KeeperList, VolumeUsage } from '../../../src/apps/storage/pool/api.ts';
 
 const mebibyte = 2 ** 20;
@@ -17,6 +18,24 @@ function ofKeeper(more: Partial<KeeperList>) {
 }
 
 describe('the problems of a disk', () => {
+  it.each([
+    [[], 100, ['pool-full warning 0', 'disk-full /srv']],
+    [[], 10, ['pool-full error 0', 'disk-full /srv']],
+    [undefined, 10, ['disk-full /volumes', 'disk-full /srv']],
+  ])('with the shortage %j and %d MiB in the pool are %j', (shortage, free, expected) => {
+    const kept = { pool: { ...pool, freeBytes: free * mebibyte }, volumes: {}, ...(shortage && { shortage }) };
+    const disk = { what: 'disk', free: kept.pool.freeBytes, all: pool.bytes, shrinkPerMs: null } as const;
+    const spaces = [
+      { ...disk, mount: '/volumes', volumes: ['app@shop/rows'] },
+      { ...disk, mount: '/srv' },
+    ];
+    const facts = { spaces, apps: { host: [], router: [], state: null, kept } };
+    expect([
+      ...diskFindings(facts).map(({ kind, severity, afterMs }) => `${kind} ${severity} ${afterMs}`),
+      ...spaceFindings(facts).map(({ kind, file }) => `${kind} ${file}`),
+    ]).toEqual(expected);
+  });
+
   it.each([
     [0, 0, ['no-room-for-release']],
     [100, 300, ['no-room-for-release']],

@@ -2,6 +2,7 @@ import { freeingCommands, keptText } from '../../../apps/storage/model/disk.ts';
 import type { VolumeUsage } from '../../../apps/storage/pool/api.ts';
 import { advice, stellwerk } from '../../../base/advice.ts';
 import { kind } from './declaration.ts';
+import { nearlyEmpty, type Shortage } from './hosts.ts';
 
 const seeDisk = advice`See what takes the space and what can be freed: ${stellwerk('disk')}`;
 
@@ -15,8 +16,9 @@ export const diskKinds = {
     manual:
       'the [room for images](pool.md#one-budget-for-the-disk) is less than the largest image of an app on the host, or than 64 MiB',
   }),
-  'pool-full': kind<{ readonly kept: Pick<VolumeUsage, 'volume' | 'kept'> | undefined }>({
+  'pool-full': kind<Shortage & { readonly kept: Pick<VolumeUsage, 'volume' | 'kept'> | undefined }>({
     severity: 'warning',
+    except: nearlyEmpty,
     afterMs: 10_000,
     page: 'host',
     advice({ kept }) {
@@ -24,7 +26,8 @@ export const diskKinds = {
       const commands = freeingCommands(kept).map((each, index) => (index === 0 ? each : [', then ', each]));
       return advice`If you no longer need ${keptText(kept)}, delete that data for good: ${commands}. ${seeDisk}`;
     },
-    manual: 'the [pool](pool.md#a-full-pool) is nearly full and cannot grow, so timed snapshots pause',
+    manual:
+      'the [pool](pool.md#a-full-pool) is nearly full and cannot grow, so timed snapshots pause; it replaces `disk-full` for the pool, and has no delay below 5 %',
   }),
   'volume-limit': kind<{ readonly volume: string; readonly isReached: boolean }>({
     severity: 'warning',

@@ -1,11 +1,11 @@
 import { advice, stellwerk } from '../../../base/advice.ts';
 import { kind } from './declaration.ts';
 
-interface Shortage {
+export interface Shortage {
   readonly isNearlyEmpty: boolean;
 }
 
-const nearlyEmpty = {
+export const nearlyEmpty = {
   applies: ({ isNearlyEmpty }: Shortage) => isNearlyEmpty,
   severity: 'error',
   manual: 'below 2 %',
