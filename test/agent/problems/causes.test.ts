@@ -4,6 +4,8 @@ import { groupByCause, type Member, symptomLines, ungrouped } from '../../../src
 import type { ContainerFacts } from '../../../src/agent/problems/facts.ts';
 import { instanceFindings } from '../../../src/agent/problems/instances.ts';
 import { remember } from '../../../src/agent/problems/memory.ts';
+import { withoutOtherApps } from '../../../src/agent/problems/of-app.ts';
+import { readProblems } from '../../../src/agent/problems/problem.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 
 function member(kind: string, part: Partial<Member> = {}): Member {
@@ -140,4 +142,17 @@ describe('an app', () => {
     const processes = { web: { release: 2, wanted: 2, unplaced: { n1: 'full', n2: 'lost' } } };
     expect(ofLeader({ instances, processes })).toMatchObject([{ kind: 'app-degraded', lostHosts: ['n3', 'n2'] }]);
   });
+});
+
+it('the status of an app has no problems and symptoms of other apps', () => {
+  const problem = (message: string, more: object = {}) => ({ kind: 'any', message, since: 0, ...more });
+  const ofApps = [problem('own', { app: 'shop' }), problem('other', { app: 'wiki' })];
+  const all = readProblems([
+    problem('lost host', { symptoms: ofApps }),
+    ...ofApps,
+    problem('role of the other', { role: 'wiki' }),
+    problem('router', { role: 'router' }),
+  ]);
+  const left = ungrouped(withoutOtherApps(all, 'shop', ['shop', 'wiki']));
+  expect(left.map(({ message }) => message)).toEqual(['lost host', 'own', 'own', 'router']);
 });

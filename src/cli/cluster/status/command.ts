@@ -1,11 +1,13 @@
 import { Command } from 'commander';
 import type { Overview } from '../../../agent/overview/api.ts';
+import { withoutOtherApps } from '../../../agent/problems/of-app.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { type DatacentersView, datacentersPath, type SiteView } from '../../../datacenters/api.ts';
 import { plainText } from '../../../terminal/plain.ts';
+import { counted } from '../../apps/deploy/report.ts';
 import { type MeasuredApp, measuredApps } from '../../apps/requests.ts';
 import { withStage } from '../../apps/stage-option.ts';
 import { appListLines } from '../../apps/status-list.ts';
@@ -73,7 +75,7 @@ async function statusOf(
   return {
     text: json
       ? `${JSON.stringify({ ...summaryOf(overview), apps, idleVolumes, ...(datacenters === null ? {} : { datacenters }) })}\n`
-      : textOf(overview, apps, app === null, troubledSites) +
+      : (app === null ? wholeText(overview, apps, troubledSites) : appText(overview, apps, app, view.names ?? [])) +
         plainText(idleVolumeLines(idleVolumes)) +
         plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),
     isFine: overview.problems.length === 0 && !apps.some(hasProblem) && troubledSites.length === 0,
@@ -93,19 +95,24 @@ function needsAttention({ state, figures }: SiteView): boolean {
   return figures.errors > 0 || figures.nodes.alive < figures.nodes.known;
 }
 
-function textOf(
-  overview: Overview,
-  apps: readonly MeasuredApp[],
-  isWhole: boolean,
-  troubledSites: readonly string[],
-): string {
+function wholeText(overview: Overview, apps: readonly MeasuredApp[], troubledSites: readonly string[]): string {
   const { now, problems } = overview;
-  if (isWhole) {
-    const troubled = apps.filter(hasProblem).map(({ name }) => name);
-    return clusterText(overview, troubled, troubledSites) + plainText(appListLines(apps, now, problems));
-  }
+  const troubled = apps.filter(hasProblem).map(({ name }) => name);
+  return clusterText(overview, troubled, troubledSites) + plainText(appListLines(apps, now, problems));
+}
+
+/** The exit code counts the problems of other apps too, so a line must explain it. */
+function appText(
+  { now, problems }: Overview,
+  apps: readonly MeasuredApp[],
+  name: string,
+  names: readonly string[],
+): string {
+  const shown = withoutOtherApps(problems, name, names);
+  const others = problems.length - shown.length;
   return plainText([
-    ...problems.flatMap((problem) => [...problemLines(problem, now), '']),
+    ...shown.flatMap((problem) => [...problemLines(problem, now), '']),
+    ...(others === 0 ? [] : [`Other apps have ${counted(others, 'problem')}. See:  stellwerk status --all`, '']),
     ...apps.flatMap((app) => [...appLines(app, now), '', 'releases', ...releaseLines(app)]),
   ]);
 }
