@@ -113,6 +113,7 @@ describe('an action', () => {
     const seen: HttpRequest[] = [];
     const { addr } = await server(
       route('POST', '/v1/wait_action', (request) => replies[seen.push(request) - 1] ?? problem(500, 'too many')),
+      route('GET', '/v1/overview', () => json({ problems: [{ kind: 'scheduler-error', message: 'main.lua:3' }] })),
     );
     const cluster = { ...agentClient(`http://${addr}`, null), user: 'anna' };
     return { answer: await sendAction(cluster, 'shop', { action: 'resume' }, patienceMs), seen };
@@ -128,6 +129,12 @@ describe('an action', () => {
     expect(seen[2]?.body).toEqual({ button: { role: 'shop', action: 'resume', by: 'anna' } });
     expect(seen.map(({ idempotencyKey }) => idempotencyKey === seen[0]?.idempotencyKey)).toEqual([true, true, false]);
   });
+
+  it.each([problem(504, 'its time was up'), json({ error: 'h1 is reading the snapshot.', retry: true })])(
+    'names the failure of the scheduler when its time is up',
+    (reply) =>
+      expect(send([reply], 0)).rejects.toThrow(/(504\)|snapshot\.)\nThe scheduler has failed meanwhile: main.lua:3/),
+  );
 
   it('fails with the reason', async () => {
     await expect(send([json({ error: 'no such app' })])).rejects.toThrow('no such app');

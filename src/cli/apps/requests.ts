@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/overview/api.ts';
+import type { ProblemKind } from '../../agent/problems/kinds/all.ts';
 import type {
   ActionAnswer,
   AllUsageView,
@@ -43,29 +44,47 @@ const roundSeconds = 15;
  * scheduler's refusal, or AgentUnreachable if there is no leader.
  */
 export async function sendAction(
-  cluster: Pick<Cluster, 'post' | 'user'>,
+  cluster: Pick<Cluster, 'get' | 'post' | 'user'>,
   role: string,
   action: AppAction | HostsAction,
   patienceMs = usualPatienceMs,
 ): Promise<ActionResult> {
   const body = { button: { role, by: cluster.user, ...action } };
   const endMs = performance.now() + patienceMs;
+  // The last answer does not tell that failing rounds have used the time up.
+  let failure = '';
   for (;;) {
     // The leader remembers its answer to a key, so `retry` needs a new one.
     const options = { timeoutMs: (roundSeconds + 10) * 1000, headers: { 'idempotency-key': randomUUID() } };
-    const reply = await patiently(
-      () => cluster.post(`/v1/wait_action?deadline=${roundSeconds}`, body, options),
-      endMs - performance.now(),
-    );
+    const send = async (): Promise<ClientReply> => {
+      const reply = await cluster.post(`/v1/wait_action?deadline=${roundSeconds}`, body, options);
+      if (reply.status === 504) failure = (await schedulerFailure(cluster)) || failure;
+      return reply;
+    };
+    const reply = await patiently(send, endMs - performance.now()).catch((error: unknown) => {
+      throw error instanceof AgentUnreachable && failure !== '' ? new AgentUnreachable(error.message + failure) : error;
+    });
     const answer = (reply.status === 204 ? null : accepted(reply)) as ActionAnswer | null;
     if (typeof answer !== 'object' || answer === null)
       throw new Ignored(
         `the scheduler has ignored "${action.action}" for ${role}; does it use the module stellwerk/apps?`,
       );
     if (!('error' in answer)) return answer;
-    if (answer.retry !== true || performance.now() >= endMs) throw new Refusal(answer);
+    if (answer.retry !== true) throw new Refusal(answer);
+    if (performance.now() >= endMs)
+      throw new Refusal({ ...answer, error: answer.error + (failure || (await schedulerFailure(cluster))) });
     await sleep(100);
   }
+}
+
+/** Further lines for an error. Empty if the scheduler works, or if that is unknown. */
+async function schedulerFailure(cluster: Pick<Cluster, 'get'>): Promise<string> {
+  const reply = await cluster.get('/v1/overview?brief').catch(() => null);
+  const { problems = [] } = reply?.status === 200 ? (reply.value as Partial<Overview>) : {};
+  const found = problems.find(({ kind }) => kind === ('scheduler-error' satisfies ProblemKind));
+  return found === undefined
+    ? ''
+    : `\nThe scheduler has failed meanwhile: ${found.message}\nSee:  stellwerk status --all`;
 }
 
 /** Repeats a request while no agent or no leader answers. */
