@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { damageWarnings } from '../../src/apps/storage/model/damage-view.ts';
 import { lostVolumes } from '../../src/apps/storage/model/volume-view.ts';
 import { replicasOf } from '../../src/apps/storage/replication/plan.ts';
+import { programOf } from '../support/model-cluster.ts';
 import type { Machine } from './data-model/machine.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 
@@ -90,6 +91,26 @@ describe('the reading of a snapshot', () => {
     home.pool!.reports.set('data', { inspected: identity(cluster).inspection?.token, damaged_snapshots: snapshot });
     expect((await restore()).error).toContain(`stellwerk pool salvage shop/data ${snapshot}`);
     expect(identity(cluster).generation).toBe(1);
+  });
+
+  it.each(['sound', 'damaged'])('comes before a rollback with the data stops anything, if it is %s', async (state) => {
+    const { cluster, home } = await clusterWith({});
+    await cluster.deploy(['data'], { prepare: programOf('second') }, 'second');
+    await cluster.pass(12);
+    expect(cluster.app!.updates[0]!.outcome).toBe('done');
+    letVerify(home);
+    const snapshot = cluster.app!.releases.at(-1)!.left!.snapshots.data!;
+    const rollBack = () => cluster.round({ action: 'rollback', withData: true });
+    const before = cluster.app!.instances;
+    expect(await rollBack()).toMatchObject({ retry: true });
+    expect(identity(cluster).inspection).toMatchObject({ host: home.name, snapshot });
+    expect([cluster.app!.release, cluster.app!.instances]).toEqual([2, before]);
+    const inspected = identity(cluster).inspection?.token;
+    home.pool!.reports.set('data', { inspected, damaged_snapshots: state === 'damaged' ? snapshot : undefined });
+    cluster.ledger('data').acceptedLoss = 2;
+    expect([await rollBack(), identity(cluster).generation]).toMatchObject(
+      state === 'sound' ? [{ release: 1 }, 2] : [{ error: expect.stringContaining('is damaged') }, 1],
+    );
   });
 });
 

@@ -1,4 +1,4 @@
-// Reads the snapshots that the scheduler is about to promote without their source: for a restore, or after a loss.
+// Reads the snapshots that the scheduler is about to promote without their source: for a restore or a rollback, or after a loss.
 import type { StoredFacts } from '../host/facts.ts';
 import type { AppsState } from '../model/state.ts';
 import type { Keeper, KeeperList, Snapshot } from './pool/api.ts';

@@ -134,7 +134,10 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await deploy({ prepare: ['/bin/sh', '-c', ':'] })).toMatch(/save +a snapshot of data/);
       await cluster.until('a write', write);
       const last = acknowledged.get(count);
-      expect((await cluster.act('ledger', { action: 'rollback', withData: true })).status).toBe(200);
+      // The host reads the snapshot first.
+      const rollBack = async () => (await cluster.act('ledger', { action: 'rollback', withData: true })).value;
+      expect(await rollBack()).toMatchObject({ retry: true });
+      await expect.poll(rollBack, patiently).toMatchObject({ release: 1 });
       await expect
         .poll(async () => (await cluster.app('ledger')).updates[0], patiently)
         .toMatchObject({ release: 1, outcome: 'done' });

@@ -113,6 +113,8 @@ function of_app.rollback(round, app, button, sender)
   local snapshots, lack
   if button.withData then snapshots, lack = saving.snapshots_of(round, app, number, spec) end
   if lack then return { error = lack } end
+  refused = snapshots and saving.inspect(round, app, snapshots)
+  if refused then return refused end
   leftovers.adopt(round, app, spec)
   local prepared = not snapshots and func.filter(app.releases, function(each) return each.prepare and each.number > number end)[1]
   local begun = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false, snapshots)

@@ -67,6 +67,11 @@ function damage.inspect(round, app, name, host, snapshot)
   return damage.is_reading(round, app, name, host)
 end
 
+--- The answer to an action that waits for `damage.inspect`.
+---@param host Host
+---@return Answer
+function damage.not_yet(host) return { error = ('%s is reading the snapshot. Try again in a moment.'):format(host.name), retry = true } end
+
 --- Has all hosts read their copies of a lost volume, once for each loss.
 ---@param round Round
 ---@param app AppState

@@ -119,7 +119,7 @@ function promote.apply(round, app, button)
       due[name], is_reading = snapshot, damage.inspect(round, app, name, host, snapshot) or is_reading
     end
   end
-  if is_reading then return { error = ('%s is reading the snapshot. Try again in a moment.'):format(host.name), retry = true } end
+  if is_reading then return damage.not_yet(host) end
   for _, name in ipairs(func.keys(due)) do
     local before = app.identities[name]
     local identity = promote.claim(round, app, name, host, due[name], (button.ids or {})[name])

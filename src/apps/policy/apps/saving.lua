@@ -127,6 +127,20 @@ function saving.snapshots_of(round, app, number, spec)
   return found
 end
 
+--- Has the hosts read the snapshots while the programs still run. Returns the answer for as long as that lasts.
+---@param round Round
+---@param app AppState
+---@param snapshots table<string, string>
+---@return Answer?
+function saving.inspect(round, app, snapshots)
+  local answer
+  for name, snapshot in pairs(snapshots) do
+    local host = round:host(app.volumes[name])
+    if damage.inspect(round, app, name, host, snapshot) then answer = damage.not_yet(host) end
+  end
+  return answer
+end
+
 --- The release serves from now on, even if it fails to start: the one that it replaces must not meet the old data.
 ---@param round Round
 ---@param app AppState
