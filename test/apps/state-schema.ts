@@ -286,6 +286,7 @@ const volume = record<VolumeState>({
   copies: optional(table(oneOf('new', 'current', 'behind'))),
   damaged_copies: optional(table(number)),
   damaged: flag,
+  fallback: optional(record<At<VolumeState, 'fallback'>>({ host: optional(text), obstacles: table(text) })),
   inspection: optional(
     record<At<VolumeState, 'inspection'>>({ token: text, at: number, host: optional(text), snapshot: optional(text) }),
   ),
@@ -338,6 +339,7 @@ const app = record<AppState>({
   renamed: optional(table(text)),
   dropped: optional(table(number)),
   removals: optional(table(record<Removal>({ id: text, generation: number }))),
+  source_volumes: optional(table(text)),
   orders: optional(list(order)),
   removed: flag,
   releases: list(keptRelease),

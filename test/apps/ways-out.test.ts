@@ -1,13 +1,17 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { lostSnapshots } from '../../src/agent/apps/lost-snapshots.ts';
+import { appFindings } from '../../src/agent/problems/apps.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
 import type { TaskView } from '../../src/apps/storage/backup/api.ts';
 import { choose } from '../../src/apps/storage/model/choose.ts';
 import type { VolumeState } from '../../src/apps/storage/model/state.ts';
 import type { SnapshotView, VolumeView } from '../../src/apps/storage/model/view.ts';
+import { lostVolumes } from '../../src/apps/storage/model/volume-view.ts';
 import { type Evidence, waysOut } from '../../src/apps/storage/model/ways-out.ts';
 import { adviceText } from '../../src/base/advice.ts';
 import { moveFirstLines, volumesOfHost, waysLines } from '../../src/cli/apps/lost-volumes.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
+import { releaseFrom } from './data-model/sequence.ts';
 
 function waysFor(identity: Partial<VolumeState>, evidence: Evidence): readonly string[] {
   const identities = { data: { host: 'a', ...identity } };
@@ -71,6 +75,7 @@ it.each(['in use', 'of a removed app'])('forget names the copy of a volume %s, a
     expect.stringContaining(`stellwerk forget --undo ${home.name}`),
     expect.stringContaining(`Switch ${home.name} off first`),
     `  To continue from its copy on ${copy}: stellwerk move shop/data`,
+    expect.stringContaining('No leader has checked yet'),
   ]);
   home.link = 'off';
   cluster.machines.splice(cluster.machines.indexOf(home), 1);
@@ -97,7 +102,7 @@ describe('volumes of one process, of which the first has neither a copy nor a ba
   it('get one command that keeps the copy, and it works', async () => {
     const { cluster, home, copy, lines } = await lose();
     const way = `with "cache" empty: stellwerk move shop/data ${copy} --use-copy --empty`;
-    expect([lines[0], lines.slice(3)]).toEqual([
+    expect([lines[0], lines.slice(3, -1)]).toEqual([
       expect.stringContaining('shop/cache, shop/data'),
       [expect.stringContaining(way)],
     ]);
@@ -112,9 +117,78 @@ describe('volumes of one process, of which the first has neither a copy nor a ba
   });
 
   it('change their host before the restore of a backup', async () => {
-    expect((await lose(backupAt(60))).lines.at(-1)).toMatch(
+    expect((await lose(backupAt(60))).lines.at(-2)).toMatch(
       /move shop\/data (\w+) --empty, and then: stellwerk backups restore shop\/data --host \1$/,
     );
+  });
+});
+
+describe('the advice for a lost host', () => {
+  /** All hosts have the label that `db` needs. `other` has no copy. */
+  async function lose(storage: object = {}, manifest: Record<string, string[]> = { db: ['data'] }) {
+    const cluster = new PoolCluster(1);
+    for (const machine of cluster.machines) machine.labels = { disk: 'ssd' };
+    const release = releaseFrom(manifest, 'first', { storage } as never);
+    const db = { ...release.processes.db!, labels: { disk: 'ssd' } };
+    await cluster.round(cluster.upload({ ...release, processes: { ...release.processes, db } }));
+    await cluster.pass(12);
+    const home = cluster.home('data')!;
+    home.reboot();
+    home.link = 'off';
+    await cluster.pass(2);
+    const copies = cluster.app!.identities!.data!.copies ?? {};
+    const [copy, other] = cluster.connected.toSorted((a, b) => Number(b.name in copies) - Number(a.name in copies));
+    const status = () => lostVolumes(cluster.app!, { hosts: cluster.state.hosts }).map(({ text }) => text);
+    const forget = () => waysLines({ state: cluster.state }, volumesOfHost(cluster.state, home.name), 'lost');
+    return { cluster, copy: copy!, other: other!, status, forget };
+  }
+  const move = { action: 'move', process: 'data', careful: true };
+
+  it.each([{}, { failover: 'auto' }])('says what the host of the copy lacks, with %j', async (data) => {
+    const { cluster, copy, status, forget } = await lose({ data });
+    copy.labels = {};
+    await cluster.round();
+    const first = `first correct why ${copy.name} cannot take it (label disk is unset, not ssd), and then run: stellwerk move`;
+    expect([status()[0], forget().at(-1)]).toEqual([expect.stringContaining(first), expect.stringContaining(first)]);
+    expect(await cluster.round(move)).toHaveProperty('error');
+    copy.labels = { disk: 'ssd' };
+    await cluster.round();
+    expect(status()[0]).not.toContain('first correct');
+    expect(await cluster.round(move)).toMatchObject({ host: copy.name });
+    expect(cluster.app!.identities!.data!.fallback).toBeUndefined();
+  });
+
+  it('names a host that accepts an empty volume', async () => {
+    const { cluster, copy: first, other, status } = await lose({ data: { copies: 0 } });
+    cluster.drained.add(first.name);
+    await cluster.round();
+    expect(status()[0]).toContain(`without its data: stellwerk move shop/db ${other.name} --empty`);
+    other.labels = {};
+    await cluster.round();
+    expect(status()[0]).toContain(`without its data: first correct why ${first.name} cannot take it (drained)`);
+    other.labels = { disk: 'ssd' };
+    expect(await cluster.round({ ...move, host: other.name, data: 'empty' })).not.toHaveProperty('error');
+  });
+
+  it('keeps the copy, also for a process that has only the volume without one', async () => {
+    const { copy, status } = await lose({ cache: { copies: 0 } }, { db: ['cache', 'data'], worker: ['cache'] });
+    expect(status()).toEqual(Array(2).fill(expect.stringContaining(`${copy.name} --use-copy --empty`)));
+  });
+
+  it('is not ranked by the problem, which knows no times', async () => {
+    const { cluster, status } = await lose();
+    const found = appFindings({ apps: { host: [], router: [], state: cluster.state } });
+    const [same, rest] = found.find(({ kind }) => kind === 'volume-lost')!.message.split('For the other ways');
+    expect([status()[0]!.startsWith(same!), same]).toEqual([true, expect.not.stringContaining('stellwerk')]);
+    expect(rest).toContain('stellwerk status shop');
+  });
+
+  it('gets the snapshots of the hosts, which are not asked otherwise', async () => {
+    const { cluster } = await lose();
+    const list = vi.fn(async () => ({ volumes: [], landmarks: [], formerNames: [], silent: {} }));
+    const snapshotsFor = lostSnapshots(list);
+    expect([await snapshotsFor([{ ...cluster.app!, identities: {} }]), list.mock.calls]).toEqual([undefined, []]);
+    expect(await snapshotsFor([cluster.app!])).toEqual([]);
   });
 });
 

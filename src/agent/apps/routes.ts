@@ -16,6 +16,7 @@ import {
   unprotectedNotes,
 } from '../../apps/storage/model/copy-view.ts';
 import { damageWarnings } from '../../apps/storage/model/damage-view.ts';
+import type { VolumesView } from '../../apps/storage/model/view.ts';
 import { idleVolumes } from '../../apps/storage/model/volume-view.ts';
 import { type Period, parsePeriod } from '../../apps/usage/period.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
@@ -25,6 +26,7 @@ import type { Remote } from '../../cantal/remote/remote.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { AppChanges } from './app-changes.ts';
+import { lostSnapshots } from './lost-snapshots.ts';
 import type { Releases } from './releases.ts';
 
 export interface AppRoutesOptions {
@@ -38,6 +40,7 @@ export interface AppRoutesOptions {
   readonly notes: (state: AppsState) => Promise<ReadonlyMap<string, HostNotes>>;
   readonly certificates: AppDetails['certificates'];
   readonly backups: () => BackupsView;
+  readonly volumes: () => Promise<VolumesView>;
   readonly remote: Remote;
   /** The routes of verwalter. */
   readonly scheduling: readonly Route[];
@@ -45,15 +48,17 @@ export interface AppRoutesOptions {
 
 export function appRoutes(options: AppRoutesOptions): readonly Route[] {
   let notes: ReadonlyMap<string, HostNotes> = new Map();
-  async function hostDetails(state: AppsState, isFresh = true) {
-    if (isFresh) notes = await options.notes(state);
-    return { notes, idle: idleVolumes(state, notes) };
+  const snapshotsFor = lostSnapshots(options.volumes);
+  async function hostDetails(state: AppsState, apps: readonly AppState[], isFresh = true) {
+    const [volumes, fresh] = await Promise.all([snapshotsFor(apps), isFresh ? options.notes(state) : null]);
+    notes = fresh ?? notes;
+    return { notes, volumes, idle: idleVolumes(state, notes) };
   }
 
   function viewOf(
     state: AppsState,
     app: AppState,
-    { notes, idle }: Awaited<ReturnType<typeof hostDetails>>,
+    { notes, volumes, idle }: Awaited<ReturnType<typeof hostDetails>>,
     isAlone = true,
     backups = options.backups(),
   ): AppView {
@@ -63,7 +68,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       ...(isAlone && { changes: ({ at }) => options.changesOf(app.name, at) }),
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
-      evidence: { storage, idle, backups },
+      evidence: { storage, idle, volumes, backups },
       warnings: [
         ...storageWarnings(state, app).map(({ text }) => text),
         ...transferWarnings(storage),
@@ -106,8 +111,8 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     return measureUsage(options.remote, { apps: processes, isTrafficOnly, ...period }, Date.now());
   };
   const one = ofApp('', 'one app; ?unless=TAG waits for a change', async (app, { query }, state) => {
-    if (!query.has('unless')) return json(viewOf(state, app, await hostDetails(state)));
-    return json({ ...viewOf(state, app, await hostDetails(state, false)), tag: options.changes.tagOf(app) });
+    if (!query.has('unless')) return json(viewOf(state, app, await hostDetails(state, [app])));
+    return json({ ...viewOf(state, app, await hostDetails(state, [app], false)), tag: options.changes.tagOf(app) });
   });
 
   return [
@@ -116,11 +121,11 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       if (state === null)
         return json({ domain: null, apps: [], names: [], outdated: [], idleVolumes: [] } satisfies AppsView);
       const only = query.get('only');
-      const details = await hostDetails(state, only !== '');
-      const [all, backups] = [appsOf(state), options.backups()];
-      const apps = all
-        .filter(({ name }) => name === (only ?? name))
-        .map((app) => viewOf(state, app, details, only !== null, backups));
+      const all = appsOf(state);
+      const shown = all.filter(({ name }) => name === (only ?? name));
+      const details = await hostDetails(state, shown, only !== '');
+      const backups = options.backups();
+      const apps = shown.map((app) => viewOf(state, app, details, only !== null, backups));
       const outdated = Object.entries(state.hosts).flatMap(([name, host]) =>
         can(levelOfHost(host), 'manifest-keys') ? [] : name,
       );

@@ -195,6 +195,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         doors: () => host.table,
         notes: notes.byHost,
         backups: storage.backupStatus,
+        volumes: storage.volumes,
         certificates: router.certificates,
         remote: options.remote,
         scheduling,

@@ -51,11 +51,12 @@ function ofCopies(state: AppsState): readonly Finding[] {
 function ofApp(app: AppState, hosts: AppsState['hosts'] | undefined): readonly Finding[] {
   const common = { host: null, role: app.name, app: app.name };
   const warnings = appWarnings(app, { hosts }).map(
-    ({ kind, subject, text }): Finding => ({
+    ({ kind, subject, text, summary = text }): Finding => ({
       ...common,
       ...declared(kind, { app: app.name }),
       subject,
-      message: text,
+      // The checks do not know the times of copies and snapshots, so they cannot rank the ways out of a lost volume.
+      message: summary,
       lostHosts: lostHostsOf(app, subject.slice(app.name.length + 1)),
     }),
   );

@@ -108,6 +108,8 @@ export interface AppState {
   readonly dropped?: Table<number>;
   /** By the name of a removed volume: the one that `volume remove --undo` brings back. */
   readonly removals?: Table<Removal>;
+  /** `sourceVolumes` of its last release, for the volumes that exist. It stays when the app is removed. */
+  readonly source_volumes?: Table<string>;
   /** What hosts have still to do with the folders and snapshots of its volumes. */
   readonly orders?: readonly VolumeOrder[];
   readonly removed?: true;

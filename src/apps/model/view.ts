@@ -187,11 +187,18 @@ export interface AppWarning {
   /** `APP/PROCESS` or `APP/JOB` */
   readonly subject: string;
   readonly text: string;
+  /** The part of `text` that is true without the evidence. Absent: all of it. */
+  readonly summary?: string;
 }
 
 export function appWarnings(app: AppState, evidence: Evidence = {}): readonly AppWarning[] {
   const lost = lostVolumes(app, evidence).map(
-    ({ process, text }): AppWarning => ({ kind: 'volume-lost', subject: `${app.name}/${process}`, text }),
+    ({ process, text, summary }): AppWarning => ({
+      kind: 'volume-lost',
+      subject: `${app.name}/${process}`,
+      text,
+      summary,
+    }),
   );
   const jobs = Object.entries(app.jobs).flatMap(
     ([name, { failures = 0, last, unplaced, timer }]): readonly AppWarning[] => {

@@ -6,10 +6,12 @@ local copies = require 'stellwerk/apps/copies'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
 local failover = require 'stellwerk/apps/failover'
+local fallback = require 'stellwerk/apps/fallback'
 local feedback = require 'stellwerk/apps/feedback'
 local images = require 'stellwerk/apps/images'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
+local leftovers = require 'stellwerk/apps/leftovers'
 local orders = require 'stellwerk/apps/orders'
 local rebalance = require 'stellwerk/apps/rebalance'
 local releases = require 'stellwerk/apps/releases'
@@ -51,9 +53,11 @@ function apps.schedule(input)
       releases.prune(round, app)
       sleep.allow(round, app)
     end
+    leftovers.keep_names(app)
   end
   domains.settle(round)
   backups.decide(round)
+  fallback.step(round)
   images.finish(round)
   doors.assign(round)
   tunnels.step(round)

@@ -11,6 +11,7 @@ import domains from './apps/domains.lua';
 import doors from './apps/doors.lua';
 import drill from './apps/drill.lua';
 import failover from './apps/failover.lua';
+import fallback from './apps/fallback.lua';
 import feedback from './apps/feedback.lua';
 import handover from './apps/handover.lua';
 import images from './apps/images.lua';
@@ -66,6 +67,7 @@ const steps = {
   doors,
   drill,
   failover,
+  fallback,
   feedback,
   handover,
   images,

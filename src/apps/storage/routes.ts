@@ -16,7 +16,7 @@ import {
   operationMs,
   operationNames,
 } from './model/operations.ts';
-import { volumesPath, volumesView } from './model/view.ts';
+import { type VolumesView, volumesPath, volumesView } from './model/view.ts';
 import { type Keeper, KeeperError, type KeeperList } from './pool/api.ts';
 
 export interface VolumeRoutesOptions {
@@ -73,33 +73,47 @@ export function operationObstacle(
   return holder ? `${holder.process} has not stopped yet` : null;
 }
 
-export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesOptions): readonly Route[] {
-  const failureOf = (addr: string, error: unknown) => peerFailure(peers.members(), addr, 'snapshots', errorText(error));
+function failureOf({ peers }: VolumeRoutesOptions, addr: string, error: unknown): string {
+  return peerFailure(peers.members(), addr, 'snapshots', errorText(error));
+}
 
-  async function ownList(query: URLSearchParams): Promise<KeeperList | string> {
-    const list = (query.has('fresh') ? null : kept()) ?? (await keeper.list().catch(reasonOf));
-    const app = query.get('app');
-    if (typeof list === 'string' || app === null) return list;
-    const volumes = Object.entries(list.volumes).filter(([volume]) => volume.startsWith(`${app}/`));
-    return { ...list, volumes: Object.fromEntries(volumes) };
-  }
+async function ownList({ keeper, kept }: VolumeRoutesOptions, query: URLSearchParams): Promise<KeeperList | string> {
+  const list = (query.has('fresh') ? null : kept()) ?? (await keeper.list().catch(reasonOf));
+  const app = query.get('app');
+  if (typeof list === 'string' || app === null) return list;
+  const volumes = Object.entries(list.volumes).filter(([volume]) => volume.startsWith(`${app}/`));
+  return { ...list, volumes: Object.fromEntries(volumes) };
+}
 
-  async function listOf(host: string, query: URLSearchParams): Promise<KeeperList | string> {
-    const node = hostNamed(peers, host);
-    if (node === undefined) return 'it is lost';
-    if (node.id === peers.self.id) return ownList(query);
-    return http.getJson(node.addr, `${peerPath}?${query}`, listMs, maxBytes).then(
-      (answer) => (answer as { readonly list: KeeperList | string }).list,
-      (error) => failureOf(node.addr, error),
-    );
-  }
+async function listOf(
+  options: VolumeRoutesOptions,
+  host: string,
+  query: URLSearchParams,
+): Promise<KeeperList | string> {
+  const { peers, http } = options;
+  const node = hostNamed(peers, host);
+  if (node === undefined) return 'it is lost';
+  if (node.id === peers.self.id) return ownList(options, query);
+  return http.getJson(node.addr, `${peerPath}?${query}`, listMs, maxBytes).then(
+    (answer) => (answer as { readonly list: KeeperList | string }).list,
+    (error) => failureOf(options, node.addr, error),
+  );
+}
+
+/** Asks all living hosts. `query` is that of GET /v1/volumes. */
+export async function listVolumes(options: VolumeRoutesOptions, query = new URLSearchParams()): Promise<VolumesView> {
+  const app = query.get('app');
+  const asked = new URLSearchParams({ ...(app !== null && { app }), ...(query.has('fresh') && { fresh: '' }) });
+  const hosts = Object.keys(options.state()?.hosts ?? {});
+  const answers = await Promise.all(hosts.map(async (host) => [host, await listOf(options, host, asked)] as const));
+  return volumesView(options.state(), new Map(answers), app);
+}
+
+export function volumeRoutes(options: VolumeRoutesOptions): readonly Route[] {
+  const { peers, http, state, keeper } = options;
 
   async function list({ query }: HttpRequest): Promise<HttpReply> {
-    const app = query.get('app');
-    const asked = new URLSearchParams({ ...(app !== null && { app }), ...(query.has('fresh') && { fresh: '' }) });
-    const hosts = Object.keys(state()?.hosts ?? {});
-    const answers = await Promise.all(hosts.map(async (host) => [host, await listOf(host, asked)] as const));
-    return json(volumesView(state(), new Map(answers), app));
+    return json(await listVolumes(options, query));
   }
 
   async function perform(operation: Operation): Promise<OperationAnswer> {
@@ -145,7 +159,7 @@ export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesO
       ? perform(operation)
       : http
           .postOnce(node.addr, peerPath, operation, operationMs, maxBytes)
-          .catch((error) => ({ error: failureOf(node.addr, error) })))) as OperationAnswer;
+          .catch((error) => ({ error: failureOf(options, node.addr, error) })))) as OperationAnswer;
     return answer.error === undefined ? json(answer) : json({ ...answer, error: `${host}: ${answer.error}` }, 409);
   }
 
@@ -170,7 +184,7 @@ export function volumeRoutes({ peers, http, state, keeper, kept }: VolumeRoutesO
       path: peerPath,
       access: 'cluster',
       summary: 'the volumes and snapshots of this host, for other agents',
-      handle: async ({ query }) => json({ list: await ownList(query) }),
+      handle: async ({ query }) => json({ list: await ownList(options, query) }),
     },
     {
       method: 'POST',

@@ -3,7 +3,7 @@ import type { Lifetime, StorageContext, StorageHost, StorageOptions } from './co
 import { diskRoutes } from './disk-routes.ts';
 import { keeperOf } from './pool/own-keeper.ts';
 import { startReplication } from './replication/start.ts';
-import { volumeRoutes } from './routes.ts';
+import { listVolumes, volumeRoutes } from './routes.ts';
 import { hostShutdown } from './shutdown/shell.ts';
 import { tarStreams } from './tar/streams.ts';
 
@@ -18,7 +18,9 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
   const backups = startBackups(context);
   const shutdown = hostShutdown(context, replication);
   const tar = tarStreams({ peers, keys, connector, keeper, audit: (entry) => audit.note(entry) });
+  const listing = { peers, http, state: host.state, keeper, kept: replication.list };
   return {
+    volumes: () => listVolumes(listing),
     notes: replication.notes,
     facts: () => ({
       ...replication.facts(),
@@ -31,12 +33,7 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
     kept: replication.list,
     backups: backups.view,
     backupStatus: backups.status,
-    routes: [
-      ...replication.routes,
-      ...backups.routes,
-      ...diskRoutes(context),
-      ...volumeRoutes({ peers, http, state: host.state, keeper, kept: replication.list }),
-    ],
+    routes: [...replication.routes, ...backups.routes, ...diskRoutes(context), ...volumeRoutes(listing)],
     streams: [tar.stream],
     peerStreams: [tar.peerStream],
   };

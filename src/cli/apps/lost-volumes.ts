@@ -68,6 +68,9 @@ function leadsOf(held: readonly Held[]): readonly (Held & { readonly members: re
   });
 }
 
+const uncheckedText =
+  'No leader has checked yet whether these hosts have the memory and labels for it. A command that is refused says what is missing';
+
 /** With `leaving`, the host counts as lost, or also as removed, before the scheduler has noticed that. */
 export function waysLines(
   { state, apps, volumes, backups }: Holdings,
@@ -89,7 +92,8 @@ export function waysLines(
     const evidence = { hosts, storage, idle: apps?.idleVolumes, volumes: volumes?.volumes, backups };
     const ways = waysAdvice(waysOut({ app, volume, subject, isAway }, evidence));
     const title = `The ${members.length > 1 ? 'volumes' : 'volume'} ${members.map((name) => `${app.name}/${name}`).join(', ')}${app.removed ? ' of a removed app' : ''} on ${home}:`;
-    return [title, ...ways.map((way) => `  ${adviceText(way)}`)];
+    const unchecked = identityOf(app, volume)?.fallback === undefined ? [uncheckedText] : [];
+    return [title, ...[...ways, ...unchecked].map((way) => `  ${adviceText(way)}`)];
   });
 }
 

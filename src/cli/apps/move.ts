@@ -1,6 +1,7 @@
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
 import { identityOf } from '../../apps/model/state.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
+import { groupOf } from '../../apps/storage/model/ways-out.ts';
 import { exits } from '../../client/exits.ts';
 import { canAsk } from '../../terminal/ask.ts';
 import type { WaitOptions } from '../remote/options.ts';
@@ -34,16 +35,18 @@ export async function move(
     processes.find(({ volumes }) => volumes.some((volume) => volume.name === name));
   const data = useCopy ? (empty ? 'any' : 'copy') : empty ? 'empty' : undefined;
   const state = await knownState(cluster);
-  const lost = lostAmong(state?.apps[app], process?.volumes.map((each) => each.name) ?? [name]);
+  const known = state?.apps[app];
+  const named = process?.volumes.map((each) => each.name) ?? [name];
+  const group = known === undefined ? named : named.flatMap((each) => groupOf(known, each));
+  const movers = processes.filter((each) => each === process || each.volumes.some(({ name }) => group.includes(name)));
+  const lost = lostAmong(known, named);
   const ways = async (): Promise<readonly string[]> =>
     state === null || lost.length === 0 ? [] : waysLines(await holdingsOf(cluster, state), lost);
   if (!yes && canAsk()) {
-    const group = process === undefined ? [] : sharers(processes, process);
-    const used = processes.flatMap((each) => (group.includes(each.name) ? each.volumes : []));
     const volumes =
       process === undefined
         ? (view?.idleVolumes ?? []).filter((each) => each.name === name && each.kind === 'unused')
-        : used;
+        : movers.flatMap((each) => each.volumes);
     const loss = moveLoss(app, volumes, { host, force, empty, useCopy });
     if (loss.length > 0) await confirmLoss([...loss, ...(await ways())], 'Move anyway?');
   }
@@ -75,7 +78,7 @@ export async function move(
   return settle(session, {
     app,
     revision,
-    names: sharers(processes, process),
+    names: movers.map((each) => each.name),
     deadline,
     isOld: (each) => each.host !== target,
   });
@@ -100,16 +103,6 @@ async function transfer(
   if (outcome.kind === 'failed') throw new Error(`${app}/${name} has not moved; ${outcome.text}`);
   print({ app, done: false }, `${app}/${name} is still moving to ${host}. The move continues without this command.`);
   return exits.partly;
-}
-
-/** The names of the process and of all that are connected to it by volumes. They move together. */
-function sharers(processes: readonly ProcessView[], process: ProcessView): readonly string[] {
-  const group = new Set([process]);
-  for (const { volumes } of group) {
-    const names = volumes.map(({ name }) => name);
-    for (const other of processes) if (other.volumes.some(({ name }) => names.includes(name))) group.add(other);
-  }
-  return [...group].map(({ name }) => name);
 }
 
 /** Returns false if the leader has version 0.2.0, which does not look at the data. */

@@ -302,5 +302,12 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
     writeStack('rows', 'shop-rows');
     await writeImage('/pg', '/pg/18/docker');
     expect(await run(0, 'deploy --plan', cwd)).toMatch(/warning: app gets PGDATA=.*above "store"/s);
+    await writeImage('/pg/data', '/pg/data');
+    await run(0, 'remove stack', cwd);
+    expect(await run(0, 'deploy', cwd)).not.toContain('new volume');
+    expect(await cluster.app('stack')).toMatchObject({
+      processes: [{ volumes: [{ name: 'store' }] }],
+      idleVolumes: [],
+    });
   });
 });

@@ -3,6 +3,7 @@
 local func = require 'stellwerk/func'
 local orders = require 'stellwerk/apps/orders'
 local releases = require 'stellwerk/apps/releases'
+local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
 local leftovers = {}
 
@@ -89,6 +90,16 @@ function leftovers.adopt(round, app, spec)
     local copy = volumes.copy_on(host, app, name)
     volumes.assign(round, app, name, host, 'keep', copy and copy.id)
   end
+end
+
+--- Copies the names that Compose has for the volumes out of the release, because the volumes outlive the releases.
+---@param app AppState
+function leftovers.keep_names(app)
+  local spec, kept = stored.spec(app), {}
+  for volume, name in pairs(spec and spec.sourceVolumes or not app.release and app.source_volumes or {}) do
+    kept[volume] = app.volumes[volume] and name or nil
+  end
+  app.source_volumes = next(kept) and kept or nil
 end
 
 return leftovers

@@ -108,6 +108,8 @@
 ---@field dropped? table<string, number>
 --- By the name of a removed volume: the one that `volume remove --undo` brings back.
 ---@field removals? table<string, Removal>
+--- `sourceVolumes` of its last release, for the volumes that exist. It stays when the app is removed.
+---@field source_volumes? table<string, string>
 --- What hosts have still to do with the folders and snapshots of its volumes.
 ---@field orders? VolumeOrder[]
 ---@field removed? true
@@ -252,6 +254,13 @@
 ---@class Expiry
 ---@field at number
 ---@field afterMs number
+
+--- Where the programs of a lost volume could continue.
+---@class Fallback
+--- The best other host for a backup or an empty volume. Absent: none lives.
+---@field host? string
+--- Why a host cannot take them. It covers that host, their own, and those with data of the volume.
+---@field obstacles table<string, string>
 
 --- The replacements of one process.
 ---@class FeedbackState
@@ -1043,6 +1052,8 @@
 ---@field rival? string
 --- The host is lost.
 ---@field away? true
+--- While it is lost or away. A leader of version 0.3.0 does not update it.
+---@field fallback? Fallback
 --- Why it cannot have snapshots.
 ---@field obstacle? string
 --- By the names of the hosts that are to keep a copy.

@@ -100,6 +100,8 @@ export interface VolumeState extends VolumeIdentity {
   readonly rival?: string;
   /** The host is lost. */
   readonly away?: true;
+  /** While it is lost or away. A leader of version 0.3.0 does not update it. */
+  readonly fallback?: Fallback;
   /** Why it cannot have snapshots. */
   readonly obstacle?: string;
   /** By the names of the hosts that are to keep a copy. */
@@ -125,6 +127,14 @@ export interface VolumeState extends VolumeIdentity {
   readonly recovered?: { readonly from: string; readonly up_to: number; readonly at: number };
   /** With `failover: auto`: the name of its lease. It changes when the former holder may not have stopped. */
   readonly lease?: string;
+}
+
+/** Where the programs of a lost volume could continue. */
+export interface Fallback {
+  /** The best other host for a backup or an empty volume. Absent: none lives. */
+  readonly host?: string;
+  /** Why a host cannot take them. It covers that host, their own, and those with data of the volume. */
+  readonly obstacles: Readonly<Record<string, string>>;
 }
 
 /** A host asks to stop the users of volumes without snapshots, so that it can read them for a backup. */

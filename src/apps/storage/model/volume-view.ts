@@ -1,27 +1,32 @@
 // What people are told about volumes: those that wait for the operator, and folders that no process uses.
 
-import { adviceText } from '../../../base/advice.ts';
+import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
 import { type AppState, type AppsState, identityOf, specOf, volumesOf } from '../../model/state.ts';
 import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
-import { type Evidence, leadVolume, waysOut } from './ways-out.ts';
+import { type Evidence, groupOf, leadVolume, waysOut } from './ways-out.ts';
 import { waysAdvice } from './ways-text.ts';
 
 export interface LostVolume {
   readonly process: string;
   readonly volume: string;
+  /** What has happened, and the way that loses nothing. It needs no evidence but the hosts. */
+  readonly summary: string;
+  /** The same with all ways out. */
   readonly text: string;
 }
+
+type Texts = Pick<LostVolume, 'summary' | 'text'>;
 
 /** For each process, one of the volumes that it waits for. */
 export function lostVolumes(app: AppState, evidence: Evidence = {}): readonly LostVolume[] {
   return Object.entries(app.processes).flatMap(([process, { release }]) => {
     const found = volumesOf(app, { process, release }).flatMap((volume) => {
-      const text = lossText(app, `${app.name}/${process}`, volume, evidence);
-      return text === null ? [] : [{ process, volume, text }];
+      const texts = lossTexts(app, process, volume, evidence);
+      return texts === null ? [] : [{ process, volume, ...texts }];
     });
     const lead = leadVolume(
       app,
@@ -31,22 +36,28 @@ export function lostVolumes(app: AppState, evidence: Evidence = {}): readonly Lo
   });
 }
 
-function lossText(app: AppState, subject: string, volume: string, evidence: Evidence): string | null {
+function lossTexts(app: AppState, process: string, volume: string, evidence: Evidence): Texts | null {
+  const subject = `${app.name}/${process}`;
   const [host, identity] = [app.volumes[volume] ?? '', identityOf(app, volume)];
   const isAway =
     identity?.away === true ||
     Object.values(app.instances).some(
       (each) => each.lost && each.host === host && volumesOf(app, each).includes(volume),
     );
-  const withWays = (text: string): string =>
-    [text, ...waysAdvice(waysOut({ app, volume, subject, isAway }, evidence)).map(adviceText)].join('. ');
+  const withWays = (fact: string): Texts => {
+    // The commands also concern the volumes of other programs that must leave with this one.
+    const lead = (isAway && leadVolume(app, groupOf(app, volume))) || volume;
+    const ways = waysAdvice(waysOut({ app, volume: lead, subject, isAway }, evidence)).map(adviceText);
+    const others = adviceText(advice`For the other ways and what they lose, see: ${stellwerk('status', app.name)}`);
+    return { summary: [fact, ways[0], others].join('. '), text: [fact, ...ways].join('. ') };
+  };
   if (!isAway)
     return identity?.lost ? withWays(`${subject}: the volume "${volume}" ${reasonOf(identity.lost, identity)}`) : null;
   const waits = `${subject} waits for ${host}, which is lost and has its volume "${volume}"`;
   const target = failoverTarget(app, volume, evidence);
-  return target === null
-    ? withWays(waits)
-    : `${waits}. It fails over automatically as soon as ${target} can continue from its copy.`;
+  if (target === null) return withWays(waits);
+  const text = `${waits}. It fails over automatically as soon as ${target} can continue from its copy.`;
+  return { summary: text, text };
 }
 
 /** The hosts with a copy that failover.lua accepts. Null: the volume waits for the operator. */
@@ -56,7 +67,7 @@ function failoverTarget(app: AppState, volume: string, evidence: Evidence): stri
   const releases = [app.release, ...holders.map(({ release }) => release)];
   const isAutomatic = releases.every((release) => specOf(app, release)?.storage?.[volume]?.failover === 'auto');
   const ways = waysOut({ app, volume, subject: `${app.name}/${volume}`, isAway: true }, evidence);
-  const current = ways.flatMap(({ kind, host }) => (kind === 'copy' ? host : []));
+  const current = ways.flatMap(({ kind, host, obstacle }) => (kind === 'copy' && obstacle === undefined ? host : []));
   return isAutomatic && identity?.moving === undefined && current.length > 0 ? current.sort().join(' or ') : null;
 }
 

@@ -43,6 +43,8 @@ export interface Way {
   readonly first?: AdvisedCommand;
   /** The volumes that must move with it, and start empty because they have no such data. */
   readonly emptied?: readonly string[];
+  /** Why `host` cannot take the programs now. */
+  readonly obstacle?: string;
   /** That data may not exist. */
   readonly isUncertain?: true;
 }
@@ -78,7 +80,17 @@ export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
   ];
   // The time of a current copy is that of the last write, so the later backup of an idle volume has no more data.
   const current = copies.filter(({ kind }) => kind === 'copy');
-  return [original(situation), ...current, ...newestFirst(lossy), ...empty(situation)];
+  return [original(situation), ...current, ...newestFirst(lossy), ...empty(situation)].map((way) =>
+    withObstacle(way, situation),
+  );
+}
+
+/** Such a way keeps its rank, because room can be made and lost data cannot be brought back. */
+function withObstacle(way: Way, { identity }: Situation): Way {
+  const { kind, host, isUncertain } = way;
+  const isPlaced = !['host', 'pool', 'disk'].includes(kind) && !(kind === 'snapshot' && isUncertain);
+  const [, obstacle] = Object.entries(identity.fallback?.obstacles ?? {}).find(([name]) => name === host) ?? [];
+  return isPlaced && obstacle !== undefined ? { ...way, obstacle } : way;
 }
 
 /** Sound data of a known time comes first, so that neither an old copy nor a guess precedes today's backup. */
@@ -100,7 +112,8 @@ function situationOf(loss: Loss, evidence: Evidence): Situation {
   const [home, identity] = [app.volumes[volume] ?? '', identityOf(app, volume)];
   const mustLeave = isAway || isUnmounted(identity?.obstacle);
   const others = Object.keys(evidence.hosts ?? {}).filter((host) => host !== home && isAlive(evidence, host));
-  const other = others.sort().find((host) => evidence.hosts?.[host]?.pool) ?? others[0] ?? 'HOST';
+  const chosen = others.find((host) => host === identity?.fallback?.host);
+  const other = chosen ?? others.sort().find((host) => evidence.hosts?.[host]?.pool) ?? others[0] ?? 'HOST';
   const group = mustLeave ? groupOf(app, volume) : [volume];
   return { ...loss, ...evidence, home, identity: identity ?? {}, target: mustLeave ? other : home, group };
 }

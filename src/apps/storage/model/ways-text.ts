@@ -16,8 +16,12 @@ function otherwiseText(host: string): string {
   return `Otherwise take the first of the following ways that works. Switch ${host} off first, because it may still run the program`;
 }
 
-function wayAdvice({ kind, host, upToMs, command, first, emptied, isUncertain }: Way): Advice {
-  const run = first === undefined ? (command ?? '') : advice`${first}, and then: ${command ?? ''}`;
+function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isUncertain }: Way): Advice {
+  const commands = first === undefined ? (command ?? '') : advice`${first}, and then: ${command ?? ''}`;
+  const run =
+    obstacle === undefined
+      ? commands
+      : advice`first correct why ${host} cannot take it (${obstacle}), and then run: ${commands}`;
   const time = upToMs === null ? '' : ` (data up to ${utcText(upToMs)})`;
   const loss = emptied === undefined ? '' : `, with "${emptied.join('", "')}" empty`;
   const source = `${time}${isUncertain ? ', if there is one' : ''}${loss}`;
@@ -39,7 +43,7 @@ function wayAdvice({ kind, host, upToMs, command, first, emptied, isUncertain }:
     case 'folder':
       return command?.args.includes('--use-copy')
         ? advice`To continue with the folder on ${host}, which may be old: ${run}`
-        : advice`If that copy is complete, run: ${run}`;
+        : advice`If that copy is complete${obstacle === undefined ? ', run' : ''}: ${run}`;
     case 'damaged-copy':
       return advice`Its copy on ${host} is damaged${source}. To continue with its readable files: ${run}`;
     case 'snapshot':

@@ -73,22 +73,27 @@ export async function composeDeployment(session: Session, stack: Stack, stage?: 
   };
 }
 
-async function deployedOf(session: Session, stage: string | undefined): Promise<Deployed> {
+export async function deployedOf(session: Session, stage: string | undefined): Promise<Deployed> {
   const own = stage === undefined ? null : await appView(session.cluster, inStage(session.app, stage));
   const view = own ?? (await appView(session.cluster, session.app));
-  if (view === null)
-    return { ...notDeployed, volumes: await keptVolumes(session.cluster, inStage(session.app, stage)) };
+  const isBorrowed = stage !== undefined && own === null;
+  const isServing = view?.release != null && !isBorrowed;
+  const kept = isServing ? null : await keptVolumes(session.cluster, inStage(session.app, stage));
+  if (view === null) return { ...notDeployed, ...kept };
   const release = await servingRelease({ ...session, app: view.name }, view);
+  const routed = release?.routes.flatMap(({ process }) => process ?? []) ?? [];
+  // The volumes of a removed stage come before the choices of production.
+  if (kept !== null && Object.keys(kept.names).length > 0) return { routed, ...kept };
   const volumes = [...view.processes.flatMap((each) => each.volumes), ...(view.idleVolumes ?? [])];
   // A volume that was renamed or removed has no host, and its record no longer counts.
   const names = release?.sourceVolumes ?? {};
   return {
-    routed: release?.routes.flatMap(({ process }) => process ?? []) ?? [],
+    routed,
     volumes: volumes.filter(({ name, host }) => host !== null || !Object.hasOwn(names, name)).map(({ name }) => name),
     names: Object.fromEntries(
       Object.entries(names).filter(([volume]) => volumes.some(({ name, host }) => name === volume && host !== null)),
     ),
-    isBorrowed: stage !== undefined && own === null,
+    isBorrowed,
   };
 }
 

@@ -45,7 +45,7 @@ async function changesOf(
       ? nothing
       : changesAfterRemoval(
           app,
-          await keptVolumes(cluster, app),
+          (await keptVolumes(cluster, app)).volumes,
           used.filter((name) => !seeded.includes(name)),
         );
   const filled = filledVolumes(view);

@@ -11,10 +11,19 @@ export function filledVolumes({ storage, idleVolumes, processes }: AppView): rea
   return [...new Set(known.filter(({ host }) => host !== null).map(({ name }) => name))];
 }
 
+export interface KeptVolumes {
+  readonly volumes: readonly string[];
+  /** The `name` in Compose, by the name of the volume. */
+  readonly names: Readonly<Record<string, string>>;
+}
+
 /** A removed app has no view, so this reads the schedule. */
-export async function keptVolumes(cluster: Pick<Cluster, 'get'>, app: string): Promise<readonly string[]> {
+export async function keptVolumes(cluster: Pick<Cluster, 'get'>, app: string): Promise<KeptVolumes> {
   const { status, value } = await patiently(() => cluster.get('/v1/schedule'));
   const schedule = status === 200 ? (value as { readonly data?: JsonObject } | null) : null;
   const state = appsStateOf(schedule?.data)?.apps[app];
-  return state === undefined || state.wipe ? [] : Object.keys(state.volumes);
+  if (state === undefined || state.wipe) return { volumes: [], names: {} };
+  // A leader of version 0.3.0 keeps the names of volumes that are gone.
+  const names = Object.entries(state.source_volumes ?? {}).filter(([volume]) => Object.hasOwn(state.volumes, volume));
+  return { volumes: Object.keys(state.volumes), names: Object.fromEntries(names) };
 }

@@ -17,6 +17,7 @@ import { layoutOf } from '../../../sync/image/layout.ts';
 import { appNamed, appsView, appView, patiently } from '../requests.ts';
 import { warnOfData } from './data-changes.ts';
 import { confirmWarnings, planOf, printPlan } from './deploy.ts';
+import { keptVolumes } from './known-volumes.ts';
 import { send, signerOf } from './send.ts';
 import {
   onRelease,
@@ -81,9 +82,10 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   const origin = `from ${source.app} r${from}`;
   // The variables of the stage may have given its volumes other names in Compose.
   const { sourceVolumes: _ofStage, ...shared } = content;
+  const sourceVolumes = old === null ? (await keptVolumes(cluster, app)).names : (old.sourceVolumes ?? {});
   const release: Release = {
     ...shared,
-    ...(old?.sourceVolumes && { sourceVolumes: old.sourceVolumes }),
+    ...(Object.keys(sourceVolumes).length > 0 && { sourceVolumes }),
     app,
     by: cluster.user,
     ...(commit && { commit }),

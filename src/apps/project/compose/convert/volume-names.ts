@@ -12,7 +12,7 @@ export type ComposeNames = Readonly<Record<string, string>>;
 export interface KnownVolumes {
   /** The volumes that the app has from earlier deployments. */
   readonly volumes: readonly string[];
-  /** What the serving release has recorded for those that still exist. */
+  /** What the last release has recorded for those that still exist. */
   readonly names?: ComposeNames;
   /** They are those of production, for a new stage. Its variables may give the same volume another `name`. */
   readonly isBorrowed?: boolean;
