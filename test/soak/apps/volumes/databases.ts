@@ -123,9 +123,17 @@ export async function volumeOf(cluster: DeployCluster, { app }: Database, name =
   return volume;
 }
 
-/** Waits until a current copy has all writes up to `sinceMs`, and returns the name of its host. */
+/**
+ * Waits until each volume has a current copy with all writes up to `sinceMs`, and returns the name of their host. The
+ * data of PostgreSQL is idle between checkpoints, so its copy can be current while that of the log lacks commits.
+ */
 export async function copied(cluster: DeployCluster, database: Database, sinceMs: number, limitMs = 120_000) {
-  const look = async () =>
-    (await volumeOf(cluster, database)).copies.find(({ state, upTo }) => state === 'current' && (upTo ?? 0) >= sinceMs);
-  return (await cluster.until(`a current copy of ${database.app}/data`, look, { limitMs })).host;
+  async function look() {
+    const { storage = [] } = await cluster.app(database.app);
+    const found = storage.map(({ copies }) =>
+      copies.find(({ state, upTo }) => state === 'current' && (upTo ?? 0) >= sinceMs),
+    );
+    return found.every(Boolean) ? found[0] : undefined;
+  }
+  return (await cluster.until(`current copies of the volumes of ${database.app}`, look, { limitMs })).host;
 }
