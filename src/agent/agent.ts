@@ -3,6 +3,7 @@ import { keyFileOf } from '../apps/setup/keys.ts';
 import { logToJournalOrJson } from '../base/log.ts';
 import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
+import { UdpBindError } from '../cluster/udp.ts';
 import { ListenError } from '../http/listen-error.ts';
 import { incurable, mayPass } from '../native/service-exit.ts';
 import { auditRoute } from '../verwalter/api/audit-route.ts';
@@ -38,7 +39,8 @@ export function runAgent(options: AgentOptions): Promise<number> {
     start: (stops) => start(options, stops),
     failed: (error) => {
       // Scripts of the original verwalter expect 3 for every failure to start.
-      if (error instanceof ListenError || mayPass(error)) return exitCodes.noHttp;
+      // An address may come later, as from DHCP or a VPN, so systemd must try again.
+      if (error instanceof ListenError || error instanceof UdpBindError || mayPass(error)) return exitCodes.noHttp;
       return incurable(exitCodes.noHttp);
     },
   });

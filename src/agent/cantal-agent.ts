@@ -6,9 +6,10 @@ import { version } from '../base/version.ts';
 import { alertConfigReader } from '../cantal/alerts/config.ts';
 import { printOnce } from '../cantal/print.ts';
 import { loadSinks } from '../cantal/sinks/config.ts';
+import { UdpBindError } from '../cluster/udp.ts';
 import { formatProblem } from '../config/problem.ts';
 import { ListenError } from '../http/listen-error.ts';
-import { incurable, mayPass } from '../native/service-exit.ts';
+import { incurable, isUnderSystemd, mayPass } from '../native/service-exit.ts';
 import { type Identity, readIdentity } from './access/identity.ts';
 import { startAlerting } from './alerts/start.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
@@ -32,6 +33,8 @@ export async function runCantalAgent(options: CantalAgentOptions): Promise<numbe
     start: (stops) => start(options, stops),
     failed: (error) => {
       if (error instanceof ListenError) return exitCodes.noHttp;
+      // The address may come later, as from DHCP or a VPN, and systemd does not try again after badStart.
+      if (error instanceof UdpBindError && isUnderSystemd()) return exitCodes.noHttp;
       return mayPass(error) ? exitCodes.storage : incurable(exitCodes.badStart);
     },
   });

@@ -1,6 +1,7 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { joinAddr, splitAddr } from '../base/address.ts';
+import { missingAddress } from '../http/listen-error.ts';
 import { plainIp } from './wire/ips.ts';
 
 /** The address cannot be used for UDP. `code` is the name of the errno. */
@@ -25,7 +26,7 @@ function bindProblem(code: string, host: string, port: number): string {
     case 'EADDRINUSE':
       return `${where}: another program has it (who: ss -lunp 'sport = :${port}'); stop that or choose another --port`;
     case 'EADDRNOTAVAIL':
-      return `${where}: no interface of this host has the address ${host} (see: ip address); choose another --host`;
+      return `${where}: ${missingAddress(host)}`;
     case 'EACCES':
       return `${where}: ports below 1024 need root or CAP_NET_BIND_SERVICE; choose another --port`;
     case 'ENOTFOUND':

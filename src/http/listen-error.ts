@@ -18,6 +18,10 @@ export class ListenError extends Error {
   }
 }
 
+export function missingAddress(host: string): string {
+  return `no interface of this host has the address ${host} (see: ip address). If it has changed, choose another --host, or on an installed host run: stellwerk setup --address IP`;
+}
+
 /** Describes the problem and its solution, for errors of bind(2) and listen(2). */
 export function listenProblem(code: string, host: string, port: number): string {
   const where = `${host}:${port}`;
@@ -25,7 +29,7 @@ export function listenProblem(code: string, host: string, port: number): string 
     case 'EADDRINUSE':
       return `cannot listen on ${where}: another program has it (who: ss -ltnp 'sport = :${port}'); stop that or choose another --port`;
     case 'EADDRNOTAVAIL':
-      return `cannot listen on ${where}: no interface of this host has the address ${host} (see: ip address); choose another --host`;
+      return `cannot listen on ${where}: ${missingAddress(host)}`;
     case 'EACCES':
       return `cannot listen on ${where}: ports below 1024 need root or CAP_NET_BIND_SERVICE; choose another --port`;
     case 'ENOTFOUND':

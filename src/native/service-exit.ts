@@ -14,7 +14,11 @@ export function mayPass(error: unknown): boolean {
  * temporary failures.
  */
 export function incurable(usual: number, env: Readonly<Record<string, string | undefined>> = process.env): number {
-  return (env.NOTIFY_SOCKET ?? '') === '' ? usual : misconfigured;
+  return isUnderSystemd(env) ? misconfigured : usual;
+}
+
+export function isUnderSystemd(env: Readonly<Record<string, string | undefined>> = process.env): boolean {
+  return (env.NOTIFY_SOCKET ?? '') !== '';
 }
 
 /** Describes an error for operators. For temporary errors of the host, adds what is wrong and how to check it. */
