@@ -26,7 +26,7 @@ import { pauseMs } from './pacing.ts';
 import { publishingFacts } from './port-facts.ts';
 import { RouteProgress } from './route-progress.ts';
 import { tunnelFacts } from './tunnel.ts';
-import { watchedRequests } from './watched-requests.ts';
+import { WatchedRequests } from './watched-requests.ts';
 
 export interface AppHostOptions extends CleanerOptions, MeasurementOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
@@ -47,6 +47,7 @@ export class AppHost {
   readonly #cleaner: Cleaner;
   readonly #volumes = new HostVolumes();
   readonly #routes = new RouteProgress();
+  readonly #watched = new WatchedRequests();
   readonly #architectures = hostArchitectures();
   /** As the tree has last reported. A host whose tree is down must not keep the others from the image mode. */
   #isStrict = false;
@@ -114,7 +115,7 @@ export class AppHost {
           : undefined,
       instances: instances === null || lacksVolumes ? undefined : instances,
       volumes: volumes?.copies,
-      requests: watchedRequests(state, router, nowMs),
+      requests: this.#watched.count(state, router, hasDoors, Date.now()),
       load: this.#measurements.load(),
       ...this.#feedback.facts,
       ...imageFacts(this.#options.sync()),

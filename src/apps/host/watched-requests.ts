@@ -6,33 +6,51 @@ import type { AppFacts, RequestCounts } from './facts.ts';
 const beforeMs = 300_000;
 const gapMs = 2_000;
 
-/** The requests of each process whose update is being watched, before and since its start. */
-export function watchedRequests(
-  state: AppsState | null,
-  router: Pick<Router, 'requests'>,
-  nowMs: number,
-): AppFacts['requests'] {
-  const found: Record<string, RequestCounts> = {};
-  for (const {
-    name,
-    updates: [update],
-    processes,
-  } of appsOf(state)) {
-    if (update?.phase !== 'watch') continue;
-    const since = update.entered;
-    for (const process of Object.keys(processes)) {
-      const during = router.requests(name, process, since, nowMs);
-      const before = router.requests(name, process, since - beforeMs, since - gapMs);
-      if (during === null) continue;
-      found[`${name}/${process}`] = {
-        since,
-        ...during,
-        requests_before: before?.requests ?? 0,
-        errors_before: before?.errors ?? 0,
-        accepted_before: before?.accepted ?? 0,
-        refused_before: before?.refused ?? 0,
-      };
+interface Routed {
+  /** The start of the watch. */
+  readonly since: number;
+  readonly atMs: number;
+}
+
+/** Counts the requests of each process whose update is being watched, before and since its start. */
+export class WatchedRequests {
+  /** By app. Until the doors of this host lead to the new instances, its answers say nothing about them. */
+  #routed: ReadonlyMap<string, Routed> = new Map();
+
+  /** `hasDoors`: the door table of this state is in effect. */
+  count(
+    state: AppsState | null,
+    router: Pick<Router, 'requests'>,
+    hasDoors: boolean,
+    nowMs: number,
+  ): AppFacts['requests'] {
+    const found: Record<string, RequestCounts> = {};
+    const routed = new Map<string, Routed>();
+    for (const {
+      name,
+      updates: [update],
+      processes,
+    } of appsOf(state)) {
+      if (update?.phase !== 'watch') continue;
+      const [since, known] = [update.entered, this.#routed.get(name)];
+      if (known?.since !== since && !hasDoors) continue;
+      const atMs = known?.since === since ? known.atMs : Math.max(since, nowMs);
+      routed.set(name, { since, atMs });
+      for (const process of Object.keys(processes)) {
+        const during = router.requests(name, process, atMs, nowMs);
+        const before = router.requests(name, process, since - beforeMs, since - gapMs);
+        if (during === null) continue;
+        found[`${name}/${process}`] = {
+          since,
+          ...during,
+          requests_before: before?.requests ?? 0,
+          errors_before: before?.errors ?? 0,
+          accepted_before: before?.accepted ?? 0,
+          refused_before: before?.refused ?? 0,
+        };
+      }
     }
+    this.#routed = routed;
+    return found;
   }
-  return found;
 }

@@ -1,0 +1,37 @@
+import { describe, expect, it } from 'vitest';
+import { WatchedRequests } from '../../src/apps/host/watched-requests.ts';
+import type { AppsState } from '../../src/apps/model/state.ts';
+
+const watching = (entered: number) =>
+  ({
+    apps: { shop: { name: 'shop', updates: [{ phase: 'watch', entered }], processes: { web: {} } } },
+  }) as unknown as AppsState;
+
+/** One request per second. Until the time 104 000, the router answers itself with 503. */
+const router = {
+  requests: (_app: string, _process: string, fromMs: number, toMs: number) => ({
+    requests: (toMs - fromMs) / 1000,
+    errors: fromMs < 100_000 ? 0 : Math.max(0, 104_000 - fromMs) / 1000,
+    timeouts: 0,
+    accepted: 0,
+    refused: 0,
+  }),
+};
+
+describe('the requests of a watch', () => {
+  it('begin when the doors of this host lead to the new instance', () => {
+    const watched = new WatchedRequests();
+    expect(watched.count(watching(100_000), router, false, 103_000)).toEqual({});
+    watched.count(watching(100_000), router, true, 104_000);
+    expect(watched.count(watching(100_000), router, false, 110_000)).toMatchObject({
+      'shop/web': { since: 100_000, requests: 6, errors: 0 },
+    });
+  });
+
+  it('begin again with the next watch', () => {
+    const watched = new WatchedRequests();
+    watched.count(watching(100_000), router, true, 104_000);
+    watched.count(watching(200_000), router, true, 201_000);
+    expect(watched.count(watching(200_000), router, true, 203_000)).toMatchObject({ 'shop/web': { requests: 2 } });
+  });
+});
