@@ -97,6 +97,7 @@ it.each([
   ['it listens only on 127.0.0.1:3000, [::1]:3000, and must listen on 0.0.0.0:3000', 'can reach localhost'],
   ['it listens only on 0.0.0.0:81, and must listen on 0.0.0.0:80', 'Set port'],
   ['it does not listen on any port', 'http: none'],
+  ['it fails its check: GET / does not answer in HTTP/1', 'does not answer in HTTP'],
   ['it fails its check: GET / fails with HPE_INVALID_CONSTANT', 'does not answer in HTTP'],
   ['it fails its check: the HEALTHCHECK of the image ended with code 1: Connection refused', 'Set check'],
   ['it fails its check: the command did not end within 5 s', 'check.timeout'],

@@ -141,6 +141,21 @@ describe('a routine check', () => {
     expect(outcomes[1]).toBe(outcomes[0]);
   });
 
+  // nginx 1.22 serves the first group, and answers the invalid headers with 502.
+  it.each([
+    ['HTTP/1.1 302 Found\nLocation: /login\n\n', { answer: { status: 302, location: '/login' } }],
+    ['HTTP/1.1 200 OK\r\nContent-Type: text/plain\n\nbody', { answer: { status: 200 } }],
+    ['HTTP/1.1  201 OK\r\nA/b: \u0001\r\r\nÄ: b\r\nNoColon\r\n\r\n', { answer: { status: 201 } }],
+    ['HTTP/1.1 100 Continue\n\nHTTP/1.1 503\n\n', { problem: 'GET / answers 503' }],
+    ['HTTP/1.1 200 OK\r\nName : b\r\n\r\n', { problem: expect.stringContaining('invalid header "Name"') }],
+    ['HTTP/1.1 200 OK\r\nA: b\r\n folded secret\r\n\r\n', { problem: expect.stringContaining('header "folded"') }],
+    ['HTTP/1.1 200 OK\nContent-Length: 1\nContent-Length: 1\n\na', { problem: expect.stringContaining('repeated') }],
+    ['SSH-2.0\r\n', { problem: 'GET / does not answer in HTTP/1' }],
+  ])('judges %j as the router does, like any other check', async (text, outcome) => {
+    for (const ask of [probe, counted().routine])
+      expect(await (await checking(answering(text), ask))('/', { visit: undefined })).toMatchObject(outcome);
+  });
+
   it('does not wait for silent instances, and reports them and closed ports', async () => {
     const { routine } = counted();
     const sockets: { destroy(): void }[] = [];

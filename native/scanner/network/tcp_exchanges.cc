@@ -18,24 +18,34 @@ constexpr std::chrono::milliseconds kLongestLinger{200};
 // The limit of Node.js.
 constexpr std::size_t kMostHeadBytes = 16 * 1024;
 
+// The position after the first empty line, or npos. Like nginx, it needs no carriage returns.
+std::size_t endOfHead(const std::string& text) {
+  for (std::size_t at = text.find('\n'); at != std::string::npos; at = text.find('\n', at + 1)) {
+    const std::size_t next = text.find_first_not_of('\r', at + 1);
+    if (next != std::string::npos && text[next] == '\n') {
+      return next + 1;
+    }
+  }
+  return std::string::npos;
+}
+
 // Cuts `text` down to the head of the final answer. Returns false while more bytes are needed to tell.
 bool cutToHead(std::string& text) {
   constexpr std::string_view kVersion = "HTTP/1.";
-  constexpr std::string_view kEnd = "\r\n\r\n";
   for (;;) {
     if (!kVersion.starts_with(std::string_view(text).substr(0, kVersion.size()))) {
       return true;
     }
-    const std::size_t end = text.find(kEnd);
+    const std::size_t end = endOfHead(text);
     if (end == std::string::npos) {
       return text.size() > kMostHeadBytes;
     }
     // An interim answer, such as 103 Early Hints.
     if (text.compare(kVersion.size() + 1, 2, " 1") != 0) {
-      text.resize(end + kEnd.size());
+      text.resize(end);
       return true;
     }
-    text.erase(0, end + kEnd.size());
+    text.erase(0, end);
   }
 }
 

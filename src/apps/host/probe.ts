@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { get, type OutgoingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
 import { doorAddress } from '../../lithos/doors/api.ts';
+import { answerOf, readHead } from './answer-head.ts';
 import type { HttpAnswer, Outcome } from './check-series.ts';
 import { askHttp2, grpcOutcome, type Http2Request, isGrpc } from './probe-http2.ts';
 
@@ -33,7 +34,8 @@ export type Answer = (HttpAnswer | { readonly problem: string }) & {
 export const usualTimeoutMs = 5_000;
 /** Servers also give these answers while they start, so waiting may help. */
 const passingStatuses = [404, 408, 409, 423, 425, 429];
-const maxLocationLength = 200;
+/** The limit of Node.js. */
+const maxHeadBytes = 16 * 1024;
 
 /** Checks an instance once. `askFirst` may be a cheaper way to get the answer. */
 export async function probe(target: Probe, askFirst: typeof ask = ask): Promise<Outcome> {
@@ -78,7 +80,7 @@ function yamlText(path: string): string {
   return /^[\w/.-]+$/.test(path) ? path : JSON.stringify(path);
 }
 
-export function headersOf({ domain, visit }: Probe): OutgoingHttpHeaders {
+function headersOf({ domain, visit }: Probe): OutgoingHttpHeaders {
   const plain = { host: domain, 'user-agent': 'stellwerk-check' };
   if (visit === undefined) return plain;
   return {
@@ -118,8 +120,10 @@ export function ask(target: Probe): Promise<Answer> {
   const isHttp = check.startsWith('/');
   if (isHttp && target.http2) return askInHttp2(http2RequestOf(target));
   return new Promise((resolve) => {
+    let hasAnswered = false;
     const connection = isHttp
       ? get({ host, port, path: check, headers: headersOf(target), agent: false }, (answer) => {
+          hasAnswered = true;
           // Closing before the end of the body would make the program log an error.
           answer.on('error', () => {}).resume();
           resolve(answerOf(answer.statusCode ?? 500, answer.headers.location));
@@ -132,23 +136,43 @@ export function ask(target: Probe): Promise<Answer> {
       resolve({ problem: lateText(timeoutMs, isHttp) });
       connection.destroy();
     }, timeoutMs).unref();
-    connection.on('error', ({ code, message }: NodeJS.ErrnoException) => resolve(failureOf(code ?? message, isHttp)));
+    connection.on('error', ({ code, message }: NodeJS.ErrnoException) => {
+      const text = code?.startsWith('HPE_') && !hasAnswered ? plainRequest(target) : null;
+      resolve(text === null ? failureOf(code ?? message, isHttp) : askLeniently(target, text));
+    });
     connection.on('close', () => clearTimeout(timer));
   });
 }
 
-export function failureOf(code: string, isHttp: boolean): Answer {
-  return { problem: `fails with ${code}`, mayBeGrpc: isHttp && /^HPE_|^ECONNRESET/.test(code) };
+/** Repeats a request whose answer Node.js has refused, because the router may accept that answer. */
+function askLeniently({ address, port, timeoutMs = usualTimeoutMs }: Probe, request: string): Promise<Answer> {
+  return new Promise((resolve) => {
+    let text = '';
+    const socket = connect({ host: address, port, signal: AbortSignal.timeout(timeoutMs) });
+    socket.setEncoding('latin1').write(request);
+    socket.on('data', (more: string) => {
+      if (text.length > maxHeadBytes) return;
+      text += more;
+      const head = readHead(text.slice(0, maxHeadBytes));
+      if (head !== null) resolve('problem' in head ? { ...head, mayBeGrpc: !text.startsWith('HTTP/') } : head);
+      else if (text.length > maxHeadBytes) resolve({ problem: 'answers with more than 16 KiB of headers' });
+    });
+    socket.on('error', ({ code, message }: NodeJS.ErrnoException) =>
+      resolve(code === 'ABORT_ERR' ? { problem: lateText(timeoutMs, true) } : failureOf(code ?? message, true)),
+    );
+    socket.on('close', () => resolve(failureOf('ECONNRESET', true)));
+  });
 }
 
-/** Omits the query of a redirect, which may hold a token. */
-export function answerOf(status: number, location: string | undefined): HttpAnswer {
-  if (status < 300 || status >= 400 || location === undefined) return { status };
-  return {
-    status,
-    location: location
-      .replace(/[?#;].*/s, '')
-      .replace(/[^!-~]/g, '?')
-      .slice(0, maxLocationLength),
-  };
+/** Null: it needs HTTP/2 or an encoding. */
+export function plainRequest(target: Probe): string | null {
+  const headers = headersOf(target);
+  if (target.http2 || !/^[!-~]+$/.test(`${target.check}${headers.host}`)) return null;
+  let text = `GET ${target.check} HTTP/1.1\r\n`;
+  for (const name in headers) text += `${name}: ${headers[name]}\r\n`;
+  return `${text}Connection: close\r\n\r\n`;
+}
+
+export function failureOf(code: string, isHttp: boolean): Answer {
+  return { problem: `fails with ${code}`, mayBeGrpc: isHttp && /^HPE_|^ECONNRESET/.test(code) };
 }

@@ -101,7 +101,7 @@ const endRules: readonly Rule[] = [
       'If the program is no server, set http: none and remove port. If it needs more time, raise update.ready-within.',
   ],
   [
-    /GET \S+ fails with (?:HPE_|ECONNRESET)/,
+    /GET \S+ (?:fails with (?:HPE_|ECONNRESET)|does not answer in HTTP)/,
     () => 'The program does not answer in HTTP on this port. Set http: none, or set port to its HTTP port.',
   ],
   [
