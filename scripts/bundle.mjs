@@ -70,13 +70,7 @@ const daemonsApart = {
 };
 
 /** The commands that src/cli/main.ts loads from a file of their own, and where command-lines.ts finds them. */
-const bundledCommands = {
-  deploy: '../apps/deploy/command.ts',
-  status: '../cluster/status/command.ts',
-  logs: '../cluster/containers/logs.ts',
-  receive: '../host/ssh/command.ts',
-  sync: '../cluster/sync/command.ts',
-};
+const bundledCommands = JSON.parse(readFileSync(join(root, 'src/cli/program/bundles.json'), 'utf8'));
 
 function onlyCommand(file) {
   return {
@@ -112,11 +106,11 @@ export async function bundleProgram(outdir) {
       },
       plugins: [daemonsApart, lazy.http],
     }),
-    ...Object.entries(bundledCommands).map(([name, file]) =>
+    ...Object.entries(bundledCommands).map(([name, { module }]) =>
       build({
         ...single,
         entryPoints: { [`command-${name}`]: 'src/cli/program/run-command.ts' },
-        plugins: [onlyCommand(file), daemonsApart, ...plugins],
+        plugins: [onlyCommand(module), daemonsApart, ...plugins],
       }),
     ),
     build({

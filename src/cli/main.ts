@@ -2,7 +2,8 @@ import { existsSync, lstatSync } from 'node:fs';
 import { basename } from 'node:path';
 import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
-import { type CommandName, isCommandName, isProgramName } from './program/names.ts';
+import bundles from './program/bundles.json' with { type: 'json' };
+import { isCommandName, isProgramName } from './program/names.ts';
 import { currentWords, isOriginalName } from './program/original-names.ts';
 
 /**
@@ -17,9 +18,6 @@ const [first, ...rest] = words;
 /** A link to this program with another name: the symlink-name of a command in vagga.yaml. */
 const isSymlinkName =
   !isOwnName && lstatSync(process.argv[1] ?? '', { throwIfNoEntry: false })?.isSymbolicLink() === true;
-
-/** scripts/bundle.mjs writes each of these into one file, which loads in two thirds of the time of the shared chunks. */
-const bundledCommands: readonly CommandName[] = ['deploy', 'status', 'logs', 'receive', 'sync'];
 
 nameProcess(isOwnName ? invokedAs : 'stellwerk');
 if (isSymlinkName) {
@@ -72,8 +70,10 @@ async function run(name: string, args: readonly string[]): Promise<void> {
     return (await import('./program/completion/compgen.ts')).printCandidates(name, args.slice(1));
   // The agent implements the daemon.
   if (name === 'cantal' && args[0] === 'agent') return run('cantal-agent', args.slice(1));
-  const { runCommand }: typeof import('./program/run-command.ts') = await (bundledCommands.includes(name)
-    ? import(new URL(`./command-${name}.js`, import.meta.url).href)
+  // scripts/bundle.mjs writes each bundle into one file, which loads in two thirds of the time of the shared chunks.
+  const [bundle] = Object.entries(bundles).find(([, { commands }]) => commands.includes(name)) ?? [];
+  const { runCommand }: typeof import('./program/run-command.ts') = await (bundle !== undefined
+    ? import(new URL(`./command-${bundle}.js`, import.meta.url).href)
     : import('./program/run-command.ts'));
   await runCommand(name, args);
 }
