@@ -10,7 +10,10 @@ const thrifty = [
   process.versions.node.startsWith('20.') ? '--interrupt-budget=1500000' : '--no-opt',
 ];
 
-/** The words that start Node.js for a daemon or a command of a test. */
+/**
+ * The words that start Node.js for a daemon of a test. Commands run without the flags: with any flag of V8, Node.js
+ * cannot use the code cache of its own modules, which adds a third to the time of a short run.
+ */
 export const node: readonly string[] = [process.execPath, ...(process.env.VITEST && !isThorough ? thrifty : [])];
 
 /** The environment of a program that downloads. vitest.config.ts hides the machine's own authorities from all others. */

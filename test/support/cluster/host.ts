@@ -19,7 +19,10 @@ import { prepareSysRoot } from './cgroups.ts';
 import { endProgram, isRunning, Machine } from './machine.ts';
 import { type Answer, type AskOptions, ask } from './request.ts';
 
-export const stellwerk: readonly string[] = [...node, join(packageRoot(), 'bin', 'stellwerk.js')];
+const script = join(packageRoot(), 'bin', 'stellwerk.js');
+
+/** The words that run a command. */
+export const stellwerk: readonly string[] = [process.execPath, script];
 export const agentPort = 8379;
 
 /** These rules watch counters of the kernel, which all hosts share with other tests. */
@@ -127,9 +130,9 @@ export class Host {
     return [...this.program, 'agent', ...words, '--join', this.seed];
   }
 
-  /** The words that run the installed `stellwerk` on the host. */
+  /** The words that run a daemon of the installed `stellwerk` on the host. */
   protected get program(): readonly string[] {
-    return this.#checkout === null ? stellwerk : [...node, this.path('installed/bin/stellwerk.js')];
+    return [...node, this.#checkout === null ? script : this.path('installed/bin/stellwerk.js')];
   }
 
   /**

@@ -4,7 +4,6 @@ import { expect } from 'vitest';
 import type { Installation } from '../../support/cluster/app-host.ts';
 import { DeployCluster, type StartOptions } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
-import { node } from '../../support/node.ts';
 import { succeed } from '../../support/running.ts';
 import { expectVersions } from './mixed-cluster.ts';
 
@@ -42,7 +41,7 @@ export class MixedShop {
   /** Runs the command of a version in the folder of the project. `verb` includes the subcommand. */
   async run(checkout: string, host: number, [verb = '', ...words]: readonly string[], input = ''): Promise<string> {
     const program = [
-      ...node,
+      process.execPath,
       join(checkout, 'bin/stellwerk.js'),
       ...verb.split(' '),
       '--to',
