@@ -24,6 +24,12 @@ const expect = { poll: { timeout: 60_000, interval: 20 } };
 
 /** The programs that these files run judge a cluster by time limits, or the files themselves saturate the machine. */
 const timed = ['cluster/soak', 'cluster/readers', 'sync/gossip'].map((name) => `test/system/${name}.test.ts`);
+/** These wait for timers, and use a third of a processor or less. They fill the time that the files of `system` leave. */
+const waiting = [
+  ...['cluster/alerts', 'cluster/cantal-remote', 'cluster/container-logs', 'cluster/forget', 'cluster/problems'],
+  ...['deploy/feedback', 'deploy/routing', 'deploy/updates', 'lithos/doors', 'network/firewalls'],
+  ...['router/acme', 'router/acme-orders', 'router/upgrade', 'sync/disks'],
+].map((name) => `test/system/${name}.test.ts`);
 const demo = 'test/system/cli/quickstart.test.ts';
 const vagga = 'test/system/vagga/*.test.ts';
 const integration = integrationFiles();
@@ -69,27 +75,29 @@ export default defineConfig({
       project('demo', 2, { include: [demo], env: withoutAuthorities }),
       sharing('system', 3, {
         include: ['test/system/**/*.test.ts'],
-        exclude: [vagga, demo, ...timed],
+        exclude: [vagga, demo, ...timed, ...waiting],
         // These files keep the processors busy. With more workers they only take longer, while idle daemons use CPU too.
         maxWorkers: maxWorkers - 1,
         hookTimeout: 240_000,
         env: withoutAuthorities,
       }),
+      // A whole run has a second Vitest for it, beside `system`.
+      sharing('system-waiting', 4, { include: waiting, maxWorkers: 1, hookTimeout: 240_000, env: withoutAuthorities }),
       // Not together with `system`: these agents would scan all processes of its clusters, and report its OOM kills.
-      sharing('integration', 4, { include: integration, testTimeout: 90_000, env: withoutAuthorities }),
-      project('integration-isolated', 4, {
+      sharing('integration', 5, { include: integration, testTimeout: 90_000, env: withoutAuthorities }),
+      project('integration-isolated', 5, {
         include: integration.filter((file) => isolated.includes(file)),
         testTimeout: 90_000,
         env: withoutAuthorities,
       }),
-      sharing('vagga', 4, { include: [vagga] }),
-      project('system-timed', 5, { include: timed, maxWorkers: 1, env: withoutAuthorities }),
-      project('packages', 6, {
+      sharing('vagga', 5, { include: [vagga] }),
+      project('system-timed', 6, { include: timed, maxWorkers: 1, env: withoutAuthorities }),
+      project('packages', 7, {
         include: ['test/packages/**/*.test.ts'],
         globalSetup: 'test/packages/build-packages.ts',
         testTimeout: 120_000,
       }),
-      project('examples', 7, { include: ['test/examples/**/*.test.ts'], maxWorkers: 1 }),
+      project('examples', 8, { include: ['test/examples/**/*.test.ts'], maxWorkers: 1 }),
     ],
   },
 });

@@ -29,7 +29,7 @@ export async function buildNativeTests() {
 }
 
 /** `built`: the result of buildNativeTests(). Returns false if the build or a test failed. */
-export function runNativeTests(built) {
+function runNativeTests(built) {
   if (built === null) {
     noteSkip({ what: 'native unit tests', reason: 'GoogleTest is missing (apt-get install libgtest-dev)' });
     return true;

@@ -2,12 +2,12 @@
 // summary. The arguments go to Vitest. If they select tests, they select among those of all suites.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildAll, buildTools } from './build.mjs';
 import { fail, root, succeeds } from './run.mjs';
 import { readSkips, skippedSummary, unexpectedSkips, unexpectedSummary } from './skipped.mjs';
-import { buildNativeTests, runNativeTests } from './test-native.mjs';
+import { buildNativeTests } from './test-native.mjs';
 import { preparePackageTests } from './test-packages.mjs';
 import { notRunSummary, suites } from './test-suites.mjs';
 import { readRecords, timesSummary } from './test-times.mjs';
@@ -52,12 +52,21 @@ function projects() {
  */
 async function runWithSystem() {
   const packages = preparePackageTests();
-  const hasNative = (options.shard ?? '1/1').startsWith('1/');
-  const native = hasNative && buildNativeTests();
+  const native = (options.shard ?? '1/1').startsWith('1/') ? buildNativeTests() : null;
+  const passed = names.includes('quick') ? [await vitest(suites.quick.projects)] : [];
+
+  // One Vitest has one queue of files, so it cannot reserve a worker for a project.
+  const waiting = captured(vitestWords(['system-waiting']));
+  passed.push(await vitest(['system']), shown(await waiting));
+  const apart = [...suites.quick.projects, 'system', 'system-waiting', 'packages'];
+  passed.push(await vitest(projects().filter((name) => !apart.includes(name))));
+
+  const hasPackages = shown(await packages);
+  const nativeTests = native?.then(() => captured([process.execPath, join(root, 'scripts/test-native.mjs')]));
   return {
-    tests: await vitest(projects().filter((name) => name !== 'packages')),
-    'package tests': shown(await packages) && (await vitest(['packages'])),
-    'native unit tests': !hasNative || runNativeTests(await native),
+    tests: !passed.includes(false),
+    'package tests': hasPackages && (await vitest(['packages'])),
+    'native unit tests': nativeTests === undefined || shown(await nativeTests),
   };
 }
 
@@ -72,16 +81,38 @@ function shown({ passed, output }) {
  * @returns {Promise<boolean>}
  */
 async function vitest(chosen) {
+  const [program, ...words] = vitestWords(chosen);
+  const [code] = await once(spawn(program, words, { cwd: root, stdio: 'inherit' }), 'exit');
+  return code === 0;
+}
+
+/**
+ * @param {readonly string[]} chosen Projects.
+ * @returns {string[]}
+ */
+function vitestWords(chosen) {
   const reporters = [
     ...(args.some((word) => word.startsWith('--reporter')) ? [] : ['default']),
     join(root, 'scripts', 'test-times.mjs'),
   ];
   const words = [...chosen.map((name) => `--project=${name}`), ...reporters.map((name) => `--reporter=${name}`)];
   const program = join(root, 'node_modules', 'vitest', 'vitest.mjs');
-  const [first, ...rest] = [...batchPolicy(), process.execPath, program, 'run', ...words, ...args];
-  const child = spawn(first, rest, { cwd: root, stdio: 'inherit' });
-  const [code] = await once(child, 'exit');
-  return code === 0;
+  return [...batchPolicy(), process.execPath, program, 'run', ...words, ...args];
+}
+
+/**
+ * Collects the output in a file. A pipe would stay open for as long as any process of a failed test remains.
+ * @param {readonly string[]} command
+ * @returns {Promise<{ passed: boolean, output: string }>}
+ */
+async function captured([program, ...words]) {
+  const file = join(root, 'test-results', `output.${process.pid}`);
+  const fd = openSync(file, 'w');
+  const [code] = await once(spawn(program, words, { cwd: root, stdio: ['ignore', fd, fd] }), 'exit');
+  closeSync(fd);
+  const output = readFileSync(file, 'utf8');
+  rmSync(file);
+  return { passed: code === 0, output };
 }
 
 /**
