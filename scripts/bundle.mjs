@@ -98,9 +98,7 @@ export async function bundleProgram(outdir) {
       entryPoints: {
         main: 'src/cli/main.ts',
         quickstart: 'src/quickstart/main.ts',
-        'vagga-builder': 'src/vagga/build/builder.ts',
         'vagga-network-keeper': 'src/vagga/test-network/keeper.ts',
-        'vagga-image': 'src/vagga/build/image/worker.ts',
         'vagga-store-worker': 'src/vagga/store/worker.ts',
         'replay-process': 'src/verwalter/replay/replay-process.ts',
       },
@@ -116,7 +114,11 @@ export async function bundleProgram(outdir) {
     build({
       ...single,
       sourcemap: true,
-      entryPoints: { 'vagga-dockerfile': 'src/vagga/dockerfile/build/worker.ts' },
+      entryPoints: {
+        'vagga-builder': 'src/vagga/build/builder.ts',
+        'vagga-dockerfile': 'src/vagga/dockerfile/build/worker.ts',
+        'vagga-image': 'src/vagga/build/image/worker.ts',
+      },
       plugins,
     }),
     build({ ...modules(outdir), ...resident, splitting: false, entryPoints: daemons, plugins }),

@@ -1,3 +1,4 @@
+import { openLibraries } from '../../native/libraries.ts';
 import { allOf, commandLine } from './command-lines.ts';
 import type { CommandName } from './names.ts';
 import { endWithReader } from './output.ts';
@@ -7,7 +8,9 @@ import { cantalTypoText, withoutFutileHelp } from './typos.ts';
 const runsOn: ReadonlySet<CommandName> = new Set(['agent', 'cantal-agent', 'quickstart']);
 
 export async function runCommand(name: CommandName, args: readonly string[]): Promise<void> {
-  endWithReader(runsOn.has(name) || (name === 'lithos' && args[0] === 'tree'));
+  const isTree = name === 'lithos' && args[0] === 'tree';
+  endWithReader(runsOn.has(name) || isTree);
+  if (isTree || (name === 'pool' && args[0] === 'keep')) openLibraries();
   const command = await commandLine(name);
   // Usage errors exit with 2; commander's default is 1.
   for (const each of allOf(command)) each.exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
