@@ -275,7 +275,10 @@ export interface ContainerAddon {
   routeGuest(net: number, link: string, address: string, gateway: string): true | NativeFailure;
   /** Opens a non-blocking listening TCP socket in the network namespace `net`. */
   listenIn(net: number, address: string, port: number): number | NativeFailure;
-  /** Begins a TCP connection from the network namespace `net`. The first read or write reports its result. */
+  /**
+   * Begins a TCP connection from the network namespace `net`. The first read or write reports its result. An error
+   * that has already arrived is a failure of the call `getsockopt`.
+   */
   connectIn(net: number, address: string, port: number): number | NativeFailure;
   /** Replaces the filter of a network namespace as a whole (nf_tables). */
   filterPackets(net: number, filter: PacketFilter): true | NativeFailure;

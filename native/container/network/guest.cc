@@ -16,6 +16,14 @@ Result<Fd> beginConnection(const NumberedSocket& target) noexcept {
   if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&target.address), target.size) != 0 && errno != EINPROGRESS) {
     return Failure::of(step, "connect", host);
   }
+  // A rejection by this kernel arrives during the call. Reads and writes report it only after the next SYN, a second
+  // later, but epoll(7) reports it at once. The event loop would spin for that second.
+  int error = 0;
+  socklen_t size = sizeof error;
+  if (getsockopt(fd.get(), SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error != 0) {
+    errno = error;
+    return Failure::of(step, "getsockopt", host);
+  }
   return fd;
 }
 

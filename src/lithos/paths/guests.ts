@@ -7,7 +7,7 @@ import { type Lease, noRun } from '../doors/lease.ts';
 import { linkPrefix } from '../doors/networks.ts';
 import { removeLink } from '../netlink/links.ts';
 import { type LocalPath, type PathResult, testDoor } from './api.ts';
-import { echoServer, testConnection } from './echo.ts';
+import { echoServer, resultOfError, testConnection } from './echo.ts';
 
 interface Place {
   readonly link: string;
@@ -45,6 +45,13 @@ function must<T>(result: T | NativeFailure): T {
   return result;
 }
 
+/** Tests the path from the network namespace `net` to an echo service. */
+export async function testFrom(net: number, address: string, port: number): Promise<PathResult> {
+  const fd = containerAddon().connectIn(net, address, port);
+  if (!isFailure(fd)) return testConnection(new Socket({ fd }), 'echo');
+  return fd.call === 'getsockopt' ? resultOfError(fd.code) : 'unclear';
+}
+
 /** The namespaces end with this process at the latest. The packet filter must be in effect. */
 export function openGuests(): Guests {
   const addon = containerAddon();
@@ -71,8 +78,7 @@ export function openGuests(): Guests {
   async function test(net: number, path: LocalPath): Promise<PathResult> {
     if (path === 'router') return testConnection(connect(testDoor, doorAddress), 'echo');
     const [address, port] = path === 'door' ? [doorAddress, testDoor] : [outside.address, echoPort];
-    const fd = addon.connectIn(net, address, port);
-    return isFailure(fd) ? 'unclear' : testConnection(new Socket({ fd }), 'echo');
+    return testFrom(net, address, port);
   }
 
   try {

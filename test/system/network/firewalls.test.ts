@@ -1,6 +1,8 @@
+import { closeSync, openSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
+import { testFrom } from '../../../src/lithos/paths/guests.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
 import { succeed } from '../../support/running.ts';
@@ -57,6 +59,15 @@ describe.skipIf(skipped(obstacle === null, 'the path tests', obstacle ?? ''))('h
       /^firewall web1: .*chain inet wall forward-rules of nftables: apps cannot reach the internet.*iifname "lithos-\*" accept/,
       /^path-blocked web2: web1 cannot connect to TCP 8382 and the doors of apps on web2: .* drops/,
     );
+  });
+
+  it('accept the first rejection by the own kernel', async () => {
+    const host = cluster.host(1);
+    await firewall(host, { input: 'tcp dport 7 counter reject with icmpx admin-prohibited' });
+    const net = openSync(`/run/netns/${cluster.network.namespaceOf(1)}`, 'r');
+    onTestFinished(() => closeSync(net));
+    expect(await testFrom(net, host.ip, 7)).toBe('rejected');
+    expect((await host.exec(['nft', 'list', 'table', 'inet', 'wall'])).stdout).toContain('counter packets 1 ');
   });
 
   it('report that processes of one host are separated', async () => {
