@@ -11,6 +11,7 @@ import {
   packageFor,
 } from './packages.ts';
 import { isMember, type NamedHost, Refusal, refuseIfAny } from './refusals.ts';
+import { quoted } from './shell.ts';
 import type { ClusterStatus } from './status.ts';
 
 export interface Installation<Host> {
@@ -31,11 +32,15 @@ export function presentVersion(hosts: readonly NamedHost[]): string | undefined 
   return newest(versionsOf(hosts.filter(isMember))) ?? newest(versionsOf(hosts));
 }
 
-/** Setup never changes the version of a host. New hosts get that of the cluster. Throws a Refusal. */
+/**
+ * Setup never changes the version of a host. New hosts get that of the cluster. `sourceWords` are the options that
+ * have selected the packages. Throws a Refusal.
+ */
 export function planInstallations<Host extends NamedHost>(
   hosts: readonly Host[],
   packages: Packages,
   router: boolean | undefined,
+  sourceWords: readonly string[] = [],
 ): InstallationPlan<Host> {
   const offered = newest(packages.files.map(({ version }) => version));
   const present = presentVersion(hosts);
@@ -50,14 +55,17 @@ export function planInstallations<Host extends NamedHost>(
         `${target} has Stellwerk ${installed.version}, but other hosts have ${version}. Change it first: stellwerk upgrade ${target}`,
       );
     } else if (file === undefined) {
-      const why = present === undefined ? '' : `. New hosts get the version that the others have`;
-      problems.push(`${target}: ${missingPackageText(host, version, packages)}${why}`);
+      const why = present === undefined ? '' : `new hosts get version ${version}, which the others have, so `;
+      const isOverridden = present !== undefined && offered !== present && sourceWords.includes('--release-version');
+      const fix = isOverridden ? 'omit --release-version' : missingPackageText(host, version, packages);
+      problems.push(`${target}: ${why}${fix}`);
     }
     return { host, file: file ?? null, dependencies: missingDependencies(host, router) };
   });
   refuseIfAny(problems);
   const hasNewer = offered !== undefined && compareVersions(offered, version) > 0;
-  const note = `The hosts keep version ${version}. To install ${offered}, run "stellwerk upgrade" with all hosts.`;
+  const upgrade = ['stellwerk', 'upgrade', ...sourceWords.map(quoted)].join(' ');
+  const note = `The hosts keep version ${version}. To install ${offered}, run "${upgrade}" with all hosts.`;
   return { installations, notes: hasNewer ? [note] : [] };
 }
 

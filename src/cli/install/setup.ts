@@ -27,7 +27,7 @@ import {
 } from './setup-plan.ts';
 import { quoted } from './shell.ts';
 import { chooseSource } from './sources/choose.ts';
-import { type Contents, readPackages } from './sources/source.ts';
+import { type Contents, keptBuildNotes, readPackages } from './sources/source.ts';
 import type { ClusterStatus } from './status.ts';
 
 export interface RemoteSetupOptions extends SetupOptions, PackageOption {
@@ -49,7 +49,9 @@ export async function runRemoteSetup(
   const namedKey = options.adminKey === undefined ? null : readAdminKey(options.adminKey);
   return withHosts(targets, async (hosts) => {
     refuseIfAny(hostProblems(hosts));
-    const { installations, notes } = planInstallations(hosts, source.list(presentVersion(hosts)), options.router);
+    const packages = source.list(presentVersion(hosts));
+    const sourceWords = given.flatMap(({ flag, value = '' }) => (packageFlags.includes(flag) ? [flag, value] : []));
+    const { installations, notes } = planInstallations(hosts, packages, options.router, sourceWords);
     const first = chooseFirst(await Promise.all(hosts.map(look)));
     refuseIfAny(takenNames(hosts, first.status));
     const others = hosts.filter((host) => host !== first.host);
@@ -57,7 +59,7 @@ export async function runRemoteSetup(
     // ssh-keygen may ask for a passphrase, which the user should not have to wait for.
     const key = namedKey ?? loginKey(first.host.target);
     for (const host of hosts) sayer(host, hosts)(introduction(host, first.host));
-    print(...notes);
+    print(...notes, ...(installations.some(({ file }) => file !== null) ? keptBuildNotes(source, hosts) : []));
     const contents = await readPackages(source, installations);
     try {
       await installEverywhere(installations, hosts, contents);

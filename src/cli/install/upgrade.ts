@@ -9,7 +9,7 @@ import type { PackageOption } from './package-option.ts';
 import { hostProblems, isMember, Refusal, refuseIfAny } from './refusals.ts';
 import { print, type Say, sayer } from './report.ts';
 import { chooseSource } from './sources/choose.ts';
-import { type Contents, readPackages } from './sources/source.ts';
+import { type Contents, keptBuildNotes, readPackages } from './sources/source.ts';
 import { otherMembers } from './status.ts';
 import { nextStep, planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
 
@@ -50,7 +50,9 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
       `${others.length === 0 ? 'All hosts' : 'The named hosts'} have version ${version}.`,
       ...(others.length === 0 ? [] : [`These members were not named: ${list}.`]),
     );
-    if (steps.length === 0 && (options.package ?? options.releaseUrl ?? options.releaseVersion) === undefined)
+    const kept = keptBuildNotes(source, hosts);
+    if (kept.length > 0) print(...kept);
+    else if (steps.length === 0 && (options.package ?? options.releaseUrl ?? options.releaseVersion) === undefined)
       print('This command does not look for newer versions. Name one with --release-version or --package.');
     return exits.fine;
   });

@@ -15,8 +15,17 @@ export interface Fetcher {
 /** Transient failures, such as a busy mirror or a broken connection, are retried. */
 const attempts = 3;
 
-export function openFetcher(environment: ReadonlyMap<string, string>): Fetcher {
-  const dispatcher = proxyAgent(environment);
+export interface FetcherOptions {
+  /** An attempt fails if the server sends nothing for this long. The default of five minutes suits slow mirrors. */
+  readonly idleMs?: number;
+  readonly onRetry?: (reason: string) => void;
+}
+
+export function openFetcher(
+  environment: ReadonlyMap<string, string>,
+  { idleMs, onRetry }: FetcherOptions = {},
+): Fetcher {
+  const dispatcher = proxyAgent(environment, idleMs);
   const again = async <T>(url: string, work: () => Promise<T>): Promise<T> => {
     for (let left = attempts - 1; ; left -= 1) {
       try {
@@ -25,6 +34,7 @@ export function openFetcher(environment: ReadonlyMap<string, string>): Fetcher {
         if (left === 0 || error instanceof StatusError || error instanceof RangeError) {
           throw new Error(`Error downloading ${url}: ${reasonOf(error)}`);
         }
+        onRetry?.(reasonOf(error));
       }
     }
   };
@@ -79,11 +89,18 @@ class StatusError extends Error {
 /** The underlying cause of a "fetch failed" error. */
 export function reasonOf(error: unknown): string {
   const { cause, message } = error as Error;
-  return cause instanceof Error && cause.message !== '' ? cause.message : message;
+  if (!(cause instanceof Error)) return message;
+  return plainReasons.get((cause as NodeJS.ErrnoException).code) ?? (cause.message || message);
 }
 
+const plainReasons: ReadonlyMap<string | undefined, string> = new Map([
+  ['UND_ERR_HEADERS_TIMEOUT', 'the server does not answer'],
+  ['UND_ERR_BODY_TIMEOUT', 'the server has stopped sending'],
+  ['UND_ERR_RES_CONTENT_LENGTH_MISMATCH', 'the connection ended before the file was complete'],
+]);
+
 /** Uses the proxies of the build's environment, or else those of this process. */
-export function proxyAgent(environment: ReadonlyMap<string, string>): EnvHttpProxyAgent {
+export function proxyAgent(environment: ReadonlyMap<string, string>, idleMs?: number): EnvHttpProxyAgent {
   const value = (name: string): string | undefined => environment.get(name) ?? process.env[name];
   const all = value('all_proxy');
   const httpProxy = value('http_proxy') ?? all;
@@ -92,6 +109,7 @@ export function proxyAgent(environment: ReadonlyMap<string, string>): EnvHttpPro
   return new EnvHttpProxyAgent({
     // HTTP proxies often allow tunnels only to the HTTPS port.
     proxyTunnel: false,
+    ...(idleMs !== undefined && { headersTimeout: idleMs, bodyTimeout: idleMs }),
     ...(httpProxy ? { httpProxy } : {}),
     ...(httpsProxy ? { httpsProxy } : {}),
     ...(noProxy ? { noProxy } : {}),

@@ -19,9 +19,10 @@ import type { PackageOption } from '../../../src/cli/install/package-option.ts';
 import { planInstallations, presentVersion } from '../../../src/cli/install/setup-plan.ts';
 import { releaseNamespace, verifiedChecksums } from '../../../src/cli/install/sources/checksums.ts';
 import { chooseSource } from '../../../src/cli/install/sources/choose.ts';
-import { readPackages } from '../../../src/cli/install/sources/source.ts';
+import { keptBuildNotes, readPackages } from '../../../src/cli/install/sources/source.ts';
 import { planUpgrade } from '../../../src/cli/install/upgrade-plan.ts';
 import { UsageError } from '../../../src/client/exits.ts';
+import { openFetcher } from '../../../src/http/download/fetch.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { fingerprintOf, keyText } from '../../../src/ssh/public-key.ts';
 import { signText } from '../../../src/ssh/signature.ts';
@@ -113,6 +114,33 @@ describe('a released Stellwerk', () => {
       [expect.stringContaining('selects version 1.1.0. To use 1.2.0'), expect.stringContaining('without a check')],
     ]);
     expect(await sent({ releaseVersion: '1.2.0' })).toEqual(['deb 1.2.0']);
+  });
+
+  it('verifies a file in the current folder if the signed checksums are beside it', async () => {
+    const local = () => sent({}, [fresh(1)], 'v1.2.0');
+    expect([await local(), requests, said]).toEqual([['deb 1.2.0'], [], [expect.stringContaining('is signed by')]]);
+    write(path, 'other');
+    await expect(local()).rejects.toThrow(/^nothing was changed.*is incomplete or was changed/s);
+    publish('1.2.0', otherKey);
+    await expect(local()).rejects.toThrow('has no valid signature by the release key');
+  });
+
+  it('names the option that conflicts with the version of the cluster, and repeats it in the advice to upgrade', async () => {
+    const packages = (await sourceOf({ releaseVersion: '1.3.0' })).list('1.2.0');
+    const plan = (...more: ReturnType<typeof fresh>[]) =>
+      planInstallations([member(1, '1.2.0'), ...more], packages, undefined, ['--release-version', '1.3.0']);
+    expect(() => plan(fresh(2))).toThrow(
+      'new hosts get version 1.2.0, which the others have, so omit --release-version',
+    );
+    expect(plan().notes).toEqual([expect.stringContaining('"stellwerk upgrade --release-version 1.3.0"')]);
+  });
+
+  it('gives up on a server that stops sending, and reports each new attempt', async () => {
+    answers[path] = (response) => response.writeHead(200, { 'content-length': 9 }).write('deb');
+    const fetcher = openFetcher(new Map(), { idleMs: 1, onRetry: (reason) => said.push(reason) });
+    const reason = /the server (has stopped sending|does not answer)/;
+    await expect(fetcher.bytes(`${url}${path}`).finally(fetcher.close)).rejects.toThrow(reason);
+    expect(said).toEqual([expect.stringMatching(reason), expect.stringMatching(reason)]);
   });
 
   it.each(['deb 1.2.1', 'deb 1.2', ''])('refuses the package if its content is "%s"', async (content) => {
@@ -230,6 +258,13 @@ describe('a checkout', () => {
 
   it('takes a file of another version for a cluster that has it', async () => {
     expect(await sent({}, [member(1, '1.1.0'), fresh(2)])).toEqual(['old 1.1.0']);
+    expect(said).toEqual([expect.stringContaining(deb('1.1.0'))]);
+  });
+
+  it('names the hosts that keep their build of its version', async () => {
+    const source = await sourceOf({});
+    expect(keptBuildNotes(source, [member(1, '1.1.0'), fresh(2)])).toEqual([]);
+    expect(keptBuildNotes(source, [member(1, '1.2.0'), fresh(2)])).toEqual([expect.stringContaining('stays on web1,')]);
   });
 
   it('takes the old file after a failed build only if it is named', async () => {

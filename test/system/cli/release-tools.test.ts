@@ -41,8 +41,10 @@ describe.skipIf(skipped(missing === null, 'the tools of a release', missing ?? '
     const page = readFileSync(join(packageRoot(), 'docs/releases.md'), 'utf8');
     const [, commands = ''] = /## Verify by hand.*?```sh\n(.*?)```/s.exec(page) ?? [];
     expect(shell(`file=a.deb\n${commands}`)).toMatch(/Good "stellwerk-release" signature.*a\.deb: OK/s);
+    expect(shell(`file=./a.deb\n${commands}`)).toContain('a.deb: OK');
     writeFileSync(at('release/a.deb'), 'Content\n');
     expect(() => shell(`file=a.deb\n${commands}`)).toThrow('Command failed');
+    expect(shell(`set +e; file=a.deb\n${commands}\ntrue`)).toMatch(/a\.deb: FAILED; do not install it$/m);
     writeFileSync(at('release/unlisted.deb'), '');
     expect(() => shell(`file=unlisted.deb\n${commands}`)).toThrow('Command failed');
   });

@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { findPackages, type PackageFile, packagesOfVersion } from '../packages.ts';
+import type { Say } from '../report.ts';
 import type { PackageSource } from './source.ts';
 
 const script = 'scripts/package/for-host.mjs';
@@ -14,14 +15,16 @@ export function isCheckout(root: string): boolean {
 }
 
 /** Files of other versions are left from other commits. They serve only a cluster that has that version. */
-export function checkoutSource(root: string, version: string): PackageSource {
+export function checkoutSource(root: string, version: string, say: Say): PackageSource {
   const folder = join(root, 'dist-packages');
   const own = packagesOfVersion(version, (name) => join(folder, name));
   const found = findPackages([folder].filter(existsSync)).files;
   return {
+    builtVersion: version,
     list: (present) => ({ places: [folder], files: [...own, ...found.filter((file) => file.version === present)] }),
     async read(file) {
       if (file.version === version) await buildIfStale(root, file);
+      else say(`Using ${file.path}, because the cluster has version ${file.version}.`);
       return readFile(file.path);
     },
   };

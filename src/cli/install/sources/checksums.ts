@@ -1,4 +1,5 @@
 // Verifies and reads the signed checksums of a release (docs/releases.md).
+import { createHash } from 'node:crypto';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import { isAuthentic, type Signed, signingKey } from '../../../ssh/signature.ts';
 
@@ -8,7 +9,7 @@ export const releaseNamespace = 'stellwerk-release';
 /** SHA-256 by file name. The names contain the version, so the signature covers that too. */
 export type Checksums = ReadonlyMap<string, string>;
 
-export const damageAdvice = 'Try again. If it stays so, do not install this release, and tell its publisher';
+const damageAdvice = 'Try again. If it stays so, do not install this release, and tell its publisher';
 
 export function verifiedChecksums(signed: Signed, key: string): Checksums | { readonly problem: string } {
   const signer = signingKey(signed.signature, releaseNamespace);
@@ -21,4 +22,13 @@ export function verifiedChecksums(signed: Signed, key: string): Checksums | { re
     };
   const lines = [...signed.text.matchAll(/^([0-9a-f]{64}) [ *]([\w.~+-]+)$/gm)];
   return new Map(lines.map(([, digest = '', name = '']) => [name, digest]));
+}
+
+/** Returns the content. Throws unless it has the signed digest. */
+export function matching(path: string, content: Buffer, expected: string): Buffer {
+  const found = createHash('sha256').update(content).digest('hex');
+  if (found === expected) return content;
+  throw new Error(
+    `${path} is incomplete or was changed: its ${content.length} bytes have the SHA-256 ${found}, but ${expected} is signed. ${damageAdvice}`,
+  );
 }

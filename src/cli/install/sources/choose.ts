@@ -7,6 +7,7 @@ import type { PackageOption } from '../package-option.ts';
 import { findPackages, newest, type Packages } from '../packages.ts';
 import { print, type Say } from '../report.ts';
 import { checkoutSource, isCheckout } from './checkout.ts';
+import { readDownloaded } from './downloaded.ts';
 import { releaseSource } from './release.ts';
 import { chooseSite } from './release-site.ts';
 import type { PackageSource } from './source.ts';
@@ -31,7 +32,12 @@ export async function chooseSource(
   if (site?.isAskedFor) return releaseSource(site, { own: version, named: options.releaseVersion }, say);
   if (isCheckout(root)) {
     const found = findPackages(folders.filter((folder) => folder !== built));
-    return filesBefore(checkoutSource(root, version), found, 'which may differ from the sources of the checkout', say);
+    return filesBefore(checkoutSource(root, version, say), found, (path) => {
+      say(
+        `warning: using ${path}, which may differ from the sources of the checkout. To avoid that, move the file away.`,
+      );
+      return readFile(path);
+    });
   }
   const found = findPackages(folders);
   if (site === null) return fileSource(found);
@@ -39,24 +45,25 @@ export async function chooseSource(
   // Hosts that have that version get no package, so `read` would not warn.
   const other = own === version ? undefined : found.files.find((file) => file.version === own);
   if (other) say(`warning: ${other.path} selects version ${own}. To use ${version}, move the file away.`);
-  return filesBefore(await releaseSource(site, { own }, say), found, 'without a check of its signature', say);
+  return filesBefore(await releaseSource(site, { own }, say), found, (path) => readDownloaded(path, site.key, say));
 }
 
 function fileSource(found: Packages): PackageSource {
   return { list: () => found, read: ({ path }) => readFile(path) };
 }
 
-/** The user has not named these files and may have forgotten them, so their use is reported. */
-function filesBefore(other: PackageSource, found: Packages, caveat: string, say: Say): PackageSource {
+/** The user has not named these files and may have forgotten them, so `readFound` reports their use. */
+function filesBefore(
+  other: PackageSource,
+  found: Packages,
+  readFound: (path: string) => Promise<Buffer>,
+): PackageSource {
   return {
+    ...other,
     list(present) {
       const { files, places } = other.list(present);
       return { files: [...found.files, ...files], places: [...found.places, ...places] };
     },
-    read(file) {
-      if (!found.files.includes(file)) return other.read(file);
-      say(`warning: using ${file.path}, ${caveat}. To avoid that, move the file away.`);
-      return readFile(file.path);
-    },
+    read: (file) => (found.files.includes(file) ? readFound(file.path) : other.read(file)),
   };
 }

@@ -1,17 +1,17 @@
 // Downloads packages from a release, and verifies them.
-import { createHash } from 'node:crypto';
 import { basename } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import { compareVersions, newest, type PackageFile, packageAt, packagesOfVersion } from '../packages.ts';
 import { Refusal } from '../refusals.ts';
 import type { Say } from '../report.ts';
-import { type Checksums, damageAdvice, verifiedChecksums } from './checksums.ts';
+import { type Checksums, matching, verifiedChecksums } from './checksums.ts';
 import type { ReleaseSite } from './release-site.ts';
 import type { PackageSource } from './source.ts';
 
 /** Ten times the usual sizes or more. Without limits, a server could fill the memory before anything is verified. */
 const maxBytes = { text: 2 ** 20, package: 512 * 2 ** 20 };
+const idleMs = 30_000;
 
 export interface Versions {
   /** The default. */
@@ -32,7 +32,7 @@ export async function releaseSource(site: ReleaseSite, { own, named }: Versions,
       return { files, places: versions.map(folderOf) };
     },
     async read(file) {
-      const checksums = fixed?.checksums ?? (await checksumsAt(folderOf(file.version), site.key));
+      const checksums = fixed?.checksums ?? (await checksumsAt(folderOf(file.version), site.key, say));
       const content = await downloadPackage(file, checksums, say);
       say(`It is signed by the key ${fingerprintOf(site.key)}.`);
       return content;
@@ -45,7 +45,7 @@ async function fixedRelease(
   { own, named }: Versions,
   say: Say,
 ): Promise<{ readonly version: string; readonly checksums: Checksums }> {
-  const checksums = await checksumsAt(url, key).catch((error) => Promise.reject(new Refusal([errorText(error)])));
+  const checksums = await checksumsAt(url, key, say).catch((error) => Promise.reject(new Refusal([errorText(error)])));
   const version = newest(packagesIn(checksums).map((file) => file.version));
   if (version === undefined) throw new Refusal([`${url}/SHA256SUMS lists no Debian or RPM package. Check the URL`]);
   // The signature of an old release stays valid, so a server could offer one with known faults.
@@ -61,9 +61,9 @@ function packagesIn(checksums: Checksums): readonly PackageFile[] {
   return [...checksums.keys()].flatMap((name) => packageAt(name) ?? []);
 }
 
-async function checksumsAt(folder: string, key: string): Promise<Checksums> {
-  const text = `${await download(`${folder}/SHA256SUMS`, maxBytes.text)}`;
-  const signature = `${await download(`${folder}/SHA256SUMS.sig`, maxBytes.text)}`;
+async function checksumsAt(folder: string, key: string, say: Say): Promise<Checksums> {
+  const text = `${await download(`${folder}/SHA256SUMS`, maxBytes.text, say)}`;
+  const signature = `${await download(`${folder}/SHA256SUMS.sig`, maxBytes.text, say)}`;
   const checksums = verifiedChecksums({ text, signature }, key);
   if ('problem' in checksums) throw new Error(`the release at ${folder} is refused: ${checksums.problem}`);
   return checksums;
@@ -76,29 +76,22 @@ async function downloadPackage({ path: url }: PackageFile, checksums: Checksums,
       packagesIn(checksums)
         .map(({ path }) => path)
         .join(', ') || 'no package';
-    throw new Error(
-      `${url} is not in the signed checksums, which list ${listed}. Check URL and version, or use --package`,
-    );
+    throw new Error(`${url} is not in the signed checksums, which list ${listed}. Check URL and version`);
   }
   say(`Downloading ${url}`);
-  const content = await download(url, maxBytes.package);
-  const found = createHash('sha256').update(content).digest('hex');
-  if (found === expected) return content;
-  throw new Error(
-    `${url} is incomplete or was changed: its ${content.length} bytes have the SHA-256 ${found}, but ${expected} is signed. ${damageAdvice}`,
-  );
+  const content = await download(url, maxBytes.package, say);
+  return matching(url, content, expected);
 }
 
-async function download(url: string, limit: number): Promise<Buffer> {
-  const fetcher = (await import('../../../http/download/fetch.ts')).openFetcher(new Map());
+async function download(url: string, limit: number, say: Say): Promise<Buffer> {
+  const fetcher = (await import('../../../http/download/fetch.ts')).openFetcher(new Map(), {
+    idleMs,
+    onRetry: (reason) => say(`${url}: ${reason}; trying again`),
+  });
   const content = await fetcher
     .bytes(url, limit)
-    .catch((error) =>
-      Promise.reject(
-        new Error(`${errorText(error).trim()}. Check the URL and try again, or name a file with --package`),
-      ),
-    )
+    .catch((error) => Promise.reject(new Error(`${errorText(error).trim()}. Check the URL and try again`)))
     .finally(() => fetcher.close());
-  if (content === null) throw new Error(`${url} does not exist (status 404). Check URL and version, or use --package`);
+  if (content === null) throw new Error(`${url} does not exist (status 404). Check URL and version`);
   return content;
 }
