@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, describe, expect, it } from 'vitest';
 import { confirmationWait } from '../../src/lithos/supervise/confirmation.ts';
 import { parseConfirmation } from '../../src/lithos/tree/boot-wait.ts';
@@ -11,18 +12,21 @@ afterAll(() => rmSync(top, { recursive: true }));
 function host() {
   const processesDir = mkdtempSync(join(top, 'host-'));
   const runtimeDir = join(processesDir, 'run');
-  function startTree(limitMs = 600_000) {
+  function startTree(limitMs = 600_000, booted = Promise.resolve()) {
     const seen: string[] = [];
     const log = { info: () => {}, warn: (text: string) => void seen.push(text) };
     const dispatch = ({ kind }: { kind: string }) => void seen.push(kind);
-    const wait = confirmationWait({ master: { processesDir, runtimeDir }, log, nowMs: Date.now }, dispatch, limitMs);
+    const wait = confirmationWait({ master: { processesDir, runtimeDir }, log, nowMs: Date.now }, dispatch, {
+      limitMs,
+      endOfBoot: () => booted,
+    });
     wait.start();
     return { ...wait, seen };
   }
-  function boot(limitMs?: number) {
+  function boot(limitMs?: number, booted?: Promise<void>) {
     rmSync(runtimeDir, { recursive: true, force: true });
     mkdirSync(runtimeDir);
-    return startTree(limitMs);
+    return startTree(limitMs, booted);
   }
   return { boot, startTree };
 }
@@ -49,10 +53,19 @@ describe('the wait for a confirmation', () => {
     expect(startTree().seen).toEqual([]);
   });
 
-  it('ends at its limit with a warning', async () => {
+  it('ends with a warning at its limit, which counts from the end of the boot', async () => {
     const { boot, startTree } = host();
     boot().confirm({ waitsAtBoot: true });
-    const { seen } = boot(1);
+    let endBoot = () => {};
+    const { seen } = boot(
+      1,
+      new Promise((resolve) => {
+        endBoot = resolve;
+      }),
+    );
+    await sleep(20);
+    expect(seen).toEqual(['booted']);
+    endBoot();
     await expect.poll(() => seen).toEqual(['booted', expect.stringContaining('start anyway'), 'confirmed']);
     expect(startTree().seen).toEqual([]);
   });

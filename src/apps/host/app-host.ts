@@ -88,7 +88,7 @@ export class AppHost {
     this.#applied = appliedAfter(this.#applied, { serial, hasDoors, hasRoles, hasRoutes, lagging });
 
     const confirmed = scheduleStatus === 'ok' ? state : null;
-    const confirmation = isRendered && scheduleStatus === 'ok' ? dueConfirmation({ state, roles }, status?.boot) : null;
+    const confirmation = isRendered && scheduleStatus === 'ok' ? dueConfirmation({ state, roles }, status) : null;
     const unconfirmed = confirmation && (await tree().confirm(confirmation).catch(errorText));
     const uncleaned = confirmed && (await this.#cleaner.pass(confirmed, settings).catch(errorText));
     const volumes = status?.checksVolumes

@@ -1,6 +1,7 @@
 import type { Confirmation } from '../../lithos/tree/boot-wait.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { RoleStatus } from '../../verwalter/render/renderer.ts';
+import { sandboxOf } from '../model/names.ts';
 import type { AppsState } from '../model/state.ts';
 
 export interface Rendered {
@@ -10,10 +11,15 @@ export interface Rendered {
 }
 
 /** What the tree must learn about its process configs, or null if it needs nothing or they may be outdated. */
-export function dueConfirmation({ state, roles }: Rendered, boot: TreeStatus['boot']): Confirmation | null {
-  if (boot === undefined) return null;
-  // An app whose role has failed still has its former process configs.
-  if (roles.some(({ role, error }) => error && Object.keys(state?.apps[role]?.volumes ?? {}).length > 0)) return null;
+export function dueConfirmation(
+  { state, roles }: Rendered,
+  tree: Pick<TreeStatus, 'boot' | 'containers'> | null,
+): Confirmation | null {
+  if (tree?.boot === undefined) return null;
+  const { boot, containers } = tree;
+  // A role that has failed still has its former process configs.
+  const stale = roles.flatMap(({ role, error }) => (error ? sandboxOf(role) : []));
+  if (containers.some(({ sandbox, unconfirmed }) => unconfirmed && stale.includes(sandbox))) return null;
   // The volumes of a single host cannot continue elsewhere.
   const waitsAtBoot = Object.keys(state?.hosts ?? {}).length > 1;
   return boot.isWaiting || boot.waitsAtBoot !== waitsAtBoot ? { waitsAtBoot } : null;

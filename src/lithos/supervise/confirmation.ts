@@ -17,16 +17,28 @@ export interface ConfirmationOptions {
   readonly nowMs: () => number;
 }
 
+/** The time counts from the end of the boot. */
+export interface ConfirmationLimit {
+  readonly limitMs: number;
+  readonly endOfBoot: () => Promise<void>;
+}
+
 export function confirmationWait(
   { master, log, nowMs }: ConfirmationOptions,
   dispatch: (event: Event) => void,
-  limitMs: number,
+  { limitMs, endOfBoot }: ConfirmationLimit,
 ): ConfirmationWait {
   // Not a deadline of step(), because the wall clock often jumps soon after a boot.
   let timer: NodeJS.Timeout | undefined;
+  let isOver = false;
+
+  function close(): void {
+    isOver = true;
+    clearTimeout(timer);
+  }
 
   function end(): void {
-    clearTimeout(timer);
+    close();
     dispatch({ kind: 'confirmed', nowMs: nowMs() });
     noteEndOfBootWait(master);
   }
@@ -47,12 +59,14 @@ export function confirmationWait(
       if (!isBootWaitDue(master)) return;
       log.info('containers with volumes wait until the agent has confirmed the process configs');
       dispatch({ kind: 'booted' });
-      timer = setTimeout(giveUp, limitMs);
+      void endOfBoot().then(() => {
+        if (!isOver) timer = setTimeout(giveUp, limitMs);
+      });
     },
     confirm({ waitsAtBoot }) {
       end();
       setWaitAtBoot(master, waitsAtBoot);
     },
-    close: () => clearTimeout(timer),
+    close,
   };
 }

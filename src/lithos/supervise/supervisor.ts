@@ -6,7 +6,7 @@ import type { DoorNetwork } from '../doors/network.ts';
 import type { ExecTarget } from '../instance/exec.ts';
 import { findKnots } from '../instance/state-dirs.ts';
 import { BadRequest } from '../tree/bad-request.ts';
-import { bootWaitMs, type Confirmation, waitsAtBoot } from '../tree/boot-wait.ts';
+import { bootWaitMs, type Confirmation, endOfBoot, waitsAtBoot } from '../tree/boot-wait.ts';
 import { logCheck } from '../tree/check-log.ts';
 import type { ReloadAnswer } from '../tree/client.ts';
 import { memoryFault, readKernelCgroups } from '../tree/host-faults.ts';
@@ -75,7 +75,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
     shell.dispatch(event);
     planTick();
   };
-  const bootWait = confirmationWait(options, dispatch, bootWaitMs);
+  const bootWait = confirmationWait(options, dispatch, { limitMs: bootWaitMs, endOfBoot });
   const measureDisks = diskMeter(() => volumePlaces(configs.loaded()));
 
   function planTick(): void {

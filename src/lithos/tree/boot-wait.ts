@@ -1,5 +1,6 @@
 // While a host is off, its volumes may continue on other hosts. After a boot, its process configs may therefore name
 // outdated folders, and a program would accept writes that the volume never gets.
+import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject } from '../../base/json.ts';
@@ -15,6 +16,22 @@ export interface Confirmation {
 
 /** A host without an agent or a leader must still run its programs. */
 export const bootWaitMs = 60_000;
+const maxBootSeconds = 180;
+
+/**
+ * Resolves when systemd has ended the boot, and at once without systemd. The agent starts only when the network is
+ * online, for which systemd waits two minutes if any link stays down.
+ */
+export function endOfBoot(): Promise<void> {
+  if (!existsSync('/run/systemd/system')) return Promise.resolve();
+  return new Promise((resolve) => {
+    const child = spawn('timeout', [`${maxBootSeconds}`, 'systemctl', 'is-system-running', '--wait'], {
+      stdio: 'ignore',
+    });
+    for (const event of ['error', 'exit']) child.once(event, () => resolve());
+    child.unref();
+  });
+}
 
 export type Folders = Pick<MasterConfig, 'processesDir' | 'runtimeDir'>;
 
