@@ -88,6 +88,20 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(left()).toEqual([[blog[1]], []]);
   });
 
+  it('is freed by an app that keeps writing, also after a deletion that has brought little', async () => {
+    await host.start({});
+    for (const volume of ['blog/db', 'hog/rows']) await host.create(volume, 'true');
+    const blog = [await change('blog/db', 'fallocate -l 20M old'), await change('blog/db', 'rm old')];
+    for (const command of ['touch small', 'fallocate -l 150M old']) await change('hog/rows', command);
+    const last = await change('hog/rows', 'rm old; fallocate -l 190M big');
+    const context = new Context({ ...host.keeperHost(), log: () => host.sh('hog/rows', 'echo row >> small') });
+    await new Relief(context, { allMs: 0, minMs: 30_000 }).giveWay();
+    expect(['blog/db', 'hog/rows'].map((volume) => context.store.snapshots(volume).map(({ id }) => id))).toEqual([
+      blog,
+      [last],
+    ]);
+  });
+
   it('does not return while data is damaged, and failed attempts become rare and delay no snapshot', async () => {
     await host.start({ bytes: 2816 * mebibyte });
     await host.create('shop/db', 'true');

@@ -9,6 +9,7 @@ import { run, syncDisk } from './programs.ts';
 import { expendable } from './retention.ts';
 import { lowBytes, worthwhileBytes, yieldingOrder } from './space.ts';
 import { volumesBelow } from './store.ts';
+import { lastChangeOf } from './take.ts';
 import { historyOf, measure, measureAll, type TimeLimits, timeLimits } from './usage.ts';
 
 export function isLow(root: string): boolean {
@@ -40,8 +41,8 @@ export class Relief {
   readonly #limits: TimeLimits;
   /** Set after a measurement that found nothing to delete. */
   #rest: (Conditions & { readonly sinceMs: number; readonly minMs: number }) | null = null;
-  /** The last deletion without a measurement, and the free space before it. */
-  #guess: { readonly volume: string; readonly freeBytes: number } | null = null;
+  /** The last deletion without a measurement, with the free space and the volume's last change before it. */
+  #guess: { readonly volume: string; readonly freeBytes: number; readonly change: number | undefined } | null = null;
   /** The volumes for which such a deletion has freed little during this shortage. */
   readonly #misjudged = new Set<string>();
 
@@ -75,10 +76,7 @@ export class Relief {
     const context = this.#context;
     const { root } = context.host;
     const canYield = (volume: string): boolean => this.#expendable(volume).length > 0;
-    const before = spaceOf(root);
-    if (this.#guess && before.freeBytes - this.#guess.freeBytes < worthwhileBytes(before))
-      this.#misjudged.add(this.#guess.volume);
-    this.#guess = null;
+    await this.#judgeGuess();
     // Only a pool reports its shortage.
     const usage = await measureAll(context, this.#limits, isOnBtrfs(root) ? undefined : canYield);
     this.usage = usage;
@@ -88,15 +86,27 @@ export class Relief {
       const limitMs = isOnBtrfs(root) ? this.#limits.allMs / 2 : thoroughMs;
       const chosen = large.includes(volume) ? null : await this.#choose(volume, limitMs);
       if (chosen === null && this.#misjudged.has(volume)) continue;
-      const { freeBytes } = spaceOf(root);
+      const [{ freeBytes }, change] = [spaceOf(root), chosen === null ? await this.#lastChange(volume) : undefined];
       if (!(await this.#delete(volume, chosen ?? this.#oldest(volume), cause))) continue;
-      if (chosen === null) this.#guess = { volume, freeBytes };
+      if (chosen === null) this.#guess = { volume, freeBytes, change };
       return true;
     }
     // Their writes say nothing about the files that were deleted from them.
     for (const volume of [...new Set([...large, ...this.#misjudged])].filter(canYield))
       if (await this.#delete(volume, (await this.#choose(volume, thoroughMs)) ?? [], cause)) return true;
     return false;
+  }
+
+  /** A volume that keeps writing may have taken the freed space again, and must not pass its turn to other apps. */
+  async #judgeGuess(): Promise<void> {
+    const [guess, space] = [this.#guess, spaceOf(this.#context.host.root)];
+    this.#guess = null;
+    if (guess === null || space.freeBytes - guess.freeBytes >= worthwhileBytes(space)) return;
+    if (guess.change === (await this.#lastChange(guess.volume))) this.#misjudged.add(guess.volume);
+  }
+
+  #lastChange(volume: string): Promise<number | undefined> {
+    return lastChangeOf(this.#context, volume).catch(() => undefined);
   }
 
   #expendable(volume: string): readonly Snapshot[] {

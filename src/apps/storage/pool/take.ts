@@ -91,6 +91,12 @@ export function lastOf({ store }: Context, volume: string): Snapshot | null {
   return last === undefined ? null : store.find(volume, last.id);
 }
 
+/** Changes with each committed write to the volume. Undefined: it is no subvolume. */
+export async function lastChangeOf(context: Context, volume: string): Promise<number | undefined> {
+  const changes = await lastChanges(context.host.root);
+  return changes.get(await uuidOf(context.live(volume), changes));
+}
+
 /** Those of these subvolumes that have the files of their last snapshot. */
 export async function unchangedOf(context: Context, volumes: readonly string[]): Promise<readonly string[]> {
   const { root } = context.host;
