@@ -19,7 +19,7 @@ export class ListenError extends Error {
 }
 
 export function missingAddress(host: string): string {
-  return `no interface of this host has the address ${host} (see: ip address). If it has changed, choose another --host, or on an installed host run: stellwerk setup --address IP`;
+  return `no interface of this host has the address ${host} (see: ip address). If it has changed, choose another --host; for stellwerk-agent.service, run: stellwerk setup --address IP`;
 }
 
 /** Describes the problem and its solution, for errors of bind(2) and listen(2). */

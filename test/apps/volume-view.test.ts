@@ -92,6 +92,15 @@ describe('the snapshots of several volumes for a time', () => {
     expect(picked(volumes, { ids: ['a'] })).toEqual([`a on ${home}`, `b2 on ${home}`]);
   });
 
+  it('follow the timer if a later update has only reused the idle snapshot', () => {
+    const update = { reason: 'release', atMs: 50, label: 'x' } as const;
+    const volumes = together({
+      data: [snapshot('a', 10, { ...set('b1'), marks: [{ reason: 'timer', atMs: 10 }, update] })],
+      log: [snapshot('b1', 10, set('a')), snapshot('b2', 50, { ...set('a'), marks: [update] })],
+    });
+    expect(picked(volumes, { ids: ['a'] })).toEqual([`a on ${home}`, `b1 on ${home}`]);
+  });
+
   it('come with their distance if there is no set, as with version 0.3.0', () => {
     const volumes = together({ data: [snapshot('a', 100_000)], log: [snapshot('b', 9_000)] });
     expect(warning(volumes, { atMs: 200_000 })).toContain('91 s apart');

@@ -7,7 +7,7 @@ import { choose } from '../../src/apps/storage/model/choose.ts';
 import type { VolumeState } from '../../src/apps/storage/model/state.ts';
 import type { SnapshotView, VolumeView } from '../../src/apps/storage/model/view.ts';
 import { lostVolumes } from '../../src/apps/storage/model/volume-view.ts';
-import { type Evidence, waysOut } from '../../src/apps/storage/model/ways-out.ts';
+import { completeVolumes, type Evidence, waysOut } from '../../src/apps/storage/model/ways-out.ts';
 import { adviceText } from '../../src/base/advice.ts';
 import { moveFirstLines, volumesOfHost, waysLines } from '../../src/cli/apps/lost-volumes.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
@@ -85,9 +85,9 @@ it.each(['in use', 'of a removed app'])('forget names the copy of a volume %s, a
 });
 
 describe('volumes of one process, of which the first has neither a copy nor a backup', () => {
-  async function lose(backups?: Evidence['backups']) {
+  async function lose(backups?: Evidence['backups'], cache: object = { copies: 0, backup: false }) {
     const cluster = new PoolCluster(1);
-    await cluster.deploy(['cache', 'data'], { storage: { cache: { copies: 0, backup: false } } });
+    await cluster.deploy(['cache', 'data'], { storage: { cache } });
     const home = cluster.home('data')!;
     const [copy] = Object.keys(cluster.app!.identities!.data!.copies!);
     const held = volumesOfHost(cluster.state, home.name);
@@ -116,10 +116,27 @@ describe('volumes of one process, of which the first has neither a copy nor a ba
     });
   });
 
-  it('change their host before the restore of a backup', async () => {
-    expect((await lose(backupAt(60))).lines.at(-2)).toMatch(
-      /move shop\/data (\w+) --empty, and then: stellwerk backups restore shop\/data --host \1$/,
-    );
+  it('are not all emptied by that command while the host does not report its copy', async () => {
+    const { cluster, home, copy } = await lose();
+    home.link = 'off';
+    await cluster.pass(2);
+    cluster.machines.find(({ name }) => name === copy)!.pool!.release('data', () => true);
+    const answer = await cluster.round({ action: 'move', process: 'data', host: copy, careful: true, data: 'any' });
+    expect(answer.error).toContain(`${copy} does not report its copy of the volume "data"`);
+  });
+
+  it.each([0, 1])(
+    'change their host before the restore of a backup from before that, with %i copies of the first',
+    async (copies) => {
+      expect((await lose(backupAt(60_500), { copies, backup: false })).lines.join('\n')).toMatch(
+        /move shop\/\w+ (\w+) --empty, and then: stellwerk backups restore shop\/data --host \1 --at 1970-01-01T00:01:00Z$/m,
+      );
+    },
+  );
+
+  it('are not emptied for a backup that may not exist', async () => {
+    const { lines } = await lose({ repository: '/r', tasks: {} }, { copies: 0, backup: false });
+    expect(lines.join('\n')).not.toContain('and then');
   });
 });
 
@@ -185,10 +202,21 @@ describe('the advice for a lost host', () => {
 
   it('gets the snapshots of the hosts, which are not asked otherwise', async () => {
     const { cluster } = await lose();
-    const list = vi.fn(async () => ({ volumes: [], landmarks: [], formerNames: [], silent: {} }));
+    const view = { volumes: [], landmarks: [], formerNames: [], silent: {} };
+    const [list, { hosts }] = [vi.fn(async () => view), cluster.state];
     const snapshotsFor = lostSnapshots(list);
-    expect([await snapshotsFor([{ ...cluster.app!, identities: {} }]), list.mock.calls]).toEqual([undefined, []]);
-    expect(await snapshotsFor([cluster.app!])).toEqual([]);
+    expect([await snapshotsFor([{ ...cluster.app!, identities: {} }], hosts), list.mock.calls]).toEqual([
+      undefined,
+      [],
+    ]);
+    expect(await snapshotsFor([cluster.app!], hosts)).toEqual([]);
+    const silent = (isLost: boolean) => ({
+      [Object.keys(hosts).find((name) => !!hosts[name]!.lost === isLost)!]: 'no keeper',
+    });
+    expect([true, false].map((isLost) => completeVolumes({ ...view, silent: silent(isLost) }, hosts))).toEqual([
+      [],
+      undefined,
+    ]);
   });
 });
 

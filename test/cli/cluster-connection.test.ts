@@ -113,7 +113,15 @@ describe('an action', () => {
     const seen: HttpRequest[] = [];
     const { addr } = await server(
       route('POST', '/v1/wait_action', (request) => replies[seen.push(request) - 1] ?? problem(500, 'too many')),
-      route('GET', '/v1/overview', () => json({ problems: [{ kind: 'scheduler-error', message: 'main.lua:3' }] })),
+      route('GET', '/v1/overview', () =>
+        json({
+          nodes: [{ hostname: 'h1', leader: true }],
+          problems: [
+            { kind: 'scheduler-error', host: 'h2', message: 'other.lua' },
+            { kind: 'scheduler-error', host: 'h1', message: 'main.lua:3' },
+          ],
+        }),
+      ),
     );
     const cluster = { ...agentClient(`http://${addr}`, null), user: 'anna' };
     return { answer: await sendAction(cluster, 'shop', { action: 'resume' }, patienceMs), seen };
@@ -133,7 +141,9 @@ describe('an action', () => {
   it.each([problem(504, 'its time was up'), json({ error: 'h1 is reading the snapshot.', retry: true })])(
     'names the failure of the scheduler when its time is up',
     (reply) =>
-      expect(send([reply], 0)).rejects.toThrow(/(504\)|snapshot\.)\nThe scheduler has failed meanwhile: main.lua:3/),
+      expect(send([reply], 0)).rejects.toThrow(
+        /(504\)|snapshot\.)\nThe leader reports an error of the scheduler: main.lua:3/,
+      ),
   );
 
   it('fails with the reason', async () => {

@@ -50,7 +50,10 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
   let notes: ReadonlyMap<string, HostNotes> = new Map();
   const snapshotsFor = lostSnapshots(options.volumes);
   async function hostDetails(state: AppsState, apps: readonly AppState[], isFresh = true) {
-    const [volumes, fresh] = await Promise.all([snapshotsFor(apps), isFresh ? options.notes(state) : null]);
+    const [volumes, fresh] = await Promise.all([
+      snapshotsFor(apps, state.hosts),
+      isFresh ? options.notes(state) : null,
+    ]);
     notes = fresh ?? notes;
     return { notes, volumes, idle: idleVolumes(state, notes) };
   }

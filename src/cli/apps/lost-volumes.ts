@@ -3,7 +3,7 @@ import type { AppsView } from '../../apps/model/api.ts';
 import { type AppState, type AppsState, appsStateOf, identityOf } from '../../apps/model/state.ts';
 import { type BackupsView, backupsPath } from '../../apps/storage/backup/api.ts';
 import { type VolumesView, volumesPath } from '../../apps/storage/model/view.ts';
-import { groupOf, leadVolume, waysOut } from '../../apps/storage/model/ways-out.ts';
+import { completeVolumes, groupOf, leadVolume, waysOut } from '../../apps/storage/model/ways-out.ts';
 import { waysAdvice } from '../../apps/storage/model/ways-text.ts';
 import { adviceText, stellwerk } from '../../base/advice.ts';
 import type { JsonObject } from '../../base/json.ts';
@@ -12,7 +12,7 @@ import type { Cluster } from '../../client/cluster.ts';
 export interface Holdings {
   readonly state: AppsState;
   readonly apps?: Pick<AppsView, 'apps' | 'idleVolumes'> | undefined;
-  readonly volumes?: Pick<VolumesView, 'volumes'> | undefined;
+  readonly volumes?: Pick<VolumesView, 'volumes' | 'silent'> | undefined;
   readonly backups?: BackupsView | undefined;
 }
 
@@ -89,7 +89,13 @@ export function waysLines(
     const isRemoved = (host: string): boolean => isAway && leaving === 'removed' && host === home;
     const hosts = Object.fromEntries(Object.entries(state.hosts).filter(([host]) => !isRemoved(host)));
     const storage = apps?.apps.find(({ name }) => name === app.name)?.storage;
-    const evidence = { hosts, storage, idle: apps?.idleVolumes, volumes: volumes?.volumes, backups };
+    const evidence = {
+      hosts,
+      storage,
+      idle: apps?.idleVolumes,
+      volumes: completeVolumes(volumes, state.hosts),
+      backups,
+    };
     const ways = waysAdvice(waysOut({ app, volume, subject, isAway }, evidence));
     const title = `The ${members.length > 1 ? 'volumes' : 'volume'} ${members.map((name) => `${app.name}/${name}`).join(', ')}${app.removed ? ' of a removed app' : ''} on ${home}:`;
     const unchecked = identityOf(app, volume)?.fallback === undefined ? [uncheckedText] : [];

@@ -80,11 +80,14 @@ export async function sendAction(
 /** Further lines for an error. Empty if the scheduler works, or if that is unknown. */
 async function schedulerFailure(cluster: Pick<Cluster, 'get'>): Promise<string> {
   const reply = await cluster.get('/v1/overview?brief').catch(() => null);
-  const { problems = [] } = reply?.status === 200 ? (reply.value as Partial<Overview>) : {};
-  const found = problems.find(({ kind }) => kind === ('scheduler-error' satisfies ProblemKind));
+  const { problems = [], nodes = [] } = reply?.status === 200 ? (reply.value as Partial<Overview>) : {};
+  const leader = nodes.find((node) => node.leader)?.hostname;
+  const found = problems.find(
+    ({ kind, host }) => kind === ('scheduler-error' satisfies ProblemKind) && host === leader,
+  );
   return found === undefined
     ? ''
-    : `\nThe scheduler has failed meanwhile: ${found.message}\nSee:  stellwerk status --all`;
+    : `\nThe leader reports an error of the scheduler: ${found.message}\nSee:  stellwerk status --all`;
 }
 
 /** Repeats a request while no agent or no leader answers. */

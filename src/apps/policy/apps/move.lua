@@ -289,6 +289,11 @@ function move.apply(round, app, button)
   for _, name in ipairs(#affected > 0 and affected or names) do
     claims[name], notes[#notes + 1] = decide(round, app, name, host, button)
     if not claims[name] then return { error = notes[#notes] } end
+    -- The operator counts on that copy. The keeper of the host may only be restarting.
+    if is_lost and button.data == 'any' and claims[name] == 'empty' and (app.identities[name].copies or {})[host.name] then
+      local text = '%s does not report its copy of the volume "%s". See stellwerk status, or give up all data with --empty alone.'
+      return { error = text:format(host.name, name) }
+    end
   end
   for name, claim in pairs(claims) do volumes.assign(round, app, name, host, claim) end
   if host.name ~= home then notes[#notes + 1] = ('The data on %s is neither copied nor deleted.'):format(home) end

@@ -53,7 +53,9 @@ function lastSetUpTo(volumes: readonly VolumeView[], atMs: number): readonly Cho
 export function takenWith(snapshot: SnapshotView, volume: VolumeView): Choice | null {
   const present = volume.snapshots.filter(({ removedAtMs }) => removedAtMs === null);
   const member = present.find(({ id }) => snapshot.set?.others.includes(id));
-  const found = snapshot.marks.flatMap(({ label }) =>
+  // An update that has only reused the snapshot has shown its id to nobody.
+  const requests = snapshot.marks.filter(({ reason }, index) => reason !== 'release' || index === 0);
+  const found = requests.flatMap(({ label }) =>
     present.filter(({ marks }) => label !== undefined && marks.some((mark) => mark.label === label)),
   );
   // An idle volume gives one snapshot to several requests. The first one with a label counts, because a person has

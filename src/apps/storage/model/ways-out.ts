@@ -5,7 +5,7 @@ import { type AppState, type AppsState, identityOf, isExcludedFromBackups, specO
 import type { BackupsView } from '../backup/api.ts';
 import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
-import type { VolumeView } from './view.ts';
+import type { VolumesView, VolumeView } from './view.ts';
 
 /** What is known besides the state of the app. An absent field means unknown. */
 export interface Evidence {
@@ -127,6 +127,15 @@ export function groupOf(app: AppState, volume: string): readonly string[] {
   return [...group].filter((name) => Object.hasOwn(app.volumes, name)).sort();
 }
 
+/** The listed volumes, or undefined if a living host with a pool has not said which snapshots it has. */
+export function completeVolumes(
+  view: Pick<VolumesView, 'volumes' | 'silent'> | undefined,
+  hosts: AppsState['hosts'],
+): VolumesView['volumes'] | undefined {
+  const isMissed = (host: string): boolean => hosts[host]?.pool === true && isAlive({ hosts }, host);
+  return view && !Object.keys(view.silent).some(isMissed) ? view.volumes : undefined;
+}
+
 /** Of volumes that belong together, the one with the most ways out. Its commands also concern the others. */
 export function leadVolume(app: AppState, names: readonly string[]): string | undefined {
   const hasCopy = (name: string): boolean => Object.keys(identityOf(app, name)?.copies ?? {}).length > 0;
@@ -223,29 +232,35 @@ function snapshots(situation: Situation, copies: readonly Way[]): readonly Way[]
 }
 
 function backups(situation: Situation): readonly Way[] {
-  const { app, backups: view, group, volume: own, target: host, home, subject, isAway } = situation;
-  const emptied = group.filter((name) => name !== own && isExcludedFromBackups(app, name));
+  const move = stellwerk('move', situation.subject, 'HOST');
+  const inFile: Way = { kind: 'backup-file', host: 'HOST', upToMs: null, command: move, isUncertain: true };
+  return [
+    ...(situation.backups?.repository === null ? [] : inRepository(situation)),
+    ...(situation.isAway ? [inFile] : []),
+  ];
+}
+
+function inRepository(situation: Situation): readonly Way[] {
+  const { app, backups: view, group, identity, target: host, home, subject } = situation;
+  const excluded = group.filter((name) => isExcludedFromBackups(app, name));
+  const emptied = excluded.length < group.length ? excluded : [];
   const together = titlesOf(
     situation,
     group.filter((name) => !emptied.includes(name)),
   );
-  const command = stellwerk('backups', 'restore', ...together, ...(host === home ? [] : ['--host', host]));
-  // A restore cannot take a volume to another host without the others.
-  const before = emptied.length > 0 && { emptied, first: stellwerk('move', subject, host, '--empty') };
+  const restore = (...more: readonly string[]): AdvisedCommand =>
+    stellwerk('backups', 'restore', ...together, ...(host === home ? [] : ['--host', host]), ...more);
   const times = together.map((volume) => view?.tasks[volume]?.last?.atMs ?? 0);
   const upToMs = Math.min(...times) || null;
   // A volume without a task may have backups from the time when a release used it.
-  const inRepository: Way = {
-    kind: 'backup',
-    host,
-    upToMs,
-    command,
-    ...before,
-    ...(upToMs === null && { isUncertain: true }),
-  };
-  const move = stellwerk('move', subject, 'HOST');
-  const inFile: Way = { kind: 'backup-file', host: 'HOST', upToMs: null, command: move, isUncertain: true };
-  return [...(view?.repository === null ? [] : [inRepository]), ...(isAway ? [inFile] : [])];
+  if (emptied.length === 0)
+    return [{ kind: 'backup', host, upToMs, command: restore(), ...(upToMs === null && { isUncertain: true }) }];
+  // A restore cannot take a volume to another host without the others, so all of them start empty first. That is too
+  // much for a guess, or for a pool that may only need a repair.
+  if (upToMs === null || isUnmounted(identity.obstacle)) return [];
+  // The empty volumes may get a backup before the restore.
+  const command = restore('--at', new Date(Math.max(...times)).toISOString().replace(/\.\d+/, ''));
+  return [{ kind: 'backup', host, upToMs, command, emptied, first: stellwerk('move', subject, host, '--empty') }];
 }
 
 /** The data of a pool that is not mounted is usually intact, and a replaced folder still has some. */
