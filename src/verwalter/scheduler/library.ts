@@ -1,5 +1,6 @@
 import { hashText } from '../../base/canonical-json.ts';
 import api from './lib/api.lua';
+import beside from './lib/beside.lua';
 import cron from './lib/cron.lua';
 import daily from './lib/daily.lua';
 import borrow from './lib/datacenters/borrow.lua';
@@ -22,6 +23,7 @@ import toolbox from './lib/toolbox.lua';
 const datacenterSteps = { borrow, cover, lend, verdicts };
 const modules = {
   api,
+  beside,
   cron,
   daily,
   datacenters,

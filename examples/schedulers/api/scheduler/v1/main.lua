@@ -1,5 +1,7 @@
 -- Groups of services that people set up in the UI: which servers, how many on each, which version, updated in steps.
 local api = require 'stellwerk/api'
+local apps = require 'stellwerk/apps'
+local beside = require 'stellwerk/beside'
 local explain = require 'stellwerk/explain'
 local func = require 'func'
 local json = require 'json'
@@ -63,4 +65,4 @@ local function scheduler(input)
   return { schedule = schedule, actions = answers }
 end
 
-return { scheduler = scheduler, strict = true }
+return { scheduler = beside(scheduler, apps), strict = true }

@@ -1,4 +1,6 @@
 -- The day rule: requests a minute decide how many django and celery run.
+local apps = require 'stellwerk/apps'
+local beside = require 'stellwerk/beside'
 local explain = require 'stellwerk/explain'
 local json = require 'json'
 local metrics = require 'stellwerk/metrics'
@@ -79,4 +81,4 @@ local function scheduler(input)
   return { schedule = schedule }
 end
 
-return { scheduler = scheduler, strict = true }
+return { scheduler = beside(scheduler, apps), strict = true }

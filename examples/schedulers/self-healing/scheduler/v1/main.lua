@@ -1,4 +1,6 @@
 -- Self-healing: metrics → schedule → metrics. A node where django fails for a minute gets none for a while.
+local apps = require 'stellwerk/apps'
+local beside = require 'stellwerk/beside'
 local explain = require 'stellwerk/explain'
 local health = require 'stellwerk/health'
 local json = require 'json'
@@ -106,4 +108,4 @@ local function scheduler(input)
   return { schedule = schedule, actions = answers }
 end
 
-return { scheduler = scheduler, strict = true }
+return { scheduler = beside(scheduler, apps), strict = true }

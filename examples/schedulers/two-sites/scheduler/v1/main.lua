@@ -1,4 +1,6 @@
 -- Data centres share the load of web, and batch gives way to it.
+local apps = require 'stellwerk/apps'
+local beside = require 'stellwerk/beside'
 local datacenters = require 'stellwerk/datacenters'
 local explain = require 'stellwerk/explain'
 local func = require 'func'
@@ -100,4 +102,4 @@ local function scheduler(input)
   return { schedule = schedule, datacenters = plan.datacenters }
 end
 
-return { scheduler = scheduler, strict = true }
+return { scheduler = beside(scheduler, apps), strict = true }

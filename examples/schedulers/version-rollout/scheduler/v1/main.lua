@@ -1,4 +1,6 @@
 -- Version rollout: first a canary, then batches, then all instances. Rolls back automatically when errors rise.
+local apps = require 'stellwerk/apps'
+local beside = require 'stellwerk/beside'
 local explain = require 'stellwerk/explain'
 local func = require 'func'
 local json = require 'json'
@@ -102,4 +104,4 @@ local function scheduler(input)
   return { schedule = schedule, actions = answers }
 end
 
-return { scheduler = scheduler, strict = true }
+return { scheduler = beside(scheduler, apps), strict = true }
