@@ -1,10 +1,13 @@
+import { join } from 'node:path';
 import type { Configuration } from './configuration/configuration.ts';
+import { isStranded } from './decide/loss.ts';
 import type { State } from './decide/state.ts';
 import type { ErrorBoard } from './error-board.ts';
 import type { Policy } from './policy.ts';
 import type { Peers } from './ports.ts';
 import { planRoles } from './render/plan.ts';
 import { nameInSchedule } from './render/variables.ts';
+import { startEmptyFileOf } from './schedule/storage.ts';
 import type { Services } from './services.ts';
 import type { Shell } from './shell.ts';
 import type { Verwalter, VerwalterStatus } from './verwalter.ts';
@@ -12,6 +15,7 @@ import type { Verwalter, VerwalterStatus } from './verwalter.ts';
 export interface NodeParts {
   readonly policy: Policy;
   readonly peers: Peers;
+  readonly storageDir: string;
   readonly shell: Shell;
   readonly services: Services;
   readonly configuration: Configuration;
@@ -84,7 +88,7 @@ export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'st
   };
 }
 
-function statusOf({ shell, services, configuration, errors }: NodeParts): VerwalterStatus {
+function statusOf({ shell, services, configuration, errors, storageDir }: NodeParts): VerwalterStatus {
   const state = shell.state();
   const rendered = services.renderer.status();
   return {
@@ -101,14 +105,17 @@ function statusOf({ shell, services, configuration, errors }: NodeParts): Verwal
     lastRound: shell.rounds.last()?.summary ?? null,
     pendingActions: state.actions.length,
     held: heldOf(state),
+    ...(isStranded(state) && {
+      lost: { folder: join(storageDir, 'schedule'), startEmptyFile: startEmptyFileOf(storageDir) },
+    }),
   };
 }
 
 /** The schedule that the guard holds back. */
 function heldOf({ phase }: State): VerwalterStatus['held'] {
   if (phase.kind !== 'leading' || phase.held === null) return null;
-  const { hash, before, after } = phase.held;
-  return { hash, before, after };
+  const { hash, before, after, apps } = phase.held;
+  return { hash, before, after, ...(apps && { apps }) };
 }
 
 function scheduleStatus({ phase, stable }: State): VerwalterStatus['scheduleStatus'] {

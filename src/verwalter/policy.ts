@@ -10,6 +10,10 @@ export interface Policy {
   readonly library: Library;
   /** When the included scheduler must run again, although its input stays the same. */
   wakeMs(schedule: JsonObject): number | undefined;
+  /** The apps that a round has left out although nobody removed them. `parents` are sorted newest first. */
+  dropped(parents: readonly JsonObject[], next: JsonObject): readonly string[];
+  /** `next` with the state that must outlive any scheduler. Returns `next` itself if it lacks nothing. */
+  keep(parents: readonly JsonObject[], next: JsonObject): JsonObject;
   /** Whether a token for the role `web` may also act on this role, if it has a name such as `web_staging`. */
   mayInheritRights(role: string, schedule: JsonObject | undefined): boolean;
   /** Why the sender may not request this action. Null: it may. */

@@ -3,6 +3,7 @@ import { type ActionDesk, actionDesk } from './actions/action-desk.ts';
 import { settledText } from './actions/action-text.ts';
 import type { Configuration } from './configuration/configuration.ts';
 import { defaultMaxShrink } from './decide/guard.ts';
+import { isStranded } from './decide/loss.ts';
 import { type Effect, type Event, initialState, type State } from './decide/state.ts';
 import { step } from './decide/step.ts';
 import type { ErrorBoard } from './error-board.ts';
@@ -11,8 +12,10 @@ import { type Counts, counted, noCounts } from './round/counts.ts';
 import { leaderRounds, type Rounds } from './round/rounds.ts';
 import { tickDelayMs } from './round/tick-delay.ts';
 import { fetchSchedule } from './schedule/fetch.ts';
+import { recoverSchedule } from './schedule/recovery.ts';
+import { hadSchedule, readRemains } from './schedule/remains.ts';
 import type { Schedule } from './schedule/schedule.ts';
-import { loadSchedule, saveSchedule } from './schedule/storage.ts';
+import { loadSchedule, saveSchedule, takeStartEmpty, updateScheduleCopy } from './schedule/storage.ts';
 import type { Services } from './services.ts';
 import type { VerwalterOptions } from './verwalter.ts';
 
@@ -54,7 +57,7 @@ export function startShell(
     maxShrink: options.maxShrink ?? defaultMaxShrink,
   };
   const stored = loadSchedule(storageDir, (line) => errors.set('storage', line));
-  let state = initialState(settings, stored);
+  let state = initialState(settings, stored, stored === null && hadSchedule(storageDir, log));
   let stamp: ScheduleStamp | null = state.lastKnown;
   let counts = noCounts;
   let isStopped = false;
@@ -76,6 +79,27 @@ export function startShell(
     nowMs: () => performance.now(),
   });
 
+  // A file from before the loss is no decision about it.
+  onDisk(() => takeStartEmpty(storageDir));
+  if (stored !== null) onDisk(() => updateScheduleCopy(storageDir, stored));
+  if (state.loss !== null) void search();
+
+  async function search(): Promise<void> {
+    const found = recoverSchedule(await readRemains(options, timeTravel.recorder, log), options.policy);
+    const outcome =
+      found === null
+        ? 'this host has no current copy; it changes nothing until it has a schedule'
+        : `${found.source} (${found.schedule.hash.slice(0, 8)}) replaces it, unless another host has a newer one`;
+    log(`the stored schedule is missing or damaged: ${outcome}`);
+    dispatch({ kind: 'searched', schedule: found?.schedule ?? null });
+  }
+
+  function startEmptyIfAsked(): void {
+    if (!takeStartEmpty(storageDir)) return;
+    log('the operator has given the lost schedule up: the cluster starts empty');
+    dispatch({ kind: 'start-empty' });
+  }
+
   function lookAtCluster(): void {
     dispatch({ kind: 'cluster', leadership: peers.leadership(), members: peers.members() });
   }
@@ -83,6 +107,7 @@ export function startShell(
   function tick(): void {
     // The cluster reports no change when it hears a peer, but a gathering leader waits for that.
     if (state.phase.kind === 'gathering') lookAtCluster();
+    if (isStranded(state)) onDisk(startEmptyIfAsked);
     dispatch({ kind: 'tick' });
   }
 
@@ -97,9 +122,13 @@ export function startShell(
     for (const kind of ['scheduler', 'fetch', 'guard'] as const) {
       if (before.errors[kind] !== state.errors[kind]) errors.set(kind, state.errors[kind]);
     }
+    // The reason for the loss is in the log, and the disk may be sound.
+    if (isStranded(state) && !isStranded(before)) errors.set('storage', null);
+    errors.set('schedule_lost', isStranded(state) ? 'no host that answers has a schedule; nothing is changed' : null);
     for (const effect of result.effects) perform(effect);
-    if (before.phase.kind !== state.phase.kind || before.errors !== state.errors || result.effects.length > 0)
-      changed();
+    const isOther =
+      before.phase.kind !== state.phase.kind || before.errors !== state.errors || before.loss !== state.loss;
+    if (isOther || result.effects.length > 0) changed();
   }
 
   function perform(effect: Effect): void {
@@ -138,9 +167,15 @@ export function startShell(
   }
 
   function persist(schedule: Schedule): void {
-    try {
+    onDisk(() => {
       saveSchedule(storageDir, schedule);
       errors.set('storage', null);
+    });
+  }
+
+  function onDisk(work: () => void): void {
+    try {
+      work();
     } catch (error) {
       errors.set('storage', (error as Error).message);
     }

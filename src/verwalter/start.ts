@@ -6,7 +6,7 @@ import { startShell } from './shell.ts';
 import type { Verwalter, VerwalterOptions } from './verwalter.ts';
 
 export function startVerwalter(options: VerwalterOptions): Verwalter {
-  const { peers, policy } = options;
+  const { peers, policy, storageDir } = options;
   const log = options.log ?? (() => {});
   const listeners = new Set<() => void>();
   let announced = '';
@@ -57,7 +57,7 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   changed();
 
   return {
-    ...operationsOf({ policy, peers, shell, services, configuration, errors, log }),
+    ...operationsOf({ policy, peers, storageDir, shell, services, configuration, errors, log }),
     onChange(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);

@@ -1,5 +1,6 @@
 import type { Json, JsonObject } from '../base/json.ts';
 import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
+import type { Held } from './decide/guard.ts';
 import type { QueuedAction, State } from './decide/state.ts';
 import type { LogKeep } from './log/retention.ts';
 import type { Policy } from './policy.ts';
@@ -65,6 +66,7 @@ export type ErrorKind =
   | 'machine'
   | 'fetch'
   | 'storage'
+  | 'schedule_lost'
   | 'metrics'
   | 'guard'
   | 'query'
@@ -86,7 +88,9 @@ export interface VerwalterStatus {
   readonly lastRound: RoundSummary | null;
   readonly pendingActions: number;
   /** A schedule that the guard holds back. */
-  readonly held: { readonly hash: string; readonly before: number; readonly after: number } | null;
+  readonly held: Omit<Held, 'data'> | null;
+  /** Set while this host leads and no host has a schedule. */
+  readonly lost?: { readonly folder: string; readonly startEmptyFile: string };
 }
 
 export interface VerwalterCounts extends Counts {

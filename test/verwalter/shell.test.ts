@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -349,11 +349,31 @@ describe('verwalter on two hosts', () => {
     await expect.poll(() => get('out-a')).toBe('hello 8');
   });
 
-  it('reports a damaged stored schedule and starts without it', async () => {
+  it('reports a damaged stored schedule and starts without it only when told to', async () => {
     put('storage/a/schedule/schedule.json', '{"timestamp": 1');
     const a = start('a');
     expect(a.verwalter.status().errors.storage).toContain('schedule.json');
     elect('a');
+    await expect.poll(() => a.verwalter.status().errors).toEqual({ schedule_lost: expect.any(String) });
+    expect(get('out-a')).toBe('');
+    writeFileSync(a.verwalter.status().lost?.startEmptyFile ?? '', '');
     await expect.poll(() => get('out-a')).toBe('hello 0');
+    expect(a.verwalter.status().errors).toEqual({});
+    expect(readdirSync(join(root, 'storage/a'))).not.toContain('start-empty');
+  });
+
+  it('replaces a lost schedule by its copy, and both by the last recorded round', async () => {
+    const first = start('a');
+    elect('a');
+    await expect.poll(() => get('storage/a/render/roles.json')).toContain('hello');
+    const { hash } = first.verwalter.schedule() ?? {};
+    elect(null);
+    for (const damaged of [[], ['render/schedule-copy.json']]) {
+      await nodes.a?.verwalter.stop();
+      rmSync(join(root, 'storage/a/schedule'), { recursive: true });
+      for (const file of damaged) put(`storage/a/${file}`, '');
+      const { verwalter } = start('a');
+      await expect.poll(() => verwalter.schedule()?.hash).toBe(hash);
+    }
   });
 });

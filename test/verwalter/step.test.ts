@@ -37,8 +37,8 @@ const follower = (index: number, epoch: number): Leadership => ({
 });
 
 /** A node with a clock that the test controls. */
-const node = (stored: Schedule | null = null) => {
-  let state: State = initialState({ selfId: self, roundIntervalMs: 5000, maxShrink: 0.5 }, stored);
+const node = (stored: Schedule | null = null, isLost = false) => {
+  let state: State = initialState({ selfId: self, roundIntervalMs: 5000, maxShrink: 0.5 }, stored, isLost);
   let nowMs = 0;
   let clockMs = wallStart;
   const send = (event: Event): Effect[] => {
@@ -627,5 +627,84 @@ describe('the guard of a leader', () => {
     expect(first.parents).toHaveLength(2);
     finish(test, first.round, small);
     expect(startOf(test, test.wait(5000)).parents).toHaveLength(2);
+  });
+});
+
+describe('a schedule that drops apps', () => {
+  const drop = (test: Node, round: number, data: JsonObject): Effect[] =>
+    test.send({ kind: 'round-done', round, data, hash: hashJson(data), answers: {}, dropped: ['shop'] });
+
+  it('is held despite new metadata and an action, which is refused', () => {
+    const test = leading();
+    test.send({ kind: 'changed', reason: 'runtime' });
+    test.send({ kind: 'action', ticket: 1, value: 'go' });
+    const effects = drop(test, startOf(test, test.wait(1000)).round, { b: 1 });
+    expect(test.state().lastKnown?.data).toEqual({ a: 1 });
+    expect(test.ofType('action-answered', effects)).toMatchObject([{ status: 422 }]);
+    expect(test.state().errors.guard).toContain('drops the app shop');
+  });
+
+  it('is held by a new leader whose own schedule is missing or old', () => {
+    const newer = scheduleOf({ a: 2 }, wallStart - 10, ids[0]);
+    for (const stored of [null, scheduleOf({ a: 1 }, wallStart - 20, self)]) {
+      const test = node(stored);
+      const [fetch] = test.ofType('fetch', test.cluster(leader(1), [member(0, { schedule: stampOf(newer) })]));
+      test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: newer });
+      drop(test, startOf(test, test.wait(15_000)).round, { b: 1 });
+      expect(test.state().lastKnown?.data).toEqual({ a: 2 });
+    }
+  });
+
+  it('cannot be discarded for good, and is applied by its first hash although it changes', () => {
+    const test = leading();
+    const hash = hashJson({ b: 1 });
+    drop(test, startOf(test, test.wait(5000)).round, { b: 1 });
+    test.send({ kind: 'guard', decision: 'discard', hash });
+    for (const b of [1, 2]) drop(test, startOf(test, test.wait(5000)).round, { b });
+    test.send({ kind: 'guard', decision: 'apply', hash });
+    expect(test.state().lastKnown).toMatchObject({ data: { b: 2 }, hash: hashJson({ b: 2 }) });
+  });
+});
+
+describe('a leader that has lost its schedule', () => {
+  const copy = scheduleOf({ a: 1 }, wallStart - 20, self);
+  const stranded = (): Node => {
+    const test = node(null, true);
+    test.cluster(leader(1));
+    test.send({ kind: 'searched', schedule: null });
+    expect(test.wait(80_000)).toEqual([]);
+    return test;
+  };
+  const parentsWith = (test: Node, peer: Schedule) => {
+    const [fetch] = test.ofType('fetch', test.cluster(leader(1), [member(0, { schedule: stampOf(peer) })]));
+    const effects = test.send({ kind: 'fetched', request: fetch?.request ?? 0, body: peer });
+    return startOf(test, [...effects, ...test.wait(15_000)]).parents;
+  };
+
+  it('does nothing and refuses actions until the operator starts empty', () => {
+    const test = stranded();
+    expect(test.send({ kind: 'action', ticket: 1, value: 'go' })).toMatchObject([{ kind: 'action-refused' }]);
+    expect(startOf(test, test.send({ kind: 'start-empty' })).parents).toEqual([]);
+  });
+
+  it('continues from a host that returns late', () => {
+    expect(parentsWith(stranded(), copy)).toEqual([copy]);
+  });
+
+  it('waits for the search on its own host', () => {
+    const test = node(null, true);
+    test.cluster(leader(1));
+    expect(test.wait(3000)).toEqual([]);
+    expect(startOf(test, test.send({ kind: 'searched', schedule: copy })).parents).toEqual([copy]);
+  });
+
+  it('prefers the schedule of another host to its copy, unless that is older', () => {
+    const [newer, older] = [10, 30].map((age) => scheduleOf({ age }, wallStart - age, ids[0])) as [Schedule, Schedule];
+    const parents = [newer, older].map((peer) => {
+      const test = node(null, true);
+      test.send({ kind: 'searched', schedule: copy });
+      return parentsWith(test, peer);
+    });
+    expect(parents).toEqual([[newer], [copy, older]]);
   });
 });

@@ -33,7 +33,12 @@ export interface NodeReport {
   /** Null: not known. */
   readonly treeRunning: boolean | null;
   /** The schedule that the guard holds back, if this node is the leader. Older agents omit it. */
-  readonly held?: { readonly hash: string; readonly before: number; readonly after: number } | null;
+  readonly held?: {
+    readonly hash: string;
+    readonly before: number;
+    readonly after: number;
+    readonly apps?: readonly string[];
+  } | null;
   readonly containers: readonly ContainerReport[];
   /** Older agents omit it. */
   readonly problems?: readonly Problem[];

@@ -11,7 +11,7 @@ import { pathFindings } from './paths.ts';
 import type { Finding } from './problem.ts';
 import { receiverFindings } from './receivers.ts';
 import { alertFindings } from './rules.ts';
-import { errorFindings, heldFindings, renderFindings } from './scheduling.ts';
+import { errorFindings, heldFindings, lostFindings, renderFindings } from './scheduling.ts';
 import { spaceFindings } from './space.ts';
 import { storageFindings } from './storage.ts';
 import { syncFindings } from './sync.ts';
@@ -25,6 +25,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   pathFindings,
   renderFindings,
   heldFindings,
+  lostFindings,
   errorFindings,
   spaceFindings,
   diskFindings,

@@ -1,3 +1,4 @@
+import { droppedText } from '../../verwalter/decide/guard.ts';
 import type { ErrorKind } from '../../verwalter/verwalter.ts';
 import type { NodeFacts } from './facts.ts';
 import { type Declared, declared } from './kinds/all.ts';
@@ -29,6 +30,10 @@ export function renderFailed(role: string, error: string, { hasLeft = false } = 
 
 export function heldFindings({ verwalter: { held } }: Pick<NodeFacts, 'verwalter'>): readonly Finding[] {
   if (held === null) return [];
+  if (held.apps !== undefined) {
+    const message = `The scheduler ${droppedText(held.apps)}, so its schedule is held back. The apps keep running, but get no deployment or failover`;
+    return [{ ...declared('apps-dropped'), host: null, message }];
+  }
   return [
     {
       ...declared('schedule-held'),
@@ -36,6 +41,13 @@ export function heldFindings({ verwalter: { held } }: Pick<NodeFacts, 'verwalter
       message: `A new schedule would stop ${held.before - held.after} of ${held.before} instances at once, so it is held back`,
     },
   ];
+}
+
+export function lostFindings({ verwalter: { lost } }: Pick<NodeFacts, 'verwalter'>): readonly Finding[] {
+  if (lost === undefined) return [];
+  const message =
+    'The stored schedule is missing or damaged, and no host that answers has one. Containers keep running, but nothing is deployed or moved';
+  return [{ ...declared('schedule-lost', lost), message }];
 }
 
 /** The finding for each kind of error. Null: another check reports it. */
@@ -50,6 +62,7 @@ const errorKinds: Readonly<Record<ErrorKind, Declared | null>> = {
   recordings: declared('storage-error', { of: 'recordings' }),
   metrics: declared('metrics-missing'),
   guard: null,
+  schedule_lost: null,
 };
 
 export function errorFindings({ verwalter: { errors } }: Pick<NodeFacts, 'verwalter'>): readonly Finding[] {

@@ -1,7 +1,8 @@
-// What verwalter must know about `stellwerk/apps`: when it wakes, and who may send which of its actions.
+// What verwalter must know about `stellwerk/apps`: when it wakes, what it must keep, and who may send which of its actions.
 import { isObject, type Json } from '../../base/json.ts';
 import type { HttpRequest } from '../../http/route.ts';
 import type { Policy } from '../../verwalter/policy.ts';
+import { droppedApps, keepApps } from './dropped.ts';
 import { appsLibrary } from './library.ts';
 
 export const appsPolicy: Policy = {
@@ -10,6 +11,8 @@ export const appsPolicy: Policy = {
     const apps = isObject(state) ? state['stellwerk/apps'] : undefined;
     return isObject(apps) && typeof apps.wake === 'number' ? apps.wake : undefined;
   },
+  dropped: droppedApps,
+  keep: keepApps,
   mayInheritRights: mayBeStage,
   refusal: adminProblem,
   actionOf: withSenderRoles,

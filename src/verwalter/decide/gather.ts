@@ -79,7 +79,9 @@ export function gatherStep(before: State, phase: Gathering, env: Env): Step & { 
     (member) => member.lastReportDirect !== null && member.lastReportDirect >= phase.sinceMs + state.membersClockMs,
   );
   const graceful = allReported ? gracefulMinMs : gracefulMs;
-  if ((waited >= graceful && missing.length === 0) || waited >= gatherMaxMs) {
+  // Without any schedule, a host that has lost its own must go on asking.
+  const mayGiveUp = found.length > 0 || state.loss === null || state.lastKnown !== null;
+  if ((waited >= graceful && missing.length === 0) || (waited >= gatherMaxMs && mayGiveUp)) {
     return { state: { ...state, phase: { ...phase, found, fetches: [] } }, effects: [], finished: true };
   }
 

@@ -4,8 +4,8 @@ import { rolesOfNode } from '../render/variables.ts';
 // The blast-radius guard: one wrong metric or one typo must not stop half of a cluster.
 
 /**
- * A schedule that would stop too many instances at once. The previous one stays in effect until an operator decides or
- * the scheduler's output changes.
+ * A schedule that would stop too many instances at once, or drop apps. The previous one stays in effect until an
+ * operator decides or the scheduler's output changes.
  */
 export interface Held {
   readonly hash: string;
@@ -13,6 +13,8 @@ export interface Held {
   /** Instance counts of the current schedule and of the held one. */
   readonly before: number;
   readonly after: number;
+  /** The apps that it drops although nobody removed them. */
+  readonly apps?: readonly string[];
 }
 
 /** A normal off-peak scale-down stops less than half. Anything larger deserves a review. */
@@ -51,7 +53,22 @@ export function heldBack(present: Hashed | null, next: Hashed, maxShrink: number
   return before - after > maxShrink * before ? { hash: next.hash, data: next.data, before, after } : null;
 }
 
-export function heldText({ hash, before, after }: Held, maxShrink: number): string {
+/**
+ * A scheduler that never sees its own output may put the time into each one. The hold keeps its first hash while it
+ * means the same, so that an operator can name it.
+ */
+export function heldForApps(present: Hashed, next: Hashed, apps: readonly string[], earlier: Held | null): Held {
+  const after = countInstances(next.data);
+  const hash = earlier?.after === after && earlier.apps?.join() === apps.join() ? earlier.hash : next.hash;
+  return { hash, data: next.data, before: countInstances(present.data), after, apps };
+}
+
+export function droppedText(apps: readonly string[]): string {
+  return `drops the ${apps.length === 1 ? 'app' : 'apps'} ${apps.join(', ')}, which nobody removed`;
+}
+
+export function heldText({ hash, before, after, apps }: Held, maxShrink: number): string {
+  if (apps !== undefined) return `the new schedule ${hash.slice(0, 8)} ${droppedText(apps)}; the old one stays`;
   return (
     `the new schedule ${hash.slice(0, 8)} would stop ${before - after} of ${before} instances at once, more than ` +
     `${Math.round(maxShrink * 100)} %, and neither an action nor new metadata says why; the old one stays. ` +

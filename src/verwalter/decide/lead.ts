@@ -1,6 +1,8 @@
+import { hashJson } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
 import { type Schedule, stampOf } from '../schedule/schedule.ts';
-import { heldBack, heldText } from './guard.ts';
+import { droppedText, heldBack, heldForApps, heldText } from './guard.ts';
+import { isStranded } from './loss.ts';
 import {
   afterFailureMs,
   betweenReadyRoundsMs,
@@ -133,20 +135,31 @@ function poisoned(id: number, problem: string): Effect {
   return { kind: 'action-answered', id, status: 422, value: { error } };
 }
 
+function refusedForApps(id: number, apps: readonly string[]): Effect {
+  const error = `nothing was done, because the scheduler ${droppedText(apps)}. See: stellwerk status`;
+  return { kind: 'action-answered', id, status: 422, value: { error } };
+}
+
 export function roundDone(state: State, phase: Leading, event: Extract<Event, { kind: 'round-done' }>, env: Env): Step {
   const { running, trial } = phase;
   if (running?.round !== event.round) return { state, effects: [] };
-  const { lastKnown } = state;
+  const { dropped = [] } = event;
   const { maxShrink } = state.settings;
-  // The guard does not apply to changes caused by an action or by new metadata.
+  // The schedule of a new leader may be missing, or older than that of its peers.
+  const [newest] = phase.parents;
+  const forApps = newest !== undefined && dropped.length > 0 ? heldForApps(newest, event, dropped, phase.held) : null;
+  const isSuperseded = state.loss === 'replaced' && !phase.parents.some(({ hash }) => hash === state.lastKnown?.hash);
+  const present = forApps !== null || isSuperseded ? (newest ?? null) : state.lastKnown;
+  // An action or new metadata explains fewer instances, but no missing app.
   const explained = running.newRuntime || running.actions.length > 0;
-  const held = explained ? null : heldBack(lastKnown, event, maxShrink);
-  const discarded = held !== null && held.hash === phase.discarded;
+  const held = forApps ?? (explained ? null : heldBack(present, event, maxShrink));
+  // The apps get no deployment and no failover during a hold, so it must stay visible.
+  const discarded = held !== null && forApps === null && held.hash === phase.discarded;
   const schedule: Schedule = {
     timestamp: running.timestamp,
-    hash: held === null || lastKnown === null ? event.hash : lastKnown.hash,
+    hash: held === null || present === null ? event.hash : present.hash,
     origin: state.settings.selfId,
-    data: held === null || lastKnown === null ? event.data : lastKnown.data,
+    data: held === null || present === null ? event.data : present.data,
   };
   const isNew = state.lastKnown?.hash !== schedule.hash || state.lastKnown.origin !== schedule.origin;
   const effects: Effect[] = [];
@@ -155,7 +168,9 @@ export function roundDone(state: State, phase: Leading, event: Extract<Event, { 
   const seen = new Set(running.actions.map((action) => action.id));
   for (const { id } of running.actions) {
     const value = event.answers[String(id)];
-    effects.push({ kind: 'action-answered', id, status: value === undefined ? 204 : 200, value: value ?? null });
+    if (forApps === null)
+      effects.push({ kind: 'action-answered', id, status: value === undefined ? 204 : 200, value: value ?? null });
+    else effects.push(refusedForApps(id, dropped));
   }
   // The round succeeded without the omitted action, so that action caused the failures.
   const culprit = trial !== null && 'leftOut' in trial && trial.leftOut !== 'all' ? trial.leftOut : null;
@@ -183,6 +198,7 @@ export function roundDone(state: State, phase: Leading, event: Extract<Event, { 
         parents: held !== null && phase.parents.length > 1 ? phase.parents : [schedule],
         held: discarded ? null : held,
         discarded: held === null ? null : phase.discarded,
+        newRuntime: phase.newRuntime || (forApps !== null && running.newRuntime),
         made: true,
         lastRoundMs: env.nowMs - phase.lastStartMs,
         wellMs: env.nowMs,
@@ -258,12 +274,12 @@ export function decideHeld(
   }
   const newest = Math.max(0, ...phase.parents.map((parent) => parent.timestamp));
   const timestamp = Math.max(Math.floor(env.wallMs), newest + 1);
-  const schedule: Schedule = { timestamp, hash, origin: state.settings.selfId, data: held.data };
+  const schedule: Schedule = { timestamp, hash: hashJson(held.data), origin: state.settings.selfId, data: held.data };
   return {
     state: {
       ...state,
       lastKnown: schedule,
-      stable: hash,
+      stable: schedule.hash,
       store: remember(state.store, schedule),
       errors,
       // A running round started from the old schedule and would restore it.
@@ -302,6 +318,7 @@ export function queueAction(state: State, ticket: number, value: Json, env: Env)
     effects: [{ kind: 'action-refused', ticket, status, error }],
   });
   if (state.leadership.role !== 'leader') return refuse(503, 'this host does not lead');
+  if (isStranded(state)) return refuse(503, 'the schedule of the cluster is lost. See: stellwerk status');
   if (state.actions.length >= maxWaiting) return refuse(429, `${maxWaiting} actions wait for a round already`);
   const first = Math.floor(env.wallMs / 1000) * idsPerSecond;
   // Never reuse an id, or a client could get the result of another action. If the clock was set back, continue from the

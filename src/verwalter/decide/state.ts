@@ -135,6 +135,12 @@ export type Phase =
       readonly retryMs: number;
     };
 
+/**
+ * The stored schedule was missing or damaged. searching: on this host; replaced: `lastKnown` was found there; unknown:
+ * nothing was found; stranded: this host leads, and the other hosts have given it none either.
+ */
+export type Loss = 'searching' | 'replaced' | 'unknown' | 'stranded';
+
 export interface State {
   readonly settings: Settings;
   readonly leadership: Leadership;
@@ -143,6 +149,7 @@ export interface State {
   readonly membersClockMs: number;
   readonly phase: Phase;
   readonly lastKnown: Schedule | null;
+  readonly loss: Loss | null;
   /** False until a scheduler has loaded. Without one, this node cannot lead. */
   readonly loaded: boolean;
   /** After leading without success, the node stays out of elections until this time. Otherwise null. */
@@ -175,6 +182,10 @@ export type Event =
   | { readonly kind: 'action'; readonly ticket: number; readonly value: Json }
   | { readonly kind: 'action-expired'; readonly id: number }
   | { readonly kind: 'guard'; readonly decision: 'apply' | 'discard'; readonly hash: string }
+  /** The search for a replacement of the stored schedule has ended. */
+  | { readonly kind: 'searched'; readonly schedule: Schedule | null }
+  /** An operator gives the lost schedule up. */
+  | { readonly kind: 'start-empty' }
   | { readonly kind: 'fetched'; readonly request: number; readonly body: unknown }
   | { readonly kind: 'fetch-failed'; readonly request: number; readonly error: string }
   | {
@@ -183,6 +194,8 @@ export type Event =
       readonly data: JsonObject;
       readonly hash: string;
       readonly answers: Readonly<Record<string, unknown>>;
+      /** Apps that the schedule lacks although nobody removed them; default: none. */
+      readonly dropped?: readonly string[];
     }
   | { readonly kind: 'round-failed'; readonly round: number; readonly error: string };
 
@@ -215,7 +228,7 @@ export interface Step {
   readonly effects: readonly Effect[];
 }
 
-export function initialState(settings: Settings, stored: Schedule | null): State {
+export function initialState(settings: Settings, stored: Schedule | null, isLost = false): State {
   return {
     settings,
     leadership: { role: 'none', epoch: 0 },
@@ -224,6 +237,7 @@ export function initialState(settings: Settings, stored: Schedule | null): State
     phase: { kind: 'unstable' },
     lastKnown: stored,
     heldSince: stored?.timestamp ?? 0,
+    loss: isLost ? 'searching' : null,
     loaded: false,
     sitsOutUntilMs: null,
     stable: null,

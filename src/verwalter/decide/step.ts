@@ -14,17 +14,18 @@ import {
   roundFailed,
   startLeading,
 } from './lead.ts';
+import { isStranded, parentsAfterLoss, searched, settleLoss } from './loss.ts';
 import { giveWay, schedulerLoaded, sitOut, standAgain, standing } from './stand.ts';
 import type { Effect, Env, Event, State, Step } from './state.ts';
 
 /** Maps an event to the next state and its effects. Pure: it uses no clock, disk or network. */
 export function step(state: State, event: Event, env: Env): Step {
   const first = take(standAgain(state, env), event, env);
-  const second = proceed(first.state, env);
+  const second = proceed(settleLoss(first.state), env);
   const { phase } = second.state;
   const led = phase.kind === 'leading' ? giveWay(second.state, phase, env) : second.state;
   const isNew = led.lastKnown !== null && led.lastKnown.hash !== state.lastKnown?.hash;
-  const last = isNew ? { ...led, heldSince: led.lastKnown.timestamp } : led;
+  const last = settleLoss(isNew ? { ...led, heldSince: led.lastKnown.timestamp } : led);
   return { state: last, effects: [...first.effects, ...second.effects, ...standing(state, last)] };
 }
 
@@ -52,6 +53,10 @@ function take(state: State, event: Event, env: Env): Step {
       return nothing(dropAction(state, event.id));
     case 'guard':
       return phase.kind === 'leading' ? decideHeld(state, phase, event, env) : nothing(state);
+    case 'searched':
+      return searched(state, event.schedule);
+    case 'start-empty':
+      return nothing(isStranded(state) ? { ...state, loss: null } : state);
     case 'fetched':
       if (phase.kind === 'gathering' || phase.kind === 'leading') {
         return nothing(gatherFetched(state, phase, event.request, event.body, env));
@@ -83,8 +88,9 @@ function proceed(state: State, env: Env): Step {
     case 'gathering': {
       const gathered = gatherStep(state, phase, env);
       if (!gathered.finished || gathered.state.phase.kind !== 'gathering') return gathered;
-      const { found } = gathered.state.phase;
-      return proceed(startLeading(gathered.state, phase.epoch, found, env), env);
+      const parents = parentsAfterLoss(state, gathered.state.phase.found);
+      if (parents !== null) return proceed(startLeading(gathered.state, phase.epoch, parents, env), env);
+      return state.loss === 'unknown' ? { ...gathered, state: { ...gathered.state, loss: 'stranded' } } : gathered;
     }
     case 'leading': {
       const asked = apartStep(state, phase, env);

@@ -1,3 +1,4 @@
+import { hashJson } from '../../base/canonical-json.ts';
 import type { JsonObject } from '../../base/json.ts';
 import type { Configuration } from '../configuration/configuration.ts';
 import type { Effect, Event, State } from '../decide/state.ts';
@@ -89,7 +90,7 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
     }
   }
 
-  function report({ round, actions }: StartRound, { outcome, log: debugLog }: RoundResult): void {
+  function report({ round, actions, parents }: StartRound, { outcome, log: debugLog }: RoundResult): void {
     if (!outcome.ok) {
       // Logs each error once, because a failed round is repeated every second.
       const lines = state().errors.scheduler === outcome.error ? [] : debugLog.split('\n').slice(-loggedLines);
@@ -102,9 +103,13 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
     const unasked = Object.keys(outcome.answers).filter((id) => !asked.has(id));
     if (unasked.length > 0)
       log(`scheduler: answers to actions that it was not given: ${unasked.slice(0, 10).join(', ')}`);
-    dispatch({ kind: 'round-done', round, data: outcome.data, hash: outcome.hash, answers: outcome.answers });
+    const before = parents.map((parent) => parent.data);
+    const dropped = options.policy.dropped(before, outcome.data);
+    const data = options.policy.keep(before, outcome.data);
+    const hash = data === outcome.data ? outcome.hash : hashJson(data);
+    dispatch({ kind: 'round-done', round, data, hash, answers: outcome.answers, dropped });
     // The guard may hold the schedule back, and other data centres must not rely on instances that do not run.
-    if (state().lastKnown?.hash === outcome.hash) options.datacenters?.publish(outcome.datacenters);
+    if (state().lastKnown?.hash === hash) options.datacenters?.publish(outcome.datacenters);
   }
 
   return { run, last: () => last, warnings: () => warnings };

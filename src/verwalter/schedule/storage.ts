@@ -1,12 +1,44 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
 import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
 import { replaceDurably } from '../render/file-journal.ts';
 import { readSchedule, type Schedule } from './schedule.ts';
+import { snapshotPattern } from './snapshots.ts';
 
 function fileOf(storageDir: string): string {
   return join(storageDir, 'schedule', 'schedule.json');
+}
+
+/** Outside the folder of the schedule, which may be lost as a whole. Backups omit `render`, and a restore discards it. */
+function copyOf(storageDir: string): string {
+  return join(storageDir, 'render', 'schedule-copy.json');
+}
+
+/** An operator creates this file to give a lost schedule up. */
+export function startEmptyFileOf(storageDir: string): string {
+  return join(storageDir, 'start-empty');
+}
+
+/** Whether the file was there. It counts only once. Throws system errors. */
+export function takeStartEmpty(storageDir: string): boolean {
+  const isThere = existsSync(startEmptyFileOf(storageDir));
+  if (isThere) rmSync(startEmptyFileOf(storageDir));
+  return isThere;
+}
+
+export function loadScheduleCopy(storageDir: string, report: (line: string) => void): Schedule | null {
+  return readStoredFile(copyOf(storageDir), parseSchedule, report);
+}
+
+/** Whether a copy, a snapshot or a damaged file shows that this node has had a schedule. */
+export function hasScheduleTraces(storageDir: string): boolean {
+  if (existsSync(copyOf(storageDir)) || existsSync(fileOf(storageDir)) || hasDamagedSchedule(storageDir)) return true;
+  try {
+    return readdirSync(dirname(fileOf(storageDir))).some((name) => snapshotPattern.test(name));
+  } catch {
+    return false;
+  }
 }
 
 /** This node's last schedule. Null if there is none, or if it is damaged. */
@@ -36,7 +68,32 @@ function parseSchedule(bytes: Buffer): Schedule {
 
 /** Throws system errors. */
 export function saveSchedule(storageDir: string, schedule: Schedule): void {
-  mkdirSync(join(storageDir, 'schedule'), { recursive: true, mode: 0o700 });
-  const { timestamp, hash, data, origin } = schedule;
-  replaceDurably(fileOf(storageDir), Buffer.from(JSON.stringify({ timestamp, hash, data, origin })), 0o600);
+  const bytes = bytesOf(schedule);
+  write(fileOf(storageDir), bytes);
+  writeCopy(storageDir, bytes);
+}
+
+/** A restore or another version may have changed the schedule without its copy. Throws system errors. */
+export function updateScheduleCopy(storageDir: string, schedule: Schedule): void {
+  const [file, bytes] = [copyOf(storageDir), bytesOf(schedule)];
+  if (!existsSync(file) || !readFileSync(file).equals(bytes)) writeCopy(storageDir, bytes);
+}
+
+function writeCopy(storageDir: string, bytes: Buffer): void {
+  try {
+    write(copyOf(storageDir), bytes);
+  } catch (error) {
+    // An outdated copy is worse than none.
+    rmSync(copyOf(storageDir), { force: true });
+    throw error;
+  }
+}
+
+function bytesOf({ timestamp, hash, data, origin }: Schedule): Buffer {
+  return Buffer.from(JSON.stringify({ timestamp, hash, data, origin }));
+}
+
+function write(file: string, bytes: Buffer): void {
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  replaceDurably(file, bytes, 0o600);
 }

@@ -43,6 +43,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'instance-missing': [{ waitsFor: undefined }, { waitsFor: undefined, unconfirmed: true }],
   'instance-killed': [{ sandbox: 'app@shop' }],
   'render-failed': [{ hasLeft: false }],
+  'schedule-lost': [{ folder: '/var/lib/verwalter/schedule', startEmptyFile: '/var/lib/verwalter/start-empty' }],
   'scheduler-error': [{ step: 'load' }],
   'scheduler-note': [{ list: 'errors' }],
   'app-degraded': [{ ...app, ready: 0 }],

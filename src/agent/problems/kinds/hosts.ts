@@ -17,7 +17,10 @@ const repairRecords = 'If people, secrets or certificates are missing, repair th
 const repairs = new Map([
   ['records.json', repairRecords],
   ['records-unverified.json', repairRecords],
-  ['schedule.json', 'If apps or roles are missing, restore a backup.'],
+  [
+    'schedule.json',
+    'It also names any copy that has replaced the schedule. If apps or roles are missing, restore a backup.',
+  ],
 ]);
 
 export const hostKinds = {

@@ -1,4 +1,4 @@
-import { advice, stellwerk } from '../../../base/advice.ts';
+import { advice, command, stellwerk } from '../../../base/advice.ts';
 import { kind } from './declaration.ts';
 
 const ofScheduler = {
@@ -26,6 +26,20 @@ export const schedulingKinds = {
     page: 'roles',
     advice: 'Apply or discard it, on the page Roles or with POST /v1/guard.',
     manual: 'the guard holds a schedule that would stop too many instances',
+  }),
+  'apps-dropped': kind({
+    severity: 'error',
+    page: 'roles',
+    advice:
+      "End scheduler/v1/main.lua with these two lines, where scheduler is your function: `local apps, beside = require 'stellwerk/apps', require 'stellwerk/beside'` and `return { scheduler = beside(scheduler, apps) }`. No role may have the name of an app. To stop the apps instead, apply the schedule on the page Roles; their state is kept.",
+    manual: 'the guard holds a schedule of [your own scheduler](deploy.md#your-own-scheduler) that drops deployed apps',
+  }),
+  'schedule-lost': kind<{ readonly folder: string; readonly startEmptyFile: string }>({
+    severity: 'error',
+    page: 'host',
+    advice: ({ folder, startEmptyFile }) =>
+      advice`Start any host that is down. Otherwise restore the newest backup on this host: ${stellwerk('restore', 'FILE', '--only', folder)}. To forget all apps and stop their containers instead, run there: ${command('touch', startEmptyFile)}`,
+    manual: 'the leader has [lost its schedule](operations.md#a-lost-schedule), and no other host has one',
   }),
   'schedule-missing': kind({
     severity: 'error',

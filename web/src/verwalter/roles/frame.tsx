@@ -166,6 +166,7 @@ function Notices({ situation }: { situation: Situation }) {
 
 function Guard({ held }: { held: NonNullable<Situation['held']> }) {
   const stops = held.before - held.after;
+  const apps = held.apps?.join(', ');
   const decide = (decision: 'apply' | 'discard', title: string) =>
     ({ path: '/v1/guard', body: { decision, hash: held.hash }, title, key: `guard ${decision} ${held.hash}` }) as const;
   return (
@@ -173,19 +174,21 @@ function Guard({ held }: { held: NonNullable<Situation['held']> }) {
       <p>
         <Mark tone="warn" />
         <b>
-          A new schedule would stop {formatCount(stops)} of {formatCount(held.before)} instances at once.
+          {apps === undefined
+            ? `A new schedule would stop ${formatCount(stops)} of ${formatCount(held.before)} instances at once.`
+            : `A new schedule would drop these apps: ${apps}.`}
         </b>{' '}
-        Neither an action nor new metadata says why, so <code title={held.hash}>{shortHash(held.hash)}</code> is held
-        back and the one before it stays.
+        {apps === undefined ? 'Neither an action nor new metadata says why' : 'Nobody removed them'}, so{' '}
+        <code title={held.hash}>{shortHash(held.hash)}</code> is held back and the one before it stays.
       </p>
       <div class="presses">
         <PressButton
           title="Apply anyway"
           kind="danger"
-          confirm={`Stop ${stops} of ${held.before} instances?`}
+          confirm={apps === undefined ? `Stop ${stops} of ${held.before} instances?` : `Stop ${apps}?`}
           request={decide('apply', 'Apply the held schedule')}
         />
-        <PressButton title="Discard" request={decide('discard', 'Discard the held schedule')} />
+        {apps === undefined && <PressButton title="Discard" request={decide('discard', 'Discard the held schedule')} />}
       </div>
     </section>
   );

@@ -1,0 +1,36 @@
+// A host that has lost its schedule must not lead from nothing, because its first round would stop every container.
+import { type Schedule, stampOf } from '../schedule/schedule.ts';
+import { type Effect, remember, type State, type Step } from './state.ts';
+
+/** Takes the result of the search on this host. A schedule that has come from a leader meanwhile stays. */
+export function searched(state: State, schedule: Schedule | null): Step {
+  if (state.loss !== 'searching') return { state, effects: [] };
+  if (schedule === null) return { state: { ...state, loss: 'unknown' }, effects: [] };
+  const effects: Effect[] = [{ kind: 'persist', schedule }];
+  if (state.leadership.role !== 'leader') effects.push({ kind: 'announce', stamp: stampOf(schedule) });
+  return {
+    state: { ...state, loss: 'replaced', lastKnown: schedule, store: remember(state.store, schedule) },
+    effects,
+  };
+}
+
+/** The parents of a leader that has finished gathering. Null: it must go on waiting. */
+export function parentsAfterLoss({ loss, lastKnown }: State, found: readonly Schedule[]): readonly Schedule[] | null {
+  if (loss === null) return found;
+  if (loss === 'searching') return null;
+  if (lastKnown === null) return found.length > 0 ? found : null;
+  const others = found.filter(({ hash }) => hash !== lastKnown.hash);
+  // The other hosts come first, unless they have missed the last change.
+  return others.some(({ timestamp }) => timestamp >= lastKnown.timestamp) ? others : [lastKnown, ...others];
+}
+
+/** Whether this host leads, and neither it nor a host that it reaches has a schedule. */
+export function isStranded({ loss, phase }: State): boolean {
+  return loss === 'stranded' && phase.kind === 'gathering';
+}
+
+/** The loss ends when a leader has confirmed or made a schedule. */
+export function settleLoss(state: State): State {
+  if (state.loss !== null && state.stable !== null) return { ...state, loss: null };
+  return state.loss === 'stranded' && state.phase.kind !== 'gathering' ? { ...state, loss: 'unknown' } : state;
+}
