@@ -31,7 +31,7 @@ export const schedulingKinds = {
     severity: 'error',
     page: 'roles',
     advice:
-      "End scheduler/v1/main.lua with these two lines, where scheduler is your function: `local apps, beside = require 'stellwerk/apps', require 'stellwerk/beside'` and `return { scheduler = beside(scheduler, apps) }`. No role may have the name of an app. To stop the apps instead, apply the schedule on the page Roles; their state is kept.",
+      "End scheduler/v1/main.lua with these two lines, where scheduler is your function: `local apps, beside = require 'stellwerk/apps', require 'stellwerk/beside'` and `return { scheduler = beside.merge(scheduler, apps) }`. No role may have the name of an app. To stop the apps instead, apply the schedule on the page Roles; their state is kept.",
     manual: 'the guard holds a schedule of [your own scheduler](deploy.md#your-own-scheduler) that drops deployed apps',
   }),
   'schedule-lost': kind<{ readonly folder: string; readonly startEmptyFile: string }>({

@@ -1,7 +1,8 @@
---- Runs a scheduler beside the deployed apps: `beside(scheduler, require 'stellwerk/apps')` is the scheduler of both.
+--- Runs a scheduler beside the deployed apps.
 local func = require 'stellwerk/func'
 local json = require 'stellwerk/json'
 local toolbox = require 'stellwerk/toolbox'
+local beside = {}
 
 local key = 'stellwerk/apps'
 local templates = { ['stellwerk/app'] = true, ['stellwerk/router'] = true }
@@ -45,10 +46,11 @@ local function without_apps(parent)
   return rest
 end
 
+--- Returns the scheduler of both. `apps` is the module stellwerk/apps.
 ---@param scheduler fun(input: table): any, string?
 ---@param apps { schedule: fun(input: table): table }
 ---@return fun(input: table): any, string?
-return function(scheduler, apps)
+function beside.merge(scheduler, apps)
   return function(input)
     if not has_apps(input) then return scheduler(input) end
     local own_input = {}
@@ -63,3 +65,5 @@ return function(scheduler, apps)
     return { schedule = both.schedule, actions = both.actions, datacenters = own.datacenters, log = own.log }
   end
 end
+
+return beside

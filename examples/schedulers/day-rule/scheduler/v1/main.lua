@@ -81,4 +81,4 @@ local function scheduler(input)
   return { schedule = schedule }
 end
 
-return { scheduler = beside(scheduler, apps), strict = true }
+return { scheduler = beside.merge(scheduler, apps), strict = true }

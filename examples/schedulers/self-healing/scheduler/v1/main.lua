@@ -108,4 +108,4 @@ local function scheduler(input)
   return { schedule = schedule, actions = answers }
 end
 
-return { scheduler = beside(scheduler, apps), strict = true }
+return { scheduler = beside.merge(scheduler, apps), strict = true }

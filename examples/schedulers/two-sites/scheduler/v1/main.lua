@@ -102,4 +102,4 @@ local function scheduler(input)
   return { schedule = schedule, datacenters = plan.datacenters }
 end
 
-return { scheduler = beside(scheduler, apps), strict = true }
+return { scheduler = beside.merge(scheduler, apps), strict = true }
