@@ -698,13 +698,16 @@ describe('a leader that has lost its schedule', () => {
     expect(startOf(test, test.send({ kind: 'searched', schedule: copy })).parents).toEqual([copy]);
   });
 
-  it('prefers the schedule of another host to its copy, unless that is older', () => {
+  it('merges its copy with the schedules of other hosts, newest first', () => {
     const [newer, older] = [10, 30].map((age) => scheduleOf({ age }, wallStart - age, ids[0])) as [Schedule, Schedule];
     const parents = [newer, older].map((peer) => {
       const test = node(null, true);
       test.send({ kind: 'searched', schedule: copy });
       return parentsWith(test, peer);
     });
-    expect(parents).toEqual([[newer], [copy, older]]);
+    expect(parents).toEqual([
+      [newer, copy],
+      [copy, older],
+    ]);
   });
 });

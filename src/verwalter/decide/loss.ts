@@ -19,9 +19,8 @@ export function parentsAfterLoss({ loss, lastKnown }: State, found: readonly Sch
   if (loss === null) return found;
   if (loss === 'searching') return null;
   if (lastKnown === null) return found.length > 0 ? found : null;
-  const others = found.filter(({ hash }) => hash !== lastKnown.hash);
-  // The other hosts come first, unless they have missed the last change.
-  return others.some(({ timestamp }) => timestamp >= lastKnown.timestamp) ? others : [lastKnown, ...others];
+  // The copy counts like the lost file. A later schedule from the other side of a partition may lack its apps.
+  return [lastKnown, ...found.filter(({ hash }) => hash !== lastKnown.hash)];
 }
 
 /** Whether this host leads, and neither it nor a host that it reaches has a schedule. */

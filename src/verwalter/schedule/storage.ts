@@ -69,8 +69,11 @@ function parseSchedule(bytes: Buffer): Schedule {
 /** Throws system errors. */
 export function saveSchedule(storageDir: string, schedule: Schedule): void {
   const bytes = bytesOf(schedule);
-  write(fileOf(storageDir), bytes);
-  writeCopy(storageDir, bytes);
+  try {
+    write(fileOf(storageDir), bytes);
+  } finally {
+    writeCopy(storageDir, bytes);
+  }
 }
 
 /** A restore or another version may have changed the schedule without its copy. Throws system errors. */
