@@ -74,6 +74,17 @@ describe('the stop for a backup without snapshots', { timeout: 60_000 }, () => {
     expect([hasRisen(0), hasRisen(60_000)]).toEqual([false, true]);
   });
 
+  it('does not count the loss of a host as such a rise either', async () => {
+    const { shop } = await clusterWith();
+    await shop.deploy(release('b'));
+    const count = (_app: string, _process: string, _fromMs: number, toMs: number) =>
+      ({ requests: 50, errors: toMs > shop.nowMs ? 50 : 0 }) as never;
+    const hasRisen = (state: typeof shop.state) => new Rises().measure(state, count, shop.nowMs + 60_000) !== undefined;
+    const lost = structuredClone(shop.state);
+    Object.assign(lost.apps.shop!.identities!.data!, { away: true });
+    expect([shop.state, lost].map(hasRisen)).toEqual([true, false]);
+  });
+
   it('delays a job until its end', async () => {
     const { shop, rounds, obtain, untilJobIsDue } = await clusterWith();
     const stop = await obtain();

@@ -8,14 +8,14 @@ type Count = (app: string, process: string, fromMs: number, toMs: number) => Req
 const watchedMs = 600_000;
 const beforeMs = 300_000;
 const recentMs = 60_000;
-/** For the start of the programs after a backup has stopped them. */
+/** For the start of the programs after something else than the release has stopped them. */
 const restartMs = 30_000;
 
 export class Rises {
   /** By `APP/PROCESS ID`. The router forgets these requests before the watch ends. */
   #before = new Map<string, Requests | null>();
   #facts: Readonly<Record<string, RiseFacts>> = {};
-  /** By app: until when its errors are those of a stop for a backup. */
+  /** By app: until when its errors are those of such a stop. */
   readonly #stoppedUntil = new Map<string, number>();
 
   /** By `APP/PROCESS`. */
@@ -24,8 +24,7 @@ export class Rises {
     this.#before = new Map();
     for (const [name, untilMs] of this.#stoppedUntil) if (untilMs < nowMs - recentMs) this.#stoppedUntil.delete(name);
     for (const app of appsOf(state)) {
-      if (Object.values(app.backup_stops ?? {}).some(({ granted }) => granted))
-        this.#stoppedUntil.set(app.name, nowMs + restartMs);
+      if (isInterrupted(app, state?.hosts ?? {})) this.#stoppedUntil.set(app.name, nowMs + restartMs);
       const fromMs = Math.max(nowMs - recentMs, this.#stoppedUntil.get(app.name) ?? 0);
       const [update] = app.updates;
       if (!update?.careful || update.from === undefined || update.failure) continue;
@@ -44,6 +43,20 @@ export class Rises {
     this.#facts = facts;
     return Object.keys(facts).length === 0 ? undefined : facts;
   }
+}
+
+/** A rollback does not help against these errors. */
+function isInterrupted(
+  { backup_stops = {}, identities = {}, instances }: AppState,
+  hosts: AppsState['hosts'],
+): boolean {
+  return (
+    Object.values(backup_stops).some(({ granted }) => granted) ||
+    Object.values(identities).some(
+      ({ lost, away, claim, moving }) => lost || away || claim === 'promote' || moving?.phase === 'stop',
+    ) ||
+    Object.values(instances).some(({ lost, leaving, host }) => (lost && !leaving) || hosts[host]?.shutting_down)
+  );
 }
 
 /** Less strict than the scheduler, which adds the counts of all routers. */
