@@ -4,7 +4,7 @@ import type { AppsState } from '../../src/apps/model/state.ts';
 
 function rendered(hosts: readonly string[], failed: readonly string[] = []) {
   const state = { hosts: Object.fromEntries(hosts.map((name) => [name, {}])) } as unknown as AppsState;
-  return { state, roles: failed.map((role) => ({ role, error: 'no space left' })) };
+  return { isCurrent: true, isRemoved: false, state, roles: failed.map((role) => ({ role, error: 'no space left' })) };
 }
 const two = ['web1', 'web2'];
 const containers = [{ sandbox: 'app@ledger', unconfirmed: true }, { sandbox: 'app@site' }] as never;
@@ -23,6 +23,16 @@ describe('the confirmation of the process configs', () => {
   it('is withheld while the role of a waiting container fails', () => {
     expect(dueConfirmation(rendered(two, ['ledger']), waiting)).toBe(null);
     expect(dueConfirmation(rendered(two, ['site', 'router']), waiting)).toEqual({ waitsAtBoot: true });
+  });
+
+  it('needs the schedule of a leader, and a removed host refuses it once', () => {
+    const stale = { ...rendered(two), isCurrent: false };
+    const refused = { ...waiting, boot: { ...waiting.boot, isRefused: true as const } };
+    expect(dueConfirmation(stale, waiting)).toBe(null);
+    expect([waiting, refused].map((tree) => dueConfirmation({ ...stale, isRemoved: true }, tree))).toEqual([
+      'outdated',
+      null,
+    ]);
   });
 
   it('is not sent to a tree of version 0.3.0', () => {

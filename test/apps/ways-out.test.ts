@@ -135,8 +135,9 @@ describe('volumes of one process, of which the first has neither a copy nor a ba
   );
 
   it('are not emptied for a backup that may not exist', async () => {
-    const { lines } = await lose({ repository: '/r', tasks: {} }, { copies: 0, backup: false });
-    expect(lines.join('\n')).not.toContain('and then');
+    const loss = { app: (await lose()).cluster.app!, volume: 'data', subject: 'shop/db', isAway: true };
+    const way = waysOut(loss, { backups: { repository: '/r', tasks: {} } }).find(({ kind }) => kind === 'backup');
+    expect([way?.first, adviceText(way?.command ?? '')]).toEqual([undefined, 'stellwerk backups list shop']);
   });
 });
 
@@ -182,7 +183,9 @@ describe('the advice for a lost host', () => {
     expect(status()[0]).toContain(`without its data: stellwerk move shop/db ${other.name} --empty`);
     other.labels = {};
     await cluster.round();
-    expect(status()[0]).toContain(`without its data: first correct why ${first.name} cannot take it (drained)`);
+    expect(status()[0]).toContain(
+      `without its data: first correct why ${first.name} cannot take it (drained: stellwerk undrain ${first.name})`,
+    );
     other.labels = { disk: 'ssd' };
     expect(await cluster.round({ ...move, host: other.name, data: 'empty' })).not.toHaveProperty('error');
   });
@@ -196,7 +199,10 @@ describe('the advice for a lost host', () => {
     const { cluster, status } = await lose();
     const found = appFindings({ apps: { host: [], router: [], state: cluster.state } });
     const [same, rest] = found.find(({ kind }) => kind === 'volume-lost')!.message.split('For the other ways');
-    expect([status()[0]!.startsWith(same!), same]).toEqual([true, expect.not.stringContaining('stellwerk')]);
+    expect([status()[0]!.replace('\n', ' ').replace('\n', '. ').startsWith(same!), same]).toEqual([
+      true,
+      expect.not.stringContaining('stellwerk'),
+    ]);
     expect(rest).toContain('stellwerk status shop');
   });
 
@@ -218,6 +224,46 @@ describe('the advice for a lost host', () => {
       undefined,
     ]);
   });
+});
+
+it('a lost volume does not start empty unasked while a drained host has its copy', async () => {
+  const cluster = new PoolCluster(1);
+  await cluster.deploy(['data']);
+  const home = cluster.home('data')!;
+  const [copy] = Object.keys(cluster.app!.identities!.data!.copies!);
+  const third = cluster.machines.find((each) => each !== home && each.name !== copy)!;
+  home.link = 'off';
+  cluster.drained.add(copy!);
+  await cluster.pass(2);
+  const move = { action: 'move', process: 'db', host: third.name, careful: true };
+  expect((await cluster.round(move)).error).toContain(
+    `but ${copy} has. First correct why it cannot take the programs (drained)`,
+  );
+  expect(await cluster.round({ ...move, data: 'empty' })).not.toHaveProperty('error');
+});
+
+it('a removed host that returns still keeps its folder as diverged', async () => {
+  const cluster = new PoolCluster(1);
+  await cluster.deploy(['data']);
+  const home = cluster.home('data')!;
+  home.link = 'off';
+  cluster.machines.splice(cluster.machines.indexOf(home), 1);
+  await cluster.pass(2);
+  await cluster.round({ action: 'move', process: 'data', careful: true });
+  await cluster.pass(4);
+  expect(cluster.app!.identities!.data!.formers).toEqual({ [home.id]: 'diverged' });
+});
+
+it('the copy of a group has data up to the earliest time of its volumes', async () => {
+  const cluster = new PoolCluster(1);
+  await cluster.deploy(['data', 'log']);
+  const [copy] = Object.keys(cluster.app!.identities!.data!.copies!);
+  const storage = [
+    { name: 'data', copies: [copyAt(copy!, 17)] },
+    { name: 'log', copies: [copyAt(copy!, 9)] },
+  ];
+  const ways = waysOut({ app: cluster.app!, volume: 'data', subject: 'shop/db', isAway: true }, { storage });
+  expect(ways[1]).toMatchObject({ kind: 'copy', upToMs: 9 });
 });
 
 it('a restore avoids a host with a damaged snapshot, with all volumes of that host', () => {

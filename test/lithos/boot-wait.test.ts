@@ -70,6 +70,17 @@ describe('the wait for a confirmation', () => {
     expect(startTree().seen).toEqual([]);
   });
 
+  it('has no limit once the agent has called the configs outdated', async () => {
+    const { boot } = host();
+    boot().confirm({ waitsAtBoot: true });
+    const tree = boot(1);
+    tree.refuse();
+    await sleep(20);
+    expect([tree.isRefused(), tree.seen]).toEqual([true, ['booted', expect.stringContaining('without a limit')]]);
+    tree.confirm({ waitsAtBoot: true });
+    expect([tree.isRefused(), tree.seen.at(-1)]).toEqual([false, 'confirmed']);
+  });
+
   it('refuses a confirmation without the setting', () => {
     expect(() => parseConfirmation({})).toThrow('the body is {"waitsAtBoot"');
   });

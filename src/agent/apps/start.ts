@@ -33,6 +33,7 @@ import type { Stops } from '../daemon.ts';
 import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
+import { removalOf } from '../removal/follow.ts';
 import { AppChanges } from './app-changes.ts';
 import { contentsRoutes } from './contents-routes.ts';
 import { imageRoutes } from './image-routes.ts';
@@ -94,7 +95,9 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     select: (selection) => sync.select(selection),
     onChange: () => loop.wake(),
   });
+  const isRemoved = (): boolean => removalOf(records, peers) !== null;
   const host = new AppHost({
+    isRemoved,
     images,
     peers,
     verwalter,
@@ -172,6 +175,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     ...[verwalter, peers, sync].map((source) => source.onChange(wakeOnNews)),
     hurryRounds(verwalter, sync, peers.self.hostname),
     verwalter.onChange(() => queueMicrotask(() => changes.check())),
+    records.onChange(() => isRemoved() && loop.wake()),
     // A host may have been drained.
     records.onChange(() => state() && verwalter.hurry()),
   );

@@ -6,7 +6,16 @@ import type { Finding } from './problem.ts';
 /** With a larger difference, schedules may be merged in the wrong order. */
 const maxSkewMs = 1_000;
 
-export function leaderFindings({ election, members }: Pick<ClusterFacts, 'election' | 'members'>): readonly Finding[] {
+export function leaderFindings({
+  election,
+  members,
+  hostname,
+  isRemoved,
+}: Pick<ClusterFacts, 'election' | 'members' | 'hostname' | 'isRemoved'>): readonly Finding[] {
+  if (isRemoved) {
+    const message = `No leader: ${hostname} was removed from the cluster, so what it shows and runs may be outdated`;
+    return [{ ...declared('no-leader', { lacksHosts: false, away: [], removed: hostname }), host: null, message }];
+  }
   if (election.leaderId !== null) return [];
   const away = members.filter(({ liveness }) => liveness !== 'alive').map(({ hostname }) => hostname);
   const lacksHosts = election.visible < Math.max(election.needed, election.minCluster);

@@ -92,6 +92,8 @@ export interface ClusterFacts {
   readonly version: string;
   readonly members: readonly MemberFacts[];
   readonly election: ElectionFacts;
+  /** This host was removed from the cluster. */
+  readonly isRemoved?: boolean;
   /** The notes in the newest schedule. */
   readonly notes: unknown;
 }

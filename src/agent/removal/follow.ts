@@ -66,7 +66,7 @@ export function removalOf(
   if (!isObject(record)) return null;
   const when = typeof record.at === 'number' ? ` on ${new Date(record.at).toISOString()}` : '';
   return (
-    `this host was removed from the cluster${when}: it neither votes nor leads, and gets no schedule. Its containers run on. ` +
+    `this host was removed from the cluster${when}: it neither votes nor leads, and gets no schedule. Its containers run on, but after a boot, those with volumes do not start. ` +
     `To take it back, run on another host: stellwerk forget --undo ${self.hostname}`
   );
 }

@@ -34,6 +34,8 @@ export interface AppHostOptions extends CleanerOptions, MeasurementOptions {
   /** Whether a change of a container causes a pass. */
   readonly isTreeWatched: () => boolean;
   readonly router: Pick<Router, 'requests' | 'takeAnswers' | 'sample' | 'isServing' | 'appsWithoutFiles' | 'versions'>;
+  /** Whether this host was removed from the cluster. */
+  readonly isRemoved: () => boolean;
   readonly sync: () => SyncView;
 }
 
@@ -88,7 +90,10 @@ export class AppHost {
     this.#applied = appliedAfter(this.#applied, { serial, hasDoors, hasRoles, hasRoutes, lagging });
 
     const confirmed = scheduleStatus === 'ok' ? state : null;
-    const confirmation = isRendered && scheduleStatus === 'ok' ? dueConfirmation({ state, roles }, status) : null;
+    const confirmation = dueConfirmation(
+      { isCurrent: isRendered && scheduleStatus === 'ok', isRemoved: this.#options.isRemoved(), state, roles },
+      status,
+    );
     const unconfirmed = confirmation && (await tree().confirm(confirmation).catch(errorText));
     const uncleaned = confirmed && (await this.#cleaner.pass(confirmed, settings).catch(errorText));
     const volumes = status?.checksVolumes

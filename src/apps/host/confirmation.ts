@@ -5,18 +5,23 @@ import { sandboxOf } from '../model/names.ts';
 import type { AppsState } from '../model/state.ts';
 
 export interface Rendered {
-  /** Of a schedule that a leader has confirmed. */
+  /** This host has rendered the schedule of the present leader. */
+  readonly isCurrent: boolean;
+  /** It was removed from the cluster, whose volumes have probably continued elsewhere. */
+  readonly isRemoved: boolean;
   readonly state: AppsState | null;
   readonly roles: readonly Pick<RoleStatus, 'role' | 'error'>[];
 }
 
 /** What the tree must learn about its process configs, or null if it needs nothing or they may be outdated. */
 export function dueConfirmation(
-  { state, roles }: Rendered,
+  { isCurrent, isRemoved, state, roles }: Rendered,
   tree: Pick<TreeStatus, 'boot' | 'containers'> | null,
-): Confirmation | null {
+): Confirmation | 'outdated' | null {
   if (tree?.boot === undefined) return null;
   const { boot, containers } = tree;
+  if (isRemoved) return boot.isWaiting && !boot.isRefused ? 'outdated' : null;
+  if (!isCurrent) return null;
   // A role that has failed still has its former process configs.
   const stale = roles.flatMap(({ role, error }) => (error ? sandboxOf(role) : []));
   if (containers.some(({ sandbox, unconfirmed }) => unconfirmed && stale.includes(sandbox))) return null;

@@ -65,7 +65,7 @@ export function notesOf(app: AppView, now: number): readonly string[] {
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
     update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
     ...app.certificates.filter(({ notAfter, problem }) => notAfter === null || problem !== null).map(certificateText),
-    ...app.warnings,
+    ...app.warnings.flatMap((warning) => warning.split('\n').map((line, index) => (index === 0 ? line : `  ${line}`))),
     ...processes.flatMap(checkAnswerLines),
   ].filter((note) => typeof note === 'string');
 }

@@ -94,7 +94,7 @@ function rowText({ instance, seen, told }: Row, nowMs: number, paint: Paint): st
   else if (seen !== null) parts.push(paint('bad', '<failing>'), `knot ${seen.knotPid}`);
   if (told === null) return parts.join('  ');
   if (told.waitsFor !== undefined) parts.push(paint('warning', `waits for the volume of ${told.waitsFor}`));
-  else if (told.unconfirmed) parts.push(paint('warning', 'waits for the agent after a boot'));
+  else if (told.unconfirmed) parts.push(paint('warning', 'waits for a current schedule after a boot'));
   else if (told.phase === 'waiting') {
     const inMs = told.nextStartAtMs === null ? null : told.nextStartAtMs - nowMs;
     parts.push(paint('warning', inMs === null ? 'waiting' : `starts in ${formatDuration(inMs)}`));

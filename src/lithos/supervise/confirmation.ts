@@ -8,6 +8,9 @@ export interface ConfirmationWait {
   /** Must be called before the configs are loaded. */
   start(): void;
   confirm(confirmation: Confirmation): void;
+  /** The configs are outdated, so a wait that is under way loses its limit. */
+  refuse(): void;
+  isRefused(): boolean;
   close(): void;
 }
 
@@ -30,10 +33,10 @@ export function confirmationWait(
 ): ConfirmationWait {
   // Not a deadline of step(), because the wall clock often jumps soon after a boot.
   let timer: NodeJS.Timeout | undefined;
-  let isOver = false;
+  let phase: 'none' | 'limited' | 'refused' = 'none';
 
   function close(): void {
-    isOver = true;
+    phase = 'none';
     clearTimeout(timer);
   }
 
@@ -58,15 +61,23 @@ export function confirmationWait(
     start() {
       if (!isBootWaitDue(master)) return;
       log.info('containers with volumes wait until the agent has confirmed the process configs');
+      phase = 'limited';
       dispatch({ kind: 'booted' });
       void endOfBoot().then(() => {
-        if (!isOver) timer = setTimeout(giveUp, limitMs);
+        if (phase === 'limited') timer = setTimeout(giveUp, limitMs);
       });
     },
     confirm({ waitsAtBoot }) {
       end();
       setWaitAtBoot(master, waitsAtBoot);
     },
+    refuse() {
+      if (phase !== 'limited') return;
+      phase = 'refused';
+      clearTimeout(timer);
+      log.warn('the agent says that the process configs are outdated; containers with volumes wait without a limit');
+    },
+    isRefused: () => phase === 'refused',
     close,
   };
 }

@@ -39,6 +39,7 @@ export interface Supervisor
   putFaults(faults: readonly HostFault[]): void;
   /** Ends the wait of the containers with volumes after a boot. */
   confirm(confirmation: Confirmation): void;
+  refuseConfirmation(): void;
   /** Starts an instance that is asleep. Resolves when it runs, but after a few seconds at the latest. */
   rouse(name: string): Promise<void>;
   /** Returns the target for running an additional program in a container. */
@@ -114,6 +115,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
       toldFaults = found;
     },
     confirm: bootWait.confirm,
+    refuseConfirmation: bootWait.refuse,
     async rouse(name) {
       const isSleepy = (): boolean =>
         network.statusOf(name).network?.sleep !== undefined && state().instances.get(name)?.phase !== 'running';
@@ -156,7 +158,11 @@ export function supervisor(options: ChoresOptions): Supervisor {
       refused: refusalTexts(configs.loaded()),
       checksVolumes: true,
       knowsSleep: true,
-      boot: { isWaiting: state().isUnconfirmed, waitsAtBoot: waitsAtBoot(master) },
+      boot: {
+        isWaiting: state().isUnconfirmed,
+        waitsAtBoot: waitsAtBoot(master),
+        isRefused: bootWait.isRefused() || undefined,
+      },
       faults: faults(),
       ...network.status(),
     }),

@@ -47,7 +47,7 @@ export interface TreeClient {
   removeVolumes(sandbox: string): Promise<void>;
   extendLeases(ends: LeaseEnds): Promise<void>;
   /** Only for a tree whose status has `boot`. */
-  confirm(confirmation: Confirmation): Promise<void>;
+  confirm(confirmation: Confirmation | 'outdated'): Promise<void>;
   /** Replaces the faults of the last such request. They last as long as the tree. */
   putFaults(faults: readonly HostFault[]): Promise<void>;
   /** Tests the paths of containers now, which can take several seconds. Version 0.2.0 refuses this. */
@@ -138,7 +138,10 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     claimVolume: async (sandbox, volume, claim) => void (await ask('PUT', `/v1/volumes/${sandbox}/${volume}`, claim)),
     removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
     extendLeases: async (ends) => void (await ask('PUT', '/v1/leases', ends)),
-    confirm: async (confirmation) => void (await ask('PUT', '/v1/confirmation', confirmation)),
+    confirm: async (confirmation) =>
+      void (await (confirmation === 'outdated'
+        ? ask('DELETE', '/v1/confirmation')
+        : ask('PUT', '/v1/confirmation', confirmation))),
     putFaults: async (faults) => void (await ask('PUT', '/v1/faults', faults)),
     testPaths: async () => ((await ask('POST', '/v1/paths')) as { readonly blocked: LocalBlockage | null }).blocked,
     shutdown: async () => {

@@ -31,6 +31,7 @@ export interface SocketHandlers {
   removeVolumes(sandbox: string): void;
   extendLeases(ends: LeaseEnds): void;
   confirm(confirmation: Confirmation): void;
+  refuseConfirmation(): void;
   putFaults(faults: readonly HostFault[]): void;
   testPaths(): unknown;
   shutdown(): unknown;
@@ -126,7 +127,10 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
       DELETE: () => handlers.removeVolumes(name),
     },
     '/v1/leases': { PUT: (body) => handlers.extendLeases(parseLeaseEnds(jsonOf(body))) },
-    '/v1/confirmation': { PUT: (body) => handlers.confirm(parseConfirmation(jsonOf(body))) },
+    '/v1/confirmation': {
+      PUT: (body) => handlers.confirm(parseConfirmation(jsonOf(body))),
+      DELETE: () => handlers.refuseConfirmation(),
+    },
     '/v1/faults': { PUT: (body) => handlers.putFaults(parseFaults(jsonOf(body))) },
     '/v1/paths': { POST: handlers.testPaths },
     '/v1/copies': { GET: handlers.copies },

@@ -34,7 +34,7 @@ export interface TreeStatus {
   /** It knows `sleep-after`. Older trees omit the field. */
   readonly knowsSleep?: true;
   /** The wait for a confirmation of the process configs. Trees before version 0.4.0 omit the field. */
-  readonly boot?: { readonly isWaiting: boolean; readonly waitsAtBoot: boolean };
+  readonly boot?: { readonly isWaiting: boolean; readonly waitsAtBoot: boolean; readonly isRefused?: true | undefined };
   /** Version 0.2.0 omits the field. */
   readonly faults?: readonly HostFault[];
 }

@@ -18,7 +18,10 @@ const tasks = (['run', 'verify', 'prune'] as const).map((action) => ({ action, a
 
 /** Details for each branch of an advice that has a command. */
 const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] } = {
-  'no-leader': [{ lacksHosts: true, away: ['web2'] }],
+  'no-leader': [
+    { lacksHosts: true, away: ['web2'] },
+    { lacksHosts: false, away: [], removed: 'web2' },
+  ],
   'node-gone': [{ host: 'web2' }],
   'version-difference': [{ of: 'tree' }],
   'host-fault': [{ fix: 'boot another kernel', stopsApps: true }],

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
@@ -126,7 +125,12 @@ describe('stellwerk forget', () => {
     start(4);
     await until(async () => (await election(4)).forgotten, { what: 'it knows of its removal', ...waiting });
     expect(logOf(4)).toMatch(/this host was removed from the cluster on .*stellwerk forget --undo node4/);
-    await sleep(5_000);
+    // The problem is due after ten seconds without a leader.
+    const problems = async () => JSON.stringify((await get<{ problems: unknown }>(4, '/v1/overview')).problems);
+    await until(async () => (await problems()).includes('node4 was removed from the cluster, so'), {
+      what: 'it reports its removal',
+      ...waiting,
+    });
     expect(await election(4)).toMatchObject({ is_leader: false, leader: null });
     expect(await together([1, 2, 3])()).toBe(true);
 

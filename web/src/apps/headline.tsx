@@ -40,7 +40,7 @@ export function Warnings({ app }: { app: AppView }) {
   return (
     <ul class="notes" aria-label="Warnings">
       {app.warnings.map((warning) => (
-        <li key={warning}>
+        <li key={warning} class="lines">
           <Mark tone="warn" />
           {warning}
         </li>

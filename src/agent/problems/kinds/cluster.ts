@@ -3,16 +3,19 @@ import { reloadTree } from './containers.ts';
 import { kind } from './declaration.ts';
 
 export const clusterKinds = {
-  'no-leader': kind<{ readonly lacksHosts: boolean; readonly away: readonly string[] }>({
+  'no-leader': kind<{ readonly lacksHosts: boolean; readonly away: readonly string[]; readonly removed?: string }>({
     severity: 'critical',
     // An election takes a few seconds.
     afterMs: 10_000,
     isOutage: true,
     page: 'election',
-    advice: ({ lacksHosts, away }) =>
-      lacksHosts
+    advice: ({ lacksHosts, away, removed }) => {
+      if (removed !== undefined)
+        return advice`Switch it off, or take it back on another host: ${stellwerk('forget', '--undo', removed)}`;
+      return lacksHosts
         ? advice`All hosts keep what they run. Start the missing hosts${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: ${stellwerk('forget', 'HOST')}`
-        : 'All hosts keep what they run. Correct the problems below, and see the page Election.',
+        : 'All hosts keep what they run. Correct the problems below, and see the page Election.';
+    },
     manual: 'no host leads; the message says how many hosts are seen and how many are needed',
   }),
   'node-gone': kind<{ readonly host: string }>({

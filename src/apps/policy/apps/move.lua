@@ -207,6 +207,25 @@ local function from_copies(round, app, program, names, host, button)
   return { note = table.concat(notes, ' '), host = host.name, dataUpTo = recovery.at }
 end
 
+--- The refusal to start a lost volume empty while another host has its copy, even one that cannot take it now.
+---@param round Round
+---@param app AppState
+---@param program Group
+---@param name string
+---@param host Host
+---@return Answer? answer
+local function copy_elsewhere(round, app, program, name, host)
+  for _, other in ipairs(round.host_list) do
+    if other.name ~= host.name and copies.on(app, { name }, other, true) then
+      local obstacle = promote.obstacle(app, program, other)
+      local way = obstacle and ('First correct why it cannot take the programs (%s), and then name'):format(obstacle) or 'Name'
+      local text = '%s has no copy of the volume "%s", but %s has. %s that host. To give the copy up, add --empty.'
+      return { error = text:format(host.name, name, other.name, way) }
+    end
+  end
+  return nil
+end
+
 --- The answer if the volumes are on their way already. A move to their present host cancels that.
 ---@param round Round
 ---@param app AppState
@@ -289,6 +308,9 @@ function move.apply(round, app, button)
   for _, name in ipairs(#affected > 0 and affected or names) do
     claims[name], notes[#notes + 1] = decide(round, app, name, host, button)
     if not claims[name] then return { error = notes[#notes] } end
+    local is_unasked = is_lost and claims[name] == 'empty' and button.careful and not button.data
+    answer = is_unasked and copy_elsewhere(round, app, program, name, host) or nil
+    if answer then return answer end
     -- The operator counts on that copy. The keeper of the host may only be restarting.
     if is_lost and button.data == 'any' and claims[name] == 'empty' and (app.identities[name].copies or {})[host.name] then
       local text = '%s does not report its copy of the volume "%s". See stellwerk status, or give up all data with --empty alone.'

@@ -76,9 +76,11 @@ function stored.observe(round, app, name, identity)
   local keeper = stored.keeper(home)
   if keeper and not identity.claim then identity.obstacle = keeper.obstacle or stored.on(home, app, name).obstacle end
   local formers = {}
+  -- A removed host can return with writes that exist nowhere else.
+  for id, reason in pairs(identity.formers or {}) do formers[id] = reason == 'diverged' and reason or nil end
   for _, host in ipairs(identity.formers and round.host_list or {}) do
     local is_rid = host.name == identity.host or host.facts and host.facts.volumes and not host.facts.volumes[app.name .. '/' .. name]
-    if host.id and not is_rid then formers[host.id] = identity.formers[host.id] end
+    if host.id then formers[host.id] = not is_rid and identity.formers[host.id] or nil end
   end
   identity.formers = next(formers) and formers or nil
 end

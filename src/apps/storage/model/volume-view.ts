@@ -15,7 +15,7 @@ export interface LostVolume {
   readonly volume: string;
   /** What has happened, and the way that loses nothing. It needs no evidence but the hosts. */
   readonly summary: string;
-  /** The same with all ways out. */
+  /** The same with all ways out, each on a line. */
   readonly text: string;
 }
 
@@ -49,7 +49,7 @@ function lossTexts(app: AppState, process: string, volume: string, evidence: Evi
     const lead = (isAway && leadVolume(app, groupOf(app, volume))) || volume;
     const ways = waysAdvice(waysOut({ app, volume: lead, subject, isAway }, evidence)).map(adviceText);
     const others = adviceText(advice`For the other ways and what they lose, see: ${stellwerk('status', app.name)}`);
-    return { summary: [fact, ways[0], others].join('. '), text: [fact, ...ways].join('. ') };
+    return { summary: [fact, ways[0], others].join('. '), text: [`${fact}.`, ...ways].join('\n') };
   };
   if (!isAway)
     return identity?.lost ? withWays(`${subject}: the volume "${volume}" ${reasonOf(identity.lost, identity)}`) : null;

@@ -168,16 +168,23 @@ function snapshotsOf({ volumes, app, volume }: Situation): VolumeView['snapshots
   return listed?.snapshots.filter(({ isHistory, removedAtMs }) => isHistory && removedAtMs === null);
 }
 
+/** The copy of an idle volume is current, although another volume of its group lacks the last writes. */
+function copiedUpTo({ storage = [], group, volume }: Situation, host: string): number | undefined {
+  const timeOf = (name: string): number | undefined =>
+    storage.find((each) => each.name === name)?.copies.find((copy) => copy.host === host)?.upTo ?? undefined;
+  const own = timeOf(volume);
+  return own === undefined ? own : Math.min(own, ...group.flatMap((name) => timeOf(name) ?? []));
+}
+
 /** `copies` does not change while a volume is lost, but the hosts still report damage. */
 function soundCopies(situation: Situation): readonly Way[] {
-  const { identity, storage, volume, subject } = situation;
-  const views = storage?.find(({ name }) => name === volume)?.copies;
+  const { identity, subject } = situation;
   const sound = Object.entries(identity.copies ?? {}).filter(
     ([host]) => isAlive(situation, host) && !Object.hasOwn(identity.damaged_copies ?? {}, host),
   );
   const ways = sound.flatMap(([host, state]): readonly Way[] => {
     const there = snapshotsOf(situation)?.filter(({ hosts }) => hosts.includes(host));
-    const upToMs = views?.find((each) => each.host === host)?.upTo ?? there?.at(-1)?.atMs ?? null;
+    const upToMs = copiedUpTo(situation, host) ?? there?.at(-1)?.atMs ?? null;
     if (state !== 'new') {
       const command = stellwerk('move', subject, ...(sound.length > 1 ? [host] : []));
       return [{ kind: state === 'current' ? 'copy' : 'older-copy', host, upToMs, command }];
@@ -257,7 +264,8 @@ function inRepository(situation: Situation): readonly Way[] {
     return [{ kind: 'backup', host, upToMs, command: restore(), ...(upToMs === null && { isUncertain: true }) }];
   // A restore cannot take a volume to another host without the others, so all of them start empty first. That is too
   // much for a guess, or for a pool that may only need a repair.
-  if (upToMs === null || isUnmounted(identity.obstacle)) return [];
+  if (upToMs === null || isUnmounted(identity.obstacle))
+    return [{ kind: 'backup', host, upToMs: null, command: stellwerk('backups', 'list', app.name), isUncertain: true }];
   // The empty volumes may get a backup before the restore.
   const command = restore('--at', new Date(Math.max(...times)).toISOString().replace(/\.\d+/, ''));
   return [{ kind: 'backup', host, upToMs, command, emptied, first: stellwerk('move', subject, host, '--empty') }];

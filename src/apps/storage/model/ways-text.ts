@@ -1,5 +1,5 @@
 // The words for the ways out of a lost volume.
-import { type Advice, advice } from '../../../base/advice.ts';
+import { type Advice, advice, stellwerk } from '../../../base/advice.ts';
 import { utcText } from './copy-view.ts';
 import type { Way } from './ways-out.ts';
 
@@ -21,7 +21,7 @@ function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isUn
   const run =
     obstacle === undefined
       ? commands
-      : advice`first correct why ${host} cannot take it (${obstacle}), and then run: ${commands}`;
+      : advice`first correct why ${host} cannot take it (${obstacle === 'drained' ? advice`drained: ${stellwerk('undrain', host)}` : obstacle}), and then run: ${commands}`;
   const time = upToMs === null ? '' : ` (data up to ${utcText(upToMs)})`;
   const loss = emptied === undefined ? '' : `, with "${emptied.join('", "')}" empty`;
   const source = `${time}${isUncertain ? ', if there is one' : ''}${loss}`;
@@ -49,6 +49,8 @@ function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isUn
     case 'snapshot':
       return advice`To continue from a snapshot${isUncertain ? '' : ` on ${host}`}${source}: ${run}`;
     case 'backup':
+      if (command?.args[1] === 'list')
+        return advice`The repository may have backups of some of its volumes (docs/recovery.md): ${command}`;
       return advice`To continue from a backup in the repository${source}: ${run}`;
     case 'backup-file':
       return advice`If you have a backup file, restore the folder on another host (docs/recovery.md) and run: ${run}`;
