@@ -18,9 +18,10 @@ import { type Restic, withRestic } from '../../../src/apps/storage/backup/restic
 import { checkBackup } from '../../../src/apps/storage/backup/state/read.ts';
 import { restoreBackup } from '../../../src/apps/storage/backup/state/restore.ts';
 import { noServices } from '../../../src/apps/storage/backup/state/services.ts';
+import { stateOf } from '../../../src/cli/apps/backups/restore.ts';
 import { chooseState } from '../../../src/cli/host/backup/choose-state.ts';
 import { markAsDrill } from '../../../src/cli/host/backup/detach.ts';
-import { awaitApps, restoreData } from '../../../src/cli/host/backup/recover-apps.ts';
+import { awaitApps, restoreData, useRepository } from '../../../src/cli/host/backup/recover-apps.ts';
 import { connectCluster } from '../../../src/client/cluster.ts';
 import { findSigner } from '../../../src/sync/push/signer.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
@@ -146,6 +147,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       const { code, output } = await backups('run');
       renameSync(`${access.repository}.away`, access.repository);
       expect([code, output]).toEqual([1, expect.stringMatching(/notes\/data.*failed on web1: restic: /)]);
+      expect(output).toContain(access.repository);
       await expect.poll(problems, patiently).toHaveLength(2);
     });
 
@@ -234,6 +236,12 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       const ours = (await view()).cluster ?? undefined;
       await succeed(backups('off'));
       await host.reinstall();
+      // The releases of a real recovery are not recent, and the repository may have another address.
+      const share = host.path('sync/configs/releases.yaml');
+      writeFileSync(share, readFileSync(share, 'utf8').replace('keep-recent: 10min', 'keep-recent: 1ms'));
+      const moved = kind === 'S3' ? `${access.repository}/` : `${access.repository}.moved`;
+      if (kind !== 'S3') renameSync(access.repository, moved);
+      access = { ...access, repository: moved };
       const workDir = join(cluster.home, 'restic');
       await inRepository(async (restic) => {
         const catalog = await listBackups(restic);
@@ -270,6 +278,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
         await once(receiver.listen(8335, `${cluster.network.prefix}.254`), 'listening');
         const url = `http://${cluster.network.prefix}.254:8335/`;
         await succeed(cluster.exec([...stellwerk, 'notify', 'add', url, '--no-test', '--to', host.addr]));
+        await useRepository(client, restic, access);
         await restoreData(recovering);
         expect(await awaitApps(client, 60_000, say), lines.join('\n')).toBe(true);
         expect(await inApp('cat /data/note; ls /cache; echo later > /data/note; echo new > /cache/page')).toBe(
@@ -280,6 +289,10 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
         expect(readFileSync(host.path('data/volumes/archive/data/note'), 'utf8')).toBe('kept\n');
         expect((await run('status')).output).toContain('This cluster is a drill');
         expect(await backups('run')).toMatchObject({ code: 1, output: expect.stringContaining('is a drill') });
+        expect((await backups('status')).output).toContain(`reads backups from ${moved}.`);
+        expect((await succeed(backups('list', 'notes'))).output).toContain('notes/data');
+        const [release] = (await stateOf(client))?.apps.notes?.releases ?? [];
+        expect(readdirSync(host.path('config/runtime/releases/notes'))).toEqual([release?.id]);
         expect(await listBackups(restic)).toEqual(catalog);
         expect(notified).toEqual([]);
       });

@@ -1,5 +1,5 @@
 // What the tasks and the routes of backups need from the agent.
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { Records } from '../../certificates/catalog.ts';
@@ -8,6 +8,7 @@ import type { HostSettings } from '../../model/host-settings.ts';
 import type { Keeper } from '../pool/api.ts';
 import { openAccess } from './access.ts';
 import { readShared, type Target } from './records.ts';
+import { readRecovery } from './recovery-file.ts';
 import { type Restic, type ResticOptions, withRestic } from './restic.ts';
 import type { StateSources } from './save-state.ts';
 import type { Stops } from './stops.ts';
@@ -32,6 +33,12 @@ export function resticOptions({ settings, signal, records }: BackupContext, stal
   const state = settings()?.state;
   if (state === undefined) throw new Error('this host is not set up for apps (stellwerk setup)');
   return { workDir: join(state, 'backups'), signal, stalledMs, isReadOnly: drillOf(records) !== undefined };
+}
+
+/** Whether `backups recover` has yet to restore the data on this host. */
+export function isRecovering({ settings }: BackupContext): boolean {
+  const state = settings()?.state;
+  return state !== undefined && (readRecovery(dirname(state))?.step ?? 'apps') !== 'apps';
 }
 
 /** Runs `use` with the repository of the cluster. */

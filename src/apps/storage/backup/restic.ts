@@ -41,13 +41,14 @@ export class ResticError extends Error {
   readonly kind: 'locked' | 'password' | 'absent' | 'undeletable' | 'other';
 
   /** Version 0.14 exits with 1 for all of these, so the text decides. */
-  constructor(output: string) {
+  constructor(output: string, repository = '') {
     const lines = output
       .split('\n')
       .filter((line) => /\w/.test(line) && !/@@@|^(?:\t|github\.com|main\.|runtime\.)/.test(line));
     const fatal = lines.findLast((line) => /Fatal|unable to create lock/.test(line));
     const told = new Set([lines[0], fatal ?? lines.at(-1)].map((line = '') => messageOf(line).slice(0, 400)));
-    super(`restic: ${[...told].join('; ')}`);
+    const text = [...told].join('; ');
+    super(`restic: ${text}${text.includes(repository) ? '' : ` (repository ${repository})`}`);
     if (/repository is already locked/.test(output)) this.kind = 'locked';
     else if (refusedRemoval.test(output) || /unable to remove .*snapshot/.test(output)) this.kind = 'undeletable';
     else if (/wrong password or no key found/.test(output)) this.kind = 'password';
@@ -95,10 +96,9 @@ export async function withRestic<T>(
     const cache = user ? ['--no-cache'] : ['--cache-dir', join(workDir, 'cache'), '--cleanup-cache'];
     const [first, ...before] = [...withoutCapabilities(program), ...cache, ...optionsOf(access)];
     const env = { ...environmentOf(access), PATH: process.env.PATH, HOME: dir, TMPDIR: dir };
-    const secrets = [access.password, access.secret ?? '', encodeURIComponent(access.secret ?? '')];
     const stream: Restic['stream'] = (words, input) => {
       if (options.isReadOnly && !words.includes(reading)) throw new Error('a drill does not change the repository');
-      return follow(() => spawn(first, [...before, ...words], { cwd: dir, env, ...user }), input, secrets, options);
+      return follow(() => spawn(first, [...before, ...words], { cwd: dir, env, ...user }), input, access, options);
     };
     return await use({
       stream,
@@ -143,14 +143,14 @@ function environmentOf({ repository, password, user, secret = '', region }: Acce
 async function* follow(
   start: () => ChildProcessWithoutNullStreams,
   input: AsyncIterable<Buffer> | undefined,
-  secrets: readonly string[],
+  { repository, password, secret = '' }: Access,
   { signal, stalledMs }: ResticOptions,
 ): AsyncGenerator<Buffer> {
   signal?.throwIfAborted();
   const child = start();
   let errors = '';
   let cause: unknown = null;
-  const told = (): string => redactCredentials(errors, secrets);
+  const told = (): string => redactCredentials(errors, [password, secret, encodeURIComponent(secret)]);
   const end = (reason: unknown): void => {
     cause ??= reason;
     if (child.kill('SIGINT')) setTimeout(() => child.kill('SIGKILL'), killAfterMs).unref();
@@ -158,7 +158,7 @@ async function* follow(
   const abort = (): void => end(signal?.reason);
   const timer = setTimeout(() => {
     const last = errors === '' ? '' : `; ${new ResticError(told()).message}`;
-    end(new Error(`the repository has not answered for ${formatDuration(stalledMs)}${last}`));
+    end(new Error(`the repository ${repository} has not answered for ${formatDuration(stalledMs)}${last}`));
   }, stalledMs);
   const closed = new Promise<number | string | null>((resolve) =>
     child.on('error', end).on('close', (code, killedBy) => resolve(code ?? killedBy)),
@@ -167,7 +167,7 @@ async function* follow(
   giveWay(child.pid);
   child.stderr.on('data', (chunk: Buffer) => {
     errors = (errors + chunk).slice(-maxErrorLetters);
-    if (hopeless.test(errors) || refusedRemoval.test(errors)) end(new ResticError(told()));
+    if (hopeless.test(errors) || refusedRemoval.test(errors)) end(new ResticError(told(), repository));
   });
   // If restic stops reading, its exit code and its message say why.
   child.stdin.on('error', () => {});
@@ -186,7 +186,7 @@ async function* follow(
     }
     const status = await closed;
     if (cause !== null) throw cause;
-    if (status !== 0) throw new ResticError(told() || `it has ended with ${status}`);
+    if (status !== 0) throw new ResticError(told() || `it has ended with ${status}`, repository);
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener('abort', abort);

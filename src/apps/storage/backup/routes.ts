@@ -10,7 +10,7 @@ import { planTasks, volumesOfCluster } from './plan.ts';
 import { changedPolicy, policyKey, readShared, requestKey, type Target, targetKey } from './records.ts';
 import { forget, listBackups } from './repository.ts';
 import { snapshotsToForget } from './retention.ts';
-import { probe, probePath, setUp } from './setup.ts';
+import { probe, probePath, readFrom, setUp } from './setup.ts';
 
 const fetchPath = '/v1/peer/backups/fetch';
 
@@ -59,6 +59,17 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
       refuseChange(false);
       return setUp(context, body as unknown as SetupRequest);
     }),
+    admin(
+      'source',
+      '{sealed, repositoryId} → makes a drill or a running recovery read this repository',
+      async (body) => {
+        const { sealed, repositoryId } = body;
+        if (typeof sealed !== 'string' || typeof repositoryId !== 'string')
+          throw new RequestFailure(400, 'expected {sealed, repositoryId}');
+        await readFrom(context, sealed, repositoryId);
+        return view();
+      },
+    ),
     admin('policy', '{everyMs, keepLast, …} → changes the schedule and the retention of backups', async (body) => {
       await records.set({ [policyKey]: changedPolicy(readShared(records).policy, body) });
       return view();

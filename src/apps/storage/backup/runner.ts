@@ -3,10 +3,9 @@ import { dirname } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import type { Success } from './api.ts';
 import { type Backup, stateSubject, viewOf } from './catalog.ts';
-import { type BackupContext, inRepository, patienceMs, resticOptions } from './context.ts';
+import { type BackupContext, inRepository, isRecovering, patienceMs, resticOptions } from './context.ts';
 import { isTaskOf, planTasks, runOf, type Task } from './plan.ts';
 import { type Result, readShared, resultKey } from './records.ts';
-import { readRecovery } from './recovery-file.ts';
 import { repositoryId } from './repository.ts';
 import { ResticError } from './restic.ts';
 import { saveState, type Writer } from './save-state.ts';
@@ -25,9 +24,8 @@ export async function runNext(context: BackupContext): Promise<number | null> {
   const shared = readShared(records);
   const tasks = planTasks(shared, context.state(), Date.now());
   if (tasks.length === 0) return null;
-  const settings = context.settings();
   // A cluster that is being recovered is incomplete, and must not add to the backups from which it comes.
-  if (settings !== null && (readRecovery(dirname(settings.state))?.step ?? 'apps') !== 'apps') return lookMs;
+  if (isRecovering(context)) return lookMs;
   const { role } = peers.leadership();
   // Without a leader, this host may have an outdated schedule.
   const self = { ...peers.self, isLeader: role === 'leader' };

@@ -9,7 +9,7 @@ import { RequestFailure } from '../../../http/route.ts';
 import { type Access, locationOf, openAccess, sealAccess } from './access.ts';
 import type { SetupAnswer, SetupRequest } from './api.ts';
 import { isOrigin } from './catalog.ts';
-import { type BackupContext, patienceMs, resticOptions } from './context.ts';
+import { type BackupContext, isRecovering, patienceMs, resticOptions } from './context.ts';
 import { changedPolicy, policyKey, readShared, type Target, targetKey } from './records.ts';
 import { mayDelete, proveAccess, repositoryId } from './repository.ts';
 import { ResticError, withRestic } from './restic.ts';
@@ -86,6 +86,19 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
     const status = error instanceof RequestFailure && error.reply.status === 500 ? 500 : 422;
     throw new RequestFailure(status, `on ${context.peers.self.hostname}: ${errorText(error)}`, { ...more, isCreated });
   }
+}
+
+/**
+ * The restored state names the repository as the lost cluster has reached it. This makes a recovered cluster read where
+ * `recover` has read. It does not contact the repository, and starts no backups.
+ */
+export async function readFrom(context: BackupContext, sealed: string, repositoryId: string): Promise<void> {
+  const { target, drill } = readShared(context.records);
+  if (drill === undefined && !isRecovering(context))
+    throw new Error('this cluster is not being recovered; use: stellwerk backups setup REPOSITORY');
+  if (target === null) throw new Error('the restored state names no repository');
+  const { repository } = openAccess(sealed, context.secretsKeyFile);
+  await context.records.set({ [targetKey]: { ...target, repository, repositoryId, sealed } });
 }
 
 function checkFolder({ repository }: Access): void {

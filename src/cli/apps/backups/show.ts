@@ -65,7 +65,8 @@ export function taskLines(tasks: readonly (readonly [string, TaskView])[], exclu
 export async function showStatus({ cluster, print }: Session): Promise<number> {
   const view = await backupsView(cluster);
   if (view.drill !== undefined) {
-    print(view, drillText, `It has the data of the cluster ${view.drill.cluster}.`);
+    const source = view.repository === null ? '' : `, and reads backups from ${view.repository}`;
+    print(view, drillText, `It has the data of the cluster ${view.drill.cluster}${source}.`);
     return exits.fine;
   }
   if (view.repository === null) {

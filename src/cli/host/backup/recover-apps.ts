@@ -5,13 +5,14 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { AppView } from '../../../apps/model/api.ts';
-import { missingImages, type PlacedImages } from '../../../apps/model/missing-images.ts';
-import { type AppState, identityOf } from '../../../apps/model/state.ts';
+import { imagePath, missingImages, type PlacedImages } from '../../../apps/model/missing-images.ts';
+import { type AppState, appsOf, identityOf } from '../../../apps/model/state.ts';
+import type { Access } from '../../../apps/storage/backup/access.ts';
 import { type Backup, backupNamed, shortId } from '../../../apps/storage/backup/catalog.ts';
 import { scanOfStream } from '../../../apps/storage/backup/image.ts';
 import { setRulesOf, volumesOfCluster } from '../../../apps/storage/backup/plan.ts';
 import { chooseVolumes, type RecoveryPoint } from '../../../apps/storage/backup/recovery-point.ts';
-import { readPart } from '../../../apps/storage/backup/repository.ts';
+import { readPart, repositoryId } from '../../../apps/storage/backup/repository.ts';
 import type { Restic } from '../../../apps/storage/backup/restic.ts';
 import { fetchBackup } from '../../../apps/storage/backup/volumes.ts';
 import { utcText } from '../../../apps/storage/model/copy-view.ts';
@@ -23,6 +24,7 @@ import { resolveTargets } from '../../../sync/push/gate.ts';
 import type { Signer } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
+import { post, sealedFor } from '../../apps/backups/change.ts';
 import { promote, stateOf } from '../../apps/backups/restore.ts';
 import { backupsView } from '../../apps/backups/show.ts';
 import { allApps, overviewOf, patiently } from '../../apps/requests.ts';
@@ -41,6 +43,30 @@ export interface Recovering extends RecoveryPoint {
 
 const promotionMs = 600_000;
 const uploadMs = 3_600_000;
+
+/** The address and the credentials in the restored state are those of the lost cluster, and may no longer work. */
+export async function useRepository(cluster: Cluster, restic: Restic, access: Access): Promise<void> {
+  const id = await repositoryId(restic);
+  const knownHosts = restic.knownHosts();
+  const sealed = await sealedFor(cluster, { ...access, ...(knownHosts && { knownHosts }) });
+  accepted(await post(cluster, 'source', { sealed, repositoryId: id }));
+}
+
+/** Names the releases that `status` lists although the backup has no images of them. */
+export async function reportLostReleases(cluster: Cluster, state: Backup, say: (line: string) => void): Promise<void> {
+  const saved = new Set(state.parts.map(({ image }) => image));
+  for (const { name, release, releases } of appsOf(await stateOf(cluster))) {
+    const lost = releases.filter(
+      ({ number, served, images }) =>
+        number !== release && served !== undefined && images.split(' ').some((id) => !saved.has(imagePath(name, id))),
+    );
+    if (lost.length === 0) continue;
+    const numbers = lost.map(({ number }) => `r${number}`).join(', ');
+    say(
+      `The backup has no images of ${name} ${numbers}, so "rollback" cannot go there. Deploy that source again instead.`,
+    );
+  }
+}
 
 /** Skips what the cluster has already. An app that fails does not keep the others from their data. */
 export async function restoreData(recovering: Recovering): Promise<void> {

@@ -39,7 +39,7 @@ import { agentOwner, ensureService } from '../setup/service.ts';
 import { writtenOptions } from '../setup/written-options.ts';
 import { chooseState, type StateWishes, stateLines, statesOf } from './choose-state.ts';
 import { detachFromLostHosts, markAsDrill } from './detach.ts';
-import { awaitApps, restoreData } from './recover-apps.ts';
+import { awaitApps, reportLostReleases, restoreData, useRepository } from './recover-apps.ts';
 
 export interface RecoverOptions extends AccessOptions, StateWishes {
   readonly drill: boolean;
@@ -147,6 +147,7 @@ async function perform(first: Recovery['step'], found: Found, { address, deadlin
   const tokenFile = options.tokenFile ?? writtenOptions['token-file'];
   const cluster = await connectCluster({ to: localAddr(options), tokenFile }, []);
   try {
+    if (first !== 'apps' || isDrill) await useRepository(cluster, restic, access);
     if (first !== 'apps') {
       const sign = findSigner(keyFileOf(options.configDir, 'deploy'), {});
       const keeper = keeperOf(options.lithosMaster);
@@ -166,6 +167,7 @@ async function perform(first: Recovery['step'], found: Found, { address, deadlin
       begin('apps');
     }
     const isServing = await awaitApps(cluster, deadline, say);
+    await reportLostReleases(cluster, state, say);
     if (!isDrill) say('If the address has changed, point the domains to this host.');
     if (isServing) removeFile(file);
     return isServing ? exits.fine : exits.partly;
@@ -212,7 +214,7 @@ async function continueBackups(cluster: Cluster, access: Access, origin: Origin)
     isNewCluster: true,
     origin,
   });
-  if (reply.status === 200) return say('Backups continue in the same repository. Those of the lost cluster stay.');
+  if (reply.status === 200) return say(`Backups continue in ${access.repository}. Those of the lost cluster stay.`);
   accepted(await post(cluster, 'off', {}));
   say(`Backups are off: ${errorOf(reply)}\nTo start them again:  stellwerk backups setup ${access.repository}`);
 }

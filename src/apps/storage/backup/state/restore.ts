@@ -23,6 +23,7 @@ import { isBelow, type Manifest } from './manifest.ts';
 import { claimOwners, type Owners } from './owners.ts';
 import { type Place, type Plan, planRestore } from './plan.ts';
 import { unpackBackup } from './read.ts';
+import { keepRestoredReleases } from './releases.ts';
 import type { Services } from './services.ts';
 import { carriedOver, continueState, isStateFolder } from './state-folder.ts';
 import { isLeftByRestore, isThere, type Swap, swapAll, undoInterrupted } from './swap.ts';
@@ -118,6 +119,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
       if (kind === 'files' && isFolder(restored) && isStateFolder(restored))
         continueState(restored, { former: current, isSameMachine });
     }
+    keepRestoredReleases(base, manifest, (path) => {
+      const target = targets.find((each) => each.kind === 'files' && isBelow(path, each.path));
+      return target === undefined ? null : target.restored + path.slice(target.path.length);
+    });
     // A container may have started meanwhile. None can start while its volume is away.
     swapAll(targets.flatMap(swapsOf), journal, () => refuseVolumesInUse(base, places));
     for (const target of targets) if (target.isMount) finishMount(target);
