@@ -195,6 +195,24 @@ describe('a restore', () => {
     expect(text(base, 'var/lib/verwalter/history/current.history')).toBe('metrics');
   });
 
+  test('adds its releases to the keep list, so that sync does not delete them before there is a leader', async () => {
+    await save(
+      host('old', {
+        'etc/verwalter/machine/apps.yaml': '{ images: /apps, volumes: /volumes, state: /state, secrets_key: key }',
+        'etc/verwalter/runtime/releases/shop/saved/release.json': '{}',
+      }),
+    );
+    const [bare, used] = [
+      put('bare', { 'etc/hostname': 'bare' }),
+      host('used', { 'state/keep-releases': 'shop/own\n' }),
+    ];
+    await restore(used, { only: ['/etc/tokens'] });
+    expect(text(used, 'state/keep-releases')).toBe('shop/own\n');
+    for (const base of [bare, used]) await restore(base, { only: ['/etc/verwalter'] });
+    expect(text(bare, 'state/keep-releases')).toBe('shop/saved\n');
+    expect(text(used, 'state/keep-releases')).toBe('shop/own\nshop/saved\n');
+  });
+
   test('with --only replaces nothing else', async () => {
     const base = host('old');
     await save(base);
