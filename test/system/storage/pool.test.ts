@@ -23,7 +23,7 @@ import {
 import { convertFolder } from '../../../src/apps/storage/pool/promote.ts';
 import { findingOf } from '../../../src/cli/host/doctor/pool.ts';
 import { ensurePool } from '../../../src/cli/host/setup/pool.ts';
-import { isOnBtrfs, isSubvolume } from '../../../src/lithos/volumes/pool.ts';
+import { isOnBtrfs, isSubvolume, poolFolderOf } from '../../../src/lithos/volumes/pool.ts';
 import { inspectVolume } from '../../../src/lithos/volumes/record.ts';
 import { LocalHost } from '../../apps/keeper/local-host.ts';
 import { detachPool, poolsObstacle } from '../../support/cluster/pool.ts';
@@ -90,6 +90,15 @@ describe.skipIf(skipped(obstacle === null, 'the pool', obstacle ?? ''))('the poo
     expect(['shop/db', 'shop/fast'].map((volume) => host.sh(volume, 'cat file'))).toEqual(['1', '2']);
     expect(inspectVolume(host.path('shop/fast'))?.state).toBe('original');
     expect(await finding()).toMatchObject({ available: true });
+  });
+
+  it('can replace one that was given up', async () => {
+    await host.start(small);
+    await unmountPool(host.root);
+    for (const name of ['btrfs.img', 'settings.json']) rmSync(join(poolFolderOf(host.root), name));
+    await createPool(host.root, small, () => {});
+    await host.create('shop/db', 'echo 1 > file');
+    expect(host.sh('shop/db', 'cat file')).toBe('1');
   });
 
   it('is not made by setup against the wish of the operator, or under existing volumes', async () => {

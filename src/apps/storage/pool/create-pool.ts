@@ -128,7 +128,8 @@ async function copyVolumes(root: string, target: string, plain: readonly string[
   if (volumes.length > 0) say(`copying ${volumes.length - plain.length} volume(s)`);
   const apps = new Set(volumes.map((volume) => dirname(volume)));
   const copy = (path: string): Promise<string> => run('cp', '-a', '-T', join(root, path), join(target, path));
-  for (const top of readdirSync(root)) {
+  // A pool that was given up has left its marker. Inside the new pool, it would make that look unmounted.
+  for (const top of readdirSync(root).filter((name) => name !== unmountedName)) {
     if (!apps.has(top)) {
       await copy(top);
       continue;
