@@ -161,7 +161,9 @@ describe('a move with data', () => {
     home.reboot();
     home.disk = new Map();
     await cluster.pass(3);
-    expect(cluster.lost()[0]?.text).toMatch(/is missing on .* continue from its copy on \w+: stellwerk move shop\/db$/s);
+    expect(cluster.lost()[0]?.text).toMatch(
+      /is missing on .* continue from its copy on \w+: stellwerk move shop\/db$/s,
+    );
     expect(await move(cluster)).toMatchObject({ host: copy.name });
     await until(cluster, () => copy.holds('data'));
   });

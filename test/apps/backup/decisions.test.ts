@@ -23,6 +23,7 @@ import {
   silentStages,
   snapshotsToForget,
 } from '../../../src/apps/storage/backup/retention.ts';
+import { runNext } from '../../../src/apps/storage/backup/runner.ts';
 import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
 import { chooseBackups, lastSaved } from '../../../src/cli/apps/backups/choose.ts';
 import { chooseState } from '../../../src/cli/host/backup/choose-state.ts';
@@ -444,4 +445,21 @@ describe('the settings', () => {
       'keepLast: expected a whole number of at least 1',
     );
   });
+});
+
+it('a leader that has lost its schedule does not back up its state', async () => {
+  const target = { repository: '/repository', repositoryId: 'r', cluster: 'ours', sealed: 'sealed', sinceMs: 0 };
+  async function attempts(lacksSchedule: boolean): Promise<readonly string[]> {
+    const results: string[] = [];
+    const set = async (values: object) => void results.push(...Object.keys(values));
+    const all = (kind: string) => new Map(kind === 'backups' ? [['target', target]] : []);
+    await runNext({
+      records: { all, get: () => null, set, setWithoutMajority: set },
+      peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
+      ...{ state: () => null, settings: () => null, lacksSchedule: () => lacksSchedule },
+      ...{ signal: new AbortController().signal, log: () => {} },
+    } as never);
+    return results;
+  }
+  expect([await attempts(true), await attempts(false)]).toEqual([[], ['backup-result/state']]);
 });

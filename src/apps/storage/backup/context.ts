@@ -15,6 +15,8 @@ import type { Stops } from './stops.ts';
 
 export interface BackupContext extends Omit<StateSources, 'agents'> {
   readonly settings: () => HostSettings | null;
+  /** This host has no schedule, and is not about to make the first one. */
+  readonly lacksSchedule: () => boolean;
   readonly records: Records;
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
   readonly http: Pick<PeerClient, 'postOnce'>;

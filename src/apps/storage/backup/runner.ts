@@ -26,6 +26,8 @@ export async function runNext(context: BackupContext): Promise<number | null> {
   if (tasks.length === 0) return null;
   // A cluster that is being recovered is incomplete, and must not add to the backups from which it comes.
   if (isRecovering(context)) return lookMs;
+  // The newest backup of the state would lack all apps, and displace the ones that can bring them back.
+  if (context.lacksSchedule()) return lookMs;
   const { role } = peers.leadership();
   // Without a leader, this host may have an outdated schedule.
   const self = { ...peers.self, isLeader: role === 'leader' };

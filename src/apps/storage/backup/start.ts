@@ -32,6 +32,7 @@ export function startBackups(storage: StorageContext): Backups {
   const backupStops = new Stops({ peers: cluster, state, signal: stopped.signal, onChange });
   const context: BackupContext = {
     ...{ records, http, peers: cluster, settings, state, keeper, signal: stopped.signal, log: warn },
+    lacksSchedule: () => verwalter.schedule() === null && verwalter.status().phase !== 'leading',
     sync: () => sync.summary,
     withImage: (path, use) => withBorrowedImage({ images, sync, signal: stopped.signal }, path, use),
     stops: backupStops,
