@@ -82,7 +82,16 @@ describe('the stop for a backup without snapshots', { timeout: 60_000 }, () => {
     const hasRisen = (state: typeof shop.state) => new Rises().measure(state, count, shop.nowMs + 60_000) !== undefined;
     const lost = structuredClone(shop.state);
     Object.assign(lost.apps.shop!.identities!.data!, { away: true });
-    expect([shop.state, lost].map(hasRisen)).toEqual([true, false]);
+    const unused = structuredClone(shop.state);
+    Object.assign(unused.apps.shop!.identities!, { old: lost.apps.shop!.identities!.data });
+    Object.assign(unused.apps.shop!.volumes, { old: 'gone' });
+    expect([shop.state, lost, unused].map(hasRisen)).toEqual([true, false, true]);
+
+    // A rise that has been reported outlasts the interruption.
+    const rises = new Rises();
+    const facts = rises.measure(shop.state, count, shop.nowMs + 60_000);
+    Object.assign(lost.apps.shop!, { regression: { update: lost.apps.shop!.updates[0]!.id, text: 'Since r2' } });
+    expect(rises.measure(lost, count, shop.nowMs + 61_000)).toEqual(facts);
   });
 
   it('delays a job until its end', async () => {

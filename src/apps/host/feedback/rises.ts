@@ -1,6 +1,6 @@
 // Finds the processes whose errors have risen after an update.
 import type { RiseFacts } from '../../model/feedback.ts';
-import { type AppState, type AppsState, appsOf } from '../../model/state.ts';
+import { type AppState, type AppsState, appsOf, identityOf, volumesOf } from '../../model/state.ts';
 import type { Requests } from '../../router/request-counts.ts';
 
 type Count = (app: string, process: string, fromMs: number, toMs: number) => Requests | null;
@@ -37,7 +37,10 @@ export class Rises {
         const rise =
           update.outcome === 'done' && before && fromMs < nowMs && riseOf(app, process, before, count, fromMs, nowMs);
         // New figures would cause rounds, and the scheduler only needs to know that the errors continue.
-        if (rise) facts[key] = (isReported && app.regression?.text && this.#facts[key]) || rise;
+        const told = isReported && app.regression?.text ? this.#facts[key] : undefined;
+        // An interruption hides whether they do, and must not end the report.
+        const found = rise || this.#stoppedUntil.has(app.name) ? (told ?? rise) : null;
+        if (found) facts[key] = found;
       }
     }
     this.#facts = facts;
@@ -46,15 +49,15 @@ export class Rises {
 }
 
 /** A rollback does not help against these errors. */
-function isInterrupted(
-  { backup_stops = {}, identities = {}, instances }: AppState,
-  hosts: AppsState['hosts'],
-): boolean {
+function isInterrupted(app: AppState, hosts: AppsState['hosts']): boolean {
+  const { backup_stops = {}, processes, instances } = app;
+  // An unused volume may stay on a lost host for good.
+  const used = Object.entries(processes).flatMap(([process, { release }]) => volumesOf(app, { process, release }));
   return (
     Object.values(backup_stops).some(({ granted }) => granted) ||
-    Object.values(identities).some(
-      ({ lost, away, claim, moving }) => lost || away || claim === 'promote' || moving?.phase === 'stop',
-    ) ||
+    used
+      .flatMap((name) => identityOf(app, name) ?? [])
+      .some(({ lost, away, claim, moving }) => lost || away || claim === 'promote' || moving?.phase === 'stop') ||
     Object.values(instances).some(({ lost, leaving, host }) => (lost && !leaving) || hosts[host]?.shutting_down)
   );
 }
