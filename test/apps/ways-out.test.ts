@@ -242,7 +242,7 @@ it('a lost volume does not start empty unasked while a drained host has its copy
   expect(await cluster.round({ ...move, data: 'empty' })).not.toHaveProperty('error');
 });
 
-it('a removed host that returns still keeps its folder as diverged', async () => {
+it('the order to keep a folder as diverged outlasts the removal of its host', async () => {
   const cluster = new PoolCluster(1);
   await cluster.deploy(['data']);
   const home = cluster.home('data')!;

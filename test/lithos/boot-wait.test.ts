@@ -74,6 +74,8 @@ describe('the wait for a confirmation', () => {
     const { boot } = host();
     boot().confirm({ waitsAtBoot: true });
     const tree = boot(1);
+    // The limit has begun by then, but no timer has run.
+    await Promise.resolve();
     tree.refuse();
     await sleep(20);
     expect([tree.isRefused(), tree.seen]).toEqual([true, ['booted', expect.stringContaining('without a limit')]]);

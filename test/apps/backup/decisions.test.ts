@@ -23,6 +23,7 @@ import {
   silentStages,
   snapshotsToForget,
 } from '../../../src/apps/storage/backup/retention.ts';
+import { backupsView } from '../../../src/apps/storage/backup/routes.ts';
 import { runNext } from '../../../src/apps/storage/backup/runner.ts';
 import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
 import { chooseBackups, lastSaved } from '../../../src/cli/apps/backups/choose.ts';
@@ -453,12 +454,16 @@ it('a leader that has lost its schedule does not back up its state', async () =>
     const results: string[] = [];
     const set = async (values: object) => void results.push(...Object.keys(values));
     const all = (kind: string) => new Map(kind === 'backups' ? [['target', target]] : []);
-    await runNext({
+    const context = {
       records: { all, get: () => null, set, setWithoutMajority: set },
       peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
       ...{ state: () => null, settings: () => null, lacksSchedule: () => lacksSchedule },
       ...{ signal: new AbortController().signal, log: () => {} },
-    } as never);
+    } as never;
+    expect(backupsView(context, 0).tasks.state?.obstacle).toEqual(
+      lacksSchedule ? expect.stringContaining('no schedule') : null,
+    );
+    await runNext(context);
     return results;
   }
   expect([await attempts(true), await attempts(false)]).toEqual([[], ['backup-result/state']]);

@@ -175,6 +175,8 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect((await lost.tree.status()).containers.filter(({ name }) => name.includes('/db-'))).toMatchObject([
         { phase: 'waiting', unconfirmed: true },
       ]);
+      await lost.tree.confirm('outdated');
+      expect((await lost.tree.status()).boot).toMatchObject({ isWaiting: true, isRefused: true });
       await lost.start('agent');
       await copied();
       await expect.poll(async () => (await snapshotsOn(lost)).live, patiently).toBe(null);

@@ -14,12 +14,13 @@ import { probe, probePath, readFrom, setUp } from './setup.ts';
 
 const fetchPath = '/v1/peer/backups/fetch';
 
-export function backupsView({ records, state, settings }: BackupContext, nowMs: number): BackupsView {
+export function backupsView({ records, state, settings, lacksSchedule }: BackupContext, nowMs: number): BackupsView {
   const shared = readShared(records);
   const target = shared.target?.sealed == null ? null : shared.target;
+  const common = lacksSchedule() ? 'this host has no schedule; see stellwerk status' : null;
   const tasks = planTasks(shared, state(), nowMs).map(
     ({ name, host, last, failure, nextMs, isOverdue, isRequested, obstacle }) =>
-      [name, { host, last, failure, nextMs, isOverdue, isRequested, obstacle }] as const,
+      [name, { host, last, failure, nextMs, isOverdue, isRequested, obstacle: common ?? obstacle }] as const,
   );
   return {
     repository: target?.repository ?? null,

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { LogLine } from '../../../agent/logs/api.ts';
-import { plain } from '../../../terminal/plain.ts';
+import { plain, plainText } from '../../../terminal/plain.ts';
 import { type ProgressLine, progressLine } from '../../../terminal/progress-line.ts';
 
 const textWidth = 68;
@@ -92,7 +92,7 @@ export class Report {
   /** Goes to standard error, unless the output is JSON. */
   #aside(event: { readonly kind: string; readonly text: string }, line: string): void {
     this.print(event, []);
-    if (!this.#isJson) process.stderr.write(`${plain(line)}\n`);
+    if (!this.#isJson) process.stderr.write(plainText([line]));
   }
 
   /** Each text is printed once. */

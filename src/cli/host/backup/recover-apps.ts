@@ -54,7 +54,9 @@ export async function useRepository(cluster: Cluster, restic: Restic, access: Ac
 
 /** Names the releases that `status` lists although the backup has no images of them. */
 export async function reportLostReleases(cluster: Cluster, state: Backup, say: (line: string) => void): Promise<void> {
-  const saved = new Set(state.parts.map(({ image }) => image));
+  const placed = accepted(await patiently(() => cluster.get('/v1/sync/ready'))) as PlacedImages;
+  // A repeated recovery may find releases that were deployed since.
+  const saved = new Set([...state.parts.map(({ image }) => image), ...Object.values(placed).flat()]);
   for (const { name, release, releases } of appsOf(await stateOf(cluster))) {
     const lost = releases.filter(
       ({ number, served, images }) =>
@@ -194,7 +196,12 @@ export async function awaitApps(cluster: Cluster, withinMs: number, say: (line: 
     const missing = lacking.map((each) => each.name).join(', ');
     if (lacking.length === 0)
       say(`${name} ${paused ? 'is paused' : 'serves'}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`);
-    else say([`${name} lacks instances of ${missing}. See:  stellwerk status ${name}`, ...warnings].join('\n  '));
+    else
+      say(
+        [`${name} lacks instances of ${missing}. See:  stellwerk status ${name}`, ...warnings]
+          .join('\n')
+          .replaceAll('\n', '\n  '),
+      );
   }
   if (!isRendered) say('This host has not applied the schedule. See:  stellwerk status');
   return isRendered && apps.every(({ lacking }) => lacking.length === 0);
