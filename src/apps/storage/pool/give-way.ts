@@ -138,7 +138,9 @@ export class Relief {
     const rest = this.#rest;
     if (rest === null || Math.abs(nowMs() - rest.sinceMs) < rest.minMs) return;
     const { writes, freeBytes } = await this.#conditions();
-    const isSame = writes === rest.writes && Math.abs(freeBytes - rest.freeBytes) < worthwhileBytes(spaceOf(root));
+    // The free space of a full btrfs jumps by some MiB without any write, so it counts only where writes are unknown.
+    const isSame =
+      writes === '' ? Math.abs(freeBytes - rest.freeBytes) < worthwhileBytes(spaceOf(root)) : writes === rest.writes;
     this.#rest = isSame ? { ...rest, sinceMs: nowMs(), minMs: lookEveryMs } : null;
   }
 
