@@ -4,7 +4,7 @@ import type { AppsState } from '../../../src/apps/model/state.ts';
 import type { Keeper } from '../../../src/apps/storage/pool/api.ts';
 import { systemClock } from '../../../src/apps/storage/replication/clock.ts';
 import { Inbox } from '../../../src/apps/storage/replication/inbox/shell.ts';
-import { stepInbox } from '../../../src/apps/storage/replication/inbox/step.ts';
+import { abandonedOf, stepInbox } from '../../../src/apps/storage/replication/inbox/step.ts';
 import { type Channel, damagedStatus } from '../../../src/apps/storage/replication/wire.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 
@@ -70,4 +70,15 @@ it('a copy that the disk has damaged twice is not fetched again for the same mov
   expect(await offer('b')).toEqual([damagedStatus, 2]);
   token = 'second move';
   expect(await offer('c')).toEqual([damagedStatus, 4]);
+});
+
+it.each([
+  ['an abandoned part', ['arriving'], 'new', [], 'old'],
+  ['a part that can still be a parent', ['arriving'], 'new', ['old'], undefined],
+  ['a part of the present offer', ['arriving'], 'old', [], undefined],
+  ['a complete copy', ['copy 1', 'arriving'], 'new', [], undefined],
+  ['a snapshot of the history', [], 'new', [], undefined],
+])('a host without room gives up only an abandoned part: %s', (_, holds, id, parents, expected) => {
+  const kept = { 'shop/data': { snapshots: [{ id: 'old', holds }] } };
+  expect(abandonedOf({ volume: 'shop/data', meta: { id }, parents } as never, kept as never)).toBe(expected);
 });

@@ -26,6 +26,7 @@ import {
   requestMs,
 } from '../wire.ts';
 import {
+  abandonedOf,
   emptyInbox,
   holderOf,
   type InboxEffect,
@@ -164,7 +165,12 @@ export class Inbox {
     };
     for (const refused of volumes.flatMap((volume) => this.#refused.get(volume) ?? []))
       if (refused.token === dueCheck()?.token) throw refused.error;
-    for (const part of parts) await receive(part, parentOf(this.#state, part, kept));
+    for (const part of parts) {
+      await receive(part, parentOf(this.#state, part, kept)).catch(async (error: unknown) => {
+        if (isFull(error)) await this.#makeRoom(parts).catch(() => {});
+        throw error;
+      });
+    }
     const due = dueCheck();
     if (due !== undefined) await this.#check(parts, due, receive, signal);
     check();
@@ -173,6 +179,18 @@ export class Inbox {
       else if (effect.kind === 'release') await keeper.release(effect.volume, effect.owner);
     }
     onReceived();
+  }
+
+  /** For the holder's next attempt. */
+  async #makeRoom(parts: readonly Part[]): Promise<void> {
+    const { keeper } = this.#options;
+    const kept = (await keeper.list()).volumes;
+    for (const part of parts) {
+      const id = abandonedOf(part, kept);
+      if (id === undefined) continue;
+      await keeper.release(part.volume, holds.arriving);
+      await keeper.discard(part.volume, id);
+    }
   }
 
   /** Reads the snapshots, and fetches the damaged ones again in full. */
@@ -258,7 +276,11 @@ export class Inbox {
   }
 }
 
+function isFull(error: unknown): boolean {
+  return error instanceof KeeperError && error.code === 'full';
+}
+
 function refusalOf(error: unknown): HttpReply {
   if (error instanceof RepeatedDamage) return problem(damagedStatus, error.message);
-  return problem(error instanceof KeeperError && error.code === 'full' ? fullStatus : 409, errorText(error));
+  return problem(isFull(error) ? fullStatus : 409, errorText(error));
 }

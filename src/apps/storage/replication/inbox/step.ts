@@ -96,6 +96,16 @@ export function unawaitedOf(schedule: AppsState | null, hostId: string, parts: r
   });
 }
 
+/**
+ * What has arrived of an earlier set that never became complete, and that the holder no longer has as a parent. It is no
+ * copy and shortens no transfer, but can take the room that the next copy needs.
+ */
+export function abandonedOf({ volume, meta, parents }: Part, kept: Kept): string | undefined {
+  return kept[volume]?.snapshots.find(
+    ({ id, holds: owners }) => owners.join() === holds.arriving && id !== meta.id && !parents?.includes(id),
+  )?.id;
+}
+
 /** Undefined: the full stream. */
 export function parentOf({ failures }: InboxState, { volume, meta, parents }: Part, kept: Kept): string | undefined {
   const usable = (failures.get(volume) ?? 0) < failuresPerParent ? (parents ?? []) : [];
