@@ -83,7 +83,7 @@ describe('the stop for a backup without snapshots', { timeout: 60_000 }, () => {
     const lost = structuredClone(shop.state);
     Object.assign(lost.apps.shop!.identities!.data!, { away: true });
     const unused = structuredClone(shop.state);
-    Object.assign(unused.apps.shop!.identities!, { old: lost.apps.shop!.identities!.data });
+    Object.assign(unused.apps.shop!.identities!, { old: { ...lost.apps.shop!.identities!.data, host: 'gone' } });
     Object.assign(unused.apps.shop!.volumes, { old: 'gone' });
     expect([shop.state, lost, unused].map(hasRisen)).toEqual([true, false, true]);
 

@@ -137,6 +137,9 @@ export class Relief {
     if (this.#rest?.snapshots !== this.#snapshotsKey()) this.#rest = null;
     const rest = this.#rest;
     if (rest === null || Math.abs(nowMs() - rest.sinceMs) < rest.minMs) return;
+    // Writes count only when they are committed, which btrfs does every 30 s by itself.
+    const space = spaceOf(root);
+    if (isOnBtrfs(root) && rest.freeBytes - space.freeBytes >= worthwhileBytes(space)) await syncDisk(root);
     const { writes, freeBytes } = await this.#conditions();
     // The free space of a full btrfs jumps by some MiB without any write, so it counts only where writes are unknown.
     const isSame =
