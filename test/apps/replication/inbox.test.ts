@@ -82,3 +82,13 @@ it.each([
   const kept = { 'shop/data': { snapshots: [{ id: 'old', holds }] } };
   expect(abandonedOf({ volume: 'shop/data', meta: { id }, parents } as never, kept as never)).toBe(expected);
 });
+
+it('a host without room keeps the part that a lost holder has sent', () => {
+  const kept = { 'shop/data': { snapshots: [{ id: 'old', holds: ['arriving'], volume: data }] } };
+  const part = (generation: number) => ({
+    volume: 'shop/data',
+    meta: { id: 'new', volume: { ...data, generation } },
+    parents: [],
+  });
+  expect([1, 2].map((generation) => abandonedOf(part(generation) as never, kept as never))).toEqual(['old', undefined]);
+});

@@ -101,9 +101,10 @@ export function unawaitedOf(schedule: AppsState | null, hostId: string, parts: r
  * copy and shortens no transfer, but can take the room that the next copy needs.
  */
 export function abandonedOf({ volume, meta, parents }: Part, kept: Kept): string | undefined {
-  return kept[volume]?.snapshots.find(
-    ({ id, holds: owners }) => owners.join() === holds.arriving && id !== meta.id && !parents?.includes(id),
-  )?.id;
+  const part = kept[volume]?.snapshots.find((each) => each.holds.join() === holds.arriving);
+  // The part of an earlier generation may have the last writes of a lost holder.
+  const isOfHolder = part?.volume?.id === meta.volume?.id && part?.volume?.generation === meta.volume?.generation;
+  return part && isOfHolder && part.id !== meta.id && !parents?.includes(part.id) ? part.id : undefined;
 }
 
 /** Undefined: the full stream. */
