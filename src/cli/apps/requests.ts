@@ -11,6 +11,7 @@ import type {
   HostsAction,
   UsageView,
 } from '../../apps/model/api.ts';
+import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import { workOn } from '../../base/at-once.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
@@ -110,6 +111,10 @@ export async function appView(cluster: Pick<Cluster, 'get'>, app: string, unless
   const query = unless === undefined ? '' : `?unless=${unless}`;
   const reply = await patiently(() => cluster.get(`/v1/apps/${encodeURIComponent(app)}${query}`));
   return reply.status === 404 ? null : (accepted(reply) as AppView);
+}
+
+export async function placedImagesOf(cluster: Pick<Cluster, 'get'>): Promise<PlacedImages> {
+  return accepted(await patiently(() => cluster.get('/v1/sync/ready'))) as PlacedImages;
 }
 
 export async function overviewOf(cluster: Pick<Cluster, 'get'>): Promise<Overview> {

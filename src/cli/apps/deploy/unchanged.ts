@@ -1,13 +1,12 @@
 // `deploy` of the release that already serves.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AppView } from '../../../apps/model/api.ts';
-import { imagePath, missingImages, type PlacedImages, releasePath } from '../../../apps/model/missing-images.ts';
+import { imagePath, missingImages, releasePath } from '../../../apps/model/missing-images.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
-import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Signers } from '../../../sync/push/signer.ts';
-import { appView, patiently } from '../requests.ts';
+import { appView, placedImagesOf } from '../requests.ts';
 import { send } from './send.ts';
 import type { Session } from './session.ts';
 
@@ -26,7 +25,7 @@ export async function deployUnchanged(session: Session, sign: Signers, built: Bu
   const { app, report, options } = session;
   const { release, packed, images } = built;
   const paths = [releasePath(app, packed.id), ...images.map(({ id }) => imagePath(app, id))];
-  const uploaded = missingImages(paths, await placedImages(session));
+  const uploaded = missingImages(paths, await placedImagesOf(session.cluster));
   if (uploaded.length === 0) return result(session, view, uploaded);
 
   report.print({ kind: 'release', app, release: view.release }, [
@@ -40,10 +39,6 @@ export async function deployUnchanged(session: Session, sign: Signers, built: Bu
   return exits.fine;
 }
 
-async function placedImages({ cluster }: Session): Promise<PlacedImages> {
-  return accepted(await patiently(() => cluster.get('/v1/sync/ready'))) as PlacedImages;
-}
-
 /** The scheduler starts the instances without an update, so there are no steps to follow. Returns the last view. */
 async function started(session: Session, release: Release): Promise<AppView | null> {
   const { app, cluster, report } = session;
@@ -53,7 +48,7 @@ async function started(session: Session, release: Release): Promise<AppView | nu
   for (const endMs = performance.now() + limitMs; ; await sleep(pollMs)) {
     const view = await appView(cluster, app);
     if (view === null || performance.now() > endMs) return view;
-    const hosts = files === null ? [] : Object.entries(await placedImages(session));
+    const hosts = files === null ? [] : Object.entries(await placedImagesOf(session.cluster));
     const awaited = [
       // Only the operator can end the wait for a volume.
       ...lacking(view).flatMap(({ name, lacksVolume }) => (lacksVolume ? [] : [name])),

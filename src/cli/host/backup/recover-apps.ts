@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { AppView } from '../../../apps/model/api.ts';
-import { imagePath, missingImages, type PlacedImages } from '../../../apps/model/missing-images.ts';
+import { imagePath, missingImages } from '../../../apps/model/missing-images.ts';
 import { type AppState, appsOf, identityOf } from '../../../apps/model/state.ts';
 import type { Access } from '../../../apps/storage/backup/access.ts';
 import { type Backup, backupNamed, shortId } from '../../../apps/storage/backup/catalog.ts';
@@ -27,7 +27,7 @@ import { progressLine } from '../../../terminal/progress-line.ts';
 import { post, sealedFor } from '../../apps/backups/change.ts';
 import { promote, stateOf } from '../../apps/backups/restore.ts';
 import { backupsView } from '../../apps/backups/show.ts';
-import { allApps, overviewOf, patiently } from '../../apps/requests.ts';
+import { allApps, overviewOf, placedImagesOf } from '../../apps/requests.ts';
 import { poll } from '../../remote/watch.ts';
 
 export interface Recovering extends RecoveryPoint {
@@ -54,7 +54,7 @@ export async function useRepository(cluster: Cluster, restic: Restic, access: Ac
 
 /** Names the releases that `status` lists although the backup has no images of them. */
 export async function reportLostReleases(cluster: Cluster, state: Backup, say: (line: string) => void): Promise<void> {
-  const placed = accepted(await patiently(() => cluster.get('/v1/sync/ready'))) as PlacedImages;
+  const placed = await placedImagesOf(cluster);
   // A repeated recovery may find releases that were deployed since.
   const saved = new Set([...state.parts.map(({ image }) => image), ...Object.values(placed).flat()]);
   for (const { name, release, releases } of appsOf(await stateOf(cluster))) {
@@ -75,7 +75,7 @@ export async function restoreData(recovering: Recovering): Promise<void> {
   const failures: string[] = [];
   const note = (subject: string) => (error: Error) => void failures.push(`${subject}: ${error.message}`);
   const { cluster, state } = recovering;
-  const placed = accepted(await patiently(() => cluster.get('/v1/sync/ready'))) as PlacedImages;
+  const placed = await placedImagesOf(cluster);
   for (const part of state.parts) {
     if (part.image !== undefined && missingImages([part.image], placed).length > 0)
       await restoreImage(recovering, part, part.image).catch(note(part.image));
