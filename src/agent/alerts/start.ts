@@ -9,7 +9,6 @@ import type { Stops } from '../daemon.ts';
 import type { CantalPart } from '../parts/cantal.ts';
 import { type ProblemWatch, type WatchOptions, watchProblems } from '../problems/watch.ts';
 import type { RecordStore } from '../records/store.ts';
-import { removalOf } from '../removal/follow.ts';
 import { type Alert, isAlert, redactedAlert } from './alert.ts';
 import { storedKeyOf } from './api.ts';
 import { firingIn, type Notification } from './decide.ts';
@@ -84,7 +83,6 @@ export function startAlerting(
     cantal,
     cluster,
     receivers: part.receivers,
-    isRemoved: () => removalOf(records, { self: node }) !== null,
     stored: () => ({ records: records.facts(), keptFiles: kept.filter(({ path }) => existsSync(path)) }),
     rules,
     alertFailures: failures,

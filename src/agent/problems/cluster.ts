@@ -10,9 +10,8 @@ export function leaderFindings({
   election,
   members,
   hostname,
-  isRemoved,
-}: Pick<ClusterFacts, 'election' | 'members' | 'hostname' | 'isRemoved'>): readonly Finding[] {
-  if (isRemoved) {
+}: Pick<ClusterFacts, 'election' | 'members' | 'hostname'>): readonly Finding[] {
+  if (election.forgotten) {
     const message = `No leader: ${hostname} was removed from the cluster, so what it shows and runs may be outdated`;
     return [{ ...declared('no-leader', { lacksHosts: false, away: [], removed: hostname }), host: null, message }];
   }

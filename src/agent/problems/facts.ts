@@ -92,8 +92,6 @@ export interface ClusterFacts {
   readonly version: string;
   readonly members: readonly MemberFacts[];
   readonly election: ElectionFacts;
-  /** This host was removed from the cluster. */
-  readonly isRemoved?: boolean;
   /** The notes in the newest schedule. */
   readonly notes: unknown;
 }
@@ -112,6 +110,8 @@ export interface ElectionFacts {
   readonly minCluster: number;
   readonly willing: boolean;
   readonly neverLead: boolean;
+  /** This host was removed from the cluster. */
+  readonly forgotten?: boolean;
   readonly last_stable_timestamp: number | null;
   readonly twins: readonly { readonly id: string; readonly addr: string }[];
 }

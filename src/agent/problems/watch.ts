@@ -29,8 +29,6 @@ export interface WatchOptions {
   /** Null, like `treeStatus`: the agent only monitors. */
   readonly verwalter: Pick<Verwalter, 'status' | 'schedule'> | null;
   readonly cluster: Pick<Cluster, 'peerViews' | 'electionView'> | null;
-  /** Whether this node was removed from the cluster. */
-  readonly isRemoved?: () => boolean;
   readonly receivers: () => readonly SinkStatus[];
   readonly treeStatus: (() => Promise<TreeStatus>) | null;
   readonly sync?: () => NodeFacts['sync'];
@@ -99,7 +97,6 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       version,
       members: cluster.peerViews(),
       election,
-      isRemoved: options.isRemoved?.() ?? false,
       notes,
     });
     // A cluster that only monitors never has a leader.
