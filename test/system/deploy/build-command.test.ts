@@ -6,7 +6,7 @@ import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-clu
 import { stellwerk } from '../../support/cluster/host.ts';
 import { type Running, succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
-import { accountsLock, missingForRootless } from '../vagga/host.ts';
+import { missingForRootless, withOwnMounts } from '../vagga/host.ts';
 
 const obstacle = clusterObstacle() ?? missingForRootless();
 const cannotRun = skipped(obstacle === null, 'the build command of a release', obstacle ?? '');
@@ -36,9 +36,7 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
       exec setpriv --reuid=65534 --regid=65534 --clear-groups "$@"`;
     const key = readFileSync(join(cluster.home, '.ssh/id_ed25519'), 'utf8');
     const env = { HOME: home, STELLWERK_SYNC_KEY: key, VAGGA_SETTINGS: `external-volumes: { test: ${home} }` };
-    // useradd of another test replaces /etc/subuid, which would remove the mount on it.
-    const locked = ['flock', '--shared', accountsLock];
-    return cluster.exec([...locked, 'unshare', '--mount', 'sh', '-c', script, 'sh', ...words], { cwd, env });
+    return cluster.exec([...withOwnMounts, 'sh', '-c', script, 'sh', ...words], { cwd, env });
   }
 
   function deploy(...options: readonly string[]): Running {

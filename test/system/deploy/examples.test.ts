@@ -20,7 +20,7 @@ import { downloadEnv } from '../../support/node.ts';
 import { follow, type Running, succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
 import { longOnly } from '../../support/thorough.ts';
-import { accountsLock, missingForRootless } from '../vagga/host.ts';
+import { missingForRootless, withOwnMounts } from '../vagga/host.ts';
 
 const obstacle = clusterObstacle();
 const noCluster = skipped(obstacle === null, 'deployment of the examples', obstacle ?? '');
@@ -250,7 +250,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
     const words = [...stellwerk, 'deploy', '--to', cluster.entry.addr, '--token-file', 'tokens'];
     const env = { HOME: cwd, STELLWERK_SYNC_KEY: readFileSync(path('.ssh', 'id_ed25519'), 'utf8') };
     const ended = await succeed(
-      cluster.exec(['flock', '--shared', accountsLock, 'unshare', '--mount', 'sh', '-c', asNobody, 'sh', ...words], {
+      cluster.exec([...withOwnMounts, 'sh', '-c', asNobody, 'sh', ...words], {
         cwd,
         env,
       }),

@@ -86,7 +86,7 @@ export async function vaggaHost(medium?: Medium) {
     const withOptions = (given: readonly string[], { cwd = folder, env = {}, subuid, subgid }: LaunchOptions) => {
       const script = 'mount --bind "$0" /etc/subuid && mount --bind "$1" /etc/subgid && shift && exec "$@"';
       const files = [subuid ?? '/etc/subuid', subgid ?? '/etc/subgid'];
-      const other = subuid === undefined ? [] : ['unshare', '--mount', 'sh', '-c', script, ...files];
+      const other = subuid === undefined ? [] : [...withOwnMounts, 'sh', '-c', script, ...files];
       const [first = '', ...rest] = [...other, ...given];
       return { program: first, rest, options: { cwd, env: { ...environment, ...env } } };
     };
@@ -141,7 +141,13 @@ function ended(child: ChildProcessByStdio<null, Readable, Readable>): Promise<En
   });
 }
 
-export const accountsLock = join(tmpdir(), 'vagga-test-accounts.lock');
+const accountsLock = join(tmpdir(), 'vagga-test-accounts.lock');
+
+/**
+ * Runs a command that mounts its own /etc/subuid. useradd and userdel replace that file, which removes the mounts on it
+ * in all namespaces, so they wait until the command has ended.
+ */
+export const withOwnMounts = ['flock', '--shared', '--close', accountsLock, 'unshare', '--mount'] as const;
 
 /** useradd and userdel fail while another one has locked /etc/passwd, so the test files take turns. */
 function changeAccount(program: 'useradd' | 'userdel', ...options: readonly string[]): void {
