@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { deletedCodeIn, hasManyOldWorkers, workersOf } from '../../src/apps/router/masters.ts';
+import { deletedCodeIn, hasManyOldWorkers } from '../../src/apps/router/masters.ts';
 import { firstRoster, step, type Upgrade, upgradeFrom } from '../../src/apps/router/upgrade-step.ts';
+import { childrenOf } from '../../src/lithos/daemons/threads.ts';
 import { until } from '../support/until.ts';
 
 /** Each row has the second, the stamp of the new files, and the workers by process. */
@@ -27,7 +28,7 @@ it('counts the workers of one earlier configuration as few, and those of two as 
     onTestFinished(() => void master.stdin.end());
     const pid = master.pid ?? 0;
     const named = () =>
-      workersOf(pid).filter((each) => readFileSync(`/proc/${each}/cmdline`, 'utf8').startsWith('nginx'));
+      childrenOf(pid).filter((each) => readFileSync(`/proc/${each}/cmdline`, 'utf8').startsWith('nginx'));
     await until(() => named().length === titles.length);
     return hasManyOldWorkers(pid);
   };

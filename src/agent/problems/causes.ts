@@ -1,6 +1,7 @@
 // Groups problems by their cause. The list of problems and the notifications use the same groups.
 import { groupBy } from '../../base/group-by.ts';
 import { bySeverity } from '../../base/severity.ts';
+import { freezeBehind } from './freezes.ts';
 import { causesOf, isKind } from './kinds/all.ts';
 import type { Problem } from './problem.ts';
 
@@ -31,10 +32,12 @@ export function groupByCause<T extends Member>(all: readonly T[]): readonly Grou
       return loss === undefined ? [] : [[each.app, loss] as const];
     }),
   );
+  const freezes = all.filter((each) => causesOf(each.kind).explains !== undefined && lossOf(each) === undefined);
   // A cause, or the name of the group of an app.
   const keyOf = (member: T): T | string =>
     lossOf(member) ??
     (causesOf(member.kind).followsOutage ? stopped.get(member.app) : undefined) ??
+    freezeBehind(member, freezes) ??
     appGroupOf(member) ??
     (causesOf(member.kind).followsCrashLoop ? all.find((each) => isLoopOn(each, member.host)) : undefined) ??
     member;

@@ -5,6 +5,7 @@ import { damageFindings } from './damage.ts';
 import { datacenterFindings } from './datacenters.ts';
 import { diskFindings } from './disks.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
+import { freezeFindings } from './freezes.ts';
 import { hostFaultFindings } from './host-faults.ts';
 import { missingImageFindings, revokedImageFindings } from './images.ts';
 import { pathFindings } from './paths.ts';
@@ -22,6 +23,7 @@ import { tunnelFindings } from './tunnels.ts';
 const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   treeFindings,
   hostFaultFindings,
+  freezeFindings,
   pathFindings,
   renderFindings,
   heldFindings,

@@ -8,6 +8,7 @@ import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
+import type { Freeze } from '../../lithos/daemons/api.ts';
 import type { PathsStatus } from '../../lithos/paths/api.ts';
 import type { ContainerStatus, HostFault, Kill, VolumeDisk } from '../../lithos/tree/status.ts';
 import type { SyncView } from '../../sync/api.ts';
@@ -47,6 +48,7 @@ export type TreeFacts =
       readonly containers: readonly ContainerFacts[];
       readonly problems: readonly ConfigProblem[];
       readonly kills?: readonly Kill[];
+      readonly freezes?: readonly Freeze[] | undefined;
       readonly disks?: readonly VolumeDisk[];
       readonly faults?: readonly HostFault[];
       readonly paths?: PathsStatus | undefined;

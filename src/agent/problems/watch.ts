@@ -167,8 +167,8 @@ export async function treeFacts(
   if (ask === null) return { kind: 'absent', status: null };
   try {
     const status = await ask();
-    const { version, containers, problems, kills = [], disks = [], faults = [], paths } = status;
-    return { kind: 'answers', version, containers, problems, kills, disks, faults, paths, status };
+    const { version, containers, problems, kills = [], disks = [], faults = [], paths, freezes } = status;
+    return { kind: 'answers', version, containers, problems, kills, disks, faults, paths, freezes, status };
   } catch (error) {
     if (error instanceof NoMaster) return { kind: 'absent', status: null };
     return { kind: 'silent', reason: errorText(error), status: null };

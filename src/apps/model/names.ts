@@ -1,4 +1,5 @@
 // How apps and their instances are called in lithos.
+import { nginxSandbox } from '../../lithos/daemons/api.ts';
 
 /** Of processes, volumes, stages and the apps that are no stage. */
 export const plainNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
@@ -7,7 +8,7 @@ export const appNamePattern = /^(?=.{1,32}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:_[
 /** Roles of the included scheduler. */
 export const reservedAppNames: readonly string[] = ['hosts', 'router'];
 
-export const routerSandbox = 'stellwerk-router';
+export const routerSandbox = nginxSandbox;
 /** Containers of an app that the manifest does not name. */
 export const reservedProcessNames: readonly string[] = ['prepare', 'run'];
 

@@ -1,14 +1,10 @@
 // What /proc shows about a master process of nginx.
 import { readFileSync, statSync } from 'node:fs';
-
-/** The processes that serve connections, or that finish them after a reload. Empty if the master has ended. */
-export function workersOf(pid: number): readonly number[] {
-  return procText(`${pid}/task/${pid}/children`).match(/\d+/g)?.map(Number) ?? [];
-}
+import { childrenOf } from '../../lithos/daemons/threads.ts';
 
 /** Whether the workers of more than one earlier configuration still finish their connections. */
 export function hasManyOldWorkers(pid: number): boolean {
-  const titles = workersOf(pid).map((worker) => procText(`${worker}/cmdline`));
+  const titles = childrenOf(pid).map((worker) => procText(`${worker}/cmdline`));
   return 2 * titles.filter((title) => title.includes('is shutting down')).length > titles.length;
 }
 

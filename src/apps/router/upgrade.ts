@@ -2,12 +2,13 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '../../base/replace-file.ts';
+import { childrenOf } from '../../lithos/daemons/threads.ts';
 import { startTimeOf } from '../../lithos/instance/process-identity.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
 import { routerPath } from './layout.ts';
-import { hasManyOldWorkers, replacedFilesOf, stampOf, workersOf } from './masters.ts';
+import { hasManyOldWorkers, replacedFilesOf, stampOf } from './masters.ts';
 import { nginxProblem } from './nginx.ts';
 import { firstRoster, type Master, processesOf, type Roster, step, upgradeFrom } from './upgrade-step.ts';
 
@@ -125,7 +126,7 @@ function livingPid(container: ContainerStatus | undefined): number | null {
 function masterOf(container: ContainerStatus): Master {
   const pid = livingPid(container);
   const { lastEnd, lastOutput } = container;
-  const workers = pid === null ? [] : workersOf(pid);
+  const workers = pid === null ? [] : childrenOf(pid);
   if (lastEnd !== null) return { workers, failure: lastEnd.failure?.message ?? lastOutput?.at(-1) ?? 'it has ended' };
   // Without this, a program that always looks replaced would be started again and again.
   const isOutdated = pid !== null && workers.length > 0 && replacedFilesOf(pid).length > 0;

@@ -1,4 +1,5 @@
 import { errorText } from '../../base/error-text.ts';
+import { type DaemonWatch, daemonWatch } from '../daemons/watch.ts';
 import { fileFollower } from '../instance/follow-files.ts';
 import { logLimiter } from '../logs/log-limiter.ts';
 import type { MetricsFile } from '../tree/metrics.ts';
@@ -13,7 +14,7 @@ export interface ChoresOptions extends ShellOptions {
 }
 
 /** The work of a tree that no event announces. */
-export interface Chores {
+export interface Chores extends Pick<DaemonWatch, 'freezes'> {
   tick(): void;
   /** The time until the next `tick` is due. */
   delayMs(): number;
@@ -43,6 +44,12 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
   const follow = fileFollower(network);
   const limitLogs = logLimiter(master, reopenLogs);
   const reapOrphans = orphanReaper();
+  const daemons = daemonWatch({
+    runtimeDir: master.runtimeDir,
+    instances: () => state().instances.values(),
+    nowMs,
+    warn: (text) => log.warn(text),
+  });
   let examineAtMs = 0;
   let orphans = 0;
 
@@ -63,6 +70,7 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
     followFiles();
     knots.lookForOomKills();
     attempt('limit of logs', () => limitLogs(state()));
+    attempt('daemons', daemons.look);
   }
 
   function tick(): void {
@@ -97,5 +105,5 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
     orphans = reapOrphans(new Set(knots.all().map(({ pid }) => pid)));
   }
 
-  return { tick, delayMs, followFiles, remember, reopenLogs, reap };
+  return { tick, delayMs, followFiles, remember, reopenLogs, reap, freezes: daemons.freezes };
 }

@@ -151,6 +151,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
       containers: containerStatuses(sources, state()),
       problems: configs.desired().problems,
       kills: knots.timeoutKills(),
+      freezes: chores.freezes(),
       disks: measureDisks(),
       sockets: options.listeners.addresses(),
       patterns: [...configs.loaded().patterns.keys()],

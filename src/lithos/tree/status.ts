@@ -1,4 +1,5 @@
 import type { ConfigProblem } from '../../config/problem.ts';
+import type { Freeze } from '../daemons/api.ts';
 import type { DoorsStatus, InstanceNetwork, PublishingStatus } from '../doors/api.ts';
 import type { PathsStatus } from '../paths/api.ts';
 import type { TunnelStatus } from '../tunnel/api.ts';
@@ -17,6 +18,8 @@ export interface TreeStatus {
   readonly sockets: readonly string[];
   /** Those of the last 15 minutes. Trees that do not know `stop-signal` omit the field. */
   readonly kills?: readonly Kill[];
+  /** Those of the last 2 minutes. Trees before version 0.4.0 omit the field. */
+  readonly freezes?: readonly Freeze[];
   /** The latest measurement, which a request repeats after 10 s. Older trees omit the field. */
   readonly disks?: readonly VolumeDisk[];
   readonly doors?: DoorsStatus;

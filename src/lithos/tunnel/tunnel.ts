@@ -2,6 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { replaceFile } from '../../base/replace-file.ts';
+import { servicePid } from '../daemons/services.ts';
+import { readThread } from '../daemons/threads.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
 import { createLink, findLink, type Link, removeLink, setLink, setOnlyAddress } from '../netlink/links.ts';
 import { type TunnelStatus, type TunnelTable, tunnelInterface, tunnelNetwork } from './api.ts';
@@ -101,12 +103,12 @@ export function hostTunnel({ keyFile, configFile, mayExist, warn }: TunnelOption
       if (table === undefined || table.peers.length === 0 || failure !== null) return;
       const isWaiting = silentPeers(table.peers, inSession).some((address) => !lost.includes(address));
       if (performance.now() - observedAtMs < (isWaiting ? pausesMs.whileSilent : pausesMs.atRest)) return;
-      observedAtMs = performance.now();
       try {
         inSession = keysInSession(wg('show', tunnelInterface, 'latest-handshakes'), Date.now());
       } catch (error) {
         warn((error as Error).message);
       }
+      observedAtMs = performance.now();
     },
     status: () =>
       table && {
@@ -119,6 +121,9 @@ export function hostTunnel({ keyFile, configFile, mayExist, warn }: TunnelOption
 
 /** Waits for it, because the rules that are written next rely on the tunnel. */
 function wg(...words: readonly string[]): string {
+  // The wait would block the tree, and with it the restart.
+  const pid = servicePid('tunnel');
+  if (pid !== null && readThread(pid)?.state === 'stopped') throw new Error('wireguard-go is stopped');
   const { status, stdout, stderr, error } = spawnSync('wg', words, { encoding: 'utf8', timeout: wgTimeoutMs });
   if (status === 0) return stdout;
   if ((error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT')

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { appFindings } from '../../../src/agent/problems/apps.ts';
 import { groupByCause, type Member, symptomLines, ungrouped } from '../../../src/agent/problems/causes.ts';
 import type { ContainerFacts } from '../../../src/agent/problems/facts.ts';
+import { freezeFindings } from '../../../src/agent/problems/freezes.ts';
 import { instanceFindings } from '../../../src/agent/problems/instances.ts';
 import { remember } from '../../../src/agent/problems/memory.ts';
 import { withoutOtherApps } from '../../../src/agent/problems/of-app.ts';
@@ -26,6 +27,18 @@ describe('problems are grouped', () => {
     expect(shown(...all.toReversed())).toEqual([group]);
     const listed = groupByCause(all).map(({ cause, symptoms }) => ({ ...cause, symptoms }));
     expect(new Set(ungrouped(listed))).toEqual(new Set(all));
+  });
+
+  it('under a frozen daemon, if they began with its outage', () => {
+    const freezes = [{ daemon: 'tunnel', kind: 'stopped', atMs: 600_000 }] as const;
+    const findings = freezeFindings({ tree: { kind: 'answers', version: '', containers: [], problems: [], freezes } });
+    const { problems } = remember(new Map(), findings, { hostname: 'n2', nowMs: 640_000 });
+    expect(problems[0]?.message).toMatch(/^The tunnel \(wireguard-go\) was frozen and has been restarted: a signal/);
+    const effects = [member('app-errors', { host: 'n1', since: 610_000 }), member('path-blocked', { since: 598_000 })];
+    expect(shown(...effects, ...problems, member('app-errors', { app: 'wiki', host: 'n1' }))).toEqual([
+      ['tunnel-frozen n2', 'also on n1: app-errors', 'also: path-blocked'],
+      ['app-errors n1'],
+    ]);
   });
 
   it('not with those of another app or another cause', () => {

@@ -282,6 +282,14 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     writeFileSync(template, original);
   });
 
+  it('is restarted by the tree if a worker is stopped', async () => {
+    const worker = Number(await host.lastWorker());
+    process.kill(worker, 'SIGSTOP');
+    await until(() => !existsSync(`/proc/${worker}`), host.tree.log);
+    expect((await host.tree.status()).freezes).toMatchObject([{ daemon: 'router', kind: 'stopped' }]);
+    expect(await statusOf('http://shop.test/')).toBe(200);
+  });
+
   it('ends with the last site and removes its logs', async () => {
     await host.serve({ sites: {} });
     await host.tree.until('no nginx', ({ containers, sockets }) => containers.length + sockets.length === 0);

@@ -4,6 +4,7 @@ import type { Severity } from '../../../base/severity.ts';
 import { appKinds } from './apps.ts';
 import { clusterKinds } from './cluster.ts';
 import { containerKinds } from './containers.ts';
+import { daemonKinds } from './daemons.ts';
 import { damageKinds } from './damage.ts';
 import { datacenterKinds } from './datacenters.ts';
 import type { Causes, Declaration } from './declaration.ts';
@@ -17,6 +18,7 @@ import { schedulingKinds } from './scheduling.ts';
 export const problemKinds = {
   ...clusterKinds,
   ...hostKinds,
+  ...daemonKinds,
   ...diskKinds,
   ...networkKinds,
   ...containerKinds,

@@ -49,6 +49,8 @@ export interface Causes {
   readonly appFailureRank?: number;
   /** A lost host that has stopped the app explains it. */
   readonly followsOutage?: true;
+  /** It is a short outage, and explains the problems of these kinds and rules that begin with it, on any host. */
+  readonly explains?: readonly string[];
   /** It is a cause of its own, also while the app misses a host. */
   readonly isCrash?: true;
   /** Each router reports it, with its own figures for the same requests. */
