@@ -19,7 +19,7 @@ import type {
   UpdateState,
 } from '../../src/apps/model/state.ts';
 import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/storage/model/orders.ts';
-import type { BackupStop, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
+import type { BackupStop, Fork, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import {
   boolean,
@@ -291,6 +291,7 @@ const volume = record<VolumeState>({
     record<At<VolumeState, 'inspection'>>({ token: text, at: number, host: optional(text), snapshot: optional(text) }),
   ),
   formers: optional(table(oneOf('move', 'diverged'))),
+  forks: optional(table(record<Fork>({ snapshot: text, at: number, up_to: optional(number) }))),
   moving: optional(
     record<MoveState>({
       token: text,

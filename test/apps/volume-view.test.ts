@@ -124,6 +124,12 @@ describe('the id of a snapshot', () => {
     });
     expect(picked(volumes, { ids: ['a'] })).toEqual([`a on ${home}`, `b on ${home}`]);
   });
+
+  it('takes volumes to another host together, although their own host has one of the snapshots', () => {
+    const files = [snapshot('idle', 5)];
+    const volumes = volumesWith({ data: [], files }, { data: [snapshot('diverged', 10)], files });
+    expect(picked(volumes, { ids: ['diverged', 'idle'] })).toEqual(['diverged on other', 'idle on other']);
+  });
 });
 
 describe('the files before a restore', () => {

@@ -4,6 +4,7 @@ import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings
 import { damageFindings } from './damage.ts';
 import { datacenterFindings } from './datacenters.ts';
 import { diskFindings } from './disks.ts';
+import { divergedFindings } from './diverged.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import { freezeFindings } from './freezes.ts';
 import { hostFaultFindings } from './host-faults.ts';
@@ -37,6 +38,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   syncFindings,
   appFindings,
   damageFindings,
+  divergedFindings,
   tunnelFindings,
   missingImageFindings,
   revokedImageFindings,

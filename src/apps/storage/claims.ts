@@ -6,6 +6,7 @@ import type { VolumeClaim } from '../../lithos/volumes/identity.ts';
 import type { AppFacts } from '../host/facts.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, identityOf, storageOf, volumesOf } from '../model/state.ts';
+import { forkOf } from './model/diverged.ts';
 import type { VolumeState } from './model/state.ts';
 import { ownOrders } from './order-plan.ts';
 import type { PromoteRequest } from './pool/api.ts';
@@ -40,7 +41,8 @@ export function duePromotions(
     const { id, generation, snapshot, pending, host } = identity;
     if (snapshot === undefined || pending || app.wipe || isHeld(app, volume, host)) return [];
     const plain = storageOf(app, volume)?.plain;
-    return [{ volume: `${app.name}/${volume}`, id, generation, snapshot, ...(plain && { plain }) }];
+    const kept = { ...(plain && { plain }), ...forkOf(identity, hostId) };
+    return [{ volume: `${app.name}/${volume}`, id, generation, snapshot, ...kept }];
   });
 }
 

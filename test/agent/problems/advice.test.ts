@@ -58,6 +58,14 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'volume-damaged': [{ volume: 'shop/data', copyHost: 'web2', sound: '20260504T120341-0a1b2c3d' }],
   'copy-damaged': [{ volume: 'shop/data', hasSource: true }],
   'snapshot-damaged': [{ volume: 'shop/data', snapshots: ['20260504T120341-0a1b2c3d'] }],
+  'volume-diverged': [
+    {
+      parts: [
+        { volume: 'shop/data', snapshot: '20260504T120341-0a1b2c3d', hasWrites: true },
+        { volume: 'shop/log', snapshot: '20260504T120341-1a1b2c3d', hasWrites: false },
+      ],
+    },
+  ],
   'pool-errors': [{ isSearching: false }],
   'pool-unmounted': [{ source: '/dev/sdb' }],
   'backup-failed': tasks,

@@ -16,6 +16,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { HostStorage } from '../../../src/apps/storage/host-storage.ts';
+import { divergencesOn } from '../../../src/apps/storage/model/diverged.ts';
 import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
 import { thawLeftovers } from '../../../src/apps/storage/pool/freeze.ts';
 import { weekMs } from '../../../src/apps/storage/pool/retention.ts';
@@ -133,6 +134,20 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     expect(third.volume).toEqual({ id: 'moved', generation: 2 });
     expect(read(a.dataOf(volume, third.id, 'dir/new'))).toBe('3');
     expect(statSync(a.dataOf(volume, third.id, 'dir/new')).uid).toBe(a.firstId + 1000);
+  });
+
+  it('reports the writes of a former holder since its copy, until they are restored', async () => {
+    for (const volume of ['fork/busy', 'fork/idle']) {
+      await a.create(volume, 'echo 1 > file');
+      const fork = { snapshot: (await a.snapshot(volume)).id, atMs: 1 };
+      a.sh(volume, volume === 'fork/busy' ? 'echo 2 > file' : 'cat file');
+      await a.keeper.retire(volume, { generation: 1, keepAs: 'diverged', fork });
+    }
+    const [{ parts = [] } = {}] = divergencesOn(await a.keeper.list());
+    expect(parts.map(({ hasWrites }) => hasWrites)).toEqual([true, false]);
+    await a.keeper.promote('fork/busy', { snapshot: parts[0]!.snapshot, id: 'busy', generation: 3 });
+    expect(a.sh('fork/busy', 'cat file')).toBe('2');
+    expect(divergencesOn(await a.keeper.list())).toEqual([]);
   });
 
   it('continues an interrupted transfer, also after a restart', async () => {

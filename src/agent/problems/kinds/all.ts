@@ -9,6 +9,7 @@ import { damageKinds } from './damage.ts';
 import { datacenterKinds } from './datacenters.ts';
 import type { Causes, Declaration } from './declaration.ts';
 import { diskKinds } from './disks.ts';
+import { divergedKinds } from './diverged.ts';
 import { hostKinds } from './hosts.ts';
 import { imageKinds } from './images.ts';
 import { monitoringKinds, ruleCauses } from './monitoring.ts';
@@ -25,6 +26,7 @@ export const problemKinds = {
   ...schedulingKinds,
   ...appKinds,
   ...damageKinds,
+  ...divergedKinds,
   ...imageKinds,
   ...datacenterKinds,
   ...monitoringKinds,

@@ -90,6 +90,7 @@ function copies.recover(round, app, names, recovery)
     local identity = promote.claim(round, app, name, recovery.host, recovery.snapshots[name])
     identity.recovered = { from = before.host, up_to = recovery.at, at = round.now }
     if before.host_id ~= identity.host_id then stored.note_former(identity, before.host_id, 'diverged') end
+    stored.note_fork(round, identity, before, recovery.at)
   end
 end
 

@@ -124,6 +124,8 @@ function promote.apply(round, app, button)
     local before = app.identities[name]
     local identity = promote.claim(round, app, name, host, due[name], (button.ids or {})[name])
     if before and before.host_id ~= host.id then stored.note_former(identity, before.host_id, 'diverged') end
+    -- Whoever restores a volume in plain view has decided against its present files.
+    if before and (before.away or not stored.keeper(round:host(before.host))) then stored.note_fork(round, identity, before) end
     generations[name] = identity.generation
     round:note(app, ('the volume "%s" continues from the snapshot %s on %s'):format(name, due[name], host.name))
   end

@@ -67,6 +67,18 @@ function stored.note_former(identity, host_id, reason)
   identity.formers[host_id] = reason
 end
 
+--- Lets the host that had the volume `before` a promotion find out whether it has writes that the snapshot lacks.
+---@param round Round
+---@param identity VolumeState
+---@param before VolumeState
+---@param up_to number? The time of the copy.
+function stored.note_fork(round, identity, before, up_to)
+  -- The folder of a lost volume is not the one that had its last writes.
+  if before.lost or not before.host_id or before.host_id == identity.host_id then return end
+  identity.forks = identity.forks or {}
+  identity.forks[before.host_id] = { snapshot = identity.snapshot, at = round.now, up_to = up_to }
+end
+
 ---@param round Round
 ---@param app AppState
 ---@param name string
@@ -79,10 +91,15 @@ function stored.observe(round, app, name, identity)
   -- A removed host can return with writes that exist nowhere else.
   for id, reason in pairs(identity.formers or {}) do formers[id] = reason == 'diverged' and reason or nil end
   for _, host in ipairs(identity.formers and round.host_list or {}) do
-    local is_rid = host.name == identity.host or host.facts and host.facts.volumes and not host.facts.volumes[app.name .. '/' .. name]
+    -- A former host that gets the volume back has its old folder until the promotion.
+    local is_rid = host.name == identity.host and identity.claim ~= 'promote'
+      or host.facts and host.facts.volumes and not host.facts.volumes[app.name .. '/' .. name]
     if host.id then formers[host.id] = not is_rid and identity.formers[host.id] or nil end
   end
   identity.formers = next(formers) and formers or nil
+  local forks = {}
+  for id, fork in pairs(identity.forks or {}) do forks[id] = formers[id] and fork or nil end
+  identity.forks = next(forks) and forks or nil
 end
 
 --- Whether the host has the lease for each of these volumes that needs one in the release.

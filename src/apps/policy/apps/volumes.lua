@@ -72,6 +72,7 @@ function volumes.assign(round, app, name, host, claim, id)
   }
   if before then
     identity.formers, identity.lease = before.formers, before.lease and (before.away and volumes.new_id(round) or before.lease)
+    identity.forks = before.forks
     for other in pairs(before.copies or {}) do
       identity.copies = identity.copies or {}
       identity.copies[other] = 'new'

@@ -275,6 +275,13 @@
 ---@field at number
 ---@field avoided? number
 
+--- A volume has continued from a snapshot while its host could still have accepted writes.
+---@class Fork
+---@field snapshot string
+---@field at number
+--- The time of the copy. Absent for a restore.
+---@field up_to? number
+
 ---@class HostFacts
 --- Tells apart two hosts with one name.
 ---@field id string
@@ -1066,6 +1073,8 @@
 ---@field inspection? VolumeState.inspection
 --- By the ids of the hosts whose folder a promotion elsewhere has replaced. A `diverged` one may have other writes.
 ---@field formers? table<string, 'diverged'|'move'>
+--- For those of `formers` that were out of reach when the volume continued without them.
+---@field forks? table<string, Fork>
 --- The move with its data that is under way.
 ---@field moving? MoveState
 --- Why the last move has failed.

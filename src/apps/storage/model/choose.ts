@@ -71,11 +71,14 @@ export function choose(volumes: readonly VolumeView[], moment: Moment): readonly
   const choices = chooseSnapshots(volumes, moment);
   return choices.map((choice) => {
     if (choice === null) return null;
-    // Volumes of one host may belong together, so they avoid damage only together.
+    const hostFor = (group: readonly Choice[]): string | undefined =>
+      [choice.host, ...choice.snapshot.hosts].find((host) =>
+        group.every(({ snapshot }) => snapshot.hosts.includes(host) && !snapshot.damagedOn?.includes(host)),
+      );
+    // Volumes of one host may belong together, so they leave it and avoid damage only together.
+    const neighbours = choices.filter((each): each is Choice => each?.volume.host === choice.volume.host);
     const group = choices.filter((each): each is Choice => each?.host === choice.host);
-    const isSound = (host: string): boolean =>
-      group.every(({ snapshot }) => snapshot.hosts.includes(host) && !snapshot.damagedOn?.includes(host));
-    return { ...choice, host: [choice.host, ...choice.snapshot.hosts].find(isSound) ?? choice.host };
+    return { ...choice, host: ('ids' in moment && hostFor(neighbours)) || (hostFor(group) ?? choice.host) };
   });
 }
 

@@ -119,6 +119,8 @@ export interface VolumeState extends VolumeIdentity {
   };
   /** By the ids of the hosts whose folder a promotion elsewhere has replaced. A `diverged` one may have other writes. */
   readonly formers?: Readonly<Record<string, 'move' | 'diverged'>>;
+  /** For those of `formers` that were out of reach when the volume continued without them. */
+  readonly forks?: Readonly<Record<string, Fork>>;
   /** The move with its data that is under way. */
   readonly moving?: MoveState;
   /** Why the last move has failed. */
@@ -127,6 +129,14 @@ export interface VolumeState extends VolumeIdentity {
   readonly recovered?: { readonly from: string; readonly up_to: number; readonly at: number };
   /** With `failover: auto`: the name of its lease. It changes when the former holder may not have stopped. */
   readonly lease?: string;
+}
+
+/** A volume has continued from a snapshot while its host could still have accepted writes. */
+export interface Fork {
+  readonly snapshot: string;
+  readonly at: number;
+  /** The time of the copy. Absent for a restore. */
+  readonly up_to?: number;
 }
 
 /** Where the programs of a lost volume could continue. */

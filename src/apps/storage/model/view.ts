@@ -155,7 +155,8 @@ function mergedSnapshots(
     if (first === undefined) return [];
     const { atMs, reason, volume, removedAtMs = null } = first;
     const marks = shown.flatMap((each) => each.marks).sort((a, b) => a.atMs - b.atMs);
-    const isHistory = volume !== null && volume.id === (id ?? volume.id) && reason !== 'diverged';
+    const isDiverged = reason === 'diverged' || marks.some(({ fork }) => fork && fork.snapshot !== first.id);
+    const isHistory = volume !== null && volume.id === (id ?? volume.id) && !isDiverged;
     const sets = shown.flatMap((each) => each.set ?? []);
     const [set] = sets.sort((a, b) => b.others.length - a.others.length);
     const hosts = shown.map(({ host }) => host);

@@ -63,6 +63,17 @@ export interface SnapshotMark {
   readonly atMs: number;
   readonly label?: string;
   readonly release?: string;
+  /** With the reason `diverged`, until the snapshot is restored. */
+  readonly fork?: ForkPoint;
+}
+
+/** Where the history of a volume has left that of a folder. */
+export interface ForkPoint {
+  /** The volume has continued from it. Any other snapshot with this mark has writes that the volume lacks. */
+  readonly snapshot: string;
+  readonly atMs: number;
+  /** The time of the copy. Absent for a restore. */
+  readonly upToMs?: number;
 }
 
 export interface Snapshot extends SnapshotMeta {
@@ -194,6 +205,14 @@ export interface SnapshotRequest {
   readonly hold?: string;
 }
 
+/** How a keeper marks the snapshot of a folder that it replaces. */
+export type KeepRequest = SnapshotRequest & Pick<SnapshotMark, 'fork'>;
+
+export interface RetireRequest extends Pick<SnapshotMark, 'fork'> {
+  readonly generation: number;
+  readonly keepAs: 'move' | 'diverged';
+}
+
 export interface SendRequest {
   readonly snapshot: string;
   /** A snapshot that both hosts have. */
@@ -239,7 +258,7 @@ export interface ImportRequest {
   readonly label?: string;
 }
 
-export interface PromoteRequest extends VolumeIdentity {
+export interface PromoteRequest extends VolumeIdentity, Pick<SnapshotMark, 'fork'> {
   readonly snapshot: string;
   /** The reason under which the present files are kept. Default: `restore`. */
   readonly keepAs?: 'restore' | 'diverged';
@@ -321,10 +340,7 @@ export interface Keeper {
    * Turns the live folder into a snapshot, and deletes its record. The volume has moved to another host, and this one
    * becomes a copy. Does nothing if the record is of a later generation than `generation`.
    */
-  retire(
-    volume: string,
-    request: { readonly generation: number; readonly keepAs: 'move' | 'diverged' },
-  ): Promise<Promoted>;
+  retire(volume: string, request: RetireRequest): Promise<Promoted>;
   /** Turns the live folder into a snapshot, and marks all snapshots as removed. */
   remove(volume: string, scope?: Scope): Promise<void>;
   /** Undoes the last `remove`. The live folder gets its former record, and counts as restored, so the scheduler accepts it. */

@@ -103,7 +103,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
         ),
       );
     },
-    retire: (volume, { generation, keepAs }) => inTurn(volume, () => retire(context, volume, generation, keepAs)),
+    retire: (volume, request) => inTurn(volume, () => retire(context, volume, request)),
     remove: (volume, scope) => inTurn(volume, () => remove(context, volume, scope)),
     unremove: (volume, scope) => inTurn(volume, () => unremove(context, volume, scope)),
     verify: (volume, id) => after(() => inspector.verify(volume, id)),

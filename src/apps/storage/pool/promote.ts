@@ -11,11 +11,12 @@ import {
 } from '../../../lithos/volumes/record.ts';
 import {
   KeeperError,
+  type KeepRequest,
   type Promoted,
   type PromoteRequest,
+  type RetireRequest,
   type Scope,
   type Snapshot,
-  type SnapshotRequest,
 } from './api.ts';
 import { createSubvolume, deleteTree, describeSubvolume, snapshotSubvolume } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
@@ -42,7 +43,7 @@ export function shelve(context: Context, volume: string, snapshot: Snapshot, isO
 
 interface Replacement {
   /** For the present files. */
-  readonly keep: SnapshotRequest;
+  readonly keep: KeepRequest;
   readonly next?: {
     readonly snapshot: Snapshot;
     readonly identity: VolumeIdentity | null;
@@ -129,8 +130,15 @@ async function replace(context: Context, volume: string, { keep, next }: Replace
   return kept;
 }
 
+/** A restore of diverged data is the decision about it. The snapshot still never expires. */
+function settleFork({ store }: Context, volume: string, id: string): void {
+  const snapshot = store.find(volume, id);
+  if (snapshot?.marks.some(({ fork }) => fork))
+    store.write(volume, { ...snapshot, marks: snapshot.marks.map(({ fork: _, ...mark }) => mark) });
+}
+
 export async function promote(context: Context, volume: string, request: PromoteRequest): Promise<Promoted> {
-  const { id, generation, keepAs = 'restore', plain } = request;
+  const { id, generation, keepAs = 'restore', plain, fork } = request;
   await completePlan(context, volume);
   const label = `before generation ${generation} of ${id}`;
   const present = inspectVolume(context.live(volume));
@@ -138,7 +146,8 @@ export async function promote(context: Context, volume: string, request: Promote
     return { kept: labelled(context, volume, label)?.id ?? null };
   const snapshot = context.store.get(volume, request.snapshot);
   const next = { snapshot, identity: { id, generation }, isPlain: plain === true };
-  const kept = await replace(context, volume, { keep: { reason: keepAs, label }, next });
+  const kept = await replace(context, volume, { keep: { reason: keepAs, label, ...(fork && { fork }) }, next });
+  settleFork(context, volume, snapshot.id);
   context.host.log(`${volume}: the snapshot ${snapshot.id} is now generation ${generation}`);
   return { kept };
 }
@@ -156,13 +165,12 @@ export async function convertFolder(context: Context, volume: string, isPlain: b
 export async function retire(
   context: Context,
   volume: string,
-  generation: number,
-  reason: 'move' | 'diverged',
+  { generation, keepAs, fork }: RetireRequest,
 ): Promise<Promoted> {
   await completePlan(context, volume);
   const present = inspectVolume(context.live(volume));
   if (present === null || (present.generation ?? 0) > generation) return { kept: null };
-  const kept = await replace(context, volume, { keep: { reason } });
+  const kept = await replace(context, volume, { keep: { reason: keepAs, ...(fork && { fork }) } });
   context.host.log(`${volume}: the live folder is now the snapshot ${kept}`);
   return { kept };
 }

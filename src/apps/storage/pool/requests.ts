@@ -58,6 +58,7 @@ const meta = fields({
   set: optional(fields({ others: list(id), isLoose: flag })),
 });
 const scope = optional(fields({ id: optional(identity.id), untilMs: time, others: list(identity.id) }));
+const fork = optional(fields({ snapshot: id, atMs: time, upToMs: optional(time) }));
 const transfer = { parent: optional(id), offset: optional(whole(0)) };
 
 const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
@@ -78,12 +79,15 @@ const signatures: Readonly<Record<keyof Keeper, readonly Check[]>> = {
   ],
   suspend: [list(volume), fields({ containers: list(line), by: oneOf('backup', 'shutdown') })],
   import: [volume, fields({ meta: optional(meta), label: optional(line) })],
-  promote: [volume, fields({ snapshot: id, ...identity, keepAs: optional(oneOf('restore', 'diverged')), plain: flag })],
+  promote: [
+    volume,
+    fields({ snapshot: id, ...identity, keepAs: optional(oneOf('restore', 'diverged')), plain: flag, fork }),
+  ],
   hold: [volume, line, list(id)],
   release: [volume, line],
   limit: [volume, nullable(whole(1))],
   rename: [volume, volume, scope],
-  retire: [volume, fields({ generation: whole(0), keepAs: oneOf('move', 'diverged') })],
+  retire: [volume, fields({ generation: whole(0), keepAs: oneOf('move', 'diverged'), fork })],
   remove: [volume, scope],
   unremove: [volume, scope],
   verify: [volume, id],

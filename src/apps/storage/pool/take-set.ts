@@ -1,7 +1,7 @@
 // Takes snapshots of volumes that show one moment.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { KeeperError, type Snapshot, type SnapshotMeta, type SnapshotRequest } from './api.ts';
+import { KeeperError, type KeepRequest, type Snapshot, type SnapshotMeta, type SnapshotRequest } from './api.ts';
 import { describeSubvolume, snapshotSubvolume } from './btrfs.ts';
 import type { Context } from './context.ts';
 import { whileFrozen } from './freeze.ts';
@@ -17,7 +17,7 @@ interface Staged {
 }
 
 /** Call it in the turn of the volume. */
-export async function takeSnapshot(context: Context, volume: string, request: SnapshotRequest): Promise<Snapshot> {
+export async function takeSnapshot(context: Context, volume: string, request: KeepRequest): Promise<Snapshot> {
   return (await takeSet(context, [volume], request))[0] as Snapshot;
 }
 

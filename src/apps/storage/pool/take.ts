@@ -3,7 +3,7 @@ import { existsSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { backingOf, isSubvolume } from '../../../lithos/volumes/pool.ts';
 import { contentOf, inspectVolume, readVolumeRecord } from '../../../lithos/volumes/record.ts';
-import type { Snapshot, SnapshotMark, SnapshotMeta, SnapshotRequest } from './api.ts';
+import type { KeepRequest, Snapshot, SnapshotMark, SnapshotMeta, SnapshotRequest } from './api.ts';
 import { describeSubvolume, lastChanges, snapshotSubvolume } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
 import { poolObstacle } from './pool.ts';
@@ -50,7 +50,11 @@ export function metaOf(
 const maxMarks = 200;
 
 /** Returns the same object if the request leaves no trace. */
-export function marked(snapshot: Snapshot, { reason, label, release, hold }: SnapshotRequest, atMs: number): Snapshot {
+export function marked(
+  snapshot: Snapshot,
+  { reason, label, release, hold, fork }: KeepRequest,
+  atMs: number,
+): Snapshot {
   const isRoutine = label === undefined && (reason === 'timer' || reason === 'copy');
   const isKnown = label !== undefined && snapshot.marks.some((mark) => mark.label === label);
   const isHeld = hold === undefined || snapshot.holds.includes(hold);
@@ -60,6 +64,7 @@ export function marked(snapshot: Snapshot, { reason, label, release, hold }: Sna
     atMs,
     ...(label !== undefined && { label }),
     ...(release !== undefined && { release }),
+    ...(fork !== undefined && { fork }),
   };
   const all = isRoutine || isKnown ? snapshot.marks : [...snapshot.marks, mark];
   const marks = all.filter((each, index) => each.reason === 'diverged' || index >= all.length - maxMarks);

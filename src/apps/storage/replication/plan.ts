@@ -5,8 +5,9 @@ import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
 import type { Replica } from '../../host/facts.ts';
 import { type AppsState, identityOf, storageOf } from '../../model/state.ts';
 import { isHeld, ownIdentities } from '../claims.ts';
+import { forkOf } from '../model/diverged.ts';
 import type { VolumeState } from '../model/state.ts';
-import type { KeptVolume, Snapshot } from '../pool/api.ts';
+import type { KeptVolume, RetireRequest, Snapshot } from '../pool/api.ts';
 import type { Check } from './wire.ts';
 
 export interface OrderedVolume extends VolumeIdentity {
@@ -97,7 +98,7 @@ export function replicasOf(snapshots: readonly Pick<Snapshot, 'id' | 'volume' | 
 
 export interface Cleanup {
   /** The folder of a former holder becomes a snapshot. */
-  readonly retire?: { readonly generation: number; readonly keepAs: 'move' | 'diverged' } | undefined;
+  readonly retire?: RetireRequest | undefined;
   /** Owners of holds. */
   readonly release: readonly string[];
   /** Ids of snapshots. */
@@ -141,7 +142,8 @@ export function cleanupOf(state: AppsState | null, hostId: string, volume: strin
   const isFormer = live?.obstacle === null && live.identity?.id === id && live.identity.generation < generation;
   const keepAs = formers[hostId] && (live?.changed ? 'diverged' : formers[hostId]);
   return {
-    retire: isFormer && keepAs && !isHolder ? { generation: generation - 1, keepAs } : undefined,
+    retire:
+      isFormer && keepAs && !isHolder ? { generation: generation - 1, keepAs, ...forkOf(identity, hostId) } : undefined,
     release: [...new Set(snapshots.flatMap((each) => each.holds))].filter(isStale),
     discard: snapshots.filter((each) => isRoutine(each) && isRedundant(each)).map((each) => each.id),
   };

@@ -1,0 +1,24 @@
+import { utcText } from '../../apps/storage/model/copy-view.ts';
+import { divergencesOn } from '../../apps/storage/model/diverged.ts';
+import type { NodeFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
+import type { Finding } from './problem.ts';
+
+/** The keeper's marks outlast restarts, and need neither a leader nor the schedule. */
+export function divergedFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
+  if (!apps?.kept) return [];
+  const host = apps.paths?.hostname ?? 'A host';
+  return divergencesOn(apps.kept).map(({ app, parts, fork, untilMs, keptAtMs }) => {
+    const volumes = parts.flatMap(({ volume, hasWrites }) => (hasWrites ? volume : []));
+    const lack = volumes.length === 1 ? 'lacks. The volume' : 'lack. The volumes';
+    const source = fork.upToMs === undefined ? 'a restored snapshot' : `a copy of ${utcText(fork.upToMs)}`;
+    return {
+      ...declared('volume-diverged', { parts }),
+      role: app,
+      app,
+      subject: `${app} ${fork.atMs}`,
+      sinceMs: keptAtMs,
+      message: `${host} has writes up to ${utcText(untilMs)} that ${volumes.join(' and ')} ${lack} continued from ${source} at ${utcText(fork.atMs)}`,
+    };
+  });
+}

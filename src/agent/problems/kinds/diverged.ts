@@ -1,0 +1,22 @@
+import type { DivergedPart } from '../../../apps/storage/model/diverged.ts';
+import { type Advice, advice, stellwerk } from '../../../base/advice.ts';
+import { kind } from './declaration.ts';
+
+export const divergedKinds = {
+  'volume-diverged': kind<{ readonly parts: readonly DivergedPart[] }>({
+    severity: 'warning',
+    page: 'host',
+    advice({ parts }) {
+      const forEach = (words: (part: DivergedPart) => readonly string[]): Advice =>
+        parts
+          .filter(({ hasWrites }) => hasWrites)
+          .map((part, index) => [index === 0 ? '' : ' && ', stellwerk('volume', ...words(part))]);
+      const save = forEach(({ volume, snapshot }) => ['export', volume, `${snapshot}.tar`, '--at', snapshot]);
+      const discard = forEach(({ volume, snapshot }) => ['remove', volume, '--snapshot', snapshot]);
+      const ids = parts.map(({ snapshot }) => snapshot).join();
+      const back = stellwerk('volume', 'restore', ...parts.map(({ volume }) => volume), '--at', ids);
+      return advice`That data stays until you decide. To look at it: ${save}. To go back to it, which sets the newer writes aside: ${back}. To discard it: ${discard}`;
+    },
+    manual: 'a former host of a volume has [writes that the volume lacks](copies.md#diverged-data)',
+  }),
+};

@@ -1,0 +1,56 @@
+// Finds the writes that a former host of a volume has and the volume lacks.
+import { groupBy } from '../../../base/group-by.ts';
+import type { ForkPoint, KeeperList } from '../pool/api.ts';
+import type { VolumeState } from './state.ts';
+
+/** The part of a request that makes the keeper of a former host mark its folder. */
+export function forkOf(
+  { forks = {} }: Pick<VolumeState, 'forks'>,
+  hostId: string,
+): { readonly keepAs: 'diverged'; readonly fork: ForkPoint } | undefined {
+  const found = forks[hostId];
+  if (found === undefined) return undefined;
+  const { snapshot, at, up_to: upTo } = found;
+  const fork = { snapshot, atMs: Math.floor(at), ...(upTo !== undefined && { upToMs: Math.floor(upTo) }) };
+  return { keepAs: 'diverged', fork };
+}
+
+export interface DivergedPart {
+  /** `APP/VOLUME` */
+  readonly volume: string;
+  /** Has the files of the former host. */
+  readonly snapshot: string;
+  /** False: it is listed only because the volumes must go back together. */
+  readonly hasWrites: boolean;
+}
+
+/** Volumes of one app that have continued elsewhere at the same moment. At least one of them lacks writes. */
+export interface Divergence {
+  readonly app: string;
+  readonly parts: readonly DivergedPart[];
+  readonly fork: ForkPoint;
+  /** The snapshots have the writes up to this time. */
+  readonly untilMs: number;
+  /** When the host has set its folders aside. */
+  readonly keptAtMs: number;
+}
+
+/** The diverged data of a host that nobody has restored, discarded or removed. */
+export function divergencesOn({ volumes }: Pick<KeeperList, 'volumes'>): readonly Divergence[] {
+  const marked = Object.entries(volumes).flatMap(([volume, { snapshots }]) =>
+    snapshots.flatMap(({ id, atMs: untilMs, marks, removedAtMs }) =>
+      marks.flatMap(({ fork, atMs: keptAtMs }) => {
+        if (fork === undefined || removedAtMs !== undefined) return [];
+        const part = { volume, snapshot: id, hasWrites: id !== fork.snapshot };
+        return [{ app: volume.slice(0, volume.indexOf('/')), part, fork, untilMs, keptAtMs }];
+      }),
+    ),
+  );
+  return [...groupBy(marked, ({ app, fork }) => `${app} ${fork.atMs}`).values()].flatMap((group) => {
+    const [last] = group.filter(({ part }) => part.hasWrites).sort((a, b) => b.untilMs - a.untilMs);
+    if (last === undefined) return [];
+    const { part: _, ...common } = last;
+    // An interrupted attempt of the keeper may have marked an earlier snapshot of the volume.
+    return [{ ...common, parts: [...new Map(group.map(({ part }) => [part.volume, part])).values()] }];
+  });
+}
