@@ -34,6 +34,8 @@ export interface Booted {
   copyIn(from: string, to: string): void;
   /** Copies what it has written outside `disk` to a new folder. As one of `layers`, that is its state after a power failure. */
   saveDisk(folder: string): void;
+  /** Resolves when it is off, also if it has shut down by itself. */
+  readonly ended: Promise<void>;
   /** Kills all its processes at once, like a power failure, and removes its files. Throws if a loop device stays. */
   stop(): Promise<void>;
 }
@@ -172,6 +174,7 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
     copyIn(from, to) {
       cpSync(from, `/proc/${pid}/root${to}`, { recursive: true, verbatimSymlinks: true, preserveTimestamps: true });
     },
+    ended,
     saveDisk: (folder) => void execFileSync('cp', ['-a', join(work, 'upper'), folder]),
     stop,
   };

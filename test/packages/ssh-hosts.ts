@@ -1,7 +1,8 @@
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { readPublicKey, signRelease, writeChecksums } from '../../scripts/release/sign.mjs';
-import { type Booted, boot, type Said } from './booted.ts';
+import { type Booted, type BootOptions, boot, type Said } from './booted.ts';
 import { copyVersion } from './installed.ts';
 import { connectMachines } from './network.ts';
 import { debianPackage } from './place.ts';
@@ -16,6 +17,8 @@ export interface SshHosts {
   addVersion(version: string, postinst?: string): void;
   /** Signs that folder with a new key, and serves it on the laptop. Returns the options that select this release. */
   publish(version: string): Promise<string>;
+  /** Waits until the last host has shut down, and boots it with its files. That replaces it in `hosts`. */
+  bootLastAgain(): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -27,12 +30,15 @@ for (const name of ['getuid', 'geteuid', 'getgid', 'getegid']) process[name] = u
 
 export async function sshHosts(count: number): Promise<SshHosts> {
   const names = [...Array.from({ length: count }, (_, index) => `web${index + 1}`), 'laptop'];
-  const machines = await Promise.all(names.map(() => boot()));
+  const kept = mkdtempSync(join(tmpdir(), 'ssh-host-'));
+  const [disk, layer] = [join(kept, 'disk'), join(kept, 'layer')];
+  const machines = await Promise.all(names.map((_, index) => boot(index === count - 1 ? { disk } : {})));
   const network = connectMachines(`ssh-hosts-${process.pid}`, machines);
   const [hosts, laptop] = [machines.slice(0, -1), machines[count]!];
   const stop = async (): Promise<void> => {
     await Promise.all(machines.map((machine) => machine.stop()));
     network.remove();
+    rmSync(kept, { recursive: true, force: true });
   };
   const run: SshHosts['run'] = (script, input = '') => {
     writeFileSync(
@@ -54,6 +60,16 @@ export async function sshHosts(count: number): Promise<SshHosts> {
     laptop,
     run,
     stop,
+    async bootLastAgain() {
+      const last = hosts[count - 1]!;
+      await last.ended;
+      last.saveDisk(layer);
+      await last.stop();
+      const powered: BootOptions['powered'] = (machine) => network.connect(machine, count);
+      const next = await boot({ hostname: `web${count}`, disk, layers: [layer], powered });
+      [hosts[count - 1], machines[count - 1]] = [next, next];
+      await next.must('systemctl start ssh');
+    },
     addVersion: (version, postinst) => copyVersion(laptop, `/home/anna/${version}`, version, postinst),
     async publish(version) {
       const [key, folder] = [join(laptop.root, 'root/release-key'), join(laptop.root, 'home/anna', version)];

@@ -1,4 +1,4 @@
-// The tutorial's test covers one host with a login as root. This file has the rest of `setup HOST…`, and `upgrade`.
+// The tutorial's test covers one host with a login as root. This file has the rest of `setup HOST…`, `upgrade` and `hosts reboot`.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Booted, cannotBoot } from './booted.ts';
@@ -116,6 +116,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
 
       it('upgrades from a release and a file, the leader last, while an app answers every request', async () => {
         await ends(0, 'mkdir site; cd site; echo hello > index.html; stellwerk deploy --to ssh://deploy@web1');
+        await web(3).must(`sed -i '/^allow-image-mode/d' /etc/lithos/sandboxes/app@.yaml`);
         const request = 'curl --silent --output /dev/null --write-out "%{http_code}\\n" -H "Host: site.apps.test"';
         await lab.laptop.until(`for host in web1 web2 web3; do ${request} --fail $host || exit; done`);
         const output = await ends(
@@ -125,6 +126,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
            ${upgrade} --package 90.0.0 ${all}; code=$?; touch upgraded; wait; exit $code`,
         );
         expect(output).toContain('It is signed by the key SHA256:');
+        expect(output).toMatch(/imageMode on web3: .*\n +fix: stellwerk setup --image-mode\n/);
         expect(output).toContain(`These members were not named: web1 (${ownVersion}), web2 (${ownVersion}).`);
         const order = [...output.matchAll(/^(web\d): \S+ to 90\.0\.0$/gm)].map(([, host]) => host);
         expect(order).toHaveLength(3);
@@ -147,6 +149,18 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         await ends(0, `${upgrade} --downgrade --package 90.0.0 ${all}`);
         expect(await versions()).toEqual(['90.0.0', '90.0.0', '90.0.0']);
         for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
+      });
+
+      it('stops a reboot at a failing command, and completes it when it is repeated', async () => {
+        const reboot = `stellwerk hosts reboot --run 'echo patching; test -e /run/fine' --watch 1s ops@web3`;
+        const stopped = await ends(4, reboot, `${sudoPassword}\n`);
+        expect(stopped).toMatch(/web3: +patching.*ended with status 1.*web3 stays drained/s);
+        expect(stopped).toContain(`To continue: ${reboot}\n`);
+        await web(3).must('touch /run/fine');
+        const [output] = await Promise.all([ends(0, reboot, `${sudoPassword}\n`), lab.bootLastAgain()]);
+        expect(output).toContain('Rebooted: web3. Not named: web1, web2.');
+        expect(await web(3).must('stellwerk status --json || true')).toContain('"drained":{}');
+        expect(await web(3).must('stellwerk alerts --json')).toContain('"silences":[]');
       });
     });
   },

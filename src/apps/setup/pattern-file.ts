@@ -1,6 +1,6 @@
 // Writes sandboxes/app@.yaml, and keeps what an administrator has changed in it.
 import { existsSync } from 'node:fs';
-import { type Document, parseDocument } from 'yaml';
+import { type Document, isSeq, parseDocument } from 'yaml';
 import { readTextFile } from '../../base/text-file.ts';
 import type { Choices } from './choices.ts';
 import { ensureText } from './files.ts';
@@ -28,6 +28,16 @@ export function writePattern(file: string, texts: PatternTexts, initial: Grants,
   const isEdited = texts.before === null || withoutGrants(present) !== withoutGrants(texts.before);
   const text = isEdited || texts.before === texts.wanted ? present : withValues(texts.wanted, file, kept);
   return ensureText(file, withValues(text, file, valuesOf(given)));
+}
+
+/** What the file allows, also through an administrator's edits. */
+export function readGrants(file: string): Readonly<Record<keyof Grants, boolean>> {
+  const document = parseDocument(readTextFile(file));
+  const ports = document.getIn(keys.publishPorts);
+  return {
+    imageMode: document.getIn(keys.imageMode) === true,
+    publishPorts: isSeq(ports) ? ports.items.length > 0 : Boolean(ports),
+  };
 }
 
 type Values = readonly (readonly [path: readonly string[], value: unknown])[];

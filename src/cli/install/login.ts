@@ -22,10 +22,14 @@ export interface Host extends NamedHost {
   readonly sshPort: string;
 }
 
+/** Returns the host with a new shell of root, or throws. */
+export type LogIn = (host: Host) => Promise<Host>;
+
 /** Runs `use` with shells of root on all hosts. If one is not available, it throws with the reason of each host. */
 export async function withHosts<T>(
   targets: readonly string[],
-  use: (hosts: readonly Host[]) => Promise<T>,
+  use: (hosts: readonly Host[], logInAgain: LogIn) => Promise<T>,
+  wayOn = (): string => 'Run the same command to continue.',
 ): Promise<T> {
   const wrong = targets.find((target) => !/^(ssh:\/\/)?[\w[:][^\s/]*$/.test(target) || /^[^:]*:\d+$/.test(target));
   if (wrong !== undefined) throw new UsageError(`${wrong}: expected HOST, USER@HOST or ssh://USER@HOST:PORT`);
@@ -33,10 +37,15 @@ export async function withHosts<T>(
   const passwords = sudoPasswords();
   const script = factsScript(dependencyPrograms, randomBytes(16).toString('hex'));
   const interrupted = (): never => {
-    process.stderr.write(
-      '\nInterrupted. A host completes a step that it has begun. Run the same command to continue.\n',
-    );
+    process.stderr.write(`\nInterrupted. A host completes a step that it has begun. ${wayOn()}\n`);
     process.exit(130);
+  };
+  const logInAgain: LogIn = async (host) => {
+    host.shell.close();
+    const shell = await openShell(host.target, true);
+    shells.push(shell);
+    await becomeRoot(shell, passwords(host.target));
+    return { ...host, shell };
   };
   process.once('SIGINT', interrupted);
   try {
@@ -54,7 +63,7 @@ export async function withHosts<T>(
         failures.push({ target, error });
       }
     }
-    if (failures.length === 0) return await use(withoutSharedIps(hosts));
+    if (failures.length === 0) return await use(withoutSharedIps(hosts), logInAgain);
     const refusal = new Refusal(failures.map(({ target, error }) => `${target}: ${errorText(error)}`));
     throw failures.some(({ error }) => error instanceof AgentUnreachable)
       ? new AgentUnreachable(refusal.message)
@@ -78,12 +87,14 @@ async function becomeRoot(shell: Shell, password: () => Promise<string>): Promis
 
 class Cancelled extends Error {}
 
-/** Returns the source of passwords for a host. The first is that of the previous host, because most hosts share one. */
+/** Returns the source of passwords for a host. The first is its own from an earlier login, or else that of the previous host. */
 function sudoPasswords(): (target: string) => () => Promise<string> {
   let last: string | undefined;
+  const given = new Map<string, string>();
   return (target) => {
     let tries = 0;
-    return async () => {
+    last = given.get(target) ?? last;
+    const next = async (): Promise<string> => {
       if (++tries === 1 && last !== undefined) return last;
       if (process.stdin.isTTY === true) {
         const question = `${tries > 1 ? 'Not accepted. ' : ''}Password for sudo on ${target}: `;
@@ -97,6 +108,11 @@ function sudoPasswords(): (target: string) => () => Promise<string> {
       last = (await askSecret('')).split(/\r?\n/)[0] || undefined;
       if (last !== undefined) return last;
       throw new Error('sudo needs a password. Run the command in a terminal, or pass the password on standard input');
+    };
+    return async () => {
+      const password = await next();
+      given.set(target, password);
+      return password;
     };
   };
 }

@@ -33,8 +33,9 @@ export function quoted(word: string): string {
   return /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
-export function openShell(target: string): Promise<Shell> {
-  return shellOf('ssh', [...sshOptions, ...sshDestination(target), 'sh']);
+/** `isQuiet` hides the messages of ssh, for a host that is expected to be down. */
+export function openShell(target: string, isQuiet = false): Promise<Shell> {
+  return shellOf('ssh', [...(isQuiet ? ['-q'] : []), ...sshOptions, ...sshDestination(target), 'sh']);
 }
 
 const environment = 'export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C';

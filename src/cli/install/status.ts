@@ -1,6 +1,6 @@
 import type { OverviewNode } from '../../agent/overview/api.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
-import type { AppView, ProcessView } from '../../apps/model/api.ts';
+import type { AppView, ProcessView, StorageView } from '../../apps/model/api.ts';
 import { isObject } from '../../base/json.ts';
 
 /** The fields of `stellwerk status --json` that all versions since 0.2.0 print. */
@@ -9,14 +9,19 @@ export interface ClusterStatus {
   readonly version: string;
   readonly leader: string | null;
   readonly nodes: readonly Pick<OverviewNode, 'hostname' | 'addr' | 'liveness' | 'reachable' | 'version'>[];
-  readonly problems: readonly Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'sandbox' | 'role'>[];
+  readonly problems: readonly (Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'sandbox' | 'role'> &
+    Partial<Pick<Problem, 'app' | 'silencedUntil'>>)[];
   readonly apps: readonly (Pick<AppView, 'name' | 'removing'> & {
     readonly processes: readonly Pick<ProcessView, 'name' | 'wanted' | 'ready'>[];
+    /** Since version 0.3.0. */
+    readonly storage?: readonly Pick<StorageView, 'name' | 'host' | 'copies'>[];
   })[];
+  /** The reasons by host. Since version 0.4.0. */
+  readonly drained?: Readonly<Record<string, string>>;
 }
 
 /** Returns the JSON object in the output of a command, which may also have notes. */
-function jsonIn(output: string): Readonly<Record<string, unknown>> | null {
+export function jsonIn(output: string): Readonly<Record<string, unknown>> | null {
   try {
     const value: unknown = JSON.parse(output.split('\n').find((line) => line.startsWith('{')) ?? '');
     return isObject(value) ? value : null;

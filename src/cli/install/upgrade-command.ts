@@ -6,17 +6,15 @@ import { packageNote, withPackageOption } from './package-option.ts';
 import type { UpgradeOptions } from './upgrade.ts';
 
 /** Longer than the 10 s after which agents report most problems. */
-const watchMs = 15_000;
+export const watchMs = 15_000;
 const deadlineMs = 120_000;
+export const hostsHelp = 'USER@HOST, ssh://USER@HOST:PORT or a name from ~/.ssh/config; USER is root or may use sudo';
 
 export function upgradeCommand(): Command {
   const command = withPackageOption(
     new Command('stellwerk upgrade')
       .description('Install a newer package through ssh on one host after the other, and stop at the first new problem')
-      .argument(
-        '<host...>',
-        'USER@HOST, ssh://USER@HOST:PORT or a name from ~/.ssh/config; USER is root or may use sudo',
-      ),
+      .argument('<host...>', hostsHelp),
   )
     .option('--downgrade', 'allow an older version; accepts the errors that the cluster has already', false)
     .option('--force', 'start although the cluster has errors; new problems still stop the command', false)

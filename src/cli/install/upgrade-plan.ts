@@ -63,7 +63,10 @@ function stepOf<Host extends NamedHost>(
 }
 
 /** The leader comes last, so that the cluster elects only once, and the new scheduler finds only new hosts. */
-export function nextStep<S extends Step<NamedHost>>(left: readonly S[], leader: string | null): S | undefined {
+export function nextStep<S extends Pick<Step<NamedHost>, 'host' | 'isUnfinished'>>(
+  left: readonly S[],
+  leader: string | null,
+): S | undefined {
   return left.find(({ isUnfinished }) => isUnfinished) ?? left.find(({ host }) => host.hostname !== leader) ?? left[0];
 }
 

@@ -1,10 +1,9 @@
-// `stellwerk upgrade HOST…`: installs a package on one host after the other, and watches the cluster.
-import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../base/error-text.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
-import { type Clock, type Fault, faultsOf, lastingFaults, newFaults } from './health.ts';
+import { type Fault, faultsOf, newFaults } from './health.ts';
 import { installPackage, sendPackage } from './installer.ts';
 import { type Host, installationOn, statusOn, withHosts } from './login.ts';
+import { optionalLines } from './optional.ts';
 import type { PackageOption } from './package-option.ts';
 import { hostProblems, isMember, Refusal, refuseIfAny } from './refusals.ts';
 import { print, type Say, sayer } from './report.ts';
@@ -12,6 +11,7 @@ import { chooseSource } from './sources/choose.ts';
 import { type Contents, keptBuildNotes, readPackages } from './sources/source.ts';
 import { otherMembers } from './status.ts';
 import { nextStep, planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
+import { acceptedFaults, faultsOn, firstStatus, untilHealthy } from './watch.ts';
 
 export interface UpgradeOptions extends PackageOption {
   readonly downgrade: boolean;
@@ -20,10 +20,6 @@ export interface UpgradeOptions extends PackageOption {
   readonly watch: number;
   readonly deadline: number;
 }
-
-const clock: Clock = { now: () => performance.now(), pause: () => sleep(1_000) };
-/** Lets an agent come back that an interrupted command has just restarted. */
-const settleMs = 20_000;
 
 export async function runUpgrade(targets: readonly string[], options: UpgradeOptions): Promise<number> {
   const source = await chooseSource(options);
@@ -40,7 +36,13 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
       sayer(host, hosts)(`has ${version} already`);
     // A build or download can take minutes, so the check of the cluster follows it.
     const contents = await readPackages(source, steps);
-    const known = await acceptedFaults(members, steps, options);
+    // Going back is the cure for errors, and so is the completion of a host.
+    const known = await acceptedFaults(() => faultsOn(members), {
+      what: 'upgrade',
+      acceptsErrors: options.force || options.downgrade,
+      isUnfinished: steps.some(({ isUnfinished }) => isUnfinished),
+      deadlineMs: options.deadline,
+    });
     await upgradeAll(steps, { hosts, version, known, options, contents });
     const names = hosts.map(({ hostname }) => hostname);
     const cluster = seen.find(({ host, status }) => isMember(host) && status !== null)?.status;
@@ -54,41 +56,10 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
     if (kept.length > 0) print(...kept);
     else if (steps.length === 0 && (options.package ?? options.releaseUrl ?? options.releaseVersion) === undefined)
       print('This command does not look for newer versions. Name one with --release-version or --package.');
+    const optional = await optionalLines(members);
+    if (optional.length > 0) print(...optional);
     return exits.fine;
   });
-}
-
-async function faultsOn(hosts: readonly Host[]): Promise<readonly Fault[]> {
-  const each = await Promise.all(hosts.map(async (host) => faultsOf(host.hostname, await statusOn(host))));
-  return newFaults(each.flat(), []);
-}
-
-/**
- * Returns the faults that do not stop the upgrade. Errors are not among them, or a repeated command would accept the error
- * at which it has stopped.
- */
-async function acceptedFaults(
-  members: readonly Host[],
-  steps: readonly Step<Host>[],
-  { force, downgrade, deadline }: UpgradeOptions,
-): Promise<readonly Fault[]> {
-  let faults: readonly Fault[] = [];
-  // Going back is the cure for errors, and so is the completion of a host.
-  const acceptsErrors = force || downgrade;
-  const mayStart = acceptsErrors || steps.some(({ isUnfinished }) => isUnfinished);
-  const look = async (): Promise<readonly Fault[]> => {
-    faults = await faultsOn(members);
-    return mayStart ? [] : faults.filter(({ isWarning }) => !isWarning);
-  };
-  const errors = await lastingFaults(look, { watchMs: 0, deadlineMs: Math.min(settleMs, deadline) }, clock);
-  if (errors.length > 0)
-    throw new Refusal([
-      ...errors.map(({ text }) => text),
-      'Correct these errors of the cluster first, or add --force.',
-    ]);
-  const accepted = faults.filter(({ isWarning }) => acceptsErrors || isWarning);
-  print(...accepted.map(({ text }) => `warning: already before the upgrade: ${text}`));
-  return accepted;
 }
 
 interface Upgrade {
@@ -112,7 +83,7 @@ async function upgradeAll(steps: readonly Step<Host>[], upgrade: Upgrade): Promi
     });
   try {
     for (;;) {
-      const step = left().length === 0 ? undefined : nextStep(left(), await leaderOf(hosts));
+      const step = left().length === 0 ? undefined : nextStep(left(), (await firstStatus(hosts))?.leader ?? null);
       if (step === undefined) return;
       const say = sayer(step.host, hosts);
       const path = paths.get(step) ?? null;
@@ -144,14 +115,6 @@ async function send({ host, file }: Step<Host>, contents: Contents): Promise<str
   }
 }
 
-async function leaderOf(hosts: readonly Host[]): Promise<string | null> {
-  for (const host of hosts.filter(isMember)) {
-    const status = await statusOn(host);
-    if (typeof status !== 'string') return status.leader;
-  }
-  return null;
-}
-
 /** Does what the installation of the package does. */
 async function restartServices({ shell }: Host): Promise<void> {
   await shell.must(
@@ -173,8 +136,6 @@ async function check(host: Host, { hosts, version, known, options }: Upgrade, sa
     return [{ key: 'version', text: `${host.hostname}: ${text}`, isWarning: false }, ...newFaults(others, known)];
   };
   say('installed; watching the cluster');
-  const faults = await lastingFaults(look, { watchMs: options.watch, deadlineMs: options.deadline }, clock);
-  if (faults.length > 0)
-    throw new Error(['the cluster has new problems:', ...faults.map(({ text }) => `  ${text}`)].join('\n'));
+  await untilHealthy(look, { watchMs: options.watch, deadlineMs: options.deadline }, say);
   say(`runs ${version}, without new problems`);
 }

@@ -84,6 +84,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../host/setup/command.ts')).setupCommand();
     case 'upgrade':
       return (await import('../install/upgrade-command.ts')).upgradeCommand();
+    case 'hosts':
+      return (await import('../install/hosts-command.ts')).hostsCommand();
     case 'invite':
       return (await import('../cluster/access/invite.ts')).inviteCommand();
     case 'allow':

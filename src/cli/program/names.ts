@@ -33,6 +33,7 @@ const cluster = {
   undrain: 'give a drained host work again',
   forget: 'remove a host from the cluster',
   upgrade: 'install a newer version through ssh, one host after the other',
+  hosts: 'reboot the hosts through ssh, one after the other',
   invite: 'print an invitation for new hosts',
   allow: 'let people use the cluster; list and remove them',
   backups: 'back up volumes and state to a restic repository; restore them',

@@ -56,7 +56,7 @@ function shortfall(state: AppsState, app: AppState, name: string, identity: Volu
   if (obstacle !== undefined) return `${subject} no snapshots and no copy on ${host}: ${obstacle}.`;
   if (!state.hosts[host]?.pool)
     return adviceText(
-      advice`${subject} no snapshots and no copy: ${host} has no pool. Run ${stellwerk('setup')} there.`,
+      advice`${subject} no snapshots and no copy: ${host} has no pool. Run ${stellwerk('pool', 'convert')} there.`,
     );
   const other = Object.keys(state.hosts).find((each) => each !== host && !(each in copies));
   const fix =

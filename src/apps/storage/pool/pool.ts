@@ -51,8 +51,14 @@ export function missingPrograms(): string | null {
 export function poolObstacle(root: string): string | null {
   if (isOnBtrfs(root)) return unmountedProblem(root) ?? missingPrograms();
   const settings = readPoolSettings(root);
-  const reason = settings?.kind === 'none' ? settings.reason : 'this host has no pool; run "stellwerk pool convert"';
-  return unmountedProblem(root) ?? reason;
+  return unmountedProblem(root) ?? (settings?.kind === 'none' ? settings.reason : noPoolYet());
+}
+
+/** An upgrade neither creates a pool nor installs its programs. */
+function noPoolYet(): string {
+  return hasProgram('btrfs')
+    ? 'this host has no pool; run "stellwerk pool convert"'
+    : 'this host has no pool; run "apt-get install btrfs-progs zstd && stellwerk pool convert"';
 }
 
 const sysfsByDevice = new Map<number, string | null>();

@@ -59,9 +59,10 @@ async function statusOf(
   const measured = measuredApps(cluster, app, 60, !json);
   // The failure of the overview explains more.
   measured.catch(() => {});
-  const [reply, datacenters] = await Promise.all([
+  const [reply, datacenters, drains] = await Promise.all([
     cluster.get('/v1/overview?brief'),
     app === null ? datacentersOf(cluster) : null,
+    json ? cluster.get('/v1/drained') : null,
   ]);
   const overview = accepted(reply) as Overview;
   // Version 0.1.0 does not list problems.
@@ -71,10 +72,11 @@ async function statusOf(
     );
   const { view, apps } = await measured;
   const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
+  const drained = drains?.status === 200 ? drains.value : undefined;
   const troubledSites = datacenters?.sites.filter(needsAttention).map(({ name }) => name) ?? [];
   return {
     text: json
-      ? `${JSON.stringify({ ...summaryOf(overview), apps, idleVolumes, ...(datacenters === null ? {} : { datacenters }) })}\n`
+      ? `${JSON.stringify({ ...summaryOf(overview), drained, apps, idleVolumes, ...(datacenters === null ? {} : { datacenters }) })}\n`
       : (app === null ? wholeText(overview, apps, troubledSites) : appText(overview, apps, app, view.names ?? [])) +
         plainText(idleVolumeLines(idleVolumes)) +
         plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),

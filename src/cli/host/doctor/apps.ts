@@ -16,17 +16,23 @@ import { sshFinding } from '../setup/ssh.ts';
 import type { Finding } from './finding.ts';
 import { forwarding } from './forwarding.ts';
 import { tcpIsFree } from './host.ts';
+import { switchedOff } from './optional.ts';
 import { poolFinding } from './pool.ts';
 import { tunnelFinding, tunnelObstacle } from './tunnel.ts';
 
 /** Empty unless root asks on a host that is set up for apps. */
-export async function apps(): Promise<readonly Finding[]> {
+export async function apps(examine = allFindings): Promise<readonly Finding[]> {
   if (process.getuid?.() !== 0) return [];
   try {
-    return await appFindings(readAgentConfig().options);
+    return await examine(readAgentConfig().options);
   } catch (error) {
     return [{ feature: 'configuration', available: false, detail: (error as Error).message }];
   }
+}
+
+/** `setup` prints only `appFindings`, because it must not question its own options. */
+async function allFindings(options: AgentOptions): Promise<readonly Finding[]> {
+  return [...(await appFindings(options)), ...switchedOff(options)];
 }
 
 export async function appFindings({ configDir, lithosMaster, host }: AgentOptions): Promise<readonly Finding[]> {

@@ -6,8 +6,9 @@ export function doctorCommand(): Command {
   const command = new Command('stellwerk doctor')
     .description('Check whether this host can run Stellwerk and whether the installation is complete')
     .option('--json', 'print a JSON array of {feature, available, detail, fix, required}', false)
-    .action(async ({ json }: { readonly json: boolean }) => {
-      const findings = await examine();
+    .option('--optional', 'only list the features for apps that this host has not enabled; needs root', false)
+    .action(async ({ json, optional }: { readonly json: boolean; readonly optional: boolean }) => {
+      const findings = await (optional ? examineOptional() : examine());
       process.stdout.write(json ? `${JSON.stringify(findings, null, 2)}\n` : table(findings));
       process.exitCode = findings.some(({ available, required }) => required === true && !available) ? 1 : 0;
     });
@@ -35,6 +36,11 @@ async function examine(): Promise<readonly Finding[]> {
   const firewall = others.find(({ feature, required }) => feature === 'forwarding' && required);
   // Without the addon, which `installation` reports, no container can start.
   return [...ofKernel, ...others, ...(ofKernel.length === 0 ? [] : await containers(undefined, firewall))];
+}
+
+async function examineOptional(): Promise<readonly Finding[]> {
+  const { apps } = await import('./apps.ts');
+  return apps((await import('./optional.ts')).notEnabled);
 }
 
 const width = 22;

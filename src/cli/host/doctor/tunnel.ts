@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { findProgram } from '../../../apps/setup/find-program.ts';
-import { advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
+import { type Advice, advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
 import { type TunnelStatus, tunnelPort } from '../../../lithos/tunnel/api.ts';
 import { kernelHasWireGuard, networkConflict } from '../../../lithos/tunnel/obstacles.ts';
 import type { Finding } from './finding.ts';
@@ -13,10 +13,10 @@ export interface TunnelObstacle {
   readonly fix: string;
 }
 
-/** Why this host cannot have a tunnel; null: it can. Needs root. */
-export function tunnelObstacle(): TunnelObstacle | null {
+/** Why this host cannot have a tunnel; null: it can. Needs root. The fix ends with the command `then`. */
+export function tunnelObstacle(then: Advice = setup): TunnelObstacle | null {
   const conflict = networkConflict();
-  if (conflict !== null) return { reason: conflict, fix: adviceText(advice`move that network, then run: ${setup}`) };
+  if (conflict !== null) return { reason: conflict, fix: adviceText(advice`move that network, then run: ${then}`) };
   const hasModule = kernelHasWireGuard();
   if (!hasModule && !existsSync('/dev/net/tun'))
     return { reason: 'the kernel has neither WireGuard nor TUN', fix: 'boot a kernel with WireGuard' };
@@ -27,7 +27,7 @@ export function tunnelObstacle(): TunnelObstacle | null {
   if (missing.length === 0) return null;
   return {
     reason: `${missing.join(' and ')} ${missing.length > 1 ? 'are' : 'is'} not installed`,
-    fix: adviceText(advice`${command('apt-get', 'install', ...missing)} && ${setup}`),
+    fix: adviceText(advice`${command('apt-get', 'install', ...missing)} && ${then}`),
   };
 }
 

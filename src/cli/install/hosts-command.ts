@@ -1,0 +1,57 @@
+import { Command } from 'commander';
+import { withNotes } from '../../base/command-notes.ts';
+import { attempt } from '../../client/exits.ts';
+import { duration } from '../remote/duration-option.ts';
+import { type RebootOptions, usualTimes } from './reboot/options.ts';
+import { hostsHelp } from './upgrade-command.ts';
+
+export function hostsCommand(): Command {
+  const command = new Command('stellwerk hosts').description('Maintain the hosts of the cluster');
+  return withNotes(command.addCommand(rebootCommand()), {
+    examples: [['stellwerk hosts reboot root@web1 root@web2 root@web3', 'Reboot them in turn.']],
+  });
+}
+
+function rebootCommand(): Command {
+  const command = new Command('reboot')
+    .description('Drain, reboot and undrain one host after the other through ssh, and stop at the first problem')
+    .argument('<host...>', hostsHelp)
+    .option('--run <command>', 'a shell command to run as root on each drained host before its reboot')
+    .option('--keep-volumes', 'stop processes with volumes during the reboot instead of moving their data', false)
+    .option('--force', 'start although the cluster has errors, and pass over containers that belong to no app', false)
+    .option(
+      '--watch <time>',
+      'how long the cluster must stay healthy after each host (default: 15s)',
+      duration,
+      usualTimes.watch,
+    )
+    .option(
+      '--deadline <time>',
+      'how long a drain, a reboot or the return to health may take (default: 10m)',
+      duration,
+      usualTimes.deadline,
+    )
+    .action((hosts: readonly string[], options: RebootOptions) =>
+      attempt('hosts reboot', async () => (await import('./reboot/run.ts')).runReboot(hosts, options)),
+    );
+  return withNotes(command, {
+    text: [
+      'The leader comes last. Processes that no other host can take are down during the reboot, and the command names them. A host that was drained before stays drained.',
+      'The alerts that a reboot causes are silenced meanwhile. After a problem or Ctrl-C, the command prints how to continue.',
+    ],
+    exitStatus: [
+      ['0', 'all named hosts have rebooted'],
+      ['1', 'refused; nothing was changed'],
+      ['2', 'wrong options'],
+      ['3', 'ssh cannot log in to a host; nothing was changed'],
+      ['4', 'stopped at a problem; the message names the rebooted hosts, and how to continue'],
+    ],
+    examples: [
+      ['stellwerk hosts reboot root@web1 root@web2 root@web3', 'Reboot them in turn.'],
+      [
+        'stellwerk hosts reboot --run "apt-get update && apt-get upgrade --yes" root@web1 root@web2',
+        'Install the updates of the distribution first.',
+      ],
+    ],
+  });
+}

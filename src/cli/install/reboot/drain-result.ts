@@ -1,0 +1,46 @@
+// Reads the output of `stellwerk drain --json`, and decides whether the host may go down.
+import type { Work } from '../../cluster/nodes/drain-work.ts';
+import { jsonIn } from '../status.ts';
+
+interface DrainLine extends Partial<Pick<Work, 'name' | 'app'>> {
+  readonly process?: string;
+  /** The host for the data of `process`, or the new hosts of `name`. */
+  readonly to?: string | readonly string[];
+  readonly failure?: string;
+  readonly empty?: boolean;
+  readonly left?: readonly Work[];
+}
+
+const read = (line: string): DrainLine | null => jsonIn(line);
+
+/** Null: the line is of no interest. */
+export function drainProgress(line: string): string | null {
+  const event = read(line);
+  if (event === null) return line;
+  const { app, process, name, to, failure } = event;
+  if (failure !== undefined) return `${app}/${process}: ${failure}`;
+  if (typeof to === 'string') return `${app}/${process} moves to ${to} with its data`;
+  return to === undefined ? null : `${name} has left${to.length === 0 ? '' : ` for ${to.join(', ')}`}`;
+}
+
+export interface DrainResult {
+  /** What is down during the reboot, because no other host can take it. */
+  readonly staying: readonly Work[];
+  /** Why the host must not go down. */
+  readonly obstacles: readonly string[];
+}
+
+export function drainResult(output: string, force: boolean): DrainResult {
+  const events = output.split('\n').flatMap((line) => read(line) ?? []);
+  const end = events.findLast(({ empty }) => empty !== undefined);
+  if (end === undefined) return { staying: [], obstacles: ['the drain has failed'] };
+  const moving = events.flatMap(({ app, process, to }) => (typeof to === 'string' ? `${app}/${process}` : []));
+  const obstacleOf = ({ name, app, stays }: Work): readonly string[] => {
+    if (moving.includes(name)) return [`the data of ${name} has not moved. --keep-volumes leaves it on the host`];
+    if (app === null)
+      return force ? [] : [`${name} belongs to no app and has not left. --force stops it with the host`];
+    return stays === null ? [`${name} has not left in time. See: stellwerk status ${app}`] : [];
+  };
+  const left = end.left ?? [];
+  return { staying: left, obstacles: left.flatMap(obstacleOf) };
+}

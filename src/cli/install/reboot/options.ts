@@ -1,0 +1,27 @@
+import { quoted } from '../shell.ts';
+
+export interface RebootOptions {
+  readonly run?: string;
+  readonly keepVolumes: boolean;
+  readonly force: boolean;
+  /** In ms, like the next. */
+  readonly watch: number;
+  readonly deadline: number;
+}
+
+/** The watch is longer than the 10 s after which agents report most problems. A server may need minutes to boot. */
+export const usualTimes = { watch: 15_000, deadline: 600_000 } as const;
+
+/** The command with the same options for other hosts. */
+export function rebootCommandText(options: RebootOptions, targets: readonly string[]): string {
+  const { run, keepVolumes, force } = options;
+  const times = (['watch', 'deadline'] as const).filter((name) => options[name] !== usualTimes[name]);
+  const words = [
+    ...(run === undefined ? [] : ['--run', run]),
+    ...(keepVolumes ? ['--keep-volumes'] : []),
+    ...(force ? ['--force'] : []),
+    ...times.flatMap((name) => [`--${name}`, `${Math.ceil(options[name] / 1_000)}s`]),
+    ...targets,
+  ];
+  return `stellwerk hosts reboot ${words.map(quoted).join(' ')}`;
+}

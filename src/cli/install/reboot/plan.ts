@@ -1,0 +1,116 @@
+// Decides what `stellwerk hosts reboot` does with each host, and what it says when it stops.
+import { type Fault, faultsOf } from '../health.ts';
+import { isMember, type NamedHost, refuseIfAny } from '../refusals.ts';
+import type { ClusterStatus } from '../status.ts';
+import { nextStep } from '../upgrade-plan.ts';
+import { type RebootOptions, rebootCommandText } from './options.ts';
+
+/** The reason of its drains and silences. The cluster keeps them, so a later command finds an unfinished host. */
+export const ownReason = 'hosts reboot';
+
+/** The reason of the drain from the moment at which only the reboot is left. */
+export function rebootingReason(boot: string): string {
+  return `${ownReason}, leaving boot ${boot}`;
+}
+
+export interface SeenHost<Host> {
+  readonly host: Host;
+  /** Or why its agent does not answer. */
+  readonly status: ClusterStatus | string;
+  /** Changes with each boot. */
+  readonly boot: string;
+  /** The command runs on this host. */
+  readonly isLocal: boolean;
+}
+
+export interface Step<Host> extends Pick<SeenHost<Host>, 'host' | 'isLocal'> {
+  /** An earlier command has drained it. */
+  readonly isUnfinished: boolean;
+  /** That command has also rebooted it. */
+  readonly hasRebooted: boolean;
+}
+
+export function isOwnDrain(reason: string | undefined): boolean {
+  return reason === ownReason || reason?.startsWith(rebootingReason('')) === true;
+}
+
+/** Throws a Refusal. */
+export function planReboot<Host extends NamedHost>(all: readonly SeenHost<Host>[]): readonly Step<Host>[] {
+  const drained = all.map(({ status }) => (typeof status === 'string' ? undefined : status.drained)).find(Boolean);
+  refuseIfAny(
+    all.flatMap(({ host, status }): string | readonly string[] => {
+      if (!isMember(host)) return `${host.target}: it is in no cluster`;
+      if (typeof status === 'string') return drained === undefined ? `${host.target}: ${status}` : [];
+      if (status.drained !== undefined) return [];
+      return `${host.target}: its version ${status.version} is too old for this. First run "stellwerk upgrade ${host.target}"`;
+    }),
+  );
+  const reasons = new Map(Object.entries(drained ?? {}));
+  refuseIfAny(
+    [...reasons]
+      .filter(([name, reason]) => isOwnDrain(reason) && !all.some(({ host }) => host.hostname === name))
+      .map(([name]) => `another command has begun to reboot ${name}. Name it too, or run: stellwerk undrain ${name}`),
+  );
+  return all.map(({ host, boot, isLocal }) => {
+    const reason = reasons.get(host.hostname);
+    const isUnfinished = isOwnDrain(reason);
+    const hasRebooted = isUnfinished && reason !== ownReason && reason !== rebootingReason(boot);
+    return { host, isLocal, isUnfinished, hasRebooted };
+  });
+}
+
+/** The host that runs the command comes last, because the command ends with it. */
+export function nextHost<S extends Step<NamedHost>>(left: readonly S[], leader: string | null): S | undefined {
+  const others = left.filter(({ isLocal, isUnfinished }) => !isLocal || isUnfinished);
+  return nextStep(others, leader) ?? left[0];
+}
+
+/** This alert rule fires for minutes after the planned stop of an app. */
+export const requestErrors = 'app-errors';
+
+/** The next host must not go down while a volume has only one disk because of the last one. */
+export function faultsWithCopies(asked: string, status: ClusterStatus | string): readonly Fault[] {
+  if (typeof status === 'string') return faultsOf(asked, status);
+  const problems = status.problems.filter(({ kind, silencedUntil }) => kind !== requestErrors || !silencedUntil);
+  const late = status.apps.flatMap(({ name: app, storage = [] }) =>
+    storage.flatMap(({ name, copies }) =>
+      copies
+        .filter(({ state }) => state !== 'current')
+        .map(({ host }) => ({
+          key: `copy ${app}/${name}`,
+          text: `the copy of ${app}/${name} on ${host} is not current`,
+          isWarning: true,
+        })),
+    ),
+  );
+  return [...faultsOf(asked, { ...status, problems }), ...late];
+}
+
+/** What keeps a host from getting work again. Apps may be waiting for just that. */
+export function faultsOfHosts(asked: string, status: ClusterStatus | string): readonly Fault[] {
+  if (typeof status === 'string') return faultsOf(asked, status);
+  const problems = status.problems.filter(({ host, app }) => host === asked && !app);
+  return faultsOf(asked, { ...status, apps: [], problems });
+}
+
+export interface Progress {
+  /** The names of the hosts that have rebooted and are not drained by this command. */
+  readonly done: readonly string[];
+  readonly left: readonly NamedHost[];
+  /** The host that the command has drained or is rebooting. */
+  readonly current: { readonly name: string; readonly staysDrained: boolean; readonly isDown: boolean } | null;
+}
+
+/** The state in which the command leaves the hosts, and the ways on. */
+export function stopLines({ done, left, current }: Progress, options: RebootOptions): readonly string[] {
+  const again = rebootCommandText(
+    options,
+    left.map(({ target }) => target),
+  );
+  const { name, staysDrained, isDown } = current ?? {};
+  return [
+    `Finished: ${done.join(', ') || 'no host'}.${current === null ? '' : ` ${name} stays drained.`}`,
+    ...(left.length === 0 ? [] : [`To continue${isDown ? ` when ${name} is back` : ''}: ${again}`]),
+    ...(current === null || staysDrained ? [] : [`To give it work again instead: stellwerk undrain ${name}`]),
+  ];
+}

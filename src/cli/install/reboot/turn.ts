@@ -1,0 +1,152 @@
+// The turn of one host: drain, the operator's command, reboot, undrain.
+import { labelOf, type Work } from '../../cluster/nodes/drain-work.ts';
+import { type Fault, newFaults } from '../health.ts';
+import { type Host, type LogIn, statusOn } from '../login.ts';
+import type { Say } from '../report.ts';
+import { quoted } from '../shell.ts';
+import type { ClusterStatus } from '../status.ts';
+import { faultsOn, untilHealthy } from '../watch.ts';
+import { drainProgress, drainResult } from './drain-result.ts';
+import { bootOf, runCommand, startReboot, untilBooted } from './machine.ts';
+import { type RebootOptions, rebootCommandText } from './options.ts';
+import {
+  faultsOfHosts,
+  faultsWithCopies,
+  isOwnDrain,
+  ownReason,
+  type Progress,
+  rebootingReason,
+  type Step,
+} from './plan.ts';
+import { endSilences, losesMajority, scopesOf, silence, silenceLateErrors } from './silences.ts';
+
+export interface Logins {
+  /** Always logs in. */
+  readonly again: LogIn;
+  /** Logs in if the last shell has ended. */
+  readonly reach: LogIn;
+  /** Those of the named hosts that ssh reaches now. */
+  reachable(): Promise<readonly Host[]>;
+}
+
+export interface Turn {
+  readonly step: Step<Host>;
+  readonly logins: Logins;
+  /** The faults that do not stop it. */
+  readonly known: readonly Fault[];
+  readonly options: RebootOptions;
+  readonly say: Say;
+  report(change: (before: Progress) => Progress): void;
+}
+
+/** For the steps between the waits. */
+const silenceMarginMs = 120_000;
+
+export async function takeTurn(turn: Turn): Promise<void> {
+  const { step, logins, options, say, report } = turn;
+  const name = step.host.hostname;
+  let host = await logins.reach(step.host);
+  const reason = (await statusOf(host)).drained?.[name];
+  const staysDrained = reason !== undefined && !isOwnDrain(reason);
+  const noteDrained = (isDown: boolean): void =>
+    report((before) => ({ ...before, current: { name, staysDrained, isDown } }));
+  if (step.hasRebooted) {
+    noteDrained(false);
+    say('has rebooted already');
+  } else {
+    await silenceFor(turn, host, []);
+    noteDrained(false);
+    const staying = await drain(turn, host, staysDrained);
+    if (options.run !== undefined) {
+      say(`running: ${options.run}`);
+      await runCommand(host, options.run, say);
+    }
+    await check(turn, host, faultsWithCopies, 0);
+    const boot = await prepareReboot(turn, host, staying, staysDrained);
+    noteDrained(true);
+    await startReboot(host);
+    host = await untilBooted(host, boot, logins.again, options.deadline);
+    noteDrained(false);
+    say('is back');
+  }
+  await check(turn, host, faultsOfHosts, 0);
+  if (!staysDrained) await setDrain(host, null);
+  report(({ done, left }) => ({
+    done: [...done, name],
+    left: left.filter((each) => each !== step.host),
+    current: null,
+  }));
+  say(`${staysDrained ? 'stays drained, as before' : 'takes work again'}; watching the cluster`);
+  await check(turn, host, faultsWithCopies, options.watch);
+  await silenceLateErrors(host.shell);
+  await endSilences(host.shell);
+  say('has rebooted, without new problems');
+}
+
+async function statusOf(host: Host): Promise<ClusterStatus> {
+  const status = await statusOn(host);
+  if (typeof status === 'string') throw new Error(status);
+  return status;
+}
+
+/** Covers two waits, such as for the boot and for the health of the cluster. */
+async function silenceFor({ options }: Turn, host: Host, staying: readonly Work[]): Promise<ClusterStatus> {
+  const status = await statusOf(host);
+  const forMs = 2 * options.deadline + options.watch + silenceMarginMs;
+  await silence(host.shell, scopesOf(status, host.hostname, staying), forMs);
+  return status;
+}
+
+/** Returns what cannot leave. It runs until the shutdown, which stops it in order and sends its last writes. */
+async function drain(
+  { options, say }: Turn,
+  { shell, hostname }: Host,
+  staysDrained: boolean,
+): Promise<readonly Work[]> {
+  say('draining');
+  const words = [
+    ...[hostname, '--json', '--deadline', `${options.deadline}ms`],
+    ...(staysDrained ? [] : ['--reason', ownReason]),
+    ...(options.keepVolumes ? ['--keep-volumes'] : []),
+  ];
+  const onLine = (line: string): void => {
+    const text = drainProgress(line);
+    if (text !== null) say(`  ${text}`);
+  };
+  const { output } = await shell.run(`stellwerk drain ${words.map(quoted).join(' ')}`, { onLine });
+  const { staying, obstacles } = drainResult(output, options.force);
+  if (obstacles.length > 0) throw new Error(obstacles.join('\n'));
+  return staying;
+}
+
+/** Changes only the record, and does not wait for instances. Null ends the drain. */
+async function setDrain(host: Host, reason: string | null): Promise<void> {
+  const words = reason === null ? ['undrain'] : ['drain', '--keep-volumes', '--reason', reason];
+  const { output } = await host.shell.run(`stellwerk ${[...words, host.hostname].map(quoted).join(' ')} --deadline 1s`);
+  if (((await statusOf(host)).drained?.[host.hostname] ?? null) !== reason) throw new Error(output.trim());
+}
+
+/** Returns the id of the boot that ends. */
+async function prepareReboot(turn: Turn, host: Host, staying: readonly Work[], staysDrained: boolean): Promise<string> {
+  const { step, options, say } = turn;
+  const status = await silenceFor(turn, host, staying);
+  const boot = await bootOf(host);
+  if (!staysDrained) await setDrain(host, rebootingReason(boot));
+  for (const work of staying) say(`${labelOf(work)} is down during the reboot: ${work.stays ?? 'it has not left'}`);
+  if (status.nodes.length > 1 && losesMajority(status, host.hostname))
+    say('the cluster has no leader during the reboot');
+  if (step.isLocal && !staysDrained)
+    say(`this command ends with its host. To finish afterwards: ${rebootCommandText(options, [host.target])}`);
+  say('rebooting');
+  return boot;
+}
+
+/** Asks the host and one other, because a connection can fail in one direction. */
+async function check(turn: Turn, host: Host, judge: typeof faultsWithCopies, watchMs: number): Promise<void> {
+  const { logins, known, options, say } = turn;
+  const isWitness = ({ hostname }: Host): boolean =>
+    hostname !== host.hostname && !known.some(({ key }) => key === `host ${hostname}`);
+  const asked = [host, ...(await logins.reachable()).filter(isWitness).slice(0, 1)];
+  const look = async (): Promise<readonly Fault[]> => newFaults(await faultsOn(asked, judge), known);
+  await untilHealthy(look, { watchMs, deadlineMs: options.deadline }, say);
+}

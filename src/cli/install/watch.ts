@@ -1,0 +1,74 @@
+// Watches a cluster through the shells of its hosts, before and after a command changes one of them.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Clock, type Fault, faultsOf, lastingFaults, newFaults, type Patience } from './health.ts';
+import { type Host, statusOn } from './login.ts';
+import { isMember, Refusal } from './refusals.ts';
+import { print, type Say } from './report.ts';
+import type { ClusterStatus } from './status.ts';
+
+export const clock: Clock = { now: () => performance.now(), pause: () => sleep(1_000) };
+/** Lets an agent come back that an interrupted command has just restarted. */
+const settleMs = 20_000;
+/** Shorter faults are usual while a host starts, so they are not mentioned. */
+const usualMs = 30_000;
+
+type Look = () => Promise<readonly Fault[]>;
+
+export async function faultsOn(hosts: readonly Host[], judge = faultsOf): Promise<readonly Fault[]> {
+  const each = await Promise.all(hosts.map(async (host) => judge(host.hostname, await statusOn(host))));
+  return newFaults(each.flat(), []);
+}
+
+export async function firstStatus(hosts: readonly Host[]): Promise<ClusterStatus | null> {
+  for (const host of hosts.filter(isMember)) {
+    const status = await statusOn(host);
+    if (typeof status !== 'string') return status;
+  }
+  return null;
+}
+
+export interface Start {
+  readonly what: 'upgrade' | 'reboot';
+  readonly acceptsErrors: boolean;
+  /** An earlier command has stopped in the middle of a host, which may explain the errors. */
+  readonly isUnfinished: boolean;
+  readonly deadlineMs: number;
+}
+
+/**
+ * Returns the faults that do not stop the command. Errors are not among them, or a repeated command would accept the error
+ * at which it has stopped.
+ */
+export async function acceptedFaults(look: Look, start: Start): Promise<readonly Fault[]> {
+  const { what, acceptsErrors, isUnfinished, deadlineMs } = start;
+  let faults: readonly Fault[] = [];
+  const lookForErrors: Look = async () => {
+    faults = await look();
+    return acceptsErrors || isUnfinished ? [] : faults.filter(({ isWarning }) => !isWarning);
+  };
+  const errors = await lastingFaults(lookForErrors, { watchMs: 0, deadlineMs: Math.min(settleMs, deadlineMs) }, clock);
+  if (errors.length > 0)
+    throw new Refusal([
+      ...errors.map(({ text }) => text),
+      'Correct these errors of the cluster first, or add --force.',
+    ]);
+  const accepted = faults.filter(({ isWarning }) => acceptsErrors || isWarning);
+  print(...accepted.map(({ text }) => `warning: already before the ${what}: ${text}`));
+  return accepted;
+}
+
+/** Throws with the faults that outlast the deadline. */
+export async function untilHealthy(look: Look, patience: Patience, say: Say): Promise<void> {
+  const startMs = clock.now();
+  const told: Fault[] = [];
+  const lookAndTell: Look = async () => {
+    const faults = await look();
+    const news = clock.now() - startMs < usualMs ? [] : newFaults(faults, told);
+    for (const { text } of news) say(`waiting: ${text}`);
+    told.push(...news);
+    return faults;
+  };
+  const faults = await lastingFaults(lookAndTell, patience, clock);
+  if (faults.length > 0)
+    throw new Error(['the cluster has new problems:', ...faults.map(({ text }) => `  ${text}`)].join('\n'));
+}
