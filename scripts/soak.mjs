@@ -1,5 +1,5 @@
 // npm run soak -- [--seconds N] [--round N] [--seed N] [--log FILE]: causes random faults in a real cluster on this
-// host. With --apps, it does so to three hosts with a deployed database. With --power-cuts, it kills a guest.
+// host. With --apps, it does so to three booted hosts with the package. With --power-cuts, it kills a guest.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { buildCluster, buildTools } from './build.mjs';

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -70,6 +70,8 @@ export interface BootOptions {
   readonly hostname?: string;
   /** A folder that keeps the data of Stellwerk and Docker, also after `stop`. */
   readonly disk?: string;
+  /** A folder that keeps all other changes of the root, also after `stop`. It must be on the file system of `tmpdir()`. */
+  readonly upper?: string;
   /** Called as soon as the machine has its network namespace. */
   readonly powered?: (machine: Pick<Booted, 'pid'>) => void;
 }
@@ -87,6 +89,7 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
   const work = mkdtempSync(join(tmpdir(), 'booted-'));
   const name = basename(work).toLowerCase();
   const { disk = join(work, 'disk') } = options;
+  if (options.upper !== undefined) symlinkSync(options.upper, join(work, 'upper'));
   ensureText(join(work, 'upper/etc/cantal/kernel.alerts.yaml'), JSON.stringify({ disable: kernelAlerts }));
   let log = '';
   // If the test is killed, its machine ends too.

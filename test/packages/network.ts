@@ -4,6 +4,8 @@ import type { Booted } from './booted.ts';
 export interface MachineNetwork {
   /** Connects another machine, which gets the address 10.78.0.NUMBER. */
   connect(machine: Pick<Booted, 'pid'>, number: number): void;
+  /** Without its cable, a machine keeps its address and routes, and gets no error for a packet. */
+  plug(number: number, isPlugged: boolean): void;
   remove(): void;
 }
 
@@ -14,8 +16,10 @@ export interface MachineNetwork {
 export function connectMachines(name: string, machines: readonly Booted[]): MachineNetwork {
   const ip = (...words: readonly string[]): void => void execFileSync('ip', words);
   let links = 0;
+  const ends = new Map<number, string>();
   function connect({ pid }: Pick<Booted, 'pid'>, number: number): void {
     const end = `machine${++links}`;
+    ends.set(number, end);
     // A replacement keeps the hardware address, so that the other machines reach it at once.
     const own = ['name', 'eth0', 'address', `02:78:00:00:00:${number.toString(16).padStart(2, '0')}`];
     const inside = (...words: readonly string[]): void =>
@@ -25,9 +29,11 @@ export function connectMachines(name: string, machines: readonly Booted[]): Mach
     inside('address', 'add', `10.78.0.${number}/24`, 'dev', 'eth0');
     inside('link', 'set', 'eth0', 'up');
   }
+  const plug = (number: number, isPlugged: boolean): void =>
+    ip('-n', name, 'link', 'set', ends.get(number) ?? '', ...(isPlugged ? ['master', 'bridge'] : ['nomaster']));
   ip('netns', 'add', name);
   ip('-n', name, 'link', 'add', 'bridge', 'type', 'bridge');
   ip('-n', name, 'link', 'set', 'bridge', 'up');
   for (const [index, machine] of machines.entries()) connect(machine, index + 1);
-  return { connect, remove: () => ip('netns', 'del', name) };
+  return { connect, plug, remove: () => ip('netns', 'del', name) };
 }

@@ -33,7 +33,6 @@ const longest = [
   'system/deploy/examples.test',
   'system/lithos/cgroup2.test',
   'system/deploy/pages.test',
-  'system/deploy/soak.test',
   'system/network/peers-netns.test',
   'system/deploy/records.test',
   'system/upgrade/mixed-schedulers.test',

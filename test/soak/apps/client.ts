@@ -1,62 +1,85 @@
-// Writes through the routers at a steady rate, and notes each answer.
+// Sends requests to all apps through all routers at a steady rate, and notes each answer.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Host } from '../../support/cluster/host.ts';
-import type { Write } from './judge.ts';
-import { app } from './project.ts';
+import { ask } from '../../support/cluster/request.ts';
+import { type App, databaseApps, type Request, sleepingApp, streamingApp } from './history.ts';
+import { domain, type SoakHost } from './host.ts';
+import type { Operator } from './operator.ts';
 
-export interface ClientOptions {
-  /** The hosts that the client can reach. */
-  readonly reachable: () => readonly Host[];
-  /** Hosts behind a partition. Clients on their side write too. */
-  readonly isolated: () => readonly Host[];
-  readonly onWrite: (write: Omit<Write, 'atMs'>) => void;
+const pauseMs = 500;
+/** The sleeping app gets requests at every such turn, so that it falls asleep between them. */
+const wakingTurns = 30;
+const timeoutMs = 5_000;
+
+export function domainOf(app: App): string {
+  return `${app.replace('_', '--')}.${domain}`;
 }
 
-const domain = `${app}.apps.test`;
-const pauseMs = 250;
-const timeoutMs = 4_000;
-
-/** Returns the lines of the result. Throws unless the database has confirmed the statement. */
-export async function query(host: Host, what: 'create' | 'all' | number): Promise<readonly string[]> {
-  const { status, body } = await host.http(`http://${domain}/cgi-bin/sql?${what}`, { timeout: timeoutMs });
+/** Returns the lines of the result. Throws unless the app has confirmed the statement. */
+export async function query(
+  router: SoakHost,
+  app: App,
+  what: 'create' | 'all' | number | '',
+  patience = 1,
+): Promise<readonly string[]> {
+  const timeout = timeoutMs * patience * (app === sleepingApp ? 2 : 1);
+  const { status, body } = await ask(router.ip, `http://${domainOf(app)}/cgi-bin/sql?${what}`, { timeout });
   const lines = body.split('\n').filter((line) => line !== '');
   if (status === 200 && lines.pop() === 'done') return lines;
-  throw new Error(`${status} ${lines[0]?.slice(0, 120) ?? ''}`);
+  throw new Error(`${status} ${(/<title>(.*?)</.exec(body)?.[1] ?? lines[0] ?? '').slice(0, 120)}`);
+}
+
+async function askReadiness({ ip }: SoakHost): Promise<void> {
+  const { status } = await ask(ip, `http://${domain}/.well-known/stellwerk/ready`, { timeout: timeoutMs });
+  if (status !== 200) throw new Error(`${status}`);
 }
 
 /** Returns a function that stops it and waits for the last answers. */
-export function startClient({ reachable, isolated, onWrite }: ClientOptions): () => Promise<void> {
+export function startClient(operator: Operator): () => Promise<void> {
   const pending = new Set<Promise<unknown>>();
   let isStopped = false;
   let lastId = 0;
 
-  async function write(host: Host, id: number): Promise<void> {
-    const failure = await query(host, id).then(
-      () => null,
-      (error: Error) => `${host.name}: ${error.message}`,
+  /** Null from `send`: the result says nothing. */
+  function track(app: Request['app'], host: SoakHost, id: number | null, send: () => Promise<unknown>): void {
+    const [sentAtMs, { machine }] = [operator.nowMs(), host];
+    const note = (failure: string | null): void => {
+      const request = { app, router: host.label, id, sentAtMs, atMs: operator.nowMs(), failure };
+      operator.history.requests.push(request);
+      if (failure !== null || id !== null) operator.note(request);
+    };
+    const answered = send().then(
+      (result) => result === null || note(null),
+      (error: Error) => host.machine === machine && operator.isReachable(host) && note(error.message),
     );
-    onWrite({ id, failure });
+    pending.add(answered);
+    void answered.finally(() => pending.delete(answered));
   }
 
-  /** A failure is expected here, but an acknowledgement is as binding as any other. */
-  async function writeInside(host: Host, id: number): Promise<void> {
-    const url = `http://${host.ip}/cgi-bin/sql?${id}`;
-    const words = ['timeout', `${timeoutMs / 1000}`, 'busybox', 'wget', '-qO-', '--header', `Host: ${domain}`, url];
-    const { code, stdout } = await host.exec(words);
-    if (code === 0 && stdout.endsWith('done')) onWrite({ id, failure: null });
+  /** A client behind a pulled cable. A failure is expected here, but an acknowledgement is as binding as any other. */
+  async function writeInside(host: SoakHost, app: App, id: number): Promise<true | null> {
+    const script = `curl -sf -m ${timeoutMs / 1000} -H 'Host: ${domainOf(app)}' 'http://${host.ip}/cgi-bin/sql?${id}'`;
+    const { code, output } = await host.run(script);
+    return code === 0 && output.endsWith('done') ? true : null;
   }
 
-  function track(request: Promise<void>): void {
-    pending.add(request);
-    void request.finally(() => pending.delete(request));
+  function send(app: App, host: SoakHost, id: number | null): void {
+    track(app, host, id, () => query(host, app, id ?? '', operator.patience));
   }
 
   const loop = (async () => {
     for (let turn = 0; !isStopped; turn++, await sleep(pauseMs)) {
-      const hosts = reachable();
-      const host = hosts[turn % hosts.length];
-      if (host !== undefined) track(write(host, ++lastId));
-      if (turn % 4 === 0) for (const each of isolated()) track(writeInside(each, ++lastId));
+      const routers = operator.hosts.filter((host) => operator.isReachable(host));
+      if (turn % wakingTurns === 0) for (const host of routers) send(sleepingApp, host, null);
+      const host = operator.hosts[turn % operator.hosts.length];
+      if (host === undefined || host.machine === null) continue;
+      for (const app of databaseApps) {
+        const id = ++lastId;
+        if (routers.includes(host)) send(app, host, id);
+        else track(app, host, id, () => writeInside(host, app, id));
+      }
+      if (!routers.includes(host)) continue;
+      send(streamingApp, host, null);
+      track('ready', host, null, () => askReadiness(host));
     }
   })();
   return async () => {

@@ -1,158 +1,232 @@
-// Decides from what a soak of apps has observed whether the promises were kept. Times count from its start.
-import type { Problem } from '../../../src/agent/problems/problem.ts';
-import type { AppView, IdleVolumeView } from '../../../src/apps/model/api.ts';
+// Decides from what a soak has observed whether the promises were kept.
+import {
+  type App,
+  apps,
+  type DatabaseApp,
+  databaseApps,
+  type Fault,
+  type Finding,
+  type History,
+  type Life,
+  leasedApp,
+  lengthOf,
+  overlaps,
+  type Period,
+  type Request,
+  seconds,
+  sleepingApp,
+} from './history.ts';
+import { mustBeUnready, mustSucceed, pathFaults, silencing } from './reach.ts';
 
-export interface Write {
-  readonly id: number;
-  /** When the answer or the error arrived. */
-  readonly atMs: number;
-  /** Null: it was acknowledged. */
-  readonly failure: string | null;
-}
-
-/** All rows of the database. */
-export interface Read {
-  /** When the request was sent. */
-  readonly atMs: number;
-  readonly ids: readonly number[];
-}
-
-/** One run of `stellwerk status`. */
-export interface Status {
-  readonly atMs: number;
-  /** What it said that explains a failing app. */
-  readonly reasons: readonly string[];
-}
-
-/** Each list is in order of time. */
-export interface History {
-  readonly writes: readonly Write[];
-  readonly reads: readonly Read[];
-  readonly statuses: readonly Status[];
-}
-
-export interface Verdict {
-  readonly acknowledged: number;
-  readonly failed: number;
-  readonly outages: number;
-  readonly longestOutageMs: number;
-  /** The longest time in which writes failed and `status` gave no reason. */
-  readonly longestSilenceMs: number;
-  readonly broken: readonly string[];
-}
-
+/** Doors avoid a broken path within 10 s. The rest is for the clocks of the soak, which looks once a second. */
+export const allowedDelayMs = 15_000;
 /** Most problems are reported after 10 s, and a host counts as lost after a few more. */
 export const allowedSilenceMs = 20_000;
-/** Failures that are closer belong to one outage, also if other writes succeed between them. */
-export const outageGapMs = 6_000;
+/** `app-errors` looks back for five minutes. */
+const errorsLastMs = 6 * 60_000;
+/** An instance may finish its connections for 30 s after its successor has started. */
+const drainMs = 60_000;
+/** Instances return to a host when it has been back for a minute, one after the other. */
+const returnMs = 180_000;
+/** Fewer failures, or those of one moment, can come from a busy machine. */
+const leastOutage = { failures: 3, ms: 2_000 };
 
-export function judge({ writes, reads, statuses }: History): Verdict {
-  const acknowledged = writes.filter(({ failure }) => failure === null);
-  const outages = outagesOf(writes);
-  const silences = outages.map((outage) => ({ ...longestSilence(outage, statuses), failure: outage.failure }));
-  const unexplained = silences
-    .filter((silence) => lengthOf(silence) > allowedSilenceMs)
-    .map(
-      ({ fromMs, toMs, failure }) =>
-        `from ${seconds(fromMs)} to ${seconds(toMs)} writes failed (${failure}), and status gave no reason`,
-    );
-  return {
-    acknowledged: acknowledged.length,
-    failed: writes.length - acknowledged.length,
-    outages: outages.length,
-    longestOutageMs: Math.max(0, ...outages.map(lengthOf)),
-    longestSilenceMs: Math.max(0, ...silences.map(lengthOf)),
-    broken: [...losses(acknowledged, reads), ...unexplained],
-  };
+/** Failures that are closer belong to one outage, also if other requests succeed between them. */
+export function outageGapMs(app: Request['app']): number {
+  return app === sleepingApp ? 20_000 : 6_000;
+}
+
+/** Returns the broken promises, oldest first. `patience` multiplies the allowed delays. */
+export function judge(history: History, patience = 1): readonly Finding[] {
+  return [
+    ...databaseApps.flatMap((app) => lostWrites(history, app)),
+    ...needlessStops(history, patience),
+    ...apps.flatMap((app) => [...needlessFailures(history, app, patience), ...silences(history, app, patience)]),
+    ...falseReadiness(history, patience),
+    ...staleErrors(history),
+    ...badAdvice(history),
+    ...history.failures,
+  ].sort((a, b) => a.atMs - b.atMs);
 }
 
 /** Each lost write is reported once, at the first read that lacks it. */
-function losses(acknowledged: readonly Write[], reads: readonly Read[]): readonly string[] {
-  if (acknowledged.length === 0) return ['no write was acknowledged'];
-  const reported = new Set<number>();
-  const lost = reads.flatMap(({ atMs, ids }) => {
-    const present = new Set(ids);
-    const missing = acknowledged.filter(
-      (write) => write.atMs < atMs && !present.has(write.id) && !reported.has(write.id),
-    );
+function lostWrites({ requests, reads, losses }: History, app: DatabaseApp): readonly Finding[] {
+  const finding = (atMs: number, text: string): Finding => ({ rule: 'writes', atMs, text: `${app}: ${text}` });
+  const acknowledged = requests.filter((each) => each.app === app && each.id !== null && each.failure === null);
+  if (acknowledged.length === 0) return [finding(0, 'no write was acknowledged')];
+  const isReported = ({ sentAtMs, atMs }: Request): boolean =>
+    losses.some((loss) => loss.app === app && overlaps(loss, { fromMs: sentAtMs, toMs: atMs }));
+  const expected = new Set(acknowledged.filter((write) => !isReported(write)));
+  const ownReads = reads.filter((read) => read.app === app);
+  const lost = ownReads.flatMap(({ atMs, ids }) => {
+    const present = new Set<number | null>(ids);
+    const missing = [...expected].filter((write) => write.atMs < atMs && !present.has(write.id));
     const [first] = missing;
     if (first === undefined) return [];
-    for (const { id } of missing) reported.add(id);
-    const example = `the first is ${first.id} of ${seconds(first.atMs)}`;
-    return [`at ${seconds(atMs)} the database lacked ${missing.length} of the acknowledged writes; ${example}`];
+    for (const write of missing) expected.delete(write);
+    const times = `from ${seconds(first.atMs)} to ${seconds(missing.at(-1)?.atMs ?? 0)} through ${routersOf(missing)}`;
+    return finding(
+      first.atMs,
+      `${missing.length} acknowledged writes are lost unreported, ${times}; the first is ${first.id}`,
+    );
   });
-  const lastReadMs = reads.at(-1)?.atMs ?? 0;
-  const unread = acknowledged.filter(({ atMs }) => atMs >= lastReadMs).length;
-  return unread === 0 ? lost : [...lost, `${unread} of the acknowledged writes could not be read back`];
+  const lastReadMs = ownReads.at(-1)?.atMs ?? 0;
+  const unread = acknowledged.filter(({ atMs }) => atMs >= lastReadMs);
+  const last = unread.at(-1);
+  if (last === undefined) return lost;
+  return [...lost, finding(last.atMs, `${unread.length} acknowledged writes could not be read back`)];
 }
 
-interface Period {
-  readonly fromMs: number;
-  readonly toMs: number;
+function hasVolume({ app, role }: Life): boolean {
+  return role === 'db' || app === leasedApp;
 }
 
-function lengthOf({ fromMs, toMs }: Period): number {
-  return toMs - fromMs;
+function canStop({ kind, host }: Fault, life: Life): boolean {
+  // Its lease needs its own agent and a majority.
+  if (life.app === leasedApp && (silencing.includes(kind) || kind === 'pulled cable' || kind === 'power cut'))
+    return true;
+  if (!pathFaults.includes(kind)) return false;
+  // Instances without a volume leave a host that nobody reaches, and others make room for its return.
+  return !hasVolume(life) || (host === life.host && (kind === 'power cut' || kind === 'pulled cable'));
 }
 
-function outagesOf(writes: readonly Write[]): readonly (Period & { readonly failure: string })[] {
-  const outages: { fromMs: number; toMs: number; failure: string }[] = [];
-  for (const { atMs, failure } of writes) {
-    if (failure === null) continue;
+/** Its successor has started on a host that has returned lately. */
+function movesBack(life: Life, lives: readonly Life[], faults: readonly Fault[], patience: number): boolean {
+  const isRecent = (atMs: number, limitMs: number): boolean =>
+    atMs <= life.toMs && life.toMs < atMs + limitMs * patience;
+  return (
+    !hasVolume(life) &&
+    lives.some(
+      ({ app, host, fromMs }) =>
+        app === life.app &&
+        host !== life.host &&
+        isRecent(fromMs, drainMs) &&
+        faults.some(
+          (fault) => fault.host === host && pathFaults.includes(fault.kind) && isRecent(fault.toMs, returnMs),
+        ),
+    )
+  );
+}
+
+function needlessStops({ lives, steps, faults, replacements }: History, patience: number): readonly Finding[] {
+  return lives.flatMap((life): Finding | readonly Finding[] => {
+    if (life.toMs === Infinity) return [];
+    const recent = { fromMs: life.toMs - allowedDelayMs * patience, toMs: life.toMs };
+    const around = steps.filter((step) => overlaps(step, recent));
+    const isAsked = around.some(({ mayStop }) => mayStop.some((start) => `${life.app}/${life.role}`.startsWith(start)));
+    const since = { fromMs: around[0]?.fromMs ?? recent.fromMs, toMs: life.toMs };
+    const isReplaced = replacements.some(
+      ({ app, host, atMs }) =>
+        app === life.app && host === life.host && atMs <= life.toMs && life.toMs < atMs + drainMs * patience,
+    );
+    if (
+      isAsked ||
+      isReplaced ||
+      movesBack(life, lives, faults, patience) ||
+      faults.some((fault) => overlaps(fault, since) && canStop(fault, life))
+    )
+      return [];
+    return {
+      rule: 'instances',
+      atMs: life.toMs,
+      text: `${life.container} on ${life.host} was stopped without a cause`,
+    };
+  });
+}
+
+interface Outage extends Period {
+  readonly requests: Request[];
+}
+
+export function outagesOf(requests: readonly Request[]): readonly Outage[] {
+  const outages: Outage[] = [];
+  for (const request of requests) {
     const last = outages.at(-1);
-    if (last !== undefined && atMs - last.toMs < outageGapMs) Object.assign(last, { toMs: atMs, failure });
-    else outages.push({ fromMs: atMs, toMs: atMs, failure });
+    if (last !== undefined && request.atMs - last.toMs < outageGapMs(request.app)) {
+      last.toMs = request.atMs;
+      last.requests.push(request);
+    } else outages.push({ fromMs: request.atMs, toMs: request.atMs, requests: [request] });
   }
   return outages;
 }
 
-function longestSilence({ fromMs, toMs }: Period, statuses: readonly Status[]): Period {
-  const explained = statuses.filter(({ atMs, reasons }) => reasons.length > 0 && atMs > fromMs && atMs < toMs);
-  const marks = [fromMs, ...explained.map(({ atMs }) => atMs), toMs];
-  return marks
-    .slice(1)
-    .map((end, index) => ({ fromMs: marks[index] ?? end, toMs: end }))
-    .reduce((longest, each) => (lengthOf(each) > lengthOf(longest) ? each : longest));
+function lasting(requests: readonly Request[], patience: number): readonly Outage[] {
+  return outagesOf(requests).filter(
+    (outage) => outage.requests.length >= leastOutage.failures && lengthOf(outage) >= leastOutage.ms * patience,
+  );
 }
 
-/** The part of `stellwerk status --json` that the soak reads. */
-export interface StatusOutput {
-  readonly problems: readonly Pick<Problem, 'kind' | 'message'>[];
-  readonly apps: readonly Pick<AppView, 'processes' | 'updates'>[];
-  readonly idleVolumes?: readonly Pick<IdleVolumeView, 'name' | 'kind'>[];
+export function failuresOf({ requests }: History, app: App): readonly Request[] {
+  return requests.filter((each) => each.app === app && each.failure !== null);
 }
 
-/**
- * Problems that stay for a while without stopping an app. They must not excuse an outage. The hosts share one kernel, so
- * other programs on the machine can cause some of them.
- */
-const harmlessKinds = [
-  'instance-killed',
-  'oom-kills',
-  'disk-full',
-  'memory-low',
-  'clock-difference',
-  'app-errors',
-  'app-slow',
-];
-
-/** `volume` is the name of the volume with the database. */
-export function reasonsIn({ problems, apps, idleVolumes = [] }: StatusOutput, volume: string): readonly string[] {
-  const ofApps = apps.flatMap(({ processes, updates: [update] }) => [
-    ...(update?.outcome === 'running' ? [`r${update.release} is being deployed`] : []),
-    ...processes.flatMap(({ name, ready, wanted }) =>
-      ready < wanted || wanted === 0 ? [`${name} has ${ready} of ${wanted} instances`] : [],
-    ),
-  ]);
-  const isUnused = idleVolumes.some(({ name, kind }) => name === volume && kind === 'unused');
-  const serious = problems.filter(({ kind }) => !harmlessKinds.includes(kind));
-  return [
-    ...serious.map(({ kind, message }) => `${kind}: ${message}`),
-    ...ofApps,
-    ...(isUnused ? [`${volume} is unused`] : []),
-  ];
+function routersOf(requests: readonly Request[]): string {
+  return [...new Set(requests.map(({ router }) => router))].sort().join(', ');
 }
 
-export function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`;
+function needlessFailures(history: History, app: App, patience: number): readonly Finding[] {
+  const needless = failuresOf(history, app).filter((each) => mustSucceed(each, history, allowedDelayMs * patience));
+  return lasting(needless, patience).map(({ fromMs, toMs, requests }) => ({
+    rule: 'requests',
+    atMs: fromMs,
+    text:
+      `${app}: ${requests.length} requests through ${routersOf(requests)} failed until ${seconds(toMs)} ` +
+      `(${requests.at(-1)?.failure}), although a ready instance was reachable`,
+  }));
+}
+
+function falseReadiness(history: History, patience: number): readonly Finding[] {
+  const wrong = history.requests.filter(
+    (each) =>
+      each.app === 'ready' && each.failure === null && mustBeUnready(each, history, allowedSilenceMs * patience),
+  );
+  return lasting(wrong, patience).map(({ fromMs, toMs, requests }) => ({
+    rule: 'requests',
+    atMs: fromMs,
+    text: `${routersOf(requests)} had no tunnel and lacked an app, but its readiness URL answered 200 until ${seconds(toMs)}`,
+  }));
+}
+
+function silences(history: History, app: App, patience: number): readonly Finding[] {
+  const explained = history.statuses.filter(({ reasons }) => reasons[app]?.length).map(({ atMs }) => atMs);
+  return outagesOf(failuresOf(history, app)).flatMap(({ fromMs, toMs, requests }): Finding | readonly Finding[] => {
+    const marks = [fromMs, ...explained.filter((atMs) => atMs > fromMs && atMs < toMs), toMs];
+    const longest = marks
+      .slice(1)
+      .map((end, index) => ({ fromMs: marks[index] ?? end, toMs: end }))
+      .reduce((most, each) => (lengthOf(each) > lengthOf(most) ? each : most));
+    if (lengthOf(longest) <= allowedSilenceMs * patience) return [];
+    const what = `requests through ${routersOf(requests)} failed until ${seconds(longest.toMs)} (${requests.at(-1)?.failure})`;
+    return { rule: 'status', atMs: longest.fromMs, text: `${app}: ${what}, and status gave no reason` };
+  });
+}
+
+/** The recovery after each step does not wait for this problem, because it lasts for minutes. */
+function staleErrors(history: History): readonly Finding[] {
+  return apps.flatMap((app): Finding | readonly Finding[] => {
+    const disturbed = [...history.faults, ...outagesOf(failuresOf(history, app))];
+    const stale = history.statuses.find(
+      ({ atMs, erring }) =>
+        erring.includes(app) && !disturbed.some((each) => overlaps(each, { fromMs: atMs - errorsLastMs, toMs: atMs })),
+    );
+    if (stale === undefined || stale.atMs < errorsLastMs) return [];
+    return {
+      rule: 'status',
+      atMs: stale.atMs,
+      text: `${app}: status reports app-errors, but nothing has failed for 6 minutes`,
+    };
+  });
+}
+
+function badAdvice({ followed }: History): readonly Finding[] {
+  const texts = { invalid: 'is not a valid command', refused: 'has failed', idle: 'has not ended the problem' };
+  return followed.flatMap(({ atMs, kind, command, result, output }) =>
+    result === 'fine'
+      ? []
+      : {
+          rule: 'advice' as const,
+          atMs,
+          text: `"${command}", advised for ${kind}, ${texts[result]}\n${output}`.trim(),
+        },
+  );
 }

@@ -1,98 +1,161 @@
-import { appendFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { loadavg, tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { seeded } from '../../../src/base/random.ts';
 import { whole } from '../../../src/base/whole-option.ts';
-import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
-import { drawSteps, stepKinds } from './draw.ts';
-import { judge, seconds } from './judge.ts';
-import { postgresVersion } from './project.ts';
-import { runSoak, type SoakOptions } from './soak.ts';
-import { databasesObstacle } from './volumes/databases.ts';
-import { runVolumeSoak } from './volumes/soak.ts';
-import { type VolumeStep, volumeSteps } from './volumes/steps.ts';
+import { repository } from '../../packages/booted.ts';
+import { connectMachines } from '../../packages/network.ts';
+import { architecture } from '../../packages/place.ts';
+import { drawSteps, type StepKind, stepKinds } from './draw.ts';
+import { SoakHost } from './host.ts';
+import { judge } from './judge.ts';
+import { soakObstacle } from './obstacle.ts';
+import { Operator } from './operator.ts';
+import { findingLines, summaryOf } from './report.ts';
+import { prepare, runSoak } from './soak.ts';
+import { clientNumber, serveLedgerImage } from './stack.ts';
 
 interface Options {
-  readonly seconds: number;
+  readonly minutes: number;
+  readonly count?: number;
   readonly seed?: number;
+  readonly skip: number;
   readonly steps?: string;
-  readonly volumes?: true;
-  readonly log?: string;
-}
-
-const volumeKinds = Object.keys(volumeSteps) as readonly VolumeStep[];
-
-function kindsIn<Kind extends string>(text: string | undefined, known: readonly Kind[]): readonly Kind[] {
-  const kindOf = (name: string): Kind =>
-    known.find((each) => each === name.trim()) ?? command.error(`--steps: the steps are ${known.join(', ')}`);
-  return text?.split(',').map(kindOf) ?? known;
+  readonly package?: string;
+  readonly patience: number;
 }
 
 const command: Command = new Command('npm run soak -- --apps')
   .description(
-    'Runs an app with PostgreSQL on three hosts in namespaces of this machine, under random operator actions and ' +
-      'faults. No acknowledged write may be missing, and whenever the app fails, `stellwerk status` must say why. ' +
+    'Installs the package on three booted hosts, and runs four apps under random operator actions and faults. ' +
       'Exit code: 0, 1 if a promise was broken, 2 if the soak cannot run here.',
   )
-  .option('--seconds <n>', 'how long to begin new steps', whole(1, 10_000_000), 1_800)
+  .option('--minutes <n>', 'how long to begin new steps', whole(1, 100_000), 30)
+  .option('--count <n>', 'end after this many steps at the latest', whole(0, 100_000))
   .option('--seed <n>', 'the same seed draws the same steps (default: a new one)', whole(0, 4_294_967_295))
+  .option('--skip <n>', 'leave out the first steps of the seed', whole(0, 100_000), 0)
   .option('--steps <list>', `only these, separated by commas: ${stepKinds.join(', ')}`)
-  .option('--volumes', `use pools, PostgreSQL and SQLite, and these steps instead: ${volumeKinds.join(', ')}`)
-  .option('--log <file>', "append steps, commands and writes, one JSON object per line (default: in the run's folder)");
+  .option('--package <file>', 'the Debian package (default: a new one of this checkout)')
+  .option('--patience <n>', 'multiplies the allowed delays, for a busy machine', whole(1, 100), 1);
+
+/** Marks the process that has its own network. */
+const insideVariable = 'STELLWERK_SOAK_INSIDE';
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Returns the broken promises. */
-async function judgedSoak(options: SoakOptions): Promise<readonly string[]> {
-  const { history, steps, failure } = await runSoak(options);
-  if (options.signal.aborted) return [];
-  const verdict = judge(history);
-  say(`\n${steps} steps, ${verdict.acknowledged} acknowledged writes, ${verdict.failed} failed`);
-  say(
-    `${verdict.outages} outages of at most ${seconds(verdict.longestOutageMs)}; ` +
-      `status gave no reason for at most ${seconds(verdict.longestSilenceMs)}`,
-  );
-  return [...(failure === null ? [] : [failure]), ...verdict.broken];
+function kindsIn(text: string | undefined): readonly StepKind[] {
+  const kindOf = (name: string): StepKind =>
+    stepKinds.find((each) => each === name.trim()) ??
+    command.error(`--steps: the steps are ${stepKinds.join(', ')}`, { exitCode: 2 });
+  return text?.split(',').map(kindOf) ?? stepKinds;
+}
+
+function buildPackage(out: string): string {
+  const words = ['--fast', '--arch', architecture, '--only', 'deb', '--out', out];
+  // All runs of a checkout would use the same folders of the build.
+  const lock = join(repository, 'build/soak-package.lock');
+  execFileSync('flock', [lock, process.execPath, join(repository, 'scripts/package/main.mjs'), ...words]);
+  return join(out, readdirSync(out).find((name) => name.endsWith('.deb')) ?? '');
+}
+
+/** In a network namespace of its own, the soak can reach its hosts and nothing else, and several runs do not meet. */
+async function runInOwnNetwork(dir: string, packageFile: string): Promise<number> {
+  const words = ['--net', process.execPath, ...process.argv.slice(1), '--package', packageFile];
+  const child = spawn('unshare', words, { stdio: 'inherit', env: { ...process.env, [insideVariable]: dir } });
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => child.kill(signal));
+  const [code] = await once(child, 'exit');
+  return code ?? 1;
+}
+
+async function saveLogs({ hosts, setting }: Operator): Promise<void> {
+  const scripts = {
+    journal: 'journalctl --no-pager --utc --output short-precise',
+    status:
+      'stellwerk status --all; stellwerk events --since 1d; tail -n 200 /var/log/lithos/*.log /var/log/lithos/stderr/*',
+  };
+  for (const host of hosts.filter(({ machine }) => machine !== null))
+    for (const [name, script] of Object.entries(scripts))
+      writeFileSync(join(setting.dir, `${host.label}-${name}.log`), (await host.run(script)).output);
+}
+
+async function soak(options: Options, dir: string, packageFile: string): Promise<number> {
+  const { seed = Math.floor(Math.random() * 2 ** 32), count = Infinity, minutes, patience } = options;
+  const steps = drawSteps(seeded(seed), kindsIn(options.steps));
+  for (let skipped = 0; skipped < options.skip; skipped++) steps.next();
+  const network = connectMachines(`soak-${process.pid}`, []);
+  network.connect(process, clientNumber);
+  execFileSync('ip', ['link', 'set', 'lo', 'up']);
+  const hosts = [1, 2, 3].map((number) => new SoakHost(number, dir, network));
+  const log = (event: object): void => appendFileSync(join(dir, 'soak.log'), `${JSON.stringify(event)}\n`);
+  const operator = new Operator({ hosts, dir, packageFile, patience, log });
+  let stopRegistry = (): void => {};
+  let isKept = true;
+
+  async function cleanUp(): Promise<void> {
+    stopRegistry();
+    await Promise.allSettled(hosts.map((host) => host.cutPower()));
+    network.remove();
+    for (const name of isKept ? readdirSync(dir).filter((each) => !/\.(log|json)$/.test(each)) : [''])
+      rmSync(join(dir, name), { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  let isInterrupted = false;
+  for (const signal of ['SIGINT', 'SIGTERM'] as const)
+    process.on(signal, () => {
+      if (isInterrupted) return;
+      isInterrupted = true;
+      // Ctrl-C has also reached the hosts, so what follows the last complete step says nothing about the product.
+      const endMs = operator.history.steps.at(-1)?.fromMs ?? 0;
+      const findings = judge(operator.history, patience).filter(({ atMs }) => atMs < endMs);
+      const lines = findingLines(operator.history, findings, operator.startMs);
+      say(
+        [...lines, `interrupted, with ${findings.length} findings in the earlier steps; the log is in ${dir}`].join(
+          '\n',
+        ),
+      );
+      void cleanUp().finally(() => process.exit(1));
+    });
+
+  say(`seed ${seed}, ${packageFile}; the log is ${dir}/soak.log`);
+  try {
+    await prepare(operator, async () => {
+      stopRegistry = await serveLedgerImage(dir);
+    });
+    const isOver = (done: number, elapsedMs: number): boolean => done >= count || elapsedMs >= minutes * 60_000;
+    const copies = await runSoak(operator, { steps, isOver, say });
+    const { history } = operator;
+    const findings = judge(history, patience);
+    say(['', ...summaryOf(history, copies), `load of this machine: ${loadavg()[1]?.toFixed(1)}`, ''].join('\n'));
+    isKept = findings.length > 0;
+    say(isKept ? 'promises were broken:' : 'every promise was kept');
+    if (!isKept) return 0;
+    say(findingLines(history, findings, operator.startMs).join('\n'));
+    writeFileSync(join(dir, 'history.json'), JSON.stringify(history));
+    say(`\nthe logs are in ${dir}; the same steps again: --seed ${seed}, and --skip to begin later`);
+    return 1;
+  } finally {
+    if (isKept && !isInterrupted) await saveLogs(operator).catch((error: Error) => say(error.message));
+    if (!isInterrupted) await cleanUp();
+  }
 }
 
 async function main(options: Options): Promise<number> {
-  const choice = options.volumes
-    ? { volumes: kindsIn(options.steps, volumeKinds) }
-    : { apps: kindsIn(options.steps, stepKinds) };
-  const postgres = postgresVersion();
-  const obstacle = clusterObstacle() ?? (options.volumes ? databasesObstacle() : null);
-  if (obstacle !== null || postgres === null) {
-    process.stderr.write(`the soak cannot run: ${obstacle ?? 'PostgreSQL is missing (apt-get install postgresql)'}\n`);
+  const given = options.package && resolve(options.package);
+  const dir = process.env[insideVariable];
+  if (dir !== undefined && given) return soak(options, dir, given);
+  kindsIn(options.steps);
+  const obstacle = soakObstacle() ?? (given && !existsSync(given) ? `${given} does not exist` : null);
+  if (obstacle !== null) {
+    process.stderr.write(`the soak cannot run: ${obstacle}\n`);
     return 2;
   }
-  const seed = options.seed ?? Math.floor(Math.random() * 2 ** 32);
-  const ended = new AbortController();
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => ended.abort());
-  const cluster = new DeployCluster(3);
-  const logFile = options.log ?? join(cluster.dir, 'soak.log');
-  say(`three hosts with PostgreSQL ${postgres} for ${options.seconds} s; seed ${seed}`);
-  try {
-    const log = (event: object): void => appendFileSync(logFile, `${JSON.stringify(event)}\n`);
-    const common = { cluster, durationMs: options.seconds * 1000, signal: ended.signal, say, log };
-    const broken = choice.volumes
-      ? await runVolumeSoak({ ...common, kinds: choice.volumes, random: seeded(seed) })
-      : await judgedSoak({ ...common, postgres, steps: drawSteps(seeded(seed), choice.apps) });
-    if (ended.signal.aborted) {
-      // Ctrl-C has also reached the hosts, so what followed says nothing about the product.
-      say('interrupted, without a verdict');
-      return 1;
-    }
-    say(broken.length === 0 ? 'every promise was kept' : 'promises were broken:');
-    if (broken.length === 0) return 0;
-    for (const line of broken) say(`  ${line}`);
-    process.env.KEEP_NODES = '1';
-    say(`the logs are in ${cluster.dir}; the same steps again: add --seed ${seed}`);
-    return 1;
-  } finally {
-    await cluster.stop();
-  }
+  const folder = mkdtempSync(join(tmpdir(), 'soak-'));
+  return runInOwnNetwork(folder, given || buildPackage(join(folder, 'package')));
 }
 
 process.exitCode = await main(command.parse().opts<Options>());

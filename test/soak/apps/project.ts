@@ -1,24 +1,9 @@
-// The app of the soak: a CGI program that stores numbers in this machine's PostgreSQL.
+// An image with a CGI program that stores numbers in this machine's PostgreSQL.
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { stringify } from 'yaml';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { findProgram } from '../../../src/apps/setup/find-program.ts';
-
-export const app = 'ledger';
-export const volume = 'data';
-export const databaseNames = ['db', 'pg'] as const;
-
-/** What the releases of the soak differ in. */
-export interface Shape {
-  readonly version: number;
-  readonly database: (typeof databaseNames)[number];
-  /** The other one of `databaseNames` exists too, without a volume. */
-  readonly hasSpare: boolean;
-  /** Null: the database is in a temporary folder. */
-  readonly volume: string | null;
-}
 
 const installations = '/usr/lib/postgresql';
 
@@ -26,10 +11,6 @@ const installations = '/usr/lib/postgresql';
 export function postgresVersion(): string | null {
   const versions = existsSync(installations) ? readdirSync(installations) : [];
   return versions.find((version) => existsSync(join(installations, version, 'bin', 'initdb'))) ?? null;
-}
-
-export function otherName(database: Shape['database']): Shape['database'] {
-  return database === 'db' ? 'pg' : 'db';
 }
 
 const databaseScript = `set -eu
@@ -82,25 +63,4 @@ export function writeImage(folder: string, version: string): void {
     `executable: /bin/httpd\narguments: [-f, -p, "8080", -h, /www]\n${common}`,
   );
   ensureText(join(folder, 'config/database.yaml'), `executable: /bin/sh\narguments: [/database.sh]\n${common}`);
-}
-
-export function writeManifest(folder: string, shape: Shape): void {
-  const update = { watch: '1s', drain: '5s' };
-  const server = { config: '/config/web.yaml', files: [], port: 8080, memory: '128Mi', update };
-  const processes = {
-    web: { ...server, environ: { VERSION: `${shape.version}`, DATABASE: shape.database.toUpperCase() } },
-    [shape.database]: {
-      config: '/config/database.yaml',
-      files: [],
-      port: 5432,
-      memory: '256Mi',
-      'stop-signal': 'SIGINT',
-      update,
-      environ: { FOLDER: shape.volume === null ? '/tmp' : '/data' },
-      ...(shape.volume !== null && { volumes: { '/data': shape.volume } }),
-    },
-    ...(shape.hasSpare && { [otherName(shape.database)]: server }),
-  };
-  const manifest = { secrets: ['PGPASSWORD', 'TOKEN'], processes };
-  ensureText(join(folder, 'stellwerk.yaml'), stringify(manifest, { aliasDuplicateObjects: false }));
 }

@@ -33,7 +33,7 @@ export async function serveImages(cluster: Cluster, images: readonly OneLayerIma
 }
 
 /** skopeo would compress the layer, which takes seconds. */
-async function push(registry: string, image: OneLayerImage): Promise<void> {
+export async function push(registry: string, image: OneLayerImage): Promise<void> {
   const [repository, tag] = image.name.split(':');
   const base = `${registry}/v2/library/${repository}`;
   const upload = async (kind: string, body: Buffer) => {

@@ -49,7 +49,7 @@ else printf 'Status: 503 Unavailable\\r\\nContent-Type: text/plain\\r\\n\\r\\n%s
 fi
 `;
 
-function writeSqliteImage(folder: string): void {
+export function writeSqliteImage(folder: string): void {
   const programs = { busybox: findProgram('busybox') ?? '', sqlite3: findProgram('sqlite3') ?? '' };
   const linked = spawnSync('ldd', Object.values(programs), { encoding: 'utf8' }).stdout;
   for (const path of new Set(linked.match(/\/\S+(?= \()/g))) cpSync(realpathSync(path), join(folder, path));

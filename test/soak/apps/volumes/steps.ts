@@ -1,170 +1,242 @@
-// What happens to the volumes. Each step throws if a promise is broken, and otherwise returns what it has observed.
-import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+// What happens to the volumes. The judge compares the lost writes with what the commands have reported.
+import { execFile } from 'node:child_process';
+import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { formatBytes } from '../../../../src/base/quantities.ts';
-import type { AppHost } from '../../../support/cluster/app-host.ts';
-import type { DeployCluster } from '../../../support/cluster/deploy-cluster.ts';
 import { flipBit, numberedLines } from '../../../support/flip-bit.ts';
-import { picked } from '../draw.ts';
-import { seconds } from '../judge.ts';
-import { copied, volumeOf } from './databases.ts';
-import type { Acknowledged, Writer } from './writer.ts';
+import { followAdvice } from '../advice.ts';
+import { query } from '../client.ts';
+import type { Step, VolumeKind } from '../draw.ts';
+import { switchOff } from '../faults.ts';
+import { apps, type DatabaseApp, databaseApps, leasedApp } from '../history.ts';
+import { type SoakHost, volumesFolder } from '../host.ts';
+import type { Action, Operator } from '../operator.ts';
+import { dataUpToIn } from '../status.ts';
+import { copied } from './copies.ts';
 
-export interface Scene {
-  readonly cluster: DeployCluster;
-  readonly writers: readonly Writer[];
-  /** Of the database that the step is about. */
-  readonly writer: Writer;
-  /** From 0 to 1. It selects among the choices of the step. */
-  readonly pick: number;
-  readonly run: (line: string) => Promise<string>;
+const execute = promisify(execFile);
+/** The folders of the ledger's volumes, and their records. */
+const ledgerFiles = ['data', '.data.volume', 'log', '.log.volume'];
+
+async function moveTo(operator: Operator, app: DatabaseApp, to: SoakHost): Promise<void> {
+  await operator.run(`move ${(await operator.database(app)).subject} ${to.name}`);
+  const { home } = await operator.database(app);
+  if (home !== to) throw new Error(`the volume is on ${home.name} after a move to ${to.name}`);
 }
 
-export function refuse(writes: readonly Acknowledged[], what: string): void {
-  const [first] = writes;
-  if (first === undefined) return;
-  throw new Error(`${writes.length} writes ${what}; the first is ${first.id} of ${new Date(first.atMs).toISOString()}`);
-}
-
-async function move({ cluster, writer, pick, run }: Scene): Promise<string> {
-  const { database } = writer;
-  const from = await volumeOf(cluster, database);
-  const others = cluster.hosts.map(({ name }) => name).filter((name) => name !== from.host);
-  const to = picked(others, pick);
-  await run(`move ${database.app}/${database.process} ${to}`);
-  const { host } = await volumeOf(cluster, database);
-  if (host !== to) throw new Error(`the volume is on ${host} after a move to ${to}`);
-  return `from ${from.host} to ${to}, which had ${from.copies.some((copy) => copy.host === to) ? 'the' : 'no'} copy`;
+async function move(operator: Operator, { database: app, pick }: Step): Promise<string> {
+  const { home, copies } = await operator.database(app);
+  const to = operator.other(home, pick);
+  await moveTo(operator, app, to);
+  return `${app} from ${home.label} to ${to.label}, which had ${copies.some(({ host }) => host === to.name) ? 'the' : 'no'} copy`;
 }
 
 /** The id of a new snapshot, or a time shortly after one. */
-async function newMoment({ cluster, writer, pick, run }: Scene): Promise<string> {
+async function newMoment(operator: Operator, { database: app, pick }: Step): Promise<string> {
   if (pick < 0.5) {
-    const output = await run(`volume snapshot ${writer.database.app}`);
+    const output = await operator.run(`volume snapshot ${app}`);
     return /\d{8}T\d{6}-\w+/.exec(output)?.[0] ?? Promise.reject(new Error(`no snapshot is named: ${output}`));
   }
-  await copied(cluster, writer.database, Date.now());
+  await copied(operator, app);
   const atMs = Math.ceil(Date.now() / 1000) * 1000;
   await sleep(atMs + 1_000 - Date.now());
   return new Date(atMs).toISOString().replace('.000', '');
 }
 
-async function restore(scene: Scene): Promise<string> {
-  const { writer, run } = scene;
-  const beforeMs = Date.now();
-  const moment = await newMoment(scene);
-  const later = await writer.next();
-  const output = await run(`volume restore ${writer.database.app} --at ${moment}`);
+async function restore(operator: Operator, step: Step): Promise<string> {
+  const [app, fromMs] = [step.database, operator.nowMs()];
+  const moment = await newMoment(operator, step);
+  const momentMs = operator.nowMs();
+  const later = await operator.until(`a write to ${app}`, () =>
+    operator.history.requests.find((each) => each.app === app && each.sentAtMs >= momentMs && each.failure === null),
+  );
+  const loss = { app, fromMs, toMs: Infinity };
+  operator.history.losses.push(loss);
+  const output = await operator.run(`volume restore ${app} --at ${moment}`).finally(() => {
+    loss.toMs = operator.nowMs();
+  });
   if (output.includes('may not show one moment')) throw new Error(`the restore has mixed snapshots: ${output}`);
-  const afterMs = Date.now();
-  const lost = await writer.takeLost();
-  refuse(
-    lost.filter(({ atMs, sentAtMs }) => atMs < beforeMs || sentAtMs > afterMs),
-    'from before the snapshot or after the restore are lost',
-  );
-  if (!lost.includes(later)) throw new Error(`write ${later.id} is newer than the snapshot, but is still there`);
-  return `to ${moment}, ${lost.length} writes undone`;
+  const rows = await operator.until('the rows', () => query(operator.nextHost(), app, 'all'));
+  if (rows.includes(`${later.id}`)) throw new Error(`write ${later.id} is newer than the snapshot, but is still there`);
+  return `${app} to ${moment}`;
 }
 
-async function moveLost({ cluster, run }: Scene, { database: { app, process } }: Writer): Promise<string> {
-  await cluster.until(`the loss of ${app}/data`, async () =>
-    (await cluster.app(app)).warnings.some((text) => text.includes('which is lost')),
-  );
-  return run(`move ${app}/${process}`);
+/** Continues the database with its copy if the lost host has it. */
+async function continueWithout(operator: Operator, lost: SoakHost, app: DatabaseApp): Promise<void> {
+  const isWaiting = (text: string): boolean => text.includes('which is lost') && !text.includes('automatically');
+  const { subject } = await operator.database(app);
+  const next = await operator.until(`the loss of ${app}/data`, async () => {
+    const { storage = [], warnings } = await operator.app(app);
+    if (storage.some(({ name, host }) => name === 'data' && host !== lost.name)) return 'nothing';
+    // A leader that follows the lost host needs a moment to learn of the copies.
+    return warnings.some(isWaiting) && warnings.some((text) => text.includes(`move ${subject}`)) && 'move';
+  });
+  if (next === 'nothing') return;
+  const output = await operator.run(`move ${subject}`);
+  if (dataUpToIn(output) === null) throw new Error(`move reports no time: ${output}`);
 }
 
-/** Continues from the copy, and compares the losses with the time that `move` reports. */
-async function recover(scene: Scene, writer: Writer, destroyedAtMs: number): Promise<string> {
-  const { engine } = writer.database;
-  const output = await moveLost(scene, writer);
-  const [, day, time] = /present up to (\S+) (\S+) UTC/.exec(output) ?? [];
-  if (day === undefined) throw new Error(`move reports no time: ${output}`);
-  const upToMs = Date.parse(`${day}T${time}Z`);
-  const lost = await writer.takeLost();
-  refuse(
-    lost.filter(({ atMs, sentAtMs }) => atMs < upToMs || sentAtMs > destroyedAtMs),
-    `to ${engine} are lost, although move reports data up to ${time}`,
-  );
-  return `${engine} lost ${lost.length} writes with a copy of ${seconds(destroyedAtMs - upToMs)} before`;
+/** Gives the host a new disk, and lets it join again. `meanwhile` runs while it is off. */
+async function replace(operator: Operator, host: SoakHost, meanwhile: () => Promise<unknown>): Promise<void> {
+  const switchOn = await switchOff(operator, host);
+  try {
+    await operator.until(`the death of ${host.name}`, async () => {
+      const { leader, nodes = [] } = await operator.status();
+      return (
+        leader !== host.name && leader && nodes.some((each) => each.hostname === host.name && each.liveness === 'dead')
+      );
+    });
+    await meanwhile();
+    await operator.run(`forget ${host.name}`);
+    await host.install(operator.setting.packageFile);
+    await host.setUp(operator.nextHost());
+  } finally {
+    await switchOn();
+  }
 }
 
-async function destroy(scene: Scene, host: AppHost): Promise<string> {
-  const { cluster, writers, pick, run } = scene;
-  const homes = await Promise.all(writers.map(async ({ database }) => (await volumeOf(cluster, database)).host));
+async function destroy(operator: Operator, { pick }: Step, host: SoakHost): Promise<string> {
   // The step begins just after a transfer. The pause lets it strike at any moment up to the next one.
   await sleep(pick * 10_000);
-  await host.switchOff();
-  const destroyedAtMs = Date.now();
-  const formerId = await host.reinstall();
-  await cluster.leader();
-  const results = [host.name];
-  for (const [index, writer] of writers.entries())
-    if (homes[index] === host.name) results.push(await recover(scene, writer, destroyedAtMs));
-  await cluster.until(`the death of ${host.name}`, async () =>
-    (await cluster.entry.overview()).nodes.some(({ id, liveness }) => id === formerId && liveness === 'dead'),
-  );
-  await run(`forget ${host.name}`);
-  await host.switchOn();
-  await cluster.leader();
-  return results.join('; ');
+  await replace(operator, host, async () => {
+    for (const app of databaseApps) await continueWithout(operator, host, app);
+  });
+  return host.label;
 }
 
-async function destroyHolder(scene: Scene): Promise<string> {
-  const { cluster, writer } = scene;
-  return destroy(scene, cluster.host((await volumeOf(cluster, writer.database)).host));
-}
-
-async function destroyCopy(scene: Scene): Promise<string> {
-  const { cluster, writer } = scene;
-  const { copies } = await volumeOf(cluster, writer.database);
-  return destroy(scene, cluster.host(copies.find(({ state }) => state === 'current')?.host ?? ''));
-}
-
-/** The check after the step finds any write that the copies lack. */
-async function shutdown(scene: Scene): Promise<string> {
-  const { cluster, writers, writer, pick } = scene;
-  const host = cluster.host((await volumeOf(cluster, writer.database)).host);
-  const homes = await Promise.all(writers.map(async ({ database }) => (await volumeOf(cluster, database)).host));
+async function shutdown(operator: Operator, { database, pick }: Step): Promise<string> {
+  const { home } = await operator.database(database);
   await sleep(pick * 8_000);
-  await host.shutDown();
-  await cluster.leader();
-  for (const [index, each] of writers.entries()) if (homes[index] === host.name) await moveLost(scene, each);
-  await host.switchOn();
-  return host.name;
+  operator.isLossless = true;
+  const end = operator.begin('power cut', home);
+  await home.shutDown();
+  try {
+    for (const app of databaseApps) await continueWithout(operator, home, app);
+  } finally {
+    await home.switchOn().finally(end);
+  }
+  return home.label;
 }
 
 /** Damages a file of the copy, and moves the volume there. */
-async function flip({ cluster, writer, pick, run }: Scene): Promise<string> {
-  const { database } = writer;
-  const [file, word] = [`data/volumes/${database.app}/data/lines`, `line-${Date.now()}`];
-  const from = cluster.host((await volumeOf(cluster, database)).host);
-  writeFileSync(from.path(file), numberedLines(word));
-  const to = cluster.host(await copied(cluster, database, Date.now()));
-  flipBit(to.path('data/volumes'), `${word}-${1000 + Math.floor(pick * 4000)}`);
-  await run(`move ${database.app}/${database.process} ${to.name}`);
+async function flip(operator: Operator, { database: app, pick }: Step): Promise<string> {
+  const [file, word] = [join(volumesFolder, app, 'data/lines'), `line-${Date.now()}`];
+  writeFileSync((await operator.database(app)).home.path(file), numberedLines(word));
+  const to = await copied(operator, app);
+  flipBit(to.path(volumesFolder), `${word}-${1000 + Math.floor(pick * 4000)}`);
+  await moveTo(operator, app, to);
   if (readFileSync(to.path(file), 'utf8') !== numberedLines(word)) throw new Error(`${file} has changed`);
-  return `in the copy on ${to.name}`;
+  return `in the copy of ${app} on ${to.label}`;
 }
 
 /** Fills the pool from one volume, long enough for snapshots and copies to get the file. Writes may fail meanwhile. */
-async function fill({ cluster, writer }: Scene): Promise<string> {
-  const { database } = writer;
-  const host = cluster.host((await volumeOf(cluster, database)).host);
-  const file = host.path(`data/volumes/${database.app}/data/filler`);
-  await host.exec(['dd', 'if=/dev/zero', `of=${file}`, 'bs=1M', 'conv=fsync']);
-  const { size } = statSync(file);
+async function fill(operator: Operator, { database: app }: Step): Promise<string> {
+  const { home } = await operator.database(app);
+  const file = join(volumesFolder, app, 'data/filler');
+  // Reserving most of the pool takes no time, while writing it would.
+  const ballast = join(volumesFolder, '.ballast');
+  await home.run(`fallocate --length $(($(df --output=avail -k ${volumesFolder} | tail -n 1) - 500000))K ${ballast}`);
+  await home.run(`dd if=/dev/zero of=${file} bs=1M count=2100 conv=fsync`);
+  const { size } = statSync(home.path(file));
   await sleep(20_000);
-  rmSync(file);
-  return `${formatBytes(size)} on ${host.name}`;
+  await home.must(`rm -f ${file} ${ballast}`);
+  return `${formatBytes(size)} in ${app} on ${home.label}`;
 }
 
-export const volumeSteps = {
-  move,
-  restore,
-  shutdown,
-  'flip bit': flip,
-  'fill pool': fill,
-  'destroy holder': destroyHolder,
-  'destroy copy': destroyCopy,
+/** Copies the folders and their records, as rsync -a would. */
+async function copyLedger(from: string, to: string): Promise<void> {
+  mkdirSync(to, { recursive: true });
+  await execute('cp', ['-a', ...ledgerFiles.map((name) => join(from, name)), to]);
+}
+
+function ledgerOn(host: SoakHost): string {
+  return host.path(volumesFolder, 'ledger');
+}
+
+/** A folder that was copied by hand has no snapshots. A further move makes it a part of a pool again. */
+async function useFolder(operator: Operator, host: SoakHost, then: string | null, pick: number): Promise<void> {
+  await operator.run(`move ${(await operator.database()).subject} ${host.name}`);
+  if (then !== null) await operator.run(then);
+  await moveTo(operator, 'ledger', operator.other(host, pick));
+}
+
+async function moveByHand(operator: Operator, { pick }: Step): Promise<string> {
+  const { name, home } = await operator.database();
+  const next = operator.other(home, pick);
+  await operator.run(`scale ledger ${name}=0`);
+  await copyLedger(ledgerOn(home), ledgerOn(next));
+  await useFolder(operator, next, `scale ledger ${name}=auto`, pick);
+  return `from ${home.label} to ${next.label}`;
+}
+
+/** A folder that the database has outrun must not become the volume. The judge finds the writes that this would lose. */
+async function moveBack(operator: Operator, { pick }: Step): Promise<string> {
+  const { name, subject, home } = await operator.database();
+  const other = operator.other(home, pick);
+  await operator.run(`scale ledger ${name}=0`);
+  await copyLedger(ledgerOn(home), ledgerOn(other));
+  await operator.run(`scale ledger ${name}=auto`);
+  await sleep(3_000);
+  const { code, output } = await operator.attempt(`move ${subject} ${other.name}`);
+  if (code === 0) return 'the data was sent instead';
+  for (const each of ledgerFiles) rmSync(join(ledgerOn(other), each), { recursive: true });
+  if (code !== 1) throw new Error(`the move to an outdated copy ended with ${code}:\n${output}`);
+  return 'refused';
+}
+
+/** The host starts before the disk with the volumes is there. */
+async function hideVolumes(operator: Operator, { lastsMs }: Step): Promise<string> {
+  const { home } = await operator.database();
+  const switchOn = await switchOff(operator, home);
+  renameSync(home.poolFile, `${home.poolFile}.away`);
+  // For a missing file, mount(8) would take the loop device of another host whose file has the same path.
+  writeFileSync(home.poolFile, Buffer.alloc(2 ** 20));
+  try {
+    await switchOn();
+    await sleep(lastsMs / 2);
+    await operator.awaitProblem('volume-lost');
+  } finally {
+    renameSync(`${home.poolFile}.away`, home.poolFile);
+    await followAdvice(operator, ({ command }) => command === 'stellwerk pool mount');
+    await home.must('stellwerk pool mount');
+  }
+  return home.label;
+}
+
+/** If the host has the ledger, the operator rescues its volumes from the old disk and brings them back later. */
+async function reinstall(operator: Operator, { pick }: Step, host: SoakHost): Promise<string> {
+  const isHome = host === (await operator.database()).home;
+  const [disk, rescued] = [join(operator.setting.dir, 'old-disk'), join(operator.setting.dir, 'rescued')];
+  await replace(operator, host, async () => {
+    await continueWithout(operator, host, leasedApp);
+    if (!isHome) return;
+    const script = 'mkdir -p "$2"; rm -rf "$3"; mount -o loop "$1" "$2" && cp -a "$2/ledger" "$3"';
+    await execute('unshare', ['--mount', 'sh', '-c', script, 'sh', host.poolFile, disk, rescued]);
+  });
+  if (!isHome) return host.label;
+  await operator.awaitProblem('volume-lost');
+  await copyLedger(rescued, ledgerOn(host));
+  await useFolder(operator, host, null, pick);
+  return `${host.label}, with the rescued volumes`;
+}
+
+const databases = ['ledger/db', leasedApp];
+
+export const volumeActions: Readonly<Record<VolumeKind, Action>> = {
+  move: { mayStop: databases, run: move },
+  restore: { mayStop: databases, run: restore },
+  shutdown: { mayStop: databases, run: shutdown },
+  // The search for the bit also stalls the client.
+  'flip bit': { mayStop: databases, mayFail: apps, run: flip },
+  'fill pool': { mayStop: databases, mayFail: databaseApps, run: fill },
+  'destroy holder': {
+    run: async (operator, step) => destroy(operator, step, (await operator.database(step.database)).home),
+  },
+  'destroy copy': { run: async (operator, step) => destroy(operator, step, await copied(operator, step.database, 0)) },
+  'move by hand': { mayStop: ['ledger/db'], run: moveByHand },
+  'move back': { mayStop: ['ledger/db'], run: moveBack },
+  'hide volumes': { run: hideVolumes },
+  reinstall: { mayStop: ['ledger/db'], run: reinstall },
 };
-export type VolumeStep = keyof typeof volumeSteps;
