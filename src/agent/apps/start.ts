@@ -216,6 +216,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     facts: () => ({
       host: [...host.problems, ...storage.problems()],
       router: router.problems(),
+      overload: router.overload(),
       paths: { hostname: peers.self.hostname, peers: paths.blocked() },
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),

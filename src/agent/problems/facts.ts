@@ -1,6 +1,7 @@
 import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
+import type { Overload } from '../../apps/router/overload.ts';
 import type { BackupsView } from '../../apps/storage/backup/api.ts';
 import type { KeeperList } from '../../apps/storage/pool/api.ts';
 import type { KeptFile } from '../../base/stored-file.ts';
@@ -121,6 +122,7 @@ export interface ElectionFacts {
 export interface AppsFacts {
   readonly host: readonly string[];
   readonly router: readonly string[];
+  readonly overload?: Overload | null;
   /** The name of this host, and the hosts to which its paths are blocked. */
   readonly paths?: { readonly hostname: string; readonly peers: readonly BlockedPeer[] };
   /** Null unless this node leads. */

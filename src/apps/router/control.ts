@@ -77,7 +77,7 @@ export function nginxControl(
   return {
     features() {
       rendered = installed();
-      return { ...rendered, processes: upgrade.processes() };
+      return { ...rendered, processes: upgrade.processes(), lost_workers: upgrade.lostWorkers() };
     },
     async followProgram() {
       followFeatures();

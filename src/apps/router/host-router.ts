@@ -7,9 +7,11 @@ import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
 import type { RouterRole } from '../model/sites.ts';
 import { isRestricted } from './blocks.ts';
+import { type HostResources, hostResources, type RouterLimits, routerLimits } from './capacity.ts';
 import { type ControlOptions, nginxControl } from './control.ts';
 import { routerFolders, routerPath } from './layout.ts';
 import type { NginxFeatures } from './nginx.ts';
+import { type Overload, overloadWatch } from './overload.ts';
 import { removeOtherPasswords, writePasswords } from './passwords.ts';
 import { writePauses } from './pause.ts';
 import { type RequestLogs, requestLogs } from './request-logs.ts';
@@ -22,10 +24,18 @@ export interface RouterTarget extends Pick<RouterRole, 'paused' | 'files'> {
   readonly isDrained: boolean;
 }
 
+export interface HostRouterOptions extends ControlOptions {
+  readonly log: (line: string) => void;
+  /** Default: those of this host. */
+  readonly resources?: HostResources;
+}
+
 export interface HostRouter extends Pick<RequestLogs, 'requests' | 'takeAnswers' | 'metrics'> {
   /** Sets the files that select samples. */
   sample(files: readonly string[]): void;
   features(): NginxFeatures;
+  limits(): RouterLimits;
+  overload(): Overload | null;
   want(wanted: RouterTarget): void;
   /** The configuration may have been rendered. */
   wake(): void;
@@ -42,14 +52,13 @@ const pausesMs = { changing: 50, settled: 1_000 };
 const patienceMs = 20_000;
 const probeMs = 5_000;
 
-export function hostRouter(
-  settings: HostSettings,
-  router: RouterSettings,
-  options: ControlOptions & { readonly log: (line: string) => void },
-): HostRouter {
+export function hostRouter(settings: HostSettings, router: RouterSettings, options: HostRouterOptions): HostRouter {
   const control = nginxControl(settings, router, options);
-  const logs = requestLogs(settings);
+  const { resources = hostResources() } = options;
+  const overload = overloadWatch();
+  const logs = requestLogs(settings, overload.note);
   const loop = repeater(step, (problem) => options.log(`router: ${problem}`));
+  let limits = routerLimits(resources, 0);
   let wanted: RouterTarget | null = null;
   let written: RouterTarget | null = null;
   let missingImages: readonly MissingImage[] = [];
@@ -121,6 +130,7 @@ export function hostRouter(
       if (logs.rotate()) await control.reopenLogs();
       await control.reloadIfDue();
     }
+    if (written !== null) await overload.measure(written.routing, limits);
     if (isServing()) changedAtMs = performance.now();
     return isServing() || isLate() ? pausesMs.settled : pausesMs.changing;
   }
@@ -131,8 +141,11 @@ export function hostRouter(
 
   return {
     features: control.features,
+    limits: () => limits,
+    overload: overload.current,
     want(next) {
       wanted = next;
+      limits = routerLimits(resources, new Set(locationsOf(next.routing).flatMap(({ door }) => door ?? [])).size);
       changedAtMs = performance.now();
       loop.wake();
     },

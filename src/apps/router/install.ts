@@ -6,6 +6,7 @@ import type { MasterConfig } from '../../lithos/config/master-config.ts';
 import { makeHostImage } from '../../lithos/instance/host-image.ts';
 import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
+import { openFiles } from './capacity.ts';
 import { inContainer } from './layout.ts';
 
 export interface RouterInstallation {
@@ -77,7 +78,7 @@ environ:
   PATH: /usr/bin:/bin
   # nginx takes these descriptors as its listening sockets.
   NGINX: "${sockets.map(({ fd }) => `${fd};`).join('')}"
-fileno-limit: 16384
+fileno-limit: ${openFiles}
 restart-timeout: 0.2
 restart-timeout-max: 2
 tcp-ports:

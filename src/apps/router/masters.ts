@@ -4,8 +4,17 @@ import { childrenOf } from '../../lithos/daemons/threads.ts';
 
 /** Whether the workers of more than one earlier configuration still finish their connections. */
 export function hasManyOldWorkers(pid: number): boolean {
-  const titles = childrenOf(pid).map((worker) => procText(`${worker}/cmdline`));
-  return 2 * titles.filter((title) => title.includes('is shutting down')).length > titles.length;
+  const workers = childrenOf(pid);
+  return 2 * workers.filter(isOld).length > workers.length;
+}
+
+/** The workers of the configuration that the master has read last. */
+export function currentWorkersOf(pid: number): readonly number[] {
+  return childrenOf(pid).filter((worker) => procText(`${worker}/cmdline`) !== '' && !isOld(worker));
+}
+
+function isOld(worker: number): boolean {
+  return procText(`${worker}/cmdline`).includes('is shutting down');
 }
 
 /** The program and the libraries that the process runs although other files have taken their place. */

@@ -12,9 +12,11 @@ export type NginxFeatures = {
   readonly before_1_20?: true;
   /** The processes of the sandbox. There are several while a new program takes over. */
   readonly processes: readonly string[];
+  /** See lost-workers.ts. */
+  readonly lost_workers: number;
 };
 
-type ProgramFeatures = Omit<NginxFeatures, 'processes'>;
+type ProgramFeatures = Omit<NginxFeatures, 'processes' | 'lost_workers'>;
 
 const minVersion = '1.18.0';
 
@@ -26,7 +28,7 @@ export function nginxProblem(program: string): string | null {
   if (!build.includes('nginx version')) return `${program} is missing or is not nginx (apt-get install nginx)`;
   if (!isAtLeast(build, minVersion)) return `${program} is too old: the router needs nginx ${minVersion} or newer`;
   if (!build.includes('--with-http_ssl_module')) return `${program} was built without http_ssl_module`;
-  const [, missing] = /--without-(http_(?:geo|limit_req)_module)/.exec(build) ?? [];
+  const [, missing] = /--without-(http_(?:geo|limit_conn|limit_req)_module)/.exec(build) ?? [];
   return missing === undefined ? null : `${program} was built without ${missing} (apt-get install nginx-core)`;
 }
 

@@ -25,6 +25,7 @@ export interface RequestLogs {
 
 interface AppLog {
   readonly tail: LogTail;
+  readonly noteLines: (lines: string) => void;
   readonly byProcess: ReadonlyMap<string, RequestCounts>;
   /** Null after new lines. */
   metrics: readonly OwnMetric[] | null;
@@ -32,7 +33,11 @@ interface AppLog {
 
 export const fullLogBytes = 16 * 1024 * 1024;
 
-export function requestLogs(settings: Pick<HostSettings, 'state'>): RequestLogs {
+/** `noteLines` also gets all new lines. */
+export function requestLogs(
+  settings: Pick<HostSettings, 'state'>,
+  noteLines: (app: string, lines: string) => void = () => {},
+): RequestLogs {
   const apps = new Map<string, AppLog>();
   const changes = logChanges(routerPath(settings, 'log'));
   /** The apps whose logs may have lines that are not counted, or may need a rotation. */
@@ -60,6 +65,7 @@ export function requestLogs(settings: Pick<HostSettings, 'state'>): RequestLogs 
         const known = apps.get(app);
         apps.set(app, {
           tail: known?.tail ?? new LogTail(requestLogOf(settings, app)),
+          noteLines: (lines) => noteLines(app, lines),
           byProcess: new Map(own.map(({ process }) => [process, known?.byProcess.get(process) ?? new RequestCounts()])),
           metrics: null,
         });
@@ -107,6 +113,7 @@ function read(log: AppLog): number {
   return log.tail.read((text) => {
     log.metrics = null;
     countLines(text, log.byProcess);
+    log.noteLines(text);
   });
 }
 

@@ -8,14 +8,14 @@ import { type CertificateOptions, startCertificates } from '../certificates/star
 import type { SiteVersions } from '../host/route-progress.ts';
 import type { CertificateView } from '../model/api.ts';
 import type { RouterRole } from '../model/sites.ts';
-import type { ControlOptions } from './control.ts';
-import { type HostRouter, hostRouter } from './host-router.ts';
+import { type HostRouter, type HostRouterOptions, hostRouter } from './host-router.ts';
+import type { Overload } from './overload.ts';
 import type { Requests } from './request-counts.ts';
 import { type Routing, routingOf } from './routing.ts';
 import type { Answers } from './samples.ts';
 import { type RouterFacts, routerVariables } from './variables.ts';
 
-export interface RouterOptions extends ControlOptions, CertificateOptions {
+export interface RouterOptions extends HostRouterOptions, CertificateOptions {
   /** Also on a host without a router, which may have to order certificates. Null: not known. */
   readonly role: () => (RouterRole & { readonly drained?: boolean }) | null;
   /** Reports new settings, a new schedule and the end of a render. Returns a function that unsubscribes. */
@@ -41,6 +41,8 @@ export interface Router {
   versions(): SiteVersions;
   /** Complete sentences. */
   problems(): readonly string[];
+  /** Null: it has not refused a request lately. */
+  overload(): Overload | null;
   stop(): void;
 }
 
@@ -92,7 +94,12 @@ export function startRouter(options: RouterOptions): Router {
       // The strict template fails without these values, so nginx keeps the sites that it has.
       if (host === null || seen.role === null) return {};
       const thumbprint = certificates.thumbprint();
-      const facts = { features: host.features(), certificates: certificates.files(), thumbprint };
+      const facts = {
+        features: host.features(),
+        limits: host.limits(),
+        certificates: certificates.files(),
+        thumbprint,
+      };
       if (made?.routing !== routing || !isDeepStrictEqual(made.facts, facts))
         made = { routing, facts, variables: routerVariables(routing, facts) };
       return made.variables;
@@ -110,6 +117,7 @@ export function startRouter(options: RouterOptions): Router {
       return host?.versions() ?? { prepared: null, answered: null };
     },
     problems: () => [routing.problems, host?.problem() ?? [], certificates.warnings()].flat(),
+    overload: () => host?.overload() ?? null,
     stop() {
       isStopped = true;
       unsubscribe();

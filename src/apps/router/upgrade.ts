@@ -8,7 +8,8 @@ import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
 import { routerPath } from './layout.ts';
-import { hasManyOldWorkers, replacedFilesOf, stampOf } from './masters.ts';
+import { workerWatch } from './lost-workers.ts';
+import { currentWorkersOf, hasManyOldWorkers, replacedFilesOf, stampOf } from './masters.ts';
 import { nginxProblem } from './nginx.ts';
 import { firstRoster, type Master, processesOf, type Roster, step, upgradeFrom } from './upgrade-step.ts';
 
@@ -26,12 +27,14 @@ export interface Upgrader {
   /** True while the configuration may be meant for another program than the one that serves. */
   isChanging(): boolean;
   hasManyOldWorkers(): boolean;
+  /** How often a worker has ended without a reload. */
+  lostWorkers(): number;
   /** Returns whether the serving master has received the signal. */
   signal(name: NodeJS.Signals, whom: 'serving' | 'all'): Promise<boolean>;
   problem(): string | null;
 }
 
-/** At rest, a look reads two files of /proc. */
+/** At rest, a look reads a few files of /proc. */
 const restMs = 5_000;
 
 export function upgrader(settings: HostSettings, program: string, { treeStatus, rerender }: UpgradeOptions): Upgrader {
@@ -39,6 +42,7 @@ export function upgrader(settings: HostSettings, program: string, { treeStatus, 
   const closingFile = routerPath(settings, 'closing');
   const loadedFile = routerPath(settings, 'loaded.conf');
   let state = upgradeFrom(readRoster(rosterFile), performance.now());
+  const workers = workerWatch();
   let containers: readonly ContainerStatus[] = [];
   let lookedAtMs = Number.NEGATIVE_INFINITY;
   /** What the serving nginx has loaded. Each container overwrites the file when it starts. */
@@ -72,6 +76,7 @@ export function upgrader(settings: HostSettings, program: string, { treeStatus, 
     lookedAtMs = performance.now();
     await findContainers();
     const pid = servingPid();
+    if (workers.look(pid, pid === null ? [] : currentWorkersOf(pid))) rerender();
     const replaced = pid === null ? [] : replacedFilesOf(pid);
     const stamp = replaced.length === 0 ? null : stampOf([program, ...replaced]);
     const masters = new Map(containers.map((container) => [container.process, masterOf(container)]));
@@ -105,8 +110,10 @@ export function upgrader(settings: HostSettings, program: string, { treeStatus, 
       const pid = servingPid();
       return pid !== null && hasManyOldWorkers(pid);
     },
+    lostWorkers: workers.losses,
     async signal(name, whom) {
       await findContainers();
+      if (name === 'SIGHUP') workers.forget();
       if (whom === 'all') send(name, state.roster.retiring);
       const pid = servingPid();
       return pid !== null && process.kill(pid, name);

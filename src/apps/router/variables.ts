@@ -8,12 +8,14 @@ import {
   stickyAddresses,
 } from '../../lithos/doors/api.ts';
 import { appPagesOf, blocksOf, definitionsOf, isRestricted } from './blocks.ts';
+import type { RouterLimits } from './capacity.ts';
 import { anyDomain } from './names.ts';
 import type { NginxFeatures } from './nginx.ts';
 import { locationsOf, type Routing, type Server } from './routing.ts';
 
 export interface RouterFacts {
   readonly features: NginxFeatures;
+  readonly limits: RouterLimits;
   /** The name of the file with certificate and key, by domain. */
   readonly certificates: Readonly<Record<string, string>>;
   /** Of the ACME account. */
@@ -35,7 +37,10 @@ function spellingsOf(name: string): readonly string[] {
 }
 
 /** `machine.router` of templates. */
-export function routerVariables(routing: Routing, { features, certificates, thumbprint }: RouterFacts): JsonObject {
+export function routerVariables(
+  routing: Routing,
+  { features, limits, certificates, thumbprint }: RouterFacts,
+): JsonObject {
   const hasDefault = routing.servers.some(({ domain }) => domain === anyDomain);
   const files = new Map(Object.entries(certificates));
   const all = locationsOf(routing);
@@ -44,6 +49,7 @@ export function routerVariables(routing: Routing, { features, certificates, thum
     ...features,
     version: routing.version,
     thumbprint,
+    limits,
     forged_headers: ownHeaders.flatMap((name) => spellingsOf(name).slice(1)),
     addresses: {
       first: doorAddress,

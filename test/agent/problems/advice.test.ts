@@ -41,6 +41,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   firewall: [{ fix: 'accept the packets' }],
   'path-blocked': [{ where: 'web2', ports: 'TCP 8379' }],
   'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel, outdated: [] })),
+  'router-full': [app],
   'instance-failing': [{ name: 'shop/web', end: 'other', hints: [] }],
   'out-of-memory': [{ hints: [] }],
   'instance-missing': [{ waitsFor: undefined }, { waitsFor: undefined, unconfirmed: true }],

@@ -6,7 +6,7 @@ import type { Server, Socket } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createGunzip } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { RouterOptions } from '../../../src/apps/model/router-options.ts';
 import type { Site } from '../../../src/apps/model/sites.ts';
 import { requestLogOf } from '../../../src/apps/router/layout.ts';
@@ -62,6 +62,9 @@ const sites = {
     },
   }),
 };
+
+/** An app may have 32 open requests, and all together 44. */
+const resources = { workers: 1, memoryBytes: 4 * 1024 * 1024, sourcePorts: 28_232 };
 
 let host: RouterHost;
 const programs: Server[] = [];
@@ -153,7 +156,7 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
     }
     listen(http2Program(), http2Door, addresses.first);
     listen(http2Program(), farHttp2Door, addresses.third);
-    host = await routerHost({ ...alone(), reloadPauseMs: 0 });
+    host = await routerHost({ ...alone(), reloadPauseMs: 0, resources });
     const names = ['plain', 'brief', 'raw', 'locked', 'office', 'spa', 'headers'];
     for (const name of names) {
       for (const file of ['index', ...Object.keys(pages)]) host.put(`apps/${name}/a/site/${file}.html`, `page ${file}`);
@@ -402,6 +405,41 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
     expect((await seen('http://secure.test/', { headers })).headers['x-forwarded-proto']).toBe('https');
     expect((await seen('http://plain.test/', { headers })).headers['x-forwarded-proto']).toBe('http');
     expect(await statusOf('http://secure.test/', { headers: { 'x-forwarded-proto': 'http' } })).toBe(308);
+  });
+
+  it('keeps a reserve for each door while other apps have all connections, and names them', async () => {
+    const held: IncomingMessage[] = [];
+    /** Returns the number of streams that were accepted. */
+    async function fill(name: string): Promise<number> {
+      for (let count = 0; ; count++) {
+        const answer = await answerTo(name, '/begin', { accept: 'application/json, text/event-stream' });
+        if (answer.statusCode === 200) held.push(answer.on('error', () => {}));
+        else {
+          expect([answer.statusCode, answer.headers['retry-after']]).toEqual([503, '5']);
+          expect(await textOf(answer)).toContain('has too many open requests');
+          return count;
+        }
+      }
+    }
+    onTestFinished(() => {
+      for (const answer of held) answer.destroy();
+    });
+    const first = await fill('sticky.test');
+    expect(first).toBeGreaterThan(32);
+    const overload = await until(host.router.overload);
+    expect(overload).toMatchObject({ refused: ['sticky'], app: 32, shared: 44 });
+    expect(overload.holders[0]?.app).toBe('sticky');
+    expect(await fill('headers.test')).toBeGreaterThan(8);
+    // The apps of this file share a door, whose reserve is now taken. These have others.
+    expect((await ask('http://http2.test/', { method: 'PUT', body: 'all' })).text).toBe('all');
+    expect(await statusOf('http://http2.test/')).toBe(200);
+    expect(await statusOf('http://plain.test/files/')).toBe(200);
+    // This frees only the reserve.
+    for (const answer of held.splice(first + 44 - 32)) answer.destroy();
+    await until(async () => (await statusOf('http://plain.test/')) === 200);
+    await until(async () => (await ask('http://plain.test/echo', { ...gzip, method: 'POST', body: 'a' })).text === 'a');
+    await until(async () => (await ask('http://raw.test/echo', { method: 'POST', body: 'b' })).text === 'b');
+    await until(async () => (await statusOf('http://locked.test/')) === 401);
   });
 
   it('reports a restricted app that an older template does not serve', async () => {

@@ -3,6 +3,7 @@ import { adviceText } from '../../../base/advice.ts';
 import type { Severity } from '../../../base/severity.ts';
 import { appKinds } from './apps.ts';
 import { clusterKinds } from './cluster.ts';
+import { connectionKinds } from './connections.ts';
 import { containerKinds } from './containers.ts';
 import { daemonKinds } from './daemons.ts';
 import { damageKinds } from './damage.ts';
@@ -22,6 +23,7 @@ export const problemKinds = {
   ...daemonKinds,
   ...diskKinds,
   ...networkKinds,
+  ...connectionKinds,
   ...containerKinds,
   ...schedulingKinds,
   ...appKinds,

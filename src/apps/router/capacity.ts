@@ -1,0 +1,62 @@
+// Divides the connections of the router among the apps. The unit is an open request, which takes two connections: one
+// from the client, and one to the program.
+import { cpus, totalmem } from 'node:os';
+import { stickyAddresses } from '../../lithos/doors/api.ts';
+import { readIfThere } from '../../lithos/instance/state-dirs.ts';
+
+export interface HostResources {
+  /** nginx starts one for each processor. */
+  readonly workers: number;
+  readonly memoryBytes: number;
+  /** The size of net.ipv4.ip_local_port_range. */
+  readonly sourcePorts: number;
+}
+
+/** `machine.router.limits` of templates. */
+export type RouterLimits = {
+  readonly worker_connections: number;
+  /** The open requests of one app. */
+  readonly app: number;
+  /** Those of all programs together. */
+  readonly shared: number;
+  /** Those of each door beyond the two limits, in each worker. */
+  readonly reserve: number;
+  /** The part of `reserve` for each sticky address. */
+  readonly sticky_reserve: number;
+};
+
+/** Of each process of nginx. Only a restart could change it. */
+export const openFiles = 16_384;
+/** An idle stream with TLS, including the kernel's share. */
+const requestBytes = 32 * 1024;
+/** nginx counts in 16 bits. */
+const maxLimit = 65_535;
+/** Even a host with one app keeps reserves for this many, so that the next deployments do not shrink them. */
+const minDoors = 6;
+const minReserve = 4;
+
+export function hostResources(): HostResources {
+  const range = readIfThere('/proc/sys/net/ipv4/ip_local_port_range') ?? '32768 60999';
+  const [first = 0, last = 0] = range.split(/\s+/).map(Number);
+  return { workers: Math.max(1, cpus().length), memoryBytes: totalmem(), sourcePorts: last - first + 1 };
+}
+
+/**
+ * One app may take half of the capacity, and all together 11/16. The reserves have 3/16. The rest is for connections
+ * without a request, for logs and files, and for workers that get more than their share.
+ */
+export function routerLimits({ workers, memoryBytes, sourcePorts }: HostResources, doors: number): RouterLimits {
+  const capacity = Math.min((workers * openFiles) / 2, memoryBytes / 2 / requestBytes);
+  // Each address of a door has all source ports. The search for one of the last would slow the worker down.
+  const perAddress = (sourcePorts * 7) / 8;
+  const shared = Math.min((capacity * 11) / 16, maxLimit);
+  const reserve = Math.min(((capacity * 7) / 8 - shared) / Math.max(doors, minDoors), perAddress);
+  const ofWorker = Math.max(minReserve, Math.floor(reserve / workers));
+  return {
+    worker_connections: Math.min(openFiles, Math.max(openFiles / 2, Math.ceil((2 * capacity) / workers))),
+    app: Math.floor(Math.min(capacity / 2, 2 * perAddress, shared)),
+    shared: Math.floor(shared),
+    reserve: ofWorker,
+    sticky_reserve: Math.ceil(ofWorker / stickyAddresses.length),
+  };
+}

@@ -1,0 +1,61 @@
+import { describe, expect, it } from 'vitest';
+import { routerFullFindings } from '../../src/agent/problems/connections.ts';
+import { routerLimits } from '../../src/apps/router/capacity.ts';
+import { workerWatch } from '../../src/apps/router/lost-workers.ts';
+import { holdersIn } from '../../src/apps/router/overload.ts';
+
+const limitsOf = (workers: number, gib: number, doors = 1, sourcePorts = 28_232) =>
+  routerLimits({ workers, memoryBytes: gib * 1024 ** 3, sourcePorts }, doors);
+
+describe('the limits of the router', () => {
+  it.each([
+    [1, 0.5],
+    [2, 1],
+    [8, 16],
+    [16, 32],
+    [64, 256],
+  ])('give one app what version 0.3.0 gave it with %i processors and %f GiB', (workers, gib) => {
+    const { app, reserve } = limitsOf(workers, gib);
+    // Its workers had 8192 connections each, and a stream went to one of two addresses.
+    expect(app + workers * reserve).toBeGreaterThanOrEqual(Math.min(workers * 4_096, 2 * 28_232));
+  });
+
+  it('fit into the workers together with all reserves, and into the counters of nginx', () => {
+    for (const workers of [1, 2, 12, 64]) {
+      for (const doors of [1, 20, 300]) {
+        const { worker_connections, app, shared, reserve } = limitsOf(workers, 64, doors);
+        expect(2 * (shared + workers * doors * reserve)).toBeLessThan(workers * worker_connections);
+        expect(app).toBeLessThan(shared);
+        expect(shared).toBeLessThan(2 ** 16);
+      }
+    }
+  });
+
+  it('are lower on a host with little memory or few source ports', () => {
+    expect([limitsOf(4, 4), limitsOf(4, 1), limitsOf(4, 4, 1, 4_000)].map(({ app }) => app)).toEqual([
+      16_384, 8_192, 7_000,
+    ]);
+  });
+});
+
+it('blames the app that has the connections, and not the one that is refused', () => {
+  const line = (port: string, state: string): string =>
+    `   7: 0200520A:9C40 0400520A:${port} ${state} 00000000:00000000 00:00000000\n`;
+  const sockets =
+    line('4E20', '01').repeat(9) + line('4E21', '01') + line('4E21', '06').repeat(20) + line('0050', '01');
+  const doors = [20_000, 20_001].map((door, index) => ({ door, app: index === 0 ? 'chat' : 'shop' }));
+  const overload = { refused: ['shop'], holders: holdersIn(sockets, doors, 12), app: 8, shared: 12 };
+  expect(routerFullFindings({ apps: { host: [], router: [], state: null, overload } })).toMatchObject([
+    { app: 'chat', message: expect.stringContaining('for shop, because too many are open: chat has 9. The limits') },
+  ]);
+});
+
+it('renames the counters if a worker is lost, but not after a reload or a restart', () => {
+  let nowMs = 0;
+  const watch = workerWatch(() => nowMs);
+  expect([watch.look(1, [2, 3]), watch.look(1, [2, 4]), watch.look(1, [2, 4])]).toEqual([false, true, false]);
+  watch.forget();
+  watch.look(1, [2, 4]);
+  nowMs += 5_000;
+  expect([watch.look(1, [5, 6]), watch.look(7, [8, 9]), watch.losses()]).toEqual([false, false, 1]);
+});
