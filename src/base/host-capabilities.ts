@@ -34,10 +34,12 @@ export const capabilities = {
   snapshots: { level: 2, what: 'snapshots' },
   stages: { level: 2, what: 'stages' },
   'take-from': { level: 2, what: 'moves of domains' },
+  'test-door': { level: 2, what: 'the door for tests of paths' },
   tunnel: { level: 2, what: 'the tunnel' },
   ui: { level: 2, what: 'the web UI through this command' },
   'backup-stops': { level: 3, what: 'stops for backups that the scheduler orders' },
   disk: { level: 3, what: 'the report of its disk' },
+  sightings: { level: 3, what: 'the tests of hosts whose agent is silent' },
   'volume-orders': { level: 3, what: 'renames and removals of volumes that the scheduler completes' },
 } as const satisfies Record<string, { readonly level: number; readonly what: string }>;
 

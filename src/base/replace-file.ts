@@ -60,7 +60,9 @@ export async function writeDurably(
   mode = 0o640,
 ): Promise<void> {
   const temporary = `${path}.new`;
-  const file = await promises.open(temporary, 'w', mode);
+  // A link that another user has put there must not be followed.
+  await promises.rm(temporary, { force: true });
+  const file = await promises.open(temporary, 'wx', mode);
   try {
     await (typeof content === 'function' ? content(file) : file.writeFile(content));
     await file.sync();

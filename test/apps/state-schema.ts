@@ -4,6 +4,7 @@
 import type { UpdateStep } from '../../src/apps/model/api.ts';
 import type { Mark } from '../../src/apps/model/mark.ts';
 import type { Program, Release, ReleaseProcess, ReleaseRoute, VolumeStorage } from '../../src/apps/model/release.ts';
+import type { Silence } from '../../src/apps/model/sighting.ts';
 import type {
   AppState,
   AppsState,
@@ -394,6 +395,7 @@ const host = record<HostState>({
   shutting_down: flag,
   pool: flag,
   lost: optional(number),
+  silence: optional(record<Silence>({ since: number, presence: optional(oneOf('serving', 'running', 'absent')) })),
   tunnel: optional(
     record<TunnelState>({
       address: text,

@@ -5,7 +5,7 @@ import type { Problem } from '../problems/problem.ts';
 
 /** A problem as receivers get it. Version 0.2.0 omits the optional fields. */
 export interface Alert
-  extends Pick<Problem, 'kind' | 'severity' | 'host' | 'message' | 'advice' | 'since' | 'lostHosts'>,
+  extends Pick<Problem, 'kind' | 'severity' | 'host' | 'message' | 'advice' | 'since' | 'lostHosts' | 'from'>,
     Partial<Pick<Problem, 'app' | 'page' | 'output'>> {
   /** A line for each problem that it explains. */
   readonly symptoms?: readonly string[];
@@ -26,7 +26,7 @@ const max = { text: 500, labels: 12, label: 120, lines: 10, line: 200 } as const
 
 /** `key` identifies the problem. Another severity makes another alert, so that receivers learn of it. */
 export function alertOf(key: string, problem: Problem, labels: Alert['labels'], origin: string | null): Alert {
-  const { kind, severity, host, since, app, page, output, lostHosts } = problem;
+  const { kind, severity, host, since, app, page, output, lostHosts, from } = problem;
   const pairs = Object.entries(labels).filter(([name]) => name !== '__name__');
   return {
     // Only the leader sees these problems of apps. They stay the same under the next one.
@@ -40,6 +40,7 @@ export function alertOf(key: string, problem: Problem, labels: Alert['labels'], 
     page,
     output: output.slice(-max.lines).map((line) => redactCredentials(line).slice(0, max.line)),
     ...(lostHosts !== undefined && { lostHosts }),
+    ...(from !== undefined && { from }),
     message: problem.message.slice(0, max.text),
     advice: problem.advice.slice(0, max.text),
     labels: Object.fromEntries(

@@ -1,6 +1,6 @@
 // The sender waits in three cases, so that one cause makes one notification.
 import { groupByCause } from '../problems/causes.ts';
-import { causesOf, declarationOf, isKind } from '../problems/kinds/all.ts';
+import { causesOf, declarationOf } from '../problems/kinds/all.ts';
 import { type Alert, groupIdOf } from './alert.ts';
 
 /** By the id of an alert: the number of a round. */
@@ -34,7 +34,7 @@ export interface Seen {
 }
 
 export function patienceAfter(before: Patience, { firing, active, delivered }: Seen, round: number): Patience {
-  const symptoms = groupByCause(firing).flatMap((group) => (isKind(group.cause, 'node-gone') ? group.symptoms : []));
+  const symptoms = groupByCause(firing).flatMap((group) => (causesOf(group.cause.kind).isLoss ? group.symptoms : []));
   return {
     first: new Map(firing.map(groupIdOf).map((id) => [id, before.first.get(id) ?? round])),
     explained: new Map([

@@ -1,4 +1,5 @@
 import { type HostNotes, killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
+import { type Reach, reachWarnings } from '../../apps/host/reach-view.ts';
 import type { AllUsageView, AppsView, AppView } from '../../apps/model/api.ts';
 import { drillText } from '../../apps/model/drill.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
@@ -37,6 +38,7 @@ export interface AppRoutesOptions {
   /** What the release that an app has got at this time has changed. */
   readonly changesOf: (app: string, atMs: number) => readonly string[] | undefined;
   readonly doors: () => DoorTable | null;
+  readonly reach: () => Reach;
   readonly notes: (state: AppsState) => Promise<ReadonlyMap<string, HostNotes>>;
   readonly certificates: AppDetails['certificates'];
   readonly backups: () => BackupsView;
@@ -66,13 +68,16 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     backups = options.backups(),
   ): AppView {
     const storage = storageViews(state, app, notes);
+    const reach = options.reach();
     const view = appView(state, app, {
+      lostHosts: reach.lost,
       certificates: options.certificates,
       ...(isAlone && { changes: ({ at }) => options.changesOf(app.name, at) }),
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
       evidence: { storage, idle, volumes, backups },
       warnings: [
+        ...reachWarnings(state, app, reach),
         ...storageWarnings(state, app).map(({ text }) => text),
         ...transferWarnings(storage),
         ...damageWarnings(app),

@@ -8,6 +8,8 @@ import { imageFacts } from '../../apps/host/images.ts';
 import { keepFileWriter } from '../../apps/host/keep-files.ts';
 import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
 import { PeerPaths } from '../../apps/host/paths/peer-paths.ts';
+import { type Absence, deadHosts } from '../../apps/host/silence/decide.ts';
+import { Witness } from '../../apps/host/silence/witness.ts';
 import { type HostSettings, hostSettingsOf } from '../../apps/model/host-settings.ts';
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
@@ -33,7 +35,7 @@ import type { Stops } from '../daemon.ts';
 import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
-import { removalOf } from '../removal/follow.ts';
+import { removalOf, removedKind } from '../removal/follow.ts';
 import { AppChanges } from './app-changes.ts';
 import { contentsRoutes } from './contents-routes.ts';
 import { imageRoutes } from './image-routes.ts';
@@ -61,6 +63,8 @@ export interface Apps {
   routes(scheduling: readonly Route[]): readonly Route[];
   metrics(): readonly OwnMetric[];
   facts(): AppsFacts;
+  /** By the name of a host with apps that gossip does not hear. */
+  absences(): ReadonlyMap<string, Absence>;
   readonly compare: Releases['compare'];
   /** The timeline, which starts later, keeps what each release has changed. */
   showChanges(changesOf: AppRoutesOptions['changesOf']): void;
@@ -96,7 +100,16 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     onChange: () => loop.wake(),
   });
   const isRemoved = (): boolean => removalOf(records, peers) !== null;
+  const witness: Witness = new Witness({
+    peers,
+    state: () => (settings() && !isRemoved() ? state() : null),
+    table: () => host.table,
+    isRemoved: (id) => records.get(`${removedKind}/${id}`) != null,
+    onChange: () => loop.wake(),
+    warn,
+  });
   const host = new AppHost({
+    witness,
     isRemoved,
     images,
     peers,
@@ -168,6 +181,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   stops.push(
     () => router.stop(),
     () => host.stop(),
+    () => witness.stop(),
     () => exchange.stop(),
     loop.stop,
     pathTests.stop,
@@ -175,7 +189,10 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     ...[verwalter, peers, sync].map((source) => source.onChange(wakeOnNews)),
     hurryRounds(verwalter, sync, peers.self.hostname),
     verwalter.onChange(() => queueMicrotask(() => changes.check())),
-    records.onChange(() => isRemoved() && loop.wake()),
+    records.onChange(() => {
+      witness.follow();
+      if (isRemoved()) loop.wake();
+    }),
     // A host may have been drained.
     records.onChange(() => state() && verwalter.hurry()),
   );
@@ -188,6 +205,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       changesOf = given;
     },
     hosts: () => exchange.all(),
+    absences: () => witness.absences(),
     machine: (role) => (role === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [
       ...appRoutes({
@@ -197,6 +215,11 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         release: releases.find,
         changesOf: (app, atMs) => changesOf(app, atMs),
         doors: () => host.table,
+        reach: () => ({
+          hostname: peers.self.hostname,
+          lost: peers.leadership().role === 'none' ? deadHosts(peers.members(), witness.absences()) : [],
+          unreachable: host.status?.paths?.unreachable ?? [],
+        }),
         notes: notes.byHost,
         backups: storage.backupStatus,
         volumes: storage.volumes,
@@ -220,6 +243,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       paths: { hostname: peers.self.hostname, peers: paths.blocked() },
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),
+      absences: witness.absences(),
       kept: storage.kept(),
     }),
   };

@@ -1,5 +1,6 @@
 // States with a begin and an end: lost hosts and problems. The id of each event follows from that of the one before it,
 // so two hosts that record the same change produce one event.
+import type { Absence } from '../../apps/host/silence/decide.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import { type Alert, groupIdOf } from '../alerts/alert.ts';
@@ -18,10 +19,11 @@ function following(subject: string, latest: Latest, draft: Draft): EventRecord {
 export interface HostsSeen {
   readonly hostname: string;
   readonly members: readonly Pick<Member, 'hostname' | 'liveness' | 'lastReportDirect'>[];
+  readonly absences?: ReadonlyMap<string, Absence>;
   readonly nowMs: number;
 }
 
-export function hostEvents({ hostname, members, nowMs }: HostsSeen, latest: Latest): readonly EventRecord[] {
+export function hostEvents({ hostname, members, absences, nowMs }: HostsSeen, latest: Latest): readonly EventRecord[] {
   const all = [{ hostname, liveness: 'alive', lastReportDirect: null }, ...members];
   return [...new Set(all.map((member) => member.hostname))].flatMap((host) => {
     // A reinstalled host has another id, so there may be two members with its name.
@@ -34,6 +36,8 @@ export function hostEvents({ hostname, members, nowMs }: HostsSeen, latest: Late
       return isBack ? following(subject, latest, { ...back, text: `${host} has returned` }) : [];
     }
     if (named.some(({ liveness }) => liveness !== 'dead')) return [];
+    // The problem `agent-down` reports a host that still answers.
+    if ((absences?.get(host) ?? 'absent') !== 'absent') return [];
     const at = Math.max(...named.map(({ lastReportDirect }) => lastReportDirect ?? 0)) || nowMs;
     // This host may not have heard yet of a return that another one has recorded.
     if (last !== undefined && at < last.at && nowMs - last.at < 30_000) return [];

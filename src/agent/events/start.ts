@@ -21,7 +21,7 @@ import { type ClusterWatchOptions, watchCluster } from './watch-cluster.ts';
 
 export interface EventSources extends Pick<ClusterWatchOptions, 'ownAlerts' | 'overview'> {
   readonly verwalter: Pick<Verwalter, 'schedule' | 'onChange'>;
-  readonly apps: Pick<Apps, 'compare' | 'showChanges' | 'storage'>;
+  readonly apps: Pick<Apps, 'compare' | 'showChanges' | 'storage' | 'absences'>;
 }
 
 /** The recorder asks all hosts, so it looks less often in a large cluster. */
@@ -68,7 +68,16 @@ export function startEvents(node: AgentNode, sources: EventSources, { stops, war
     return null;
   }, log);
 
-  const lookAtCluster = watchCluster({ ...sources, timeline, replica, cluster, http, onContainers, nowMs });
+  const lookAtCluster = watchCluster({
+    ...sources,
+    absences: sources.apps.absences,
+    timeline,
+    replica,
+    cluster,
+    http,
+    onContainers,
+    nowMs,
+  });
   const clusterWatch = repeater(async () => {
     isCaughtUp = true;
     replica.publish(earlyDeletionEvents(node.hostname, sources.apps.storage.kept()?.earlyDeletions ?? []));

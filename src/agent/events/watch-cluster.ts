@@ -2,7 +2,14 @@ import { isObject } from '../../base/json.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Overview } from '../overview/api.ts';
-import { type Absences, hostEvents, isolationEvents, type ProblemsSeen, problemEvents } from './of-conditions.ts';
+import {
+  type Absences,
+  type HostsSeen,
+  hostEvents,
+  isolationEvents,
+  type ProblemsSeen,
+  problemEvents,
+} from './of-conditions.ts';
 import type { Container } from './of-containers.ts';
 import type { EventRecord } from './record.ts';
 import type { Replica } from './replica.ts';
@@ -20,6 +27,7 @@ export interface ClusterWatchOptions {
   readonly replica: Replica;
   readonly cluster: Pick<Cluster, 'self' | 'members' | 'electionView'>;
   readonly http: Pick<PeerClient, 'getJson'>;
+  readonly absences: () => NonNullable<HostsSeen['absences']>;
   readonly ownAlerts: () => HostAlerts;
   readonly overview: () => Promise<Pick<Overview, 'nodes' | 'problems' | 'leaderId'>>;
   /** Takes the containers of a host that does not record their ends itself. */
@@ -91,7 +99,7 @@ export function watchCluster(options: ClusterWatchOptions): () => Promise<void> 
       [absences, last] = [new Map(), { alerts: '', readMs: 0 }];
       return;
     }
-    replica.publish(hostEvents(seen, timeline.latest));
+    replica.publish(hostEvents({ ...seen, absences: options.absences() }, timeline.latest));
     await lookAtProblems();
   };
 }

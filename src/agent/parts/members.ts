@@ -1,3 +1,4 @@
+import { appsStateOf } from '../../apps/model/state.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { peopleRoutes } from '../access/people.ts';
 import { invitationRoutes } from '../invitations/routes.ts';
@@ -15,6 +16,10 @@ export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswer
   const { configDir, lithosMaster } = options;
   const nowMs = Date.now;
   const lastWork = lastWorkOf({ lastAnswers, scheduleData: () => verwalter.schedule()?.data ?? null, lithosMaster });
+  const scheduled = () =>
+    Object.entries(appsStateOf(verwalter.schedule()?.data)?.hosts ?? {}).flatMap(([hostname, { id }]) =>
+      id === undefined ? [] : { id, hostname },
+    );
   const place = () => {
     const { addr, otherAddrs } = cluster.gossipView().self;
     return { addresses: [addr, ...otherAddrs], isBehindNat: options.advertise !== undefined };
@@ -34,7 +39,7 @@ export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswer
       }),
       ...peopleRoutes({ records, hasKey: keys.length > 0, nowMs }),
       ...drainRoutes({ records, peers: cluster, nowMs }),
-      ...removalRoutes({ records, cluster, lastWork, nowMs }),
+      ...removalRoutes({ records, cluster, lastWork, scheduled, nowMs }),
     ],
     onChange: (listener) => records.onChange(listener),
   };

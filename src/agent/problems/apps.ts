@@ -87,7 +87,9 @@ function lostHostsOf(app: AppState, name: string): readonly string[] {
     ...volumes.flatMap(({ away, host }) => (away ? host : [])),
     ...Object.values(app.instances).flatMap(({ process, lost, host }) => (process === name && lost ? host : [])),
     // Another host cannot replace that of a volume.
-    ...Object.keys(unplaced).filter((host) => unplaced[host] === 'lost' && volumes.length === 0),
+    ...Object.keys(unplaced).filter(
+      (host) => ['lost', 'its agent is down'].includes(unplaced[host] ?? '') && volumes.length === 0,
+    ),
   ];
   return [...new Set(hosts)];
 }

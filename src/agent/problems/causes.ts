@@ -6,7 +6,7 @@ import { causesOf, isKind } from './kinds/all.ts';
 import type { Problem } from './problem.ts';
 
 /** The part that problems and alerts have in common. Alerts of version 0.2.0 have no app. */
-export type Member = Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'since' | 'lostHosts'> &
+export type Member = Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'since' | 'lostHosts' | 'from'> &
   Partial<Pick<Problem, 'app'>>;
 
 export interface Group<T> {
@@ -24,7 +24,7 @@ export function appGroupOf({ app, kind, host }: Member): string | null {
 
 /** Each member is in exactly one group. */
 export function groupByCause<T extends Member>(all: readonly T[]): readonly Group<T>[] {
-  const gone = all.filter((each) => isKind(each, 'node-gone')).sort((a, b) => a.since - b.since);
+  const gone = all.filter((each) => causesOf(each.kind).isLoss).sort((a, b) => a.since - b.since);
   const lossOf = (member: T): T | undefined => gone.find(({ host }) => isExplainedByLoss(member, host));
   const stopped = new Map(
     all.flatMap((each) => {
@@ -33,9 +33,11 @@ export function groupByCause<T extends Member>(all: readonly T[]): readonly Grou
     }),
   );
   const freezes = all.filter((each) => causesOf(each.kind).explains !== undefined && lossOf(each) === undefined);
+  const pathCauses = causesOfPaths(all.filter((each) => (lossOf(each) ?? freezeBehind(each, freezes)) === undefined));
   // A cause, or the name of the group of an app.
   const keyOf = (member: T): T | string =>
     lossOf(member) ??
+    pathCauses.get(member) ??
     (causesOf(member.kind).followsOutage ? stopped.get(member.app) : undefined) ??
     freezeBehind(member, freezes) ??
     appGroupOf(member) ??
@@ -50,6 +52,27 @@ export function groupByCause<T extends Member>(all: readonly T[]): readonly Grou
     const sorted = [...members].sort(byExplanation);
     return typeof key === 'string' ? ofApp(sorted) : { cause: key, symptoms: sorted.filter((each) => each !== key) };
   });
+}
+
+/** The blocked paths of one host have one cause: its firewall, or else the oldest path to it. */
+function causesOfPaths<T extends Member>(all: readonly T[]): ReadonlyMap<T, T> {
+  const causes = new Map<T, T>();
+  const firewallOf = (host: string): T | undefined =>
+    all.find((each) => isKind(each, 'firewall') && each.host === host);
+  let left = all.filter(({ from }) => from !== undefined).sort(byExplanation);
+  while (left.length > 0) {
+    const open = left;
+    const pathsOf = (end: string): readonly T[] => open.filter(({ host, from }) => host === end || from === end);
+    const weight = (end: string): number => pathsOf(end).length + (firewallOf(end) ? open.length : 0);
+    const ends = new Set(open.flatMap(({ host, from }) => [host ?? '', from ?? '']));
+    const [end = ''] = [...ends].sort((a, b) => weight(b) - weight(a));
+    const paths = pathsOf(end);
+    const cause = firewallOf(end) ?? paths.find(({ host }) => host === end) ?? paths[0];
+    if (cause === undefined) break;
+    for (const path of paths) causes.set(path, cause);
+    left = open.filter((each) => !causes.has(each));
+  }
+  return causes;
 }
 
 function isExplainedByLoss({ host, lostHosts = [] }: Member, lost: string | null): boolean {

@@ -5,18 +5,21 @@ import type { Finding } from './problem.ts';
 
 /** With a larger difference, schedules may be merged in the wrong order. */
 const maxSkewMs = 1_000;
+const firstContactMs = 10_000;
 
 export function leaderFindings({
   election,
   members,
   hostname,
-}: Pick<ClusterFacts, 'election' | 'members' | 'hostname'>): readonly Finding[] {
+  absences,
+}: Pick<ClusterFacts, 'election' | 'members' | 'hostname' | 'absences'>): readonly Finding[] {
   if (election.forgotten) {
     const message = `No leader: ${hostname} was removed from the cluster, so what it shows and runs may be outdated`;
     return [{ ...declared('no-leader', { lacksHosts: false, away: [], removed: hostname }), host: null, message }];
   }
   if (election.leaderId !== null) return [];
-  const away = members.filter(({ liveness }) => liveness !== 'alive').map(({ hostname }) => hostname);
+  const silent = members.filter(({ liveness }) => liveness !== 'alive').map(({ hostname }) => hostname);
+  const away = [...silent, ...unknownHosts({ members, absences })];
   const lacksHosts = election.visible < Math.max(election.needed, election.minCluster);
   return [
     {
@@ -37,15 +40,30 @@ function whyNoLeader({ visible, known, needed, minCluster, neverLead, willing }:
     : 'this host has no working scheduler, and no other one leads';
 }
 
-export function goneFindings({ members }: Pick<ClusterFacts, 'members'>): readonly Finding[] {
-  return members
-    .filter(({ liveness }) => liveness === 'dead')
-    .map(({ hostname, lastReportDirect }) => ({
-      ...declared('node-gone', { host: hostname }),
-      host: hostname,
-      message: `Host ${hostname} is gone: nothing is heard from it`,
-      ...(lastReportDirect === null ? {} : { sinceMs: lastReportDirect }),
-    }));
+export function goneFindings(facts: Pick<ClusterFacts, 'members' | 'absences'>): readonly Finding[] {
+  const dead = facts.members.filter(({ liveness }) => liveness === 'dead');
+  const neverHeard = unknownHosts(facts).map((hostname) => ({ hostname, lastReportDirect: null }));
+  return [...dead, ...neverHeard].flatMap(({ hostname: host, lastReportDirect }): readonly Finding[] => {
+    const absence = facts.absences?.get(host) ?? 'absent';
+    const common = { host, ...(lastReportDirect === null ? {} : { sinceMs: lastReportDirect }) };
+    if (absence === 'untested') return [];
+    if (absence === 'absent')
+      return [
+        { ...declared('node-gone', { host }), ...common, message: `Host ${host} is gone: nothing is heard from it` },
+      ];
+    const rest =
+      absence === 'serving'
+        ? 'its instances keep serving, but get no checks, updates or copies of their volumes'
+        : 'its router answers, but its doors do not';
+    // An agent that has just started hears the others only after a moment.
+    const delay = lastReportDirect === null && { afterMs: firstContactMs };
+    return [{ ...declared('agent-down'), ...common, ...delay, message: `Only the agent of ${host} is down: ${rest}` }];
+  });
+}
+
+/** The hosts of the schedule that this agent has not heard since its start. */
+function unknownHosts({ members, absences }: Pick<ClusterFacts, 'members' | 'absences'>): readonly string[] {
+  return [...(absences?.keys() ?? [])].filter((name) => !members.some(({ hostname }) => hostname === name));
 }
 
 /** Compares all clocks with the median, so that all nodes name the same hosts. */

@@ -1,4 +1,5 @@
 import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
+import type { Absence } from '../../apps/host/silence/decide.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import type { Overload } from '../../apps/router/overload.ts';
@@ -95,6 +96,7 @@ export interface ClusterFacts {
   readonly version: string;
   readonly members: readonly MemberFacts[];
   readonly election: ElectionFacts;
+  readonly absences?: AppsFacts['absences'];
   /** The notes in the newest schedule. */
   readonly notes: unknown;
 }
@@ -129,6 +131,8 @@ export interface AppsFacts {
   readonly state: AppsState | null;
   /** The state in the schedule that this node holds, also if it does not lead. */
   readonly held?: AppsState | null;
+  /** By the name of a host with apps that gossip does not hear. */
+  readonly absences?: ReadonlyMap<string, Absence> | undefined;
   /** The last answer of the keeper. */
   readonly kept?: KeeperList | null;
 }

@@ -80,6 +80,7 @@ export function remember(
         advice: finding.advice,
         ...(finding.nextStartAt !== undefined && { nextStartAt: finding.nextStartAt }),
         ...(finding.lostHosts?.length ? { lostHosts: finding.lostHosts } : {}),
+        ...(finding.from !== undefined && { from: finding.from }),
         symptoms: [],
       },
     };

@@ -46,6 +46,7 @@ function ports(own: string, { hostname, paths, way, isTunnelSilent, cause }: Blo
     {
       ...declared('path-blocked', { where: hostname, ports: closed }),
       host: hostname,
+      from: own,
       subject: `${own} ports`,
       message: `${own} cannot connect to ${what} on ${hostname}: ${firewall} ${verbs[how]} the packets`,
     },
@@ -58,6 +59,7 @@ function tunnel(own: string, { hostname, paths, isTunnelSilent }: BlockedPeer): 
     {
       ...declared('path-blocked', { where: 'both hosts', ports: `UDP ${tunnelPort}` }),
       host: hostname,
+      from: own,
       subject: `${own} tunnel`,
       message: `${own} cannot connect to the doors of apps on ${hostname}: the tunnel gets no handshake, so a firewall probably blocks UDP ${tunnelPort}`,
     },

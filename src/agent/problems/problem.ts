@@ -29,6 +29,8 @@ export interface Problem {
   readonly advice: string;
   /** When an instance that keeps failing starts again. Absent: it does not wait. */
   readonly nextStartAt?: number;
+  /** For a blocked path to `host`: the host at its other end. */
+  readonly from?: string;
   /** The lost hosts that it follows from. */
   readonly lostHosts?: readonly string[];
   /**
@@ -43,7 +45,9 @@ export interface Problem {
 /** The result of a check. `declared` provides the fields that follow from the kind. Omitted ones become null or empty. */
 export interface Finding
   extends Pick<Problem, 'severity' | 'message' | 'advice'>,
-    Partial<Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'app' | 'output' | 'nextStartAt' | 'lostHosts'>> {
+    Partial<
+      Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'app' | 'output' | 'nextStartAt' | 'lostHosts' | 'from'>
+    > {
   readonly kind: ProblemKind | RuleName;
   /** Default: the node that runs the check; null: the whole cluster. */
   readonly host?: string | null;
@@ -97,6 +101,7 @@ function readProblem(value: unknown): readonly Problem[] {
       advice: typeof advice === 'string' ? advice : '',
       ...(typeof places.nextStartAt === 'number' && { nextStartAt: places.nextStartAt }),
       ...(places.lostHosts !== undefined && { lostHosts: textsIn(places.lostHosts) }),
+      ...(typeof places.from === 'string' && { from: places.from }),
       symptoms: readProblems(places.symptoms),
     },
   ];

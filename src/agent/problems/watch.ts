@@ -13,7 +13,7 @@ import { NoMaster } from '../containers/tree.ts';
 import { groupByCause } from './causes.ts';
 import { clusterFindings, nodeFindings } from './checks.ts';
 import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
-import { isKind } from './kinds/all.ts';
+import { causesOf, isKind } from './kinds/all.ts';
 import { forget, type Memory, remember } from './memory.ts';
 import { pageOf } from './pages.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from './problem.ts';
@@ -97,6 +97,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       version,
       members: cluster.peerViews(),
       election,
+      absences: options.apps?.().absences,
       notes,
     });
     // A cluster that only monitors never has a leader.
@@ -115,7 +116,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     if (stopped) return;
     const all = [...observe(ofCluster(), null), ...observe(ofNode(tree), options.id)];
     // Only a request shows that an agent answers again, and none may come before its next outage.
-    const gone = all.flatMap(({ alert }) => (isKind(alert, 'node-gone') ? (alert.host ?? []) : []));
+    const gone = all.flatMap(({ alert }) => (causesOf(alert.kind).isLoss ? (alert.host ?? []) : []));
     memory = forget(memory, 'agent-silent', gone);
     const firing = all
       .flatMap(({ alert, isDue }) => (isDue ? [alert] : []))

@@ -24,6 +24,8 @@ export interface RemovalOptions {
   readonly records: Pick<RecordStore, 'all' | 'setWithoutMajority' | 'exchange'>;
   readonly cluster: Pick<Cluster, 'self' | 'members' | 'electionView'>;
   readonly lastWork: (node: { readonly id: string; readonly hostname: string }) => LastWork;
+  /** The hosts of the schedule. After its restart, an agent has never heard of those that are down. */
+  readonly scheduled?: () => readonly { readonly id: string; readonly hostname: string }[];
   readonly nowMs: () => number;
 }
 
@@ -34,7 +36,7 @@ interface Target {
   readonly id: string;
   readonly hostname: string;
   /** Null: it was removed earlier. */
-  readonly member: Member | null;
+  readonly member: Member | { readonly liveness: 'dead'; readonly name?: undefined } | null;
 }
 
 /** Removes a node from the cluster, or readmits it. */
@@ -145,7 +147,11 @@ function othersWithout(others: readonly Member[], missing: readonly string[]): n
   return others.filter(({ hostname }) => !missing.includes(hostname)).length;
 }
 
-function find({ cluster, records }: RemovalOptions, name: string, purpose: 'remove' | 'take back'): Target | HttpReply {
+function find(
+  { cluster, records, scheduled = () => [] }: RemovalOptions,
+  name: string,
+  purpose: 'remove' | 'take back',
+): Target | HttpReply {
   const removed = [...records.all(removedKind)].map(([id, value]): Target => {
     const hostname = isObject(value) && typeof value.hostname === 'string' ? value.hostname : id;
     return { id, hostname, member: null };
@@ -158,12 +164,16 @@ function find({ cluster, records }: RemovalOptions, name: string, purpose: 'remo
     return problem(409, `${name} is the host that you ask: ask another host with --to`);
   }
   const members = cluster.members().map((member): Target => ({ id: member.id, hostname: member.hostname, member }));
-  const found = [...members, ...removed].filter(
+  const unheard = scheduled()
+    .filter(({ id }) => ![self, ...members, ...removed].some((each) => each.id === id))
+    .filter(({ hostname }) => ![self, ...members].some((each) => each.hostname === hostname))
+    .map((host): Target => ({ ...host, member: { liveness: 'dead' } }));
+  const found = [...members, ...unheard, ...removed].filter(
     ({ id, hostname, member }) => id === name || hostname === name || member?.name === name,
   );
   const [first, second] = found;
   if (first === undefined) {
-    const names = members.map(({ hostname }) => hostname).sort();
+    const names = [...members, ...unheard].map(({ hostname }) => hostname).sort();
     return problem(404, `there is no host ${name}; the others are: ${names.join(', ') || 'none'}`);
   }
   if (second === undefined) return first;

@@ -25,6 +25,7 @@ import { type MeasurementOptions, Measurements } from './measurements.ts';
 import { pauseMs } from './pacing.ts';
 import { publishingFacts } from './port-facts.ts';
 import { RouteProgress } from './route-progress.ts';
+import type { Witness } from './silence/witness.ts';
 import { tunnelFacts } from './tunnel.ts';
 import { WatchedRequests } from './watched-requests.ts';
 
@@ -37,6 +38,7 @@ export interface AppHostOptions extends CleanerOptions, MeasurementOptions {
   /** Whether this host was removed from the cluster. */
   readonly isRemoved: () => boolean;
   readonly sync: () => SyncView;
+  readonly witness: Pick<Witness, 'absences' | 'sightings'>;
 }
 
 /** Applies the apps' part of the schedule to this host, apart from rendering, and observes the result. */
@@ -113,6 +115,7 @@ export class AppHost {
     const facts: AppFacts = {
       ...this.#ownFacts(settings, status, hasDoors),
       problem,
+      sightings: this.#options.witness.sightings(),
       applied: this.#applied,
       partlyRouted:
         hasDoors && withoutFiles.length > 0
@@ -147,7 +150,8 @@ export class AppHost {
 
   #follow(data: JsonObject, hash: string, nowMs: number, settings: HostSettings): void {
     const schedule = this.#schedule;
-    if (!schedule.follow(data, hash, nowMs, settings) && !this.#feedback.needsDoors) return;
+    if (!schedule.follow(data, hash, nowMs, settings, this.#options.witness.absences()) && !this.#feedback.needsDoors)
+      return;
     this.#measurements.follow(schedule.state);
     this.table = schedule.doorTable(nowMs, this.#feedback.follow(schedule.state, schedule.dead));
   }

@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { hashText } from '../../base/canonical-json.ts';
+import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import type { Door, DoorTable } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, appsOf, containerName, type InstanceState } from '../model/state.ts';
@@ -80,6 +81,9 @@ export function doorTable(
     ...(isIPv4(own) ? { address: own } : {}),
     hosts: addresses.flatMap(({ open }) => open),
     ...(closed.length > 0 && { closed }),
+    ways: otherNames.flatMap(
+      (name) => (can(levelOfHost(state.hosts[name]), 'test-door') && others.get(name)?.address) || [],
+    ),
     ...(tunnel && { tunnel }),
     lost: addresses.flatMap(({ name, open, closed }) => {
       const isLost = nowMs - (dead.get(name) ?? nowMs) >= resetAfterMs && !open.some((each) => used.has(each));

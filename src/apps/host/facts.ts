@@ -3,6 +3,7 @@
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
+import type { Sighting } from '../model/sighting.ts';
 import type { OrderReport } from '../storage/model/orders.ts';
 import type { StopRequest } from '../storage/model/state.ts';
 import type { ProcessLoad } from './load/series.ts';
@@ -39,6 +40,8 @@ export interface AppFacts {
   readonly publishing?: Pick<PublishingStatus, 'allowed' | 'used'> | undefined;
   /** Absent: it is set up without a tunnel. */
   readonly tunnel?: TunnelFacts | undefined;
+  /** By the name of a host that gossip has lost. Version 0.3.0 omits it. */
+  readonly sightings?: Table<Sighting> | undefined;
   /** Why it cannot start apps. */
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */

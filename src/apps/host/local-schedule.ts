@@ -8,6 +8,7 @@ import { type AppsState, appsStateOf } from '../model/state.ts';
 import { type LocalInstance, localInstances } from './containers.ts';
 import { doorTable } from './door-table.ts';
 import type { Sampler } from './feedback/sampler.ts';
+import { type Absence, deadHosts } from './silence/decide.ts';
 
 /** The part of the schedule that concerns this host, together with what gossip knows about the other hosts. */
 export class LocalSchedule {
@@ -17,7 +18,7 @@ export class LocalSchedule {
   /** When the schedule last changed. */
   sinceMs = 0;
   state: AppsState | null = null;
-  /** Since when each host has been dead. */
+  /** Since when each host has been unable to serve, as gossip and the tests of its doors show. */
   dead: ReadonlyMap<string, number> = new Map();
   locals: readonly LocalInstance[] = [];
   #name = '';
@@ -27,10 +28,16 @@ export class LocalSchedule {
   }
 
   /** Returns false if nothing has changed that the doors depend on. */
-  follow(data: JsonObject, hash: string, nowMs: number, { router }: HostSettings): boolean {
+  follow(
+    data: JsonObject,
+    hash: string,
+    nowMs: number,
+    { router }: HostSettings,
+    absences: ReadonlyMap<string, Absence>,
+  ): boolean {
     const members = this.#peers.members();
-    const dead = members.filter(({ liveness }) => liveness === 'dead');
     const living = members.filter(({ liveness }) => liveness !== 'dead');
+    const dead = deadHosts(members, absences);
     const reachedAt = new Map(
       living.flatMap(({ hostname, addr }) => {
         const ip = splitAddr(addr)?.host;
@@ -43,11 +50,7 @@ export class LocalSchedule {
     this.state = appsStateOf(data);
     // The address of a host whose agent is down stays, because its tunnel still works.
     this.#reachedAt = new Map([...this.#reachedAt, ...reachedAt]);
-    // A reinstalled host is a new member with the name of a dead one.
-    const alive = new Set(living.map(({ hostname }) => hostname));
-    this.dead = new Map(
-      dead.flatMap(({ hostname }) => (alive.has(hostname) ? [] : [[hostname, this.dead.get(hostname) ?? nowMs]])),
-    );
+    this.dead = new Map(dead.map((name) => [name, this.dead.get(name) ?? nowMs]));
     this.#name = nameInSchedule(data, this.#peers.self);
     this.locals = this.state === null ? [] : localInstances(this.state, this.#name, router);
     return true;

@@ -10,6 +10,7 @@ import type { FeedbackState, RegressionState } from './feedback.ts';
 import type { Mark } from './mark.ts';
 import { sandboxOf } from './names.ts';
 import type { Release, VolumeStorage } from './release.ts';
+import type { Silence } from './sighting.ts';
 import { type Expiry, labelOf } from './stages.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
@@ -60,8 +61,10 @@ export interface HostState {
   readonly shutting_down?: true;
   /** It can take and receive snapshots, as its keeper has last reported. */
   readonly pool?: true;
-  /** Since when a host with a pool is lost. */
+  /** Since when gossip has lost a host with a pool. */
   readonly lost?: number;
+  /** Present while gossip has lost it, if other hosts test its doors. */
+  readonly silence?: Silence;
   /** Absent: it is set up without a tunnel. */
   readonly tunnel?: TunnelState;
 }

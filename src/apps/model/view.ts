@@ -24,6 +24,8 @@ export interface AppDetails {
   readonly volumeBytes: (host: string, volume: string) => number | null;
   readonly warnings: readonly string[];
   readonly evidence?: Evidence;
+  /** The hosts that are down, although the state does not say so. */
+  readonly lostHosts?: readonly string[];
   readonly changes?: (release: KeptRelease) => readonly string[] | undefined;
 }
 
@@ -56,7 +58,7 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     paused: app.paused ?? null,
     urls,
     certificates,
-    processes: processViews(app, details),
+    processes: processViews(state, app, details),
     jobs: Object.entries(app.jobs).map(([name, { timer, last }]) => ({
       name,
       ...jobTimesOf(timer.at),
@@ -119,12 +121,19 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
     });
 }
 
-function processViews(app: AppState, { volumeBytes }: AppDetails): readonly ProcessView[] {
-  const lost = lostVolumes(app);
+function processViews(
+  { hosts }: AppsState,
+  app: AppState,
+  { volumeBytes, lostHosts = [] }: AppDetails,
+): readonly ProcessView[] {
+  const lost = lostVolumes(app, { hosts });
   return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null, answer }]) => {
     const settings = specOf(app, release)?.processes[name];
     const { memory = 0, memoryLimit, cpu = 0, volumes = [] } = settings ?? {};
-    const instances = instanceViews(app, ({ process, kind }) => process === name && !kind);
+    const instances = instanceViews(app, ({ process, kind }) => process === name && !kind).map(
+      (each): InstanceView =>
+        lostHosts.includes(each.host) && each.state !== 'finished' ? { ...each, state: 'lost' } : each,
+    );
     const scaled = app.scaled[name];
     return {
       name,

@@ -40,6 +40,7 @@ import saving from './apps/saving.lua';
 import secrets from './apps/secrets.lua';
 import shape from './apps/shape.lua';
 import sharing from './apps/sharing.lua';
+import silence from './apps/silence.lua';
 import sizes from './apps/sizes.lua';
 import sleep from './apps/sleep.lua';
 import stages from './apps/stages.lua';
@@ -96,6 +97,7 @@ const steps = {
   secrets,
   shape,
   sharing,
+  silence,
   sizes,
   sleep,
   stages,

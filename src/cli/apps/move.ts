@@ -1,4 +1,5 @@
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
+import { mayRun } from '../../apps/model/sighting.ts';
 import { identityOf } from '../../apps/model/state.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
 import { groupOf } from '../../apps/storage/model/ways-out.ts';
@@ -39,7 +40,8 @@ export async function move(
   const named = process?.volumes.map((each) => each.name) ?? [name];
   const group = known === undefined ? named : named.flatMap((each) => groupOf(known, each));
   const movers = processes.filter((each) => each === process || each.volumes.some(({ name }) => group.includes(name)));
-  const lost = lostAmong(known, named);
+  // The cluster refuses all ways out while the host of a volume answers.
+  const lost = lostAmong(known, named).filter(({ app, volume }) => !mayRun(state?.hosts[app.volumes[volume] ?? '']));
   const ways = async (): Promise<readonly string[]> =>
     state === null || lost.length === 0 ? [] : waysLines(await holdingsOf(cluster, state), lost);
   if (!yes && canAsk()) {

@@ -27,6 +27,9 @@ export const stickyAddresses: readonly string[] = Array.from({ length: 64 }, (_,
 /** The router connects from this address to repeat a request that it has sent. */
 export const repeatSource = fallbackAddresses[1];
 
+/** The router answers its readiness URL by asking itself at this address. The tree refuses that while it cannot serve. */
+export const readinessAddress = '127.82.0.1';
+
 export const doorPorts = { first: 20_000, last: 24_999 } as const;
 
 /** PUT /v1/doors of tree.sock. It replaces the previous table and outlives the tree. */
@@ -39,6 +42,8 @@ export interface DoorTable {
   readonly hosts: readonly string[];
   /** Their further addresses. These keep their open connections, but get no new ones. */
   readonly closed?: readonly string[];
+  /** For each other host, the address at which this one reaches its doors. The tree tests them. */
+  readonly ways?: readonly string[];
   readonly tunnel?: TunnelTable;
   /** Those of `hosts` and `closed` that are down. Connections that doors have led there are aborted. */
   readonly lost?: readonly string[];

@@ -4,6 +4,7 @@ import type { DesiredInstance } from '../instance/desired.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
 import type { LocalBlockage, PathsStatus } from '../paths/api.ts';
+import { hostPaths } from '../paths/host-paths.ts';
 import { localPaths } from '../paths/local-paths.ts';
 import { type SleepControl, sleepers } from '../sleep/shell.ts';
 import type { Instance } from '../supervise/state.ts';
@@ -18,6 +19,7 @@ import {
   type InstanceNetwork,
   type PublishingStatus,
 } from './api.ts';
+import { bootTable } from './boot-table.ts';
 import { isServing, type Lease, portsOf } from './lease.ts';
 import { leaseTable } from './lease-table.ts';
 import { fitContainer } from './mtu.ts';
@@ -28,6 +30,7 @@ import { readSavedDoors } from './saved.ts';
 
 export interface DoorNetworkOptions {
   readonly runtimeDir: string;
+  readonly processesDir: string;
   readonly tunnelKeyFile: string;
   readonly log: Pick<TreeLog, 'info' | 'warn' | 'error'>;
   readonly nowMs: () => number;
@@ -74,7 +77,8 @@ const maxListed = 20;
 export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
   const { runtimeDir, tunnelKeyFile, log, nowMs, drained } = options;
   const file = join(runtimeDir, 'doors.json');
-  const saved = readSavedDoors(file, (line) => log.warn(line));
+  const forBoot = bootTable(options.processesDir, (line) => log.warn(line));
+  const saved = readSavedDoors(file, (line) => log.warn(line), forBoot.read);
   const leases = leaseTable(saved, () => {
     filter.invalidate();
     options.changed();
@@ -88,7 +92,17 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
   const filter = packetFilter({ file, saved, tunnel, leases, log });
   const programs = programWatch({ leases, nowMs, exited: settle, drained });
   const sleep = sleepers({ leases, filter, programs, control: options.control, log, nowMs });
-  const paths = localPaths({ filter: filter.forTests, warn: (message) => log.warn(`path tests: ${message}`) });
+  const warn = (message: string): void => log.warn(`path tests: ${message}`);
+  const paths = localPaths({ filter: filter.forTests, changed: (isLocal) => filter.avoid({ isLocal }), warn });
+  const others = hostPaths({
+    table: () => filter.forTests()?.table ?? null,
+    unreachable: saved.unreachable,
+    changed(hosts) {
+      log.info(`path tests: the doors of ${hosts.length === 0 ? 'all hosts' : `${hosts.join(', ')} do not`} answer`);
+      filter.avoid({ hosts });
+    },
+    warn,
+  });
   let isEnabled = saved.leases.length > 0;
   let checkedAtMs = performance.now();
   let inspectAtMs = 0;
@@ -129,6 +143,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     sleep.advance();
     fitLinks();
     paths.start();
+    others.start();
     const atMs = Math.min(inspectAtMs, ...programs.all().map(({ lookAtMs }) => lookAtMs));
     clearTimeout(timer);
     timer = setTimeout(tick, Math.max(1, Math.ceil(atMs - performance.now())));
@@ -180,6 +195,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
       if (!isEnabled) throw new BadRequest('no sandbox has a door-network');
       const { gone, abandoned } = filter.setTable(table);
       filter.writeOrThrow();
+      forBoot.keep(table);
       const containers = programs.all().map(({ sockets }) => sockets);
       if (gone.size > 0) attempt(() => filter.abortConnections(gone, containers));
       if (abandoned.length > 0) attempt(() => filter.sleepSupport()?.abortAttempts(abandoned));
@@ -208,10 +224,16 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     },
     status: () =>
       isEnabled
-        ? { doors: filter.status(), publishing: filter.publishing(), tunnel: tunnel.status(), paths: paths.status() }
+        ? {
+            doors: filter.status(),
+            publishing: filter.publishing(),
+            tunnel: tunnel.status(),
+            paths: { ...paths.status(), unreachable: filter.unreachable() },
+          }
         : {},
     testPaths: async () => ({ blocked: await paths.testNow() }),
     remove() {
+      others.close();
       attempt(paths.close);
       attempt(filter.remove);
     },
@@ -219,6 +241,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
       isEnabled = false;
       clearTimeout(timer);
       sleep.close();
+      others.close();
       attempt(paths.close);
       filter.close();
     },

@@ -6,6 +6,7 @@ import type { Count } from '../netlink/nft-table.ts';
 import type { Netlink } from '../netlink/socket.ts';
 import { isTestDoorTaken, testDoor } from '../paths/api.ts';
 import { guestLease, guestLinks } from '../paths/guests.ts';
+import type { Broken } from '../paths/reach.ts';
 import type { Tunnel } from '../tunnel/tunnel.ts';
 import type { DoorsStatus, DoorTable, PublishingStatus } from './api.ts';
 import { enableForwarding, findUplinks, restoreForwarding } from './forwarding.ts';
@@ -42,6 +43,9 @@ export interface PacketFilter {
   /** `gone` are the hosts that were live in the previous table, but are not in this one. */
   setTable(table: DoorTable): { readonly gone: ReadonlySet<string>; readonly abandoned: readonly DoorWay[] };
   allow(ports: LoadedPorts): void;
+  /** Takes the results of the path tests, and writes the rules. */
+  avoid(found: Partial<Broken>): void;
+  unreachable(): readonly string[];
   /** The names that a container can use. */
   namesOf(container: string): readonly HostsEntry[];
   abortConnections(hosts: ReadonlySet<string>, containers: readonly Netlink[]): void;
@@ -54,7 +58,7 @@ export interface PacketFilter {
   status(): DoorsStatus;
   publishing(): PublishingStatus;
   /** Null unless the rules are in effect. */
-  forTests(): { readonly hasTestDoor: boolean } | null;
+  forTests(): { readonly hasTestDoor: boolean; readonly table: DoorTable | null } | null;
   /** Null until the host has the network. */
   sleepSupport(): SleepSupport | null;
   /** Undoes the changes to the host. */
@@ -66,6 +70,7 @@ const measureEveryMs = 5_000;
 
 export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterOptions): PacketFilter {
   let { table, uplinks, allowed } = saved;
+  let broken: Broken = { hosts: saved.unreachable, isLocal: false };
   let names: ReadonlyMap<string, readonly HostsEntry[]> = new Map();
   let sightings: Sightings = new Map();
   let used: readonly string[] = [];
@@ -138,11 +143,14 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       const all = leases.all();
       const reach = reachOf(all, table);
       const addresses = leases.placeNames(reach);
-      const routes = routesOf({ table, leases: all, addresses, published: publishing.accepted });
+      const unreachable = broken.hosts;
+      const routes = routesOf({ table, leases: all, addresses, published: publishing.accepted, unreachable });
       names = hostsEntries(reach, addresses);
-      host.apply(rulesetOf({ table, uplinks, leases: withGuest(), resolvers, names, routes, sizes }, nextRound()));
+      host.apply(
+        rulesetOf({ table, uplinks, leases: withGuest(), resolvers, names, routes, sizes, broken }, nextRound()),
+      );
       redirectFlows(host, udpTargets(routes));
-      saveDoors(file, { table, uplinks, allowed, ...leases.saved() });
+      saveDoors(file, { table, uplinks, allowed, unreachable, ...leases.saved() });
       enableForwarding(uplinks, links());
       watchStalled(table?.doors ?? []);
       isChanged = false;
@@ -179,6 +187,12 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       isChanged = true;
       listPortsAtMs = 0;
     },
+    avoid(found) {
+      broken = { ...broken, ...found };
+      isChanged = true;
+      write();
+    },
+    unreachable: () => broken.hosts,
     namesOf: (container) => names.get(container) ?? [],
     abortConnections: (hosts, containers) => host?.abortConnections(hosts, containers),
     inspect() {
@@ -201,14 +215,14 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
     sizes: () => sizes,
     status: () => status,
     publishing: () => ({ allowed, used, problems: publishing.problems }),
-    forTests: () => (host === null || status.problem !== null ? null : { hasTestDoor: hasTestDoor() }),
+    forTests: () => (host === null || status.problem !== null ? null : { hasTestDoor: hasTestDoor(), table }),
     sleepSupport: () => host?.sleep ?? null,
     remove() {
       if (host === null) return;
       restoreForwarding(uplinks);
       tunnel.apply(undefined, sizes.tunnel);
       host.remove();
-      saveDoors(file, { ...leases.saved(), table, allowed, leases: [], uplinks: [] });
+      saveDoors(file, { ...leases.saved(), table, allowed, leases: [], uplinks: [], unreachable: [] });
     },
     close: () => watchStalled([]),
   };

@@ -141,7 +141,7 @@ function tunnelOf(value: unknown): TunnelTable {
 
 export function parseDoorTable(value: unknown): DoorTable {
   const fields = fieldsOf(value, 'table');
-  const { version, address, hosts, closed, tunnel, lost = [], doors, names = [], published = [] } = fields;
+  const { version, address, hosts, closed, ways, tunnel, lost = [], doors, names = [], published = [] } = fields;
   expect(typeof version === 'string', 'version', 'a text');
   expect(Array.isArray(hosts) && Array.isArray(lost) && Array.isArray(doors), 'hosts, lost, doors', 'lists');
   const [own] = hostsOf(address === undefined ? [] : [address], 'address');
@@ -149,6 +149,7 @@ export function parseDoorTable(value: unknown): DoorTable {
     version,
     hosts: hostsOf(hosts, 'hosts'),
     ...(closed !== undefined && { closed: hostsOf(listOf(closed, 'closed', textOf), 'closed') }),
+    ...(ways !== undefined && { ways: hostsOf(listOf(ways, 'ways', textOf), 'ways') }),
     ...(tunnel !== undefined && { tunnel: tunnelOf(tunnel) }),
     lost: hostsOf(lost, 'lost'),
     doors: doors.map(doorOf),

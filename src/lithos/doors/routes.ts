@@ -1,6 +1,7 @@
 // Decides where names, side doors and published ports lead.
 import type { Addr } from '../../base/address.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { nothingBroken, withoutBroken } from '../paths/reach.ts';
 import type { DoorTable, NamedProcess, Port, Publication } from './api.ts';
 import { isServing, type Lease, portsOf } from './lease.ts';
 import type { NameAddresses } from './names.ts';
@@ -54,6 +55,8 @@ export interface RoutesInput {
   readonly addresses: NameAddresses;
   /** Those of the table that this host accepts. */
   readonly published: readonly Publication[];
+  /** The hosts whose doors do not answer. */
+  readonly unreachable?: readonly string[];
 }
 
 /** All addresses of the other hosts. */
@@ -76,7 +79,7 @@ export function remoteTargets(
     .map(([address, weight]) => ({ address, port, weight }));
 }
 
-export function routesOf({ table, leases, addresses, published }: RoutesInput): Routes {
+export function routesOf({ table, leases, addresses, published, unreachable = [] }: RoutesInput): Routes {
   const hosts = new Set(liveHosts(table));
   const serving = new Map(leases.filter((lease) => lease.hold || isServing(lease)).map((lease) => [lease.name, lease]));
   const doors = new Set([
@@ -95,7 +98,7 @@ export function routesOf({ table, leases, addresses, published }: RoutesInput): 
     const remote = process.ports
       .filter((each) => each.protocol === protocol && each.port === port)
       .flatMap((each) => remoteTargets(each.remote, each.door, hosts));
-    return { protocol, port, local, remote };
+    return { protocol, port, ...withoutBroken({ local, remote }, { ...nothingBroken, hosts: unreachable }) };
   }
 
   function nameRoutes(process: NamedProcess, address: string): NameRoutes {

@@ -3,8 +3,9 @@ import { groupBy } from '../../base/group-by.ts';
 import type { NumberRange } from '../../config/ids.ts';
 import type { Chain, Ruleset } from '../netlink/nft-table.ts';
 import type { Rule, Term } from '../netlink/nft-terms.ts';
+import { type Broken, canServe, nothingBroken, withoutBroken } from '../paths/reach.ts';
 import { countUse, sleeperAddresses, usedSet, waitChains } from '../sleep/rules.ts';
-import { type Door, type DoorTable, doorAddress, fallbackAddresses } from './api.ts';
+import { type Door, type DoorTable, doorAddress, fallbackAddresses, readinessAddress } from './api.ts';
 import type { Uplink } from './forwarding.ts';
 import { type Behind, laneRules } from './lanes.ts';
 import type { Lease } from './lease.ts';
@@ -53,6 +54,7 @@ export interface RulesetInput {
   readonly names?: ReadonlyMap<string, readonly HostsEntry[]>;
   readonly routes?: Routes;
   readonly sizes?: PacketSizes;
+  readonly broken?: Broken;
 }
 
 export const refusedSet = { name: 'refused', size: 4096, timeoutMs: 3_600_000 } as const;
@@ -66,13 +68,13 @@ const udpSourcePorts = { first: 32_768, last: 65_535 } as const;
 
 /** With `reuse`, the chains of unchanged doors, names and containers are those of the previous ruleset. */
 export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
-  const { table, resolvers, uplinks, names, routes = noRoutes } = input;
+  const { table, resolvers, uplinks, names, routes = noRoutes, broken = nothingBroken } = input;
   const leases = input.leases.filter(({ isAlive }) => isAlive);
   const hosts = liveHosts(table);
   const doors = doorsOf(input);
   const ways = hostWays(table);
   const sleepers = sleeperAddresses(input.leases);
-  const behind = behindDoors(doors, input.leases, new Set(hosts)).map((each) =>
+  const behind = behindDoors(doors, input.leases, new Set(hosts), broken).map((each) =>
     reuse(`door-${each.door.port}`, [each, ways], () => {
       const { destinations, sources } = laneRules(each, ways);
       return { chain: doorChain(each, destinations), sources };
@@ -100,6 +102,10 @@ export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
       ...routeChains(routes, reuse),
       ...resolverChains(leases, resolvers),
       ...filterChains(ways, uplinks, routes, refuseFromTunnel(table), countUse(sleepers)),
+      {
+        name: 'readiness',
+        rules: canServe(table, input.leases, broken) ? [] : [[goto('refuse')]],
+      },
       ...tunnelChains(table),
       ...clampChains(input.sizes ?? usualSizes),
       ...isolationChains(leases, doors, names, reuse),
@@ -181,7 +187,12 @@ function translationChains(
   ];
 }
 
-function behindDoors(doors: readonly Door[], all: readonly Lease[], hosts: ReadonlySet<string>): readonly Behind[] {
+function behindDoors(
+  doors: readonly Door[],
+  all: readonly Lease[],
+  hosts: ReadonlySet<string>,
+  broken: Broken,
+): readonly Behind[] {
   const byDoor = groupBy(all, ({ sandbox, wish }) => `${sandbox} ${wish.door?.port}`);
   return doors.map((door) => {
     const own = byDoor.get(`${door.sandbox} ${door.port}`) ?? [];
@@ -190,11 +201,11 @@ function behindDoors(doors: readonly Door[], all: readonly Lease[], hosts: Reado
       isOpen: (lease.isOpen && lease.isAlive) || lease.hold !== undefined,
     }));
     const local = leases.flatMap(doorTargets);
-    return { door, leases, local, remote: remoteTargets(door.remote, door.port, hosts) };
+    return { door, leases, ...withoutBroken({ local, remote: remoteTargets(door.remote, door.port, hosts) }, broken) };
   });
 }
 
-function doorChain({ door, local, remote }: Behind, destinations: readonly Rule[]): Chain {
+function doorChain({ door, leases, local, remote }: Behind, destinations: readonly Rule[]): Chain {
   const [second, third] = fallbacks(local, remote);
   return {
     name: `door-${door.port}`,
@@ -203,7 +214,7 @@ function doorChain({ door, local, remote }: Behind, destinations: readonly Rule[
       ...inTurn([destination(fallbackAddresses[0]), tcp], second),
       ...inTurn([destination(fallbackAddresses[1]), tcp], third),
       ...destinations,
-      ...inTurn([source('@hosts'), tcp], local),
+      ...inTurn([source('@hosts'), tcp], leases.flatMap(doorTargets)),
     ],
   };
 }
@@ -280,7 +291,7 @@ function filterChains(
     {
       name: 'filter-output',
       hook: { type: 'filter', at: 'output', priority: -1 },
-      rules: [...counting, toGoneTarget, toGoneContainer],
+      rules: [...counting, toGoneTarget, toGoneContainer, [destination(readinessAddress), goto('readiness')]],
     },
     {
       name: 'filter-forward',

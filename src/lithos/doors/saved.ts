@@ -17,6 +17,7 @@ export interface SavedDoors {
   readonly allowed: AllowedPorts;
   readonly uplinks: readonly Uplink[];
   readonly hasAgent: boolean;
+  readonly unreachable: readonly string[];
 }
 
 const format = 1;
@@ -28,11 +29,19 @@ const nothing: SavedDoors = {
   allowed: {},
   uplinks: [],
   hasAgent: false,
+  unreachable: [],
 };
 
-export function readSavedDoors(path: string, log: (line: string) => void): SavedDoors {
-  // The first tree after the start of the host finds no file.
-  return readStoredFile(path, parseDoors, log) ?? nothing;
+/** The first tree after the start of the host finds no file. It begins with `bootTable`, and has reached no host yet. */
+export function readSavedDoors(
+  path: string,
+  log: (line: string) => void,
+  bootTable: () => DoorTable | null = () => null,
+): SavedDoors {
+  const saved = readStoredFile(path, parseDoors, log);
+  if (saved !== null) return saved;
+  const table = bootTable();
+  return { ...nothing, table, unreachable: table?.ways ?? [] };
 }
 
 function parseDoors(bytes: Buffer): SavedDoors {

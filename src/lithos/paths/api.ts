@@ -4,6 +4,9 @@ import { type DoorTable, doorPorts } from '../doors/api.ts';
 /** Leads to an echo service of the tree, so that a test takes the path of a door without touching an app. */
 export const testDoor = doorPorts.last;
 
+/** If the tree of a host is down, this many doors of apps show whether its containers run. */
+export const sampleDoors = 3;
+
 /** A process that got this number from an earlier version keeps it. */
 export function isTestDoorTaken(table: Pick<DoorTable, 'doors' | 'names'> | null): boolean {
   return (
@@ -39,6 +42,8 @@ export interface PathsStatus {
   /** Other hosts can test the door. */
   readonly hasTestDoor: boolean;
   readonly blocked: LocalBlockage | null;
+  /** Those of `ways` in the door table whose doors do not answer. Version 0.3.0 omits it. */
+  readonly unreachable?: readonly string[];
 }
 
 const consequences: Readonly<Record<LocalPath, string>> = {

@@ -1,5 +1,9 @@
 // Both ends of one test of a path.
-import { createServer, type Server, type Socket } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import type { DoorTable } from '../doors/api.ts';
+import { contains } from '../doors/networks.ts';
+import { tunnelNetwork } from '../tunnel/api.ts';
 import type { PathResult } from './api.ts';
 
 /** For each step. The kernel repeats an unanswered SYN after 1 s, so one lost packet is no failure. */
@@ -21,6 +25,15 @@ export function echoServer(): Server {
   });
   server.maxConnections = maxConnections;
   return server;
+}
+
+/** Begins a connection from this host to a door of another one. */
+export function connectToDoor(table: Pick<DoorTable, 'address'> | null, host: string, port: number): Socket {
+  // Doors accept only the address by which they know this host. Behind NAT, no interface has it.
+  const own = contains(tunnelNetwork, host) ? undefined : table?.address;
+  const hasOwn =
+    own !== undefined && Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === own));
+  return connect({ host, port, ...(hasOwn && { localAddress: own }) });
 }
 
 export function resultOfError(code: string | undefined): PathResult {

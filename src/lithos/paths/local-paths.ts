@@ -8,6 +8,8 @@ import { lastingFailures, roundMs, type Streaks, streaksAfter } from './streak.t
 export interface LocalPathsOptions {
   /** Null unless the packet filter is in effect. */
   readonly filter: () => { readonly hasTestDoor: boolean } | null;
+  /** The paths between containers and doors have broken, or work again. */
+  readonly changed: (isBroken: boolean) => void;
   readonly warn: (message: string) => void;
 }
 
@@ -24,10 +26,11 @@ export interface LocalPaths {
 /** A lasting blockage can get another cause, as when the first of two firewalls is corrected. */
 const causeMs = 30_000;
 
-export function localPaths({ filter, warn }: LocalPathsOptions): LocalPaths {
+export function localPaths({ filter, changed, warn }: LocalPathsOptions): LocalPaths {
   let guests: Guests | null = null;
   let streaks: Streaks<LocalPath> = new Map();
   let blocked: LocalBlockage | null = null;
+  let isBroken = false;
   let blamedAtMs = 0;
   let phase: 'new' | 'started' | 'closed' = 'new';
 
@@ -48,6 +51,10 @@ export function localPaths({ filter, warn }: LocalPathsOptions): LocalPaths {
   const loop = repeater(async () => {
     const startMs = performance.now();
     streaks = streaksAfter(streaks, await testAll());
+    // Doors react a round before it is a problem, because a detour costs little.
+    const fails = (['door', 'router'] as const).some((path) => (streaks.get(path)?.count ?? 0) >= 2);
+    if (fails !== isBroken && phase !== 'closed') changed(fails);
+    isBroken = fails;
     const paths = [...lastingFailures(streaks).keys()];
     if (`${paths}` !== `${blocked?.paths}` || startMs - blamedAtMs >= causeMs) {
       blamedAtMs = startMs;

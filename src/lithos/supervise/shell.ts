@@ -60,6 +60,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
   const state = (): State => current;
   const network = doorNetwork({
     runtimeDir: master.runtimeDir,
+    processesDir: master.processesDir,
     tunnelKeyFile: tunnelKeyFile(master.path),
     log,
     nowMs,

@@ -89,7 +89,9 @@ function warningsOf(data: JsonObject, knownHosts: ReadonlySet<string>): string[]
   for (const [role, vars] of Object.entries(common)) objectAt(vars, `roles.${role}`);
   for (const [host, node] of Object.entries(objectAt(data.nodes, 'nodes'))) {
     const path = `nodes.${host}`;
-    if (!knownHosts.has(host)) warnings.push(`${path}: no host has this hostname`);
+    // A machine id shows that the name is no mistake. Gossip may not have heard that host since a restart.
+    const isHost = knownHosts.has(host) || (isObject(node) && typeof node.machine_id === 'string');
+    if (!isHost) warnings.push(`${path}: no host has this hostname`);
     const { vars, roles } = objectAt(node, path);
     objectAt(vars, `${path}.vars`);
     for (const [role, own] of Object.entries(objectAt(roles, `${path}.roles`))) {

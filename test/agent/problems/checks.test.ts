@@ -212,6 +212,18 @@ describe('a host', () => {
 });
 
 describe('a cluster', () => {
+  it('tells a silent agent from a lost host, and names lost hosts that it has never heard', () => {
+    const members = ['b', 'c', 'd'].map((name) => member(name, { liveness: 'dead' }));
+    const absences = new Map([
+      ['b', 'serving'],
+      ['c', 'absent'],
+      ['d', 'untested'],
+      ['e', 'absent'],
+    ] as const);
+    const found = ofCluster({ members, absences }).map(({ kind, host }) => `${kind} ${host}`);
+    expect(found).toEqual(['agent-down b', 'node-gone c', 'node-gone e']);
+  });
+
   it('without a leader says why', () => {
     const election = { ...cluster.election, leaderId: null, visible: 1 };
     const members = [member('b', { liveness: 'dead' })];

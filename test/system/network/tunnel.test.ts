@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Overview } from '../../../src/agent/overview/api.ts';
 import type { DoorTable } from '../../../src/lithos/doors/api.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { hostsObstacle } from '../../support/cluster/cluster.ts';
@@ -51,6 +52,16 @@ async function reachesDoor(from: AppHost, to: AppHost): Promise<boolean> {
   const port = tableOf(from).doors[0]?.port;
   return (await from.exec(['busybox', 'wget', '-qO-', `http://${to.ip}:${port}/`])).code === 0;
 }
+
+/** Only in one direction. */
+async function whileTunnelIsBlocked(host: AppHost, work: () => Promise<unknown>): Promise<void> {
+  const chain = 'chain in { type filter hook prerouting priority -300; udp dport 8384 drop; }';
+  cluster.network.run(host.number, ['nft', '-f', '-'], `table inet blocked {\n${chain}\n}\n`);
+  await work().finally(() => cluster.network.run(host.number, ['nft', 'delete table inet blocked']));
+}
+
+const instancesOf = async () => (await cluster.app('shop')).processes.flatMap(({ instances }) => instances);
+const readinessOf = async (host: AppHost) => (await host.http('http://any.test/.well-known/stellwerk/ready')).status;
 
 const peersOf = async (host: AppHost) => (await host.exec(['wg', 'show', 'stellwerk0', 'peers'])).stdout;
 
@@ -128,6 +139,55 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     await Promise.all(cluster.hosts.map((host) => host.startDaemons()));
     await cluster.leader();
     expect((await load.stop()).failures).toEqual([]);
+  });
+
+  it('keeps the instances of a host whose agent and tree are down, and says so', async () => {
+    const [asked, silent] = [cluster.host(1), cluster.host(3)];
+    const before = (await instancesOf()).map(({ container, since }) => ({ container, since, state: 'ready' }));
+    await silent.kill('agent');
+    await silent.kill('tree');
+    await cluster.until('the verdict of the leader', async () =>
+      JSON.stringify(await asked.get('/v1/schedule')).includes('"presence":"serving"'),
+    );
+    await cluster.untilPasses('the problem', async () => {
+      const { problems } = await asked.get<Overview>('/v1/overview');
+      expect(problems.filter(({ host }) => host === silent.name)).toMatchObject([{ kind: 'agent-down' }]);
+    });
+    await untilAllAnswer(asked);
+    await silent.startDaemons();
+    expect(await instancesOf()).toMatchObject(before);
+  });
+
+  it('is avoided by all doors while it is blocked', async () => {
+    await whileTunnelIsBlocked(cluster.host(2), async () => {
+      for (const host of cluster.hosts) {
+        const count = host.number === 2 ? 2 : 1;
+        await cluster.until('the tests', async () => (await host.tree.status()).paths?.unreachable?.length === count);
+        const posts = Array.from({ length: 6 }, () => host.http('http://shop.test/', { method: 'POST' }));
+        expect((await Promise.all(posts)).map(({ status }) => status)).toEqual(posts.map(() => 200));
+      }
+    });
+    await untilAllAnswer(cluster.host(2));
+  });
+
+  it('returns after a boot without the agent, and the router is ready only while it reaches the app', async () => {
+    await run('scale', 'web=1');
+    const [{ host: home = '' } = {}] = await instancesOf();
+    const host = cluster.host(home === cluster.host(2).name ? 3 : 2);
+    await cluster.until('the table on disk', () => {
+      const { doors }: DoorTable = JSON.parse(readFileSync(host.path('lithos/processes/.doors.json'), 'utf8'));
+      return Object.keys(doors[0]?.remote ?? {}).length === 1;
+    });
+    await host.switchOff();
+    await whileTunnelIsBlocked(host, async () => {
+      await host.boot();
+      await host.start('tree');
+      await cluster.until('the refusal', async () => (await readinessOf(host)) === 503);
+    });
+    await cluster.until('the readiness', async () => (await readinessOf(host)) === 200);
+    await untilAllAnswer(host, 1);
+    await host.start('agent');
+    await cluster.leader();
   });
 
   it('revokes the key of a forgotten host', async () => {

@@ -40,7 +40,9 @@ export function Hosts({ overview }: { overview: Overview }) {
 function Row({ node, overview: { self, problems } }: { node: NodeOverview; overview: Overview }) {
   const isLost = node.liveness === 'dead';
   const isTroubled = node.liveness === 'alive' && problems.some(({ host, app }) => host === node.hostname && !app);
-  const [tone, text] = isTroubled ? (['warn', 'has a problem'] as const) : states[node.liveness];
+  const isAgentDown = problems.some(({ kind, host }) => kind === 'agent-down' && host === node.hostname);
+  const warning = isAgentDown ? 'agent down' : isTroubled && 'has a problem';
+  const [tone, text] = warning ? (['warn', warning] as const) : states[node.liveness];
   const instances = node.containers.filter(({ phase, sandbox }) => phase === 'running' && sandbox !== routerSandbox);
   return (
     <tbody class={node.reachable ? undefined : 'unreachable'}>

@@ -25,9 +25,20 @@ export const clusterKinds = {
     // By then the leader has reported which apps miss the host, and the notification can name them.
     notifyAfterRounds: 3,
     hasOwnEvent: true,
+    causes: { isLoss: true },
     advice: ({ host }) =>
       advice`Check its power, its network and its agent. If it will not return: ${stellwerk('forget', host)}`,
-    manual: 'gossip considers a host dead',
+    manual: 'gossip considers a host dead, and neither its doors nor its router answer',
+  }),
+  'agent-down': kind({
+    severity: 'error',
+    isOutage: true,
+    page: 'peers',
+    // By then an agent has restarted.
+    notifyAfterRounds: 4,
+    causes: { isLoss: true },
+    advice: advice`Run there: ${command('systemctl', 'restart', 'stellwerk-agent')}. If that does not help, read its log: ${command('journalctl', '-u', 'stellwerk-agent')}`,
+    manual: 'gossip considers a host dead, but [its doors or its router answer](availability.md#a-silent-agent)',
   }),
   'agent-silent': kind({
     severity: 'error',

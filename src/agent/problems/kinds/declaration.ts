@@ -45,6 +45,8 @@ export type PageName =
 
 /** How a kind relates to others. A lost host also explains each problem on it, and each that has it in `lostHosts`. */
 export interface Causes {
+  /** It reports a host that gossip has lost. */
+  readonly isLoss?: true;
   /** It is a way in which an app fails to serve, and explains those of the same app that have a higher number. */
   readonly appFailureRank?: number;
   /** A lost host that has stopped the app explains it. */

@@ -1,14 +1,13 @@
 import { connect } from 'node:net';
 import { splitAddr } from '../../../base/address.ts';
 import { isObject } from '../../../base/json.ts';
-import { systemAddresses } from '../../../cluster/own-addresses.ts';
 import type { Cluster } from '../../../cluster/shell.ts';
 import type { PeerView } from '../../../cluster/views.ts';
 import { type PeerClient, PeerError } from '../../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../../http/route.ts';
 import type { DoorTable } from '../../../lithos/doors/api.ts';
 import { isTestDoorTaken, type PathResult, testDoor } from '../../../lithos/paths/api.ts';
-import { testConnection } from '../../../lithos/paths/echo.ts';
+import { connectToDoor, testConnection } from '../../../lithos/paths/echo.ts';
 import { lastingFailures, roundMs, type Streaks, streaksAfter } from '../../../lithos/paths/streak.ts';
 import type { TreeStatus } from '../../../lithos/tree/status.ts';
 import type { AppsState } from '../../model/state.ts';
@@ -153,11 +152,8 @@ export class PeerPaths {
     ]);
   }
 
-  #testDoor({ address, isTunnel }: Way): Promise<PathResult> {
-    // Doors accept only the address by which they know this host. Behind NAT, no interface has it.
-    const own = this.#options.host.table?.address;
-    const source = !isTunnel && own !== undefined && systemAddresses().some(({ ip }) => ip === own);
-    return testConnection(connect({ host: address, port: testDoor, ...(source && { localAddress: own }) }), 'echo');
+  #testDoor({ address }: Way): Promise<PathResult> {
+    return testConnection(connectToDoor(this.#options.host.table, address, testDoor), 'echo');
   }
 
   async #ask({ addr }: PeerView): Promise<Answer> {

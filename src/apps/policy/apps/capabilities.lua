@@ -29,10 +29,12 @@ local capabilities = {}
 ---| 'snapshots'
 ---| 'stages'
 ---| 'take-from'
+---| 'test-door'
 ---| 'tunnel'
 ---| 'ui'
 ---| 'backup-stops'
 ---| 'disk'
+---| 'sightings'
 ---| 'volume-orders'
 
 local levels = {
@@ -63,10 +65,12 @@ local levels = {
   ['snapshots'] = 2,
   ['stages'] = 2,
   ['take-from'] = 2,
+  ['test-door'] = 2,
   ['tunnel'] = 2,
   ['ui'] = 2,
   ['backup-stops'] = 3,
   ['disk'] = 3,
+  ['sightings'] = 3,
   ['volume-orders'] = 3,
 }
 

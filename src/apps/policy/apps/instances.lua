@@ -2,6 +2,7 @@
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
+local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
 local instances = {}
@@ -151,7 +152,9 @@ function instances.observe(round, app)
   for name, instance in pairs(app.instances) do
     local host = round:host(instance.host)
     local reported, is_gone = host.facts and host.facts.instances, false
-    instance.lost = not (host.alive or instance.finished) and (instance.lost or round.now) or nil
+    local is_kept = host.silent and silence.keeps(round, app, instance, place.home(app, instances.program(app, instance)) == host.name)
+    if is_kept then instance.ready, instance.detail = true, nil end
+    instance.lost = not (host.alive or is_kept or instance.finished) and (instance.lost or round.now) or nil
     if instance.finished then
       -- It has no container any more, so it does not depend on its host.
       is_gone = instance.leaving

@@ -7,6 +7,7 @@ local place = require 'stellwerk/apps/place'
 local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
+local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local transfer = require 'stellwerk/apps/transfer'
 local volumes = require 'stellwerk/apps/volumes'
@@ -269,6 +270,8 @@ function move.apply(round, app, button)
 
   local names = func.filter(program.volumes, function(name) return app.volumes[name] ~= nil end)
   local is_lost = #func.filter(names, function(name) return app.identities[name].lost or app.identities[name].away end) > 0
+  local danger = silence.refusal(round, app, names)
+  if danger then return danger end
   if is_lost and button.lossless then return { error = 'Its volume is lost. See stellwerk status.' } end
   if is_lost and button.data ~= 'empty' and damage.awaits_copies(round, app, names) then
     return { error = 'The hosts are reading their copies.', retry = true }

@@ -40,7 +40,7 @@ end
 
 --- Why the host cannot take an instance, or nil.
 function place.obstacle(app, program, host)
-  if not host.alive then return 'lost' end
+  if not host.alive then return host.silent and 'its agent is down' or 'lost' end
   if not host.has_reported then return 'has not reported to the leader' end
   if not host.facts then return 'not set up for apps: run stellwerk setup there' end
   for _, volume in ipairs(program.volumes or {}) do

@@ -4,6 +4,7 @@ local func = require 'stellwerk/func'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
+local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
 local promote = {}
@@ -99,6 +100,8 @@ function promote.apply(round, app, button)
   if app.removing then return { error = app.name .. ' is being removed. Try again when that is complete.' } end
   local host = round.hosts[button.host or '']
   if not host then return { error = ('There is no host %s.'):format(tostring(button.host)) } end
+  local danger = silence.refusal(round, app, func.keys(button.snapshots))
+  if danger then return danger end
   if not host.alive then return { error = ('%s is lost.'):format(host.name) } end
   if not (stored.keeper(host) and host.facts.volumes) then
     return { error = ('%s does not report its snapshots. See stellwerk doctor there.'):format(host.name), retry = true }

@@ -1,6 +1,7 @@
 --- The working copy of one round: the state of the last schedule, and the hosts with their facts.
 local func = require 'stellwerk/func'
 local renames = require 'stellwerk/apps/renames'
+local silence = require 'stellwerk/apps/silence'
 local tunnels = require 'stellwerk/apps/tunnels'
 local rounds = {}
 
@@ -59,6 +60,9 @@ function rounds.begin(input)
   end
   renames.follow(state, hosts)
   local before, count = state.hosts, 0
+  for name, known in pairs(before) do
+    if not hosts[name] and silence.is_unheard(hosts[input.current_host], before, name) then hosts[name] = host_of(input, name, false, known.id) end
+  end
   state.hosts = {}
   for name, host in pairs(hosts) do
     local known = before[name]
@@ -74,7 +78,7 @@ function rounds.begin(input)
       state.hosts[name].lost = not host.alive and state.hosts[name].pool and (known.lost or input.now) or nil
     end
   end
-  return setmetatable({
+  local begun = setmetatable({
     input = input,
     now = input.now,
     state = state,
@@ -86,6 +90,9 @@ function rounds.begin(input)
     changes = {},
     takers = {},
   }, round)
+  silence.observe(begun, before)
+  for name, host in pairs(hosts) do host.silent = silence.may_run(begun, name) or nil end
+  return begun
 end
 
 --- A host that has left the cluster counts as lost.

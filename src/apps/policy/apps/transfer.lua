@@ -86,7 +86,7 @@ end
 ---@return string?
 local function host_failure(round, moving, name)
   local host = round:host(name)
-  if not host.alive then return name .. ' is lost' end
+  if not host.alive then return host.silent and ('the agent of %s is down'):format(name) or name .. ' is lost' end
   if host.facts and not stored.keeper(host) then return ('the keeper of %s does not answer'):format(name) end
   local is_silent = not (host.facts and host.facts.volumes) and moving.phase ~= 'copy'
   return is_silent and round:reached(moving.entered + silence_ms) and name .. ' does not report its volumes' or nil

@@ -30,6 +30,8 @@
 ---@field publishing? AppFacts.publishing
 --- Absent: it is set up without a tunnel.
 ---@field tunnel? TunnelFacts
+--- By the name of a host that gossip has lost. Version 0.3.0 omits it.
+---@field sightings? table<string, Sighting>
 --- Why it cannot start apps.
 ---@field problem? string
 --- The newest serial of the state that is in effect in the tree's doors, its process configs and the router.
@@ -293,6 +295,11 @@
 --- Absent: the host is not set up for apps.
 ---@field apps? AppFacts
 
+--- - `serving`: its doors answer, so its instances stay.
+--- - `running`: only its router answers. Other hosts cannot use its instances, but these may still write.
+--- - `absent`: nothing answers.
+---@alias HostPresence 'absent'|'running'|'serving'
+
 ---@class HostState
 ---@field id? string
 ---@field address string
@@ -310,8 +317,10 @@
 ---@field shutting_down? true
 --- It can take and receive snapshots, as its keeper has last reported.
 ---@field pool? true
---- Since when a host with a pool is lost.
+--- Since when gossip has lost a host with a pool.
 ---@field lost? number
+--- Present while gossip has lost it, if other hosts test its doors.
+---@field silence? Silence
 --- Absent: it is set up without a tunnel.
 ---@field tunnel? TunnelState
 
@@ -848,6 +857,19 @@
 ---@field snapshot? string
 ---@field used? number
 ---@field failure? string
+
+--- The result of one host's tests.
+---@class Sighting
+--- Absent: the first test is under way.
+---@field presence? HostPresence
+--- Whether a door leads to an instance there, by its number. Only the leader tests all of them.
+---@field doors? table<string, boolean>
+
+--- The scheduler's conclusion from the sightings of all hosts.
+---@class Silence
+---@field since number
+--- Absent: no host has tested it yet.
+---@field presence? HostPresence
 
 --- What the scheduler remembers about a process with a range.
 ---@class SizeState

@@ -14,6 +14,7 @@
 ---@field name string
 ---@field id? string
 ---@field alive boolean
+---@field silent? true It is not `alive`, but only its agent is down.
 ---@field has_reported boolean It has sent its facts to this leader.
 ---@field facts? AppFacts
 ---@field drained? string The reason.

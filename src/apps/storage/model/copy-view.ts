@@ -3,6 +3,7 @@
 import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { CopyView, StorageView } from '../../model/api.ts';
+import { mayRun } from '../../model/sighting.ts';
 import { type AppState, type AppsState, identityOf, storageOf } from '../../model/state.ts';
 import type { BackupsView } from '../backup/api.ts';
 import type { VolumeState } from './state.ts';
@@ -84,7 +85,7 @@ export function storageWarnings(state: AppsState, app: AppState): readonly Stora
           {
             kind: 'copy-missing',
             subject,
-            text: `The copy of ${subject} is on ${host}, which is lost.`,
+            text: `The copy of ${subject} is on ${host}, ${mayRun(state.hosts[host]) ? 'whose agent is down' : 'which is lost'}.`,
             lostHost: host,
           },
         ];

@@ -34,7 +34,8 @@ export function summaryOf(volume: VolumeView, app: AppView | undefined, backups:
 }
 
 /** Null: it is in normal use. */
-export function stateText({ state, isUnused, storage }: VolumeSummary): string | null {
+export function stateText({ state, isUnused, isAgentDown, storage }: VolumeSummary): string | null {
+  if (isAgentDown) return 'agent down';
   if (storage?.moving) return `moving to ${storage.moving.to}`;
   if (state === 'ready' || state === 'unlisted') return isUnused ? 'unused' : null;
   return state === 'snapshots' ? 'only snapshots' : state;

@@ -1,4 +1,5 @@
 // What people are told about the volumes of all hosts: the state of the scheduler, joined with the lists of the keepers.
+import { mayRun } from '../../model/sighting.ts';
 import type { AppState, AppsState } from '../../model/state.ts';
 import { identityOf } from '../../model/state.ts';
 import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason, SnapshotSet } from '../pool/api.ts';
@@ -27,6 +28,8 @@ export interface VolumeView {
    * - `snapshots`: there is no folder.
    */
   readonly state: 'ready' | 'changing' | 'lost' | 'unlisted' | 'removed' | 'snapshots';
+  /** It counts as `lost`, but its host still runs. */
+  readonly isAgentDown?: true;
   /** Null: there is no folder. */
   readonly host: string | null;
   /** The hosts with a folder or a snapshot of it. */
@@ -78,7 +81,7 @@ export function volumesView(
   const lists = new Map<string, KeeperList>();
   const silent: Record<string, string> = {};
   for (const [host, answer] of answers) {
-    if (typeof answer === 'string') silent[host] = answer;
+    if (typeof answer === 'string') silent[host] = mayRun(state?.hosts[host]) ? 'its agent is down' : answer;
     else lists.set(host, answer);
   }
   const apps = Object.values(state?.apps ?? {}).filter(({ name }) => name === (only ?? name));
@@ -88,7 +91,10 @@ export function volumesView(
   );
   const names = [...new Set([...known, ...kept])].filter((volume) => only === null || volume.startsWith(`${only}/`));
   return {
-    volumes: names.sort().map((volume) => volumeView(volume, apps, lists, silent)),
+    volumes: names.sort().map((volume) => {
+      const view = volumeView(volume, apps, lists, silent);
+      return mayRun(state?.hosts[view.host ?? '']) ? { ...view, isAgentDown: true } : view;
+    }),
     landmarks: apps.flatMap(landmarksOf),
     formerNames: apps.flatMap(({ name, renamed = {} }) => Object.keys(renamed).map((old) => `${name}/${old}`)),
     silent,

@@ -1,9 +1,10 @@
 // What people are told about volumes: those that wait for the operator, and folders that no process uses.
 
-import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
+import { advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
+import { mayRun } from '../../model/sighting.ts';
 import { type AppState, type AppsState, identityOf, specOf, volumesOf } from '../../model/state.ts';
 import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
@@ -39,11 +40,10 @@ export function lostVolumes(app: AppState, evidence: Evidence = {}): readonly Lo
 function lossTexts(app: AppState, process: string, volume: string, evidence: Evidence): Texts | null {
   const subject = `${app.name}/${process}`;
   const [host, identity] = [app.volumes[volume] ?? '', identityOf(app, volume)];
-  const isAway =
-    identity?.away === true ||
-    Object.values(app.instances).some(
-      (each) => each.lost && each.host === host && volumesOf(app, each).includes(volume),
-    );
+  const users = Object.values(app.instances).filter(
+    (each) => each.host === host && volumesOf(app, each).includes(volume),
+  );
+  const isAway = identity?.away === true || users.some(({ lost }) => lost);
   const withWays = (fact: string): Texts => {
     // The commands also concern the volumes of other programs that must leave with this one.
     const lead = (isAway && leadVolume(app, groupOf(app, volume))) || volume;
@@ -53,10 +53,15 @@ function lossTexts(app: AppState, process: string, volume: string, evidence: Evi
   };
   if (!isAway)
     return identity?.lost ? withWays(`${subject}: the volume "${volume}" ${reasonOf(identity.lost, identity)}`) : null;
-  const waits = `${subject} waits for ${host}, which is lost and has its volume "${volume}"`;
+  const isSilent = mayRun(evidence.hosts?.[host]);
+  if (isSilent && users.some((each) => each.process === process && each.ready)) return null;
+  const waits = `${subject} waits for ${host}, which ${isSilent ? 'runs without its agent' : 'is lost'} and has its volume "${volume}"`;
   const target = failoverTarget(app, volume, evidence);
-  if (target === null) return withWays(waits);
-  const text = `${waits}. It fails over automatically as soon as ${target} can continue from its copy.`;
+  if (target === null && !isSilent) return withWays(waits);
+  const text =
+    target === null
+      ? adviceText(advice`${waits}. To lose nothing, run there: ${command('systemctl', 'restart', 'stellwerk-agent')}`)
+      : `${waits}. It fails over automatically as soon as ${target} can continue from its copy.`;
   return { summary: text, text };
 }
 

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { Danger, LastWork } from '../../../agent/removal/remove.ts';
+import { mayRun } from '../../../apps/model/sighting.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import type { ClientReply } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
@@ -34,6 +35,7 @@ interface Answer {
 const longestSilenceMs = 30_000;
 const askAgainMs = 1_000;
 const timeoutMs = 30_000;
+const runsOnText = 'Its containers still run and accept requests. Switch it off before its volumes continue elsewhere.';
 const preference = 'this-host';
 
 export function forgetCommand(): Command {
@@ -87,7 +89,8 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   }
   const answer = reply.value as Answer;
   if (answer?.danger === undefined) {
-    print(answer, ...doneText(node, accepted(reply) as Answer), ...ways('removed'));
+    const runsOn = mayRun(state?.hosts[answer?.removed?.hostname ?? '']) ? [runsOnText] : [];
+    print(answer, ...doneText(node, accepted(reply) as Answer), ...runsOn, ...ways('removed'));
     return exits.fine;
   }
   const option = answer.danger === 'alive' ? '--force' : '--without-majority';

@@ -28,8 +28,15 @@ export function clusterText(
   ].join('\n');
 }
 
-function summary({ clusterName, nodes, version, leaderId }: Overview): readonly string[] {
+function summary({ clusterName, nodes, version, leaderId, problems }: Overview): readonly string[] {
   const alive = nodes.filter(({ liveness }) => liveness === 'alive');
+  const hostsWith = (kind: string): readonly string[] =>
+    problems.flatMap((each) => (each.kind === kind && each.host) || []);
+  const unknown = [...hostsWith('node-gone'), ...hostsWith('agent-down')]
+    .filter((name) => !nodes.some(({ hostname }) => hostname === name))
+    .map((hostname) => ({ hostname, liveness: 'dead', reachable: false }) as const);
+  const hosts = [...nodes, ...unknown].map((node) => nodeText(node, hostsWith('agent-down')));
+  const uncounted = hostsWith('agent-down').join(', ');
   const versions = [...new Set(nodes.flatMap((node) => node.version ?? []))].sort();
   const leader = nodes.find(({ id }) => id === leaderId);
   // Agents of version 0.2.0 also list the containers of dead nodes.
@@ -48,14 +55,18 @@ function summary({ clusterName, nodes, version, leaderId }: Overview): readonly 
     });
   return [
     `cluster    ${clusterName}`,
-    `hosts      ${alive.length === nodes.length ? alive.length : `${alive.length} of ${nodes.length}`}: ${nodes.map(nodeText).join(', ')}`,
+    `hosts      ${alive.length === hosts.length ? alive.length : `${alive.length} of ${hosts.length}`}: ${hosts.join(', ')}`,
     `leader     ${leader?.hostname ?? 'none'}`,
     `version    ${(versions.length === 0 ? [version] : versions).join(', ')}`,
-    `running    ${running.length === 0 ? 'nothing' : running.join(', ')}`,
+    `running    ${running.length === 0 ? 'nothing' : running.join(', ')}${uncounted === '' ? '' : ` (not counting ${uncounted})`}`,
   ].map(plain);
 }
 
-function nodeText({ hostname, liveness, reachable }: Overview['nodes'][number]): string {
+function nodeText(
+  { hostname, liveness, reachable }: Pick<Overview['nodes'][number], 'hostname' | 'liveness' | 'reachable'>,
+  withoutAgent: readonly string[],
+): string {
+  if (withoutAgent.includes(hostname)) return `${hostname} (agent down)`;
   if (liveness !== 'alive') return `${hostname} (${liveness})`;
   return reachable ? hostname : `${hostname} (does not answer)`;
 }

@@ -1,0 +1,33 @@
+// What the view of an app says about the instances that this host cannot reach.
+import { advice, adviceText, stellwerk } from '../../base/advice.ts';
+import type { AppState, AppsState } from '../model/state.ts';
+import { wayTo } from './ways.ts';
+
+export interface Reach {
+  readonly hostname: string;
+  /** The hosts that are down while no leader corrects the schedule. */
+  readonly lost: readonly string[];
+  /** The addresses of the hosts whose doors do not answer the tree. */
+  readonly unreachable: readonly string[];
+}
+
+/** The scheduler counts these instances as ready, because their own hosts check them. */
+export function reachWarnings(
+  state: AppsState,
+  app: AppState,
+  { hostname, lost, unreachable }: Reach,
+): readonly string[] {
+  if (unreachable.length === 0) return [];
+  const isCutOff = (host: string): boolean =>
+    !lost.includes(host) && unreachable.includes(wayTo(state, hostname, host)?.address ?? '');
+  return Object.keys(app.processes).flatMap((name) => {
+    const ready = Object.values(app.instances).filter((each) => each.process === name && each.ready && each.port);
+    const hosts = [...new Set(ready.map(({ host }) => host))].sort();
+    const cutOff = hosts.filter(isCutOff);
+    if (cutOff.length === 0) return [];
+    const effect = cutOff.length < hosts.length ? 'uses the other instances' : 'cannot serve it';
+    return adviceText(
+      advice`${hostname} cannot connect to ${app.name}/${name} on ${cutOff.join(', ')}, and ${effect}. A firewall or the network blocks the path; see ${stellwerk('status')}`,
+    );
+  });
+}

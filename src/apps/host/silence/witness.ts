@@ -1,0 +1,126 @@
+import { joinAddr } from '../../../base/address.ts';
+import { type Repeater, repeater } from '../../../base/repeater.ts';
+import { shortRequest } from '../../../http/short-request.ts';
+import type { DoorTable } from '../../../lithos/doors/api.ts';
+import { type PathResult, sampleDoors, testDoor } from '../../../lithos/paths/api.ts';
+import { connectToDoor, testConnection } from '../../../lithos/paths/echo.ts';
+import type { Peers } from '../../../verwalter/ports.ts';
+import type { Sighting } from '../../model/sighting.ts';
+import type { AppsState } from '../../model/state.ts';
+import { wayTo } from '../ways.ts';
+import { type Absence, doorsOn, type Signs, sightingOf, type Watched, watchedAfter } from './decide.ts';
+
+export interface WitnessOptions {
+  readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
+  /** Null also if this host is not set up for apps. */
+  readonly state: () => AppsState | null;
+  readonly table: () => DoorTable | null;
+  /** Takes a machine id. Without a leader, the schedule keeps removed hosts. */
+  readonly isRemoved: (id: string) => boolean;
+  readonly onChange: () => void;
+  readonly warn: (message: string) => void;
+}
+
+const pausesMs = { inDoubt: 500, settled: 3_000 } as const;
+const routerMs = 2_000;
+
+interface Case {
+  readonly loop: Repeater;
+  watched: Watched | undefined;
+  sighting: Sighting | undefined;
+}
+
+/** Tests the doors and the router of each host of the schedule that gossip suspects, has lost or has never heard. */
+export class Witness {
+  readonly #options: WitnessOptions;
+  /** By hostname. */
+  readonly #cases = new Map<string, Case>();
+  #isStopped = false;
+
+  constructor(options: WitnessOptions) {
+    this.#options = options;
+  }
+
+  /** Call when the members or the schedule may have changed. */
+  follow(): void {
+    const { peers, state, isRemoved, warn } = this.#options;
+    const alive = [peers.self, ...peers.members().filter(({ liveness }) => liveness === 'alive')];
+    const [names, ids] = [new Set(alive.map(({ hostname }) => hostname)), new Set(alive.map(({ id }) => id))];
+    const doubted = Object.entries((!this.#isStopped && state()?.hosts) || {}).flatMap(([name, { id = '' }]) =>
+      names.has(name) || ids.has(id) || isRemoved(id) ? [] : name,
+    );
+    for (const [name, { loop }] of this.#cases) {
+      if (doubted.includes(name)) continue;
+      loop.stop();
+      this.#cases.delete(name);
+      queueMicrotask(this.#options.onChange);
+    }
+    for (const name of doubted) {
+      if (this.#cases.has(name)) continue;
+      const opened: Case = {
+        loop: repeater(() => this.#round(name, opened), warn),
+        watched: undefined,
+        sighting: undefined,
+      };
+      this.#cases.set(name, opened);
+      opened.loop.wake();
+    }
+  }
+
+  /** By hostname. Omits the hosts that gossip only suspects. */
+  absences(): ReadonlyMap<string, Absence> {
+    return new Map(this.#unheard().map(([name, { sighting }]) => [name, sighting?.presence ?? 'untested']));
+  }
+
+  /** For the scheduler. */
+  sightings(): Readonly<Record<string, Sighting>> {
+    return Object.fromEntries(this.#unheard().map(([name, { sighting = {} }]) => [name, sighting]));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.follow();
+  }
+
+  #unheard(): readonly (readonly [string, Case])[] {
+    this.follow();
+    if (this.#cases.size === 0) return [];
+    const suspected = this.#options.peers.members().filter(({ liveness }) => liveness === 'suspect');
+    return [...this.#cases].filter(([name]) => !suspected.some(({ hostname }) => hostname === name));
+  }
+
+  async #round(name: string, each: Case): Promise<number> {
+    const state = this.#options.state();
+    if (state === null) return pausesMs.settled;
+    const signs = await this.#test(state, name);
+    const nowMs = performance.now();
+    each.watched = watchedAfter(each.watched, signs, nowMs);
+    const before = JSON.stringify(each.sighting);
+    each.sighting = each.watched && sightingOf(each.watched, nowMs);
+    if (JSON.stringify(each.sighting) !== before) this.#options.onChange();
+    return each.watched?.isInDoubt === false ? pausesMs.settled : pausesMs.inDoubt;
+  }
+
+  /** Programs may log a connection without a request, so their doors are tested only if the result is needed. */
+  async #test(state: AppsState, name: string): Promise<Signs> {
+    const { peers, table } = this.#options;
+    const way = wayTo(state, peers.self.hostname, name);
+    const test = async (port: number): Promise<PathResult> =>
+      way === null ? 'rejected' : testConnection(connectToDoor(table(), way.address, port), 'connect');
+    const router = hasRouter(state, name);
+    const result = await test(testDoor);
+    const needsAll = peers.leadership().role === 'leader' && (result === 'open' || result === 'refused');
+    const ports = doorsOn(state, name).slice(0, needsAll ? undefined : result === 'refused' ? sampleDoors : 0);
+    const doors = new Map(await Promise.all(ports.map(async (port) => [port, await test(port)] as const)));
+    return { testDoor: result, doors, hasRouter: result !== 'open' && (await router) };
+  }
+}
+
+/** Any other machine may have got the address of a lost host, so an open port is not enough. */
+async function hasRouter({ hosts }: AppsState, name: string): Promise<boolean> {
+  const { address = '', router } = hosts[name] ?? {};
+  if (router === undefined) return false;
+  const url = `http://${joinAddr(address, router)}/.well-known/stellwerk/ready`;
+  const answer = await shortRequest(url, { timeoutMs: routerMs }).catch(() => null);
+  return answer?.headers['stellwerk-router'] !== undefined;
+}

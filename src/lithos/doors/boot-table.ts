@@ -1,0 +1,35 @@
+// A boot empties runtime-dir. With a copy of the table on disk, the host serves all apps before its agent has started.
+import { join } from 'node:path';
+import { parseJson } from '../../base/json.ts';
+import { repeater } from '../../base/repeater.ts';
+import { writeDurably } from '../../base/replace-file.ts';
+import { readStoredFile } from '../../base/stored-file.ts';
+import type { DoorTable } from './api.ts';
+import { parseDoorTable } from './requests.ts';
+
+export interface BootTable {
+  read(): DoorTable | null;
+  /** Writes in the background. */
+  keep(table: DoorTable): void;
+}
+
+export function bootTable(processesDir: string, warn: (message: string) => void): BootTable {
+  const file = join(processesDir, '.doors.json');
+  let wanted: DoorTable | null = null;
+  const writer = repeater(
+    async () => {
+      // The hosts that are down now may be up after the boot.
+      await writeDurably(file, JSON.stringify({ ...wanted, version: 'boot', lost: [] }), 0o600);
+      return null;
+    },
+    (problem) => warn(`after a boot, the doors will wait for the agent: ${problem}`),
+  );
+  return {
+    // The agent can write to this folder, so the file is validated like a request.
+    read: () => readStoredFile(file, (bytes) => parseDoorTable(parseJson(`${bytes}`)), warn),
+    keep(table) {
+      wanted = table;
+      writer.wake();
+    },
+  };
+}

@@ -1,0 +1,134 @@
+import { describe, expect, it } from 'vitest';
+import type { Sighting } from '../../src/apps/model/sighting.ts';
+import { ownLevel } from '../../src/base/host-capabilities.ts';
+import { processOf, releaseOf } from '../support/model-cluster.ts';
+import { Shop } from './scheduled.ts';
+
+const releaseWith = (image: string) =>
+  releaseOf(image, {
+    processes: { web: processOf(image, { instances: 3 }), db: processOf('pg', { volumes: ['data'] }) },
+  });
+
+/** The database is on `home`, which does not lead. */
+async function shopWithWitnesses() {
+  const shop = new Shop(3);
+  for (const host of shop.hosts.values()) host.more = { level: ownLevel, sightings: {} };
+  await shop.deploy(releaseWith('a'));
+  const [home = ''] = shop.hostsOf('db');
+  shop.leader = home === 'h1' ? 'h2' : 'h1';
+  await shop.round();
+  const other = [...shop.hosts.keys()].find((name) => name !== home && name !== shop.leader);
+  const see = async (sighting: Sighting | null, by = shop.leader) => {
+    shop.host(home).isDead = true;
+    shop.host(by).more = { level: ownLevel, sightings: { [home]: sighting ?? {} } };
+    await shop.round();
+  };
+  const states = (process: string) =>
+    shop.view.processes
+      .find(({ name }) => name === process)!
+      .instances.flatMap(({ host, state }) => (host === home ? state : []));
+  return { shop, home, other, see, states };
+}
+
+describe('a host whose agent is silent', { timeout: 60_000 }, () => {
+  it('keeps its instances while any host reaches it, and nothing changes when the agent returns', async () => {
+    const { shop, home, other, see, states } = await shopWithWitnesses();
+    const before = shop.state.apps.shop!.instances;
+    await see({ presence: 'serving' }, other);
+    await see({ presence: 'absent' });
+    shop.nowMs += 3_600_000;
+    await shop.settle();
+    expect([states('web'), states('db'), shop.view.warnings]).toEqual([['ready'], ['ready'], []]);
+    shop.host(home).isDead = false;
+    await shop.settle();
+    expect(shop.state.apps.shop!.instances).toEqual(before);
+    expect(shop.state.hosts[home]!.silence).toBeUndefined();
+  });
+
+  it.each(['absent', 'running'] as const)('is replaced in the first round if it is %s', async (presence) => {
+    const { shop, see, states } = await shopWithWitnesses();
+    await see({ presence });
+    expect([states('web'), shop.hostsOf('web').length]).toEqual([['lost'], 3]);
+  });
+
+  it('is replaced after 5 s if no host reports a test', async () => {
+    const { shop, see, states } = await shopWithWitnesses();
+    await see(null);
+    expect([states('web'), shop.state.wake]).toEqual([['ready'], shop.nowMs + 5_000]);
+    shop.nowMs += 4_000;
+    await shop.round();
+    expect(states('web')).toEqual(['lost']);
+  });
+
+  it('is not replaced by a new leader that has no facts yet', async () => {
+    const { shop, see, states } = await shopWithWitnesses();
+    const input = shop.input.bind(shop);
+    shop.input = (buttons) => ({ ...input(buttons), hosts: {} });
+    await see(null);
+    expect(states('web')).toEqual(['ready']);
+  });
+
+  it('stays while its doors answer, although the other agents have restarted and never heard of it', async () => {
+    const { shop, home, see, states } = await shopWithWitnesses();
+    const input = shop.input.bind(shop);
+    shop.input = (buttons) => {
+      const given = input(buttons);
+      return { ...given, peers: Object.fromEntries(Object.entries(given.peers!).filter(([name]) => name !== home)) };
+    };
+    await see(null);
+    await see({ presence: 'serving' });
+    expect(states('web')).toEqual(['ready']);
+    await see({ presence: 'running' });
+    expect([states('web'), shop.state.hosts[home]]).toEqual([['lost'], undefined]);
+  });
+
+  it('is replaced at once if the other hosts have version 0.3.0', async () => {
+    const { shop, home, states } = await shopWithWitnesses();
+    for (const host of shop.hosts.values()) host.more = { level: 2 };
+    shop.host(home).isDead = true;
+    await shop.round();
+    expect([states('web'), shop.state.hosts[home]!.silence]).toEqual([['lost'], undefined]);
+  });
+
+  it('loses only the instance whose door is shut', async () => {
+    const { shop, see, states } = await shopWithWitnesses();
+    const { web = 0, db = 0 } = shop.state.apps.shop!.doors;
+    await see({ presence: 'serving', doors: { [web]: false, [db]: true } });
+    expect([states('web'), states('db')]).toEqual([['lost'], ['ready']]);
+  });
+
+  it('gets its database back when it boots without an agent, and no advice to move it meanwhile', async () => {
+    const { shop, home, see, states } = await shopWithWitnesses();
+    await see({ presence: 'absent' });
+    expect(shop.view.warnings.join()).toContain('stellwerk move');
+    await see({ presence: 'serving' });
+    expect(shop.view.warnings).toEqual([
+      `shop/db waits for ${home}, which runs without its agent and has its volume "data". To lose nothing, run there: systemctl restart stellwerk-agent`,
+    ]);
+    await see({ presence: 'serving', doors: { [shop.state.apps.shop!.doors.db!]: true } });
+    expect([states('db'), shop.view.warnings]).toEqual([['ready'], []]);
+  });
+
+  it('does not hold up an update', async () => {
+    const { shop, see, states } = await shopWithWitnesses();
+    await see({ presence: 'serving' });
+    expect(await shop.deploy(releaseWith('b'))).toMatchObject({ outcome: 'done' });
+    await shop.settle();
+    expect([states('web'), states('db')]).toEqual([[], ['ready']]);
+  });
+
+  it('keeps its volume from continuing elsewhere until nothing answers', async () => {
+    const { shop, home, other, see } = await shopWithWitnesses();
+    const move = () => shop.press('move', { process: 'db', host: other });
+    await see(null);
+    expect(await move()).toMatchObject({ retry: true });
+    for (const presence of ['serving', 'running'] as const) {
+      await see({ presence });
+      const refusal = { error: expect.stringContaining(`${home} has the volume "data" and still answers`) };
+      expect(await move()).toEqual(refusal);
+      expect(await shop.press('promote', { host: other, snapshots: { data: 's1' } })).toEqual(refusal);
+    }
+    await see({ presence: 'absent' });
+    expect(await move()).not.toHaveProperty('error');
+  });
+});

@@ -1,0 +1,69 @@
+import { describe, expect, it } from 'vitest';
+import { deadHosts, type Signs, sightingOf, type Watched, watchedAfter } from '../../src/apps/host/silence/decide.ts';
+import type { PathResult } from '../../src/lithos/paths/api.ts';
+
+const signs = (testDoor: PathResult, door?: PathResult, hasRouter = false): Signs => ({
+  testDoor,
+  doors: new Map(door === undefined ? [] : [[20_000, door]]),
+  hasRouter,
+});
+
+/** The sighting after each round. */
+function sightings(stepMs: number, ...rounds: readonly Signs[]) {
+  let watched: Watched | undefined;
+  return rounds.map((each, index) => {
+    watched = watchedAfter(watched, each, index * stepMs);
+    return watched && sightingOf(watched, index * stepMs);
+  });
+}
+const presences = (stepMs: number, ...rounds: readonly Signs[]) =>
+  sightings(stepMs, ...rounds).map((each) => each?.presence);
+
+describe('the tests of a host whose agent is silent', () => {
+  it.each([
+    ['a dead host', signs('dropped'), 'absent'],
+    ['a stopped agent', signs('open'), 'serving'],
+    ['a stopped agent and tree', signs('refused', 'open'), 'serving'],
+    ['a host whose containers have ended', signs('refused', 'refused'), 'absent'],
+    ['a blocked tunnel', signs('dropped', undefined, true), 'running'],
+    ['a tester without resources', signs('unclear'), undefined],
+  ] as const)('judge %s in the first round', (_, found, presence) => {
+    expect(presences(1_000, found)).toEqual([presence]);
+  });
+
+  it('need two failures in a row to give up a host that has served', () => {
+    const [open, dropped] = [signs('open'), signs('dropped')];
+    expect(presences(1_000, open, dropped, open, dropped, dropped, open)).toEqual(
+      'serving serving serving serving absent serving'.split(' '),
+    );
+  });
+
+  it('wait a minute for a tree that restarts, if there is no door to test', () => {
+    const refused = signs('refused');
+    expect(presences(30_000, refused, refused, refused, refused, refused)).toEqual(
+      'serving serving serving absent absent'.split(' '),
+    );
+    expect(presences(1_000, signs('dropped'), refused)).toEqual(['absent', 'absent']);
+  });
+
+  it('report a door as shut only if its program does not start again', () => {
+    const [open, shut] = [signs('open', 'open'), signs('open', 'refused')];
+    const found = sightings(8_000, open, shut, open, shut, shut, shut).map((each) => each?.doors?.[20_000]);
+    expect(found).toEqual([true, undefined, true, undefined, undefined, false]);
+  });
+});
+
+it('doors omit the hosts that do not serve, also those that the agent has never heard', () => {
+  const members = [
+    ...['silent', 'lost', 'untested', 'reinstalled'].map((hostname) => ({ hostname, liveness: 'dead' }) as const),
+    { hostname: 'reinstalled', liveness: 'alive' } as const,
+  ];
+  const absences = new Map([
+    ['silent', 'serving'],
+    ['lost', 'running'],
+    ['untested', 'untested'],
+    ['never heard', 'absent'],
+    ['not heard yet', 'untested'],
+  ] as const);
+  expect(deadHosts(members, absences)).toEqual(['lost', 'untested', 'never heard']);
+});
