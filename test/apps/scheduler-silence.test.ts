@@ -18,9 +18,10 @@ async function shopWithWitnesses() {
   shop.leader = home === 'h1' ? 'h2' : 'h1';
   await shop.round();
   const other = [...shop.hosts.keys()].find((name) => name !== home && name !== shop.leader);
-  const see = async (sighting: Sighting | null, by = shop.leader) => {
+  const see = async (sighting: Sighting | null, ofOther = sighting) => {
     shop.host(home).isDead = true;
-    shop.host(by).more = { level: ownLevel, sightings: { [home]: sighting ?? {} } };
+    shop.host(shop.leader).more = { level: ownLevel, sightings: { [home]: sighting ?? {} } };
+    shop.host(other).more = { level: ownLevel, sightings: { [home]: ofOther ?? {} } };
     await shop.round();
   };
   const states = (process: string) =>
@@ -32,10 +33,10 @@ async function shopWithWitnesses() {
 
 describe('a host whose agent is silent', { timeout: 60_000 }, () => {
   it('keeps its instances while any host reaches it, and nothing changes when the agent returns', async () => {
-    const { shop, home, other, see, states } = await shopWithWitnesses();
+    const { shop, home, see, states } = await shopWithWitnesses();
     const before = shop.state.apps.shop!.instances;
-    await see({ presence: 'serving' }, other);
-    await see({ presence: 'absent' });
+    await see({ presence: 'absent' }, null);
+    await see({ presence: 'absent' }, { presence: 'serving' });
     shop.nowMs += 3_600_000;
     await shop.settle();
     expect([states('web'), states('db'), shop.view.warnings]).toEqual([['ready'], ['ready'], []]);
@@ -79,7 +80,11 @@ describe('a host whose agent is silent', { timeout: 60_000 }, () => {
     await see({ presence: 'serving' });
     expect(states('web')).toEqual(['ready']);
     await see({ presence: 'running' });
-    expect([states('web'), shop.state.hosts[home]]).toEqual([['lost'], undefined]);
+    expect([states('web'), shop.state.hosts[home]?.silence?.presence]).toEqual([['lost'], 'running']);
+    // After its removal, no host lists it.
+    for (const host of shop.hosts.values()) host.more = { level: ownLevel, sightings: {} };
+    await shop.round();
+    expect(shop.state.hosts[home]).toBeUndefined();
   });
 
   it('is replaced at once if the other hosts have version 0.3.0', async () => {

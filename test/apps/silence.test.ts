@@ -6,6 +6,7 @@ const signs = (testDoor: PathResult, door?: PathResult, hasRouter = false): Sign
   testDoor,
   doors: new Map(door === undefined ? [] : [[20_000, door]]),
   hasRouter,
+  isMember: true,
 });
 
 /** The sighting after each round. */
@@ -26,7 +27,8 @@ describe('the tests of a host whose agent is silent', () => {
     ['a stopped agent and tree', signs('refused', 'open'), 'serving'],
     ['a host whose containers have ended', signs('refused', 'refused'), 'absent'],
     ['a blocked tunnel', signs('dropped', undefined, true), 'running'],
-    ['a tester without resources', signs('unclear'), undefined],
+    ['a busy host', signs('unclear'), 'serving'],
+    ['a host from the schedule of a backup', { ...signs('refused'), isMember: false }, 'absent'],
   ] as const)('judge %s in the first round', (_, found, presence) => {
     expect(presences(1_000, found)).toEqual([presence]);
   });
@@ -36,6 +38,12 @@ describe('the tests of a host whose agent is silent', () => {
     expect(presences(1_000, open, dropped, open, dropped, dropped, open)).toEqual(
       'serving serving serving serving absent serving'.split(' '),
     );
+  });
+
+  it('give up a hung host whose kernel still accepts connections, unless its router answers', () => {
+    const [hung, slow] = [signs('unclear'), signs('unclear', undefined, true)];
+    expect(presences(6_000, hung, hung, hung, hung)).toEqual('serving serving serving running'.split(' '));
+    expect(presences(6_000, slow, slow, slow, slow).at(-1)).toBe('serving');
   });
 
   it('wait a minute for a tree that restarts, if there is no door to test', () => {

@@ -395,7 +395,13 @@ const host = record<HostState>({
   shutting_down: flag,
   pool: flag,
   lost: optional(number),
-  silence: optional(record<Silence>({ since: number, presence: optional(oneOf('serving', 'running', 'absent')) })),
+  silence: optional(
+    record<Silence>({
+      since: number,
+      doubted: optional(number),
+      presence: optional(oneOf('serving', 'running', 'absent')),
+    }),
+  ),
   tunnel: optional(
     record<TunnelState>({
       address: text,

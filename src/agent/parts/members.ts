@@ -1,4 +1,5 @@
-import { appsStateOf } from '../../apps/model/state.ts';
+import { mayRun } from '../../apps/model/sighting.ts';
+import { appsOf, appsStateOf } from '../../apps/model/state.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { peopleRoutes } from '../access/people.ts';
 import { invitationRoutes } from '../invitations/routes.ts';
@@ -16,10 +17,11 @@ export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswer
   const { configDir, lithosMaster } = options;
   const nowMs = Date.now;
   const lastWork = lastWorkOf({ lastAnswers, scheduleData: () => verwalter.schedule()?.data ?? null, lithosMaster });
+  const state = () => appsStateOf(verwalter.schedule()?.data);
+  const mayWrite = (host: string): boolean =>
+    mayRun(state()?.hosts[host]) && appsOf(state()).some(({ volumes }) => Object.values(volumes).includes(host));
   const scheduled = () =>
-    Object.entries(appsStateOf(verwalter.schedule()?.data)?.hosts ?? {}).flatMap(([hostname, { id }]) =>
-      id === undefined ? [] : { id, hostname },
-    );
+    Object.entries(state()?.hosts ?? {}).flatMap(([hostname, { id }]) => (id === undefined ? [] : { id, hostname }));
   const place = () => {
     const { addr, otherAddrs } = cluster.gossipView().self;
     return { addresses: [addr, ...otherAddrs], isBehindNat: options.advertise !== undefined };
@@ -39,7 +41,7 @@ export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswer
       }),
       ...peopleRoutes({ records, hasKey: keys.length > 0, nowMs }),
       ...drainRoutes({ records, peers: cluster, nowMs }),
-      ...removalRoutes({ records, cluster, lastWork, scheduled, nowMs }),
+      ...removalRoutes({ records, cluster, lastWork, scheduled, mayWrite, nowMs }),
     ],
     onChange: (listener) => records.onChange(listener),
   };

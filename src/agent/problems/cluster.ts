@@ -51,13 +51,13 @@ export function goneFindings(facts: Pick<ClusterFacts, 'members' | 'absences'>):
       return [
         { ...declared('node-gone', { host }), ...common, message: `Host ${host} is gone: nothing is heard from it` },
       ];
-    const rest =
+    const message =
       absence === 'serving'
-        ? 'its instances keep serving, but get no checks, updates or copies of their volumes'
-        : 'its router answers, but its doors do not';
+        ? `Only the agent of ${host} is down: its doors still answer, but its instances get no checks, updates or copies of their volumes`
+        : `The agent of ${host} is down and its instances cannot be used from here, but the host still runs`;
     // An agent that has just started hears the others only after a moment.
     const delay = lastReportDirect === null && { afterMs: firstContactMs };
-    return [{ ...declared('agent-down'), ...common, ...delay, message: `Only the agent of ${host} is down: ${rest}` }];
+    return [{ ...declared('agent-down'), ...common, ...delay, message }];
   });
 }
 

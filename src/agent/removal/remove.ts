@@ -26,6 +26,8 @@ export interface RemovalOptions {
   readonly lastWork: (node: { readonly id: string; readonly hostname: string }) => LastWork;
   /** The hosts of the schedule. After its restart, an agent has never heard of those that are down. */
   readonly scheduled?: () => readonly { readonly id: string; readonly hostname: string }[];
+  /** Whether a host runs without its agent, and has volumes. */
+  readonly mayWrite?: (hostname: string) => boolean;
   readonly nowMs: () => number;
 }
 
@@ -85,6 +87,10 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
   const isAlive = member.liveness !== 'dead' && (await exchange(records, [member])).length === 0;
   if (member.liveness !== 'dead' && !accepted.includes('alive' satisfies Danger)) {
     return refused('alive', isAlive ? aliveText(hostname) : silentText(hostname), { silent: !isAlive, work });
+  }
+  if (member.liveness === 'dead' && options.mayWrite?.(hostname) && !accepted.includes('alive' satisfies Danger)) {
+    const text = `${hostname} has volumes and still answers; only its agent is down. Start that agent, or switch the host off`;
+    return refused('alive', text, { work });
   }
   const { needed, known, expectedPeers } = cluster.electionView();
   const told = 1 + others.length - untold.length + (isAlive ? 1 : 0);

@@ -274,6 +274,8 @@ export interface InstanceView {
   readonly state: 'starting' | 'ready' | 'finished' | 'failing' | 'leaving' | 'draining' | 'lost';
   /** Since when it sleeps. Its `state` stays `ready`. */
   readonly asleep?: number;
+  /** It serves, but its host takes no commands. */
+  readonly isAgentDown?: true;
   /** Why it is not ready. */
   readonly detail: string | null;
   /** Why it is on this host. */

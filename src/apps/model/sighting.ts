@@ -18,8 +18,10 @@ export interface Sighting {
 /** The scheduler's conclusion from the sightings of all hosts. */
 export interface Silence {
   readonly since: number;
-  /** Absent: no host has tested it yet. */
+  /** Absent: the hosts have not tested it yet. */
   readonly presence?: HostPresence;
+  /** Since when no host has reached it, while others have still to report. */
+  readonly doubted?: number;
 }
 
 /** Whether the host is known to run, or may still turn out to. */

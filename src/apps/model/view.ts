@@ -6,6 +6,7 @@ import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView }
 import { jobTimesOf } from './job-times.ts';
 import { addressOf } from './moved.ts';
 import { scalingView } from './scaling-view.ts';
+import { mayRun } from './sighting.ts';
 import { sleepView } from './sleep-view.ts';
 import {
   type AppState,
@@ -127,13 +128,15 @@ function processViews(
   { volumeBytes, lostHosts = [] }: AppDetails,
 ): readonly ProcessView[] {
   const lost = lostVolumes(app, { hosts });
+  function seenFromHere(instance: InstanceView): InstanceView {
+    if (instance.state === 'finished') return instance;
+    if (lostHosts.includes(instance.host)) return { ...instance, state: 'lost' };
+    return mayRun(hosts[instance.host]) ? { ...instance, isAgentDown: true } : instance;
+  }
   return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null, answer }]) => {
     const settings = specOf(app, release)?.processes[name];
     const { memory = 0, memoryLimit, cpu = 0, volumes = [] } = settings ?? {};
-    const instances = instanceViews(app, ({ process, kind }) => process === name && !kind).map(
-      (each): InstanceView =>
-        lostHosts.includes(each.host) && each.state !== 'finished' ? { ...each, state: 'lost' } : each,
-    );
+    const instances = instanceViews(app, ({ process, kind }) => process === name && !kind).map(seenFromHere);
     const scaled = app.scaled[name];
     return {
       name,

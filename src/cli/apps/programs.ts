@@ -16,7 +16,7 @@ export function instanceOf(app: AppView, part: string | undefined, host: string 
     ({ state }) => state !== 'lost' && state !== 'finished',
   );
   const matching = all.filter((each) => `${each.name}.`.startsWith(`${wanted}.`) && each.host === (host ?? each.host));
-  const found = matching.find(({ state }) => state === 'ready') ?? matching[0];
+  const found = matching.find(({ state, isAgentDown }) => state === 'ready' && !isAgentDown) ?? matching[0];
   if (found !== undefined) return found;
   const others = all.map((each) => `${each.name} on ${each.host}`).join(', ');
   throw new Error(

@@ -195,7 +195,8 @@ export class Inventory {
         if (stats !== undefined && stats.ctimeMs >= sinceMs && stats.ctimeMs <= Date.now()) changed();
         // A file is watched through its folder, because editors replace files.
         const watcher = stats?.isDirectory()
-          ? watch(path, changed)
+          ? // The tree often replaces its copy of the doors, which names no images.
+            watch(path, (_, name) => !name?.startsWith('.doors') && changed())
           : watch(dirname(path), (_, name) => name === basename(path) && changed());
         return [watcher.on('error', changed)];
       } catch {

@@ -9,14 +9,18 @@ export type Absence = HostPresence | 'untested';
 
 /** The results of one round of tests. */
 export interface Signs {
+  /** `unclear`: its kernel has accepted the connection, but its tree has not answered. */
   readonly testDoor: PathResult;
   /** By number. */
   readonly doors: ReadonlyMap<number, PathResult>;
   readonly hasRouter: boolean;
+  /** Gossip knows the host, so it belongs to this cluster. */
+  readonly isMember: boolean;
 }
 
 export interface Watched {
   readonly presence: HostPresence;
+  /** The last answer of its tree, or else the first test. */
   readonly sinceMs: number;
   /** The last round has found less than `presence`. */
   readonly isInDoubt: boolean;
@@ -26,6 +30,8 @@ export interface Watched {
 
 /** An upgrade restarts the tree and the agent. Without a door to test, nothing tells that from a host without containers. */
 const restartMs = 60_000;
+/** A busy host answers late. The kernel of a hung one accepts connections for minutes. */
+const busyMs = 10_000;
 /** The tree needs a moment to start a program again that has ended. */
 const shutMs = 15_000;
 
@@ -44,16 +50,21 @@ export function doorsOn(state: AppsState, host: string): readonly number[] {
   return [...new Set(ports)];
 }
 
-function presenceIn({ testDoor, doors, hasRouter }: Signs, before: Watched | undefined, nowMs: number): HostPresence {
+function presenceIn(
+  { testDoor, doors, hasRouter, isMember }: Signs,
+  before: Watched | undefined,
+  nowMs: number,
+): HostPresence {
+  const isWithin = (limitMs: number): boolean =>
+    before === undefined || (before.presence === 'serving' && nowMs - before.sinceMs < limitMs);
+  if (testDoor === 'unclear') return hasRouter || isWithin(busyMs) ? 'serving' : 'running';
   if ([testDoor, ...doors.values()].includes('open')) return 'serving';
-  const mayRestart = before === undefined || (before.presence === 'serving' && nowMs - before.sinceMs < restartMs);
-  if (testDoor === 'refused' && doors.size === 0 && mayRestart) return 'serving';
+  if (testDoor === 'refused' && doors.size === 0 && isMember && isWithin(restartMs)) return 'serving';
   return hasRouter ? 'running' : 'absent';
 }
 
 /** The first result counts at once, so that a dead host is replaced without delay. Later ones must repeat to be worse. */
-export function watchedAfter(before: Watched | undefined, signs: Signs, nowMs: number): Watched | undefined {
-  if (signs.testDoor === 'unclear') return before;
+export function watchedAfter(before: Watched | undefined, signs: Signs, nowMs: number): Watched {
   const found = presenceIn(signs, before, nowMs);
   const isInDoubt = before !== undefined && ranks[found] < ranks[before.presence] && !before.isInDoubt;
   const doors = [...signs.doors].map(
@@ -61,8 +72,7 @@ export function watchedAfter(before: Watched | undefined, signs: Signs, nowMs: n
   );
   return {
     presence: isInDoubt ? before.presence : found,
-    // While the test door answers, the tree is not restarting.
-    sinceMs: signs.testDoor === 'refused' ? (before?.sinceMs ?? nowMs) : nowMs,
+    sinceMs: signs.testDoor === 'open' ? nowMs : (before?.sinceMs ?? nowMs),
     isInDoubt,
     doors: new Map(doors),
   };

@@ -1,4 +1,4 @@
-import { joinAddr } from '../../../base/address.ts';
+import { joinAddr, splitAddr } from '../../../base/address.ts';
 import { type Repeater, repeater } from '../../../base/repeater.ts';
 import { shortRequest } from '../../../http/short-request.ts';
 import type { DoorTable } from '../../../lithos/doors/api.ts';
@@ -96,23 +96,32 @@ export class Witness {
     const nowMs = performance.now();
     each.watched = watchedAfter(each.watched, signs, nowMs);
     const before = JSON.stringify(each.sighting);
-    each.sighting = each.watched && sightingOf(each.watched, nowMs);
+    each.sighting = sightingOf(each.watched, nowMs);
     if (JSON.stringify(each.sighting) !== before) this.#options.onChange();
-    return each.watched?.isInDoubt === false ? pausesMs.settled : pausesMs.inDoubt;
+    return each.watched.isInDoubt ? pausesMs.inDoubt : pausesMs.settled;
   }
 
   /** Programs may log a connection without a request, so their doors are tested only if the result is needed. */
   async #test(state: AppsState, name: string): Promise<Signs> {
     const { peers, table } = this.#options;
+    const members = peers.members();
+    const { address, id } = state.hosts[name] ?? {};
+    // A replacement may have got its address.
+    const living = [peers.self, ...members.filter(({ liveness }) => liveness === 'alive')];
+    const isTaken = living.some(({ addr }) => splitAddr(addr)?.host === address);
     const way = wayTo(state, peers.self.hostname, name);
-    const test = async (port: number): Promise<PathResult> =>
-      way === null ? 'rejected' : testConnection(connectToDoor(table(), way.address, port), 'connect');
-    const router = hasRouter(state, name);
-    const result = await test(testDoor);
+    const test = async (port: number, kind: 'connect' | 'echo' = 'connect'): Promise<PathResult> =>
+      way === null || (isTaken && !way.isTunnel)
+        ? 'rejected'
+        : testConnection(connectToDoor(table(), way.address, port), kind);
+    const router = !isTaken && hasRouter(state, name);
+    // Whether large packets pass does not matter here.
+    const result = await test(testDoor, 'echo').then((found) => (found === 'stalled' ? 'open' : found));
     const needsAll = peers.leadership().role === 'leader' && (result === 'open' || result === 'refused');
     const ports = doorsOn(state, name).slice(0, needsAll ? undefined : result === 'refused' ? sampleDoors : 0);
     const doors = new Map(await Promise.all(ports.map(async (port) => [port, await test(port)] as const)));
-    return { testDoor: result, doors, hasRouter: result !== 'open' && (await router) };
+    const isMember = members.some((each) => each.id === id || each.hostname === name);
+    return { testDoor: result, doors, isMember, hasRouter: result !== 'open' && (await router) };
   }
 }
 

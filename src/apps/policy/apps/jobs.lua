@@ -41,7 +41,8 @@ local function result_of(round, app, instance)
   local facts = instances.facts(round, app, instance) or {}
   if not facts.result and instances.loses_volume(app, instance) then return { ok = false, text = 'was stopped, because its volume is lost or has moved' } end
   if instance.lost then
-    return round:reached(instance.lost + lost_ms) and { ok = false, text = 'has no result, because its host was lost' } or nil
+    local reason = round:host(instance.host).silent and 'the agent of its host was down' or 'its host was lost'
+    return round:reached(instance.lost + lost_ms) and { ok = false, text = 'has no result, because ' .. reason } or nil
   end
   if round:host(instance.host).stopped then return { ok = false, text = 'was stopped by a drain' } end
   if facts.fatal then return { ok = false, text = facts.detail } end

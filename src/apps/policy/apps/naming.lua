@@ -5,6 +5,7 @@ local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local orders = require 'stellwerk/apps/orders'
 local releases = require 'stellwerk/apps/releases'
+local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
 local naming = {}
@@ -70,7 +71,7 @@ end
 local function obstacle(round, app, name)
   local identity = app.identities[name]
   local run = instances.holder(app, { volumes = { name } }, function(instance) return instance.kind ~= nil end)
-  if identity.away then return ('is on %s, which is lost'):format(identity.host) end
+  if identity.away then return ('is on %s, which %s'):format(identity.host, silence.text(round:host(identity.host))) end
   if identity.moving or identity.claim then return 'is being created, moved or restored. Try again when that has ended' end
   if run then return ('is in use by %s. Try again when that has ended'):format(instances.name(run)) end
   return not stored.keeper(round:host(identity.host)) and ('is on %s, whose keeper does not run. See stellwerk doctor there'):format(identity.host) or nil
@@ -274,6 +275,7 @@ function naming.discard(round, app, button)
   if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
   local identity = app.identities[name] or {}
   if identity.snapshot == snapshot then return refusal('That snapshot is being restored.') end
+  if round:host(identity.host).silent then return refusal('The agent of %s is down. Start it first.', identity.host) end
   if identity.lost or identity.away then return refusal('The volume "%s" is lost, so its snapshots may be all that is left.', name) end
   return { order = orders.give(round, app, { kind = 'discard', volume = name, snapshot = snapshot }) }
 end

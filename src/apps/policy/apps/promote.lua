@@ -102,7 +102,7 @@ function promote.apply(round, app, button)
   if not host then return { error = ('There is no host %s.'):format(tostring(button.host)) } end
   local danger = silence.refusal(round, app, func.keys(button.snapshots))
   if danger then return danger end
-  if not host.alive then return { error = ('%s is lost.'):format(host.name) } end
+  if not host.alive then return { error = ('%s %s.'):format(host.name, silence.text(host)) } end
   if not (stored.keeper(host) and host.facts.volumes) then
     return { error = ('%s does not report its snapshots. See stellwerk doctor there.'):format(host.name), retry = true }
   end

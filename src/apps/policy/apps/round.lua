@@ -61,7 +61,10 @@ function rounds.begin(input)
   renames.follow(state, hosts)
   local before, count = state.hosts, 0
   for name, known in pairs(before) do
-    if not hosts[name] and silence.is_unheard(hosts[input.current_host], before, name) then hosts[name] = host_of(input, name, false, known.id) end
+    if not hosts[name] and silence.is_unheard(hosts, before, name, input.current_host, input.now) then
+      hosts[name] = host_of(input, name, false, known.id)
+      hosts[name].is_unheard = true
+    end
   end
   state.hosts = {}
   for name, host in pairs(hosts) do

@@ -51,7 +51,8 @@ end
 ---@return string? failure
 local function outcome(round, app, update, name)
   local identity = app.identities[name]
-  if not identity or identity.lost or identity.away then return nil, 'it is lost' end
+  -- A volume whose agent is down is still in use, so the update waits for it like for a slow host.
+  if not identity or identity.lost or identity.away and not round:host(identity.host).silent then return nil, 'it is lost' end
   local saved = stored.on(round:host(identity.host), app, name).saved
   if saved and saved.label == update.saving.label then return saved.snapshot, saved.failure end
   return nil, round:reached(update.entered + wait_ms) and ('%s has not answered within a minute'):format(identity.host) or nil

@@ -2,38 +2,72 @@
 local capabilities = require 'stellwerk/apps/capabilities'
 local silence = {}
 
---- The longest wait for the first sighting. A new leader has no facts at first, and a test takes up to 2.5 s.
+--- The longest wait for the reports of the other hosts. A new leader has no facts at first, and a test takes up to 2.5 s.
 local wait_ms = 5000
+--- This many hosts that do not reach another one need no further report.
+local enough_witnesses = 3
+--- As long as gossip remembers a dead host.
+local remembered_ms = 48 * 3600000
 
 local ranks = { absent = 1, running = 2, serving = 3 }
 
---- The best sighting of the host, and whether any host can report one.
+--- The best sighting of the host, and the numbers of the hosts that have reported one and that still may.
 ---@param round Round
 ---@param name string
 ---@return HostPresence? presence
----@return boolean has_witnesses
+---@return integer reported
+---@return integer pending
 local function sighted(round, name)
-  local best, has_witnesses = nil, false
+  local best, reported, pending = nil, 0, 0
   for _, other in ipairs(round.host_list) do
-    local sightings = (other.facts or {}).sightings
-    local is_awaited = other.alive and not other.has_reported and capabilities.has(round.state.hosts[other.name], 'sightings')
-    has_witnesses = has_witnesses or sightings ~= nil or is_awaited
+    local sightings = other.alive and (other.facts or {}).sightings or nil
     local presence = ((sightings or {})[name] or {}).presence
-    if ranks[presence or ''] and ranks[presence] > (ranks[best or ''] or 0) then best = presence end
+    if ranks[presence or ''] then
+      best, reported = ranks[presence] > (ranks[best or ''] or 0) and presence or best, reported + 1
+    elseif sightings or other.alive and not other.has_reported and capabilities.has(round.state.hosts[other.name], 'sightings') then
+      pending = pending + 1
+    end
   end
-  return best, has_witnesses
+  return best, reported, pending
 end
 
 --- Whether a host of the last schedule stays, although gossip does not know it. The other agents may have restarted while
---- its own was down. Only an open door shows that it still belongs to this cluster.
----@param leader Host
----@param hosts table<string, HostState> Those of the last schedule.
+--- it was silent. A schedule from a backup has the hosts of another cluster, so only an open door or an earlier verdict counts.
+---@param hosts table<string, Host> Those that gossip knows.
+---@param before table<string, HostState>
 ---@param name string
+---@param leader string
+---@param now number
 ---@return boolean
-function silence.is_unheard(leader, hosts, name)
-  if not leader.has_reported then return capabilities.has(hosts[leader.name], 'sightings') end
-  local sighting = ((leader.facts or {}).sightings or {})[name]
-  return sighting ~= nil and (sighting.presence or 'serving') == 'serving'
+function silence.is_unheard(hosts, before, name, leader, now)
+  if not hosts[leader].has_reported then return capabilities.has(before[leader], 'sightings') end
+  local last = before[name].silence
+  local is_known = last and last.presence and (last.presence ~= 'absent' or now < last.since + remembered_ms)
+  for _, host in pairs(hosts) do
+    -- Hosts do not list one that was removed.
+    local sighting = ((host.facts or {}).sightings or {})[name]
+    if sighting and (is_known or (sighting.presence or 'serving') == 'serving') then return true end
+  end
+  return false
+end
+
+--- One host may have a broken path of its own, so instances are given up only after the reports of the others.
+---@param round Round
+---@param host Host
+---@param before HostState
+---@return Silence?
+local function concluded(round, host, before)
+  local best, reported, pending = sighted(round, host.name)
+  local last = before.silence or { since = round.now }
+  if reported + pending == 0 then return nil end
+  local is_clear = best == 'serving' or pending == 0 or reported >= enough_witnesses
+  -- A host that has announced its shutdown is not waited for.
+  if is_clear or before.shutting_down or (last.presence or 'serving') ~= 'serving' then
+    return { since = last.since, presence = best or last.presence or 'absent' }
+  end
+  local doubted = last.doubted or round.now
+  if (last.presence or not host.is_unheard) and round:reached(doubted + wait_ms) then return { since = last.since, presence = best or 'absent' } end
+  return { since = last.since, presence = last.presence, doubted = doubted }
 end
 
 --- Sets `silence` of the hosts that gossip has lost.
@@ -41,13 +75,8 @@ end
 ---@param before table<string, HostState> The hosts of the last schedule.
 function silence.observe(round, before)
   for name, known in pairs(round.state.hosts) do
-    if not round:host(name).alive then
-      local presence, has_witnesses = sighted(round, name)
-      local last = before[name].silence or { since = round.now }
-      -- A host that has announced its shutdown is not waited for.
-      presence = presence or last.presence or (before[name].shutting_down or has_witnesses and round:reached(last.since + wait_ms)) and 'absent' or nil
-      known.silence = has_witnesses and { since = last.since, presence = presence } or nil
-    end
+    local host = round:host(name)
+    known.silence = not host.alive and concluded(round, host, before[name]) or nil
   end
 end
 
@@ -88,6 +117,11 @@ function silence.keeps(round, app, instance, has_volume)
   if instance.lost then return has_volume and instance.was_ready == true and is_answering == true end
   return instance.ready == true and is_answering ~= false
 end
+
+--- Why a host that is not alive cannot act, as the rest of a sentence about it.
+---@param host Host
+---@return string
+function silence.text(host) return host.silent and 'runs without its agent' or 'is lost' end
 
 --- The refusal to continue the volumes elsewhere while their programs may still write. Only the agent could stop these.
 ---@param round Round

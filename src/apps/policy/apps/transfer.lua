@@ -6,6 +6,7 @@ local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
+local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
 local transfer = {}
@@ -86,7 +87,7 @@ end
 ---@return string?
 local function host_failure(round, moving, name)
   local host = round:host(name)
-  if not host.alive then return host.silent and ('the agent of %s is down'):format(name) or name .. ' is lost' end
+  if not host.alive then return name .. ' ' .. silence.text(host) end
   if host.facts and not stored.keeper(host) then return ('the keeper of %s does not answer'):format(name) end
   local is_silent = not (host.facts and host.facts.volumes) and moving.phase ~= 'copy'
   return is_silent and round:reached(moving.entered + silence_ms) and name .. ' does not report its volumes' or nil

@@ -868,8 +868,10 @@
 --- The scheduler's conclusion from the sightings of all hosts.
 ---@class Silence
 ---@field since number
---- Absent: no host has tested it yet.
+--- Absent: the hosts have not tested it yet.
 ---@field presence? HostPresence
+--- Since when no host has reached it, while others have still to report.
+---@field doubted? number
 
 --- What the scheduler remembers about a process with a range.
 ---@class SizeState

@@ -1,5 +1,7 @@
 // Decides which tasks a cluster has, who does them, and when.
+
 import { hashJson } from '../../../base/canonical-json.ts';
+import { mayRun } from '../../model/sighting.ts';
 import {
   type AppState,
   type AppsState,
@@ -93,7 +95,8 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
     if (isExcluded) return [];
     const identity = identityOf(app, name);
     const obstacle =
-      (identity?.away && 'its host is lost') ||
+      (identity?.away &&
+        (mayRun(state?.hosts[identity.host]) ? 'the agent of its host is down' : 'its host is lost')) ||
       (identity?.lost && 'the volume is lost') ||
       (identity === undefined || identity.claim !== undefined ? 'its host has not confirmed the volume yet' : null);
     return task(`${app.name}/${name}`, 'backup', policy.everyMs, {
