@@ -1,7 +1,7 @@
 import { appFindings } from './apps.ts';
 import { backupFindings } from './backups.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
-import { routerFullFindings } from './connections.ts';
+import { crowdingFindings, routerFullFindings } from './connections.ts';
 import { damageFindings } from './damage.ts';
 import { datacenterFindings } from './datacenters.ts';
 import { diskFindings } from './disks.ts';
@@ -27,6 +27,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   hostFaultFindings,
   freezeFindings,
   routerFullFindings,
+  crowdingFindings,
   pathFindings,
   renderFindings,
   heldFindings,

@@ -12,6 +12,7 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
 import type { Freeze } from '../../lithos/daemons/api.ts';
 import type { PathsStatus } from '../../lithos/paths/api.ts';
+import type { Crowding } from '../../lithos/tracking/api.ts';
 import type { ContainerStatus, HostFault, Kill, VolumeDisk } from '../../lithos/tree/status.ts';
 import type { SyncView } from '../../sync/api.ts';
 import type { Member } from '../../verwalter/ports.ts';
@@ -51,6 +52,7 @@ export type TreeFacts =
       readonly problems: readonly ConfigProblem[];
       readonly kills?: readonly Kill[];
       readonly freezes?: readonly Freeze[] | undefined;
+      readonly crowdings?: readonly Crowding[] | undefined;
       readonly disks?: readonly VolumeDisk[];
       readonly faults?: readonly HostFault[];
       readonly paths?: PathsStatus | undefined;

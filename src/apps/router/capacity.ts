@@ -27,7 +27,7 @@ export type RouterLimits = {
 
 /** Of each process of nginx. Only a restart could change it. */
 export const openFiles = 16_384;
-/** An idle stream with TLS, including the kernel's share. */
+/** An idle stream without TLS takes 24 KiB, including the kernel's share. */
 const requestBytes = 32 * 1024;
 /** nginx counts in 16 bits. */
 const maxLimit = 65_535;

@@ -1,6 +1,7 @@
 // What the agent and the tree tell each other about doors.
 import type { NumberRange } from '../../config/ids.ts';
 import type { SleepReport } from '../sleep/api.ts';
+import type { Crowding } from '../tracking/api.ts';
 import type { TunnelTable } from '../tunnel/api.ts';
 
 /** Apps and the router connect to this address. Connections go to all ready instances of the cluster in turn. */
@@ -136,6 +137,8 @@ export interface InstanceNetwork extends SleepReport {
 
 /** `doors` of the tree's status. Present if a sandbox or a pattern has a network with doors. */
 export interface DoorsStatus {
+  /** Absent: tracked connections and source ports have not been short in the last 30 s. */
+  readonly crowdings?: readonly Crowding[] | undefined;
   /** Of the table in effect. */
   readonly version: string | null;
   /** Why doors do not work on this host. */

@@ -7,6 +7,7 @@ import type { Netlink } from '../netlink/socket.ts';
 import { isTestDoorTaken, testDoor } from '../paths/api.ts';
 import { guestLease, guestLinks } from '../paths/guests.ts';
 import type { Broken } from '../paths/reach.ts';
+import { trackingWatch } from '../tracking/watch.ts';
 import type { Tunnel } from '../tunnel/tunnel.ts';
 import type { DoorsStatus, DoorTable, PublishingStatus } from './api.ts';
 import { enableForwarding, findUplinks, restoreForwarding } from './forwarding.ts';
@@ -88,6 +89,14 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
   let listPortsAtMs = 0;
   const nextRound = reuseByRounds();
   const watchStalled = stalledWatch((message) => log.warn(`door-network: ${message}`));
+  const tracking = trackingWatch({
+    owners: () => ({ leases: leases.all(), doors: table?.doors ?? [] }),
+    changed() {
+      isChanged = true;
+      write();
+    },
+    warn: (message) => log.warn(`door-network: ${message}`),
+  });
   const links = (): readonly string[] => [...leases.all().map(({ link }) => link), ...guestLinks];
   const hasTestDoor = (): boolean =>
     !isTestDoorTaken(table) && !leases.all().some(({ wish }) => wish.door?.port === testDoor);
@@ -146,8 +155,12 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       const unreachable = broken.hosts;
       const routes = routesOf({ table, leases: all, addresses, published: publishing.accepted, unreachable });
       names = hostsEntries(reach, addresses);
+      const refusals = tracking.rules();
       host.apply(
-        rulesetOf({ table, uplinks, leases: withGuest(), resolvers, names, routes, sizes, broken }, nextRound()),
+        rulesetOf(
+          { table, uplinks, leases: withGuest(), resolvers, names, routes, sizes, broken, refusals },
+          nextRound(),
+        ),
       );
       redirectFlows(host, udpTargets(routes));
       saveDoors(file, { table, uplinks, allowed, unreachable, ...leases.saved() });
@@ -199,6 +212,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       if (host === null || status.problem !== null) return;
       followRoutes();
       tunnel.observe(table?.lost ?? []);
+      tracking.look();
       const isCurrent = host.isCurrent();
       // Flows that began while the rules were missing are not translated.
       if (!isCurrent) udp = { ...udp, isApplied: false };
@@ -213,17 +227,21 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
     },
     refusedOf: (address) => refused.get(address) ?? [],
     sizes: () => sizes,
-    status: () => status,
+    status: () => ({ ...status, crowdings: tracking.crowdings() }),
     publishing: () => ({ allowed, used, problems: publishing.problems }),
     forTests: () => (host === null || status.problem !== null ? null : { hasTestDoor: hasTestDoor(), table }),
     sleepSupport: () => host?.sleep ?? null,
     remove() {
       if (host === null) return;
+      tracking.close();
       restoreForwarding(uplinks);
       tunnel.apply(undefined, sizes.tunnel);
       host.remove();
       saveDoors(file, { ...leases.saved(), table, allowed, leases: [], uplinks: [], unreachable: [] });
     },
-    close: () => watchStalled([]),
+    close() {
+      watchStalled([]);
+      tracking.close();
+    },
   };
 }

@@ -55,6 +55,8 @@ export interface RulesetInput {
   readonly routes?: Routes;
   readonly sizes?: PacketSizes;
   readonly broken?: Broken;
+  /** For the new connections of containers that have too many. */
+  readonly refusals?: readonly Rule[];
 }
 
 export const refusedSet = { name: 'refused', size: 4096, timeoutMs: 3_600_000 } as const;
@@ -68,7 +70,7 @@ const udpSourcePorts = { first: 32_768, last: 65_535 } as const;
 
 /** With `reuse`, the chains of unchanged doors, names and containers are those of the previous ruleset. */
 export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
-  const { table, resolvers, uplinks, names, routes = noRoutes, broken = nothingBroken } = input;
+  const { table, resolvers, uplinks, routes = noRoutes, broken = nothingBroken } = input;
   const leases = input.leases.filter(({ isAlive }) => isAlive);
   const hosts = liveHosts(table);
   const doors = doorsOf(input);
@@ -108,7 +110,7 @@ export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
       },
       ...tunnelChains(table),
       ...clampChains(input.sizes ?? usualSizes),
-      ...isolationChains(leases, doors, names, reuse),
+      ...isolationChains(leases, doors, input, reuse),
     ],
   };
 }
@@ -326,7 +328,7 @@ function filterChains(
 function isolationChains(
   leases: readonly Lease[],
   doors: readonly Door[],
-  names: RulesetInput['names'],
+  { names, refusals = [] }: RulesetInput,
   reuse: Reuse,
 ): readonly Chain[] {
   const bySandbox = groupBy(doors, ({ sandbox }) => sandbox);
@@ -346,6 +348,7 @@ function isolationChains(
         // Invalid packets are not translated, and their receiver could answer by resetting a valid connection.
         [{ kind: 'invalid' }, drop],
         [tcp, { kind: 'not-syn' }, goto('refuse')],
+        ...refusals,
         ...[udp, tcp].map((each) => [asked(gatewayNetwork), each, askedPort(dnsPort), accept]),
         // The other host would see this host as the source and open any door.
         ...[tcp, udp].map((each) => [asked('@hosts'), each, anyDoor, forbid]),

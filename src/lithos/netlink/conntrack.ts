@@ -12,7 +12,7 @@ import {
   udpProtocol,
   valueAt,
 } from './message.ts';
-import type { Netlink } from './socket.ts';
+import { type Netlink, openNetlink } from './socket.ts';
 import type { TcpSocket } from './tcp-sockets.ts';
 
 const getEntry = 0x101;
@@ -76,9 +76,47 @@ export function forgetUdpFlows(netfilter: Netlink, isStale: (flow: UdpFlow) => b
   }
 }
 
-function endOf(tuple: Buffer, end: 'source' | 'destination'): Addr {
+/** An IPv4 entry. `asked` and `target` are its destination before and after translation. */
+export interface Flow {
+  readonly source: string;
+  readonly asked: Addr;
+  readonly target: string;
+  /** Its source is translated. */
+  readonly isMasqueraded: boolean;
+  /** It is TCP, and an end has closed it. */
+  readonly isClosed: boolean;
+}
+
+/** CTA_PROTOINFO, CTA_PROTOINFO_TCP and CTA_PROTOINFO_TCP_STATE. */
+const tcpState = [4, 1, 1] as const;
+/** TCP_CONNTRACK_TIME_WAIT and TCP_CONNTRACK_CLOSE. */
+const closedStates: readonly (number | undefined)[] = [7, 8];
+
+/** The kernel lists the entries in the order of a random hash, so the first ones are a fair sample. Null: not IPv4. */
+export function sampleFlows(size: number): readonly (Flow | null)[] {
+  const netfilter = openNetlink('netfilter', undefined, size);
+  try {
+    return netfilter.ask('list connections', message(getEntry, flags.dump, Buffer.alloc(4))).map(flowOf);
+  } finally {
+    netfilter.close();
+  }
+}
+
+function flowOf(entry: Buffer): Flow | null {
+  if (entry[0] !== ipv4Family) return null;
+  const [original, reply] = [valueAt(entry.subarray(4), tuples.original), valueAt(entry.subarray(4), tuples.reply)];
+  const source = endOf(original, 'source').host;
   return {
-    host: valueAt(tuple, parts.ip, ip[end]).join('.'),
-    port: valueAt(tuple, parts.protocol, protocol[end]).readUInt16BE(),
+    source,
+    asked: endOf(original, 'destination'),
+    target: endOf(reply, 'source').host,
+    isMasqueraded: endOf(reply, 'destination').host !== source,
+    isClosed: closedStates.includes(valueAt(entry.subarray(4), ...tcpState)[0]),
   };
+}
+
+/** The port is 0 for a protocol that has none. */
+function endOf(tuple: Buffer, end: 'source' | 'destination'): Addr {
+  const port = valueAt(tuple, parts.protocol, protocol[end]);
+  return { host: valueAt(tuple, parts.ip, ip[end]).join('.'), port: port.length === 0 ? 0 : port.readUInt16BE() };
 }

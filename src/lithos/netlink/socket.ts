@@ -15,8 +15,11 @@ const statusTypes = { error: 2, done: 3 } as const;
 /** The kernel fills datagrams to at most 32 KiB. */
 const datagram = Buffer.allocUnsafeSlow(65_536);
 
-/** Opens a socket in the network namespace of `pid`, by default in that of this process. */
-export function openNetlink(protocol: keyof typeof protocols, pid?: number): Netlink {
+/**
+ * Opens a socket in the network namespace of `pid`, by default in that of this process. With `enough`, a dump ends after
+ * about that many answers, and the socket can then only be closed.
+ */
+export function openNetlink(protocol: keyof typeof protocols, pid?: number, enough?: number): Netlink {
   const net = pid === undefined ? undefined : openSync(`/proc/${pid}/ns/net`, 'r');
   const fd = containerAddon().openNetlink(protocols[protocol], net);
   if (net !== undefined) closeSync(net);
@@ -24,7 +27,7 @@ export function openNetlink(protocol: keyof typeof protocols, pid?: number): Net
   return {
     ask(step, request, tolerated = []) {
       writeSync(fd, request);
-      const { bodies, code } = readAnswers(fd);
+      const { bodies, code } = readAnswers(fd, enough);
       if (code !== null && !tolerated.includes(code)) throw new Error(`${step}: ${code}`);
       return bodies;
     },
@@ -79,11 +82,15 @@ export function withNetlink<T>(protocol: keyof typeof protocols, use: (socket: N
 }
 
 /** The kernel answers during the write and continues a dump during each read, so nothing has to be waited for. */
-function readAnswers(fd: number): { readonly bodies: readonly Buffer[]; readonly code: string | null } {
+function readAnswers(
+  fd: number,
+  enough = Number.POSITIVE_INFINITY,
+): { readonly bodies: readonly Buffer[]; readonly code: string | null } {
   const bodies: Buffer[] = [];
   let code: string | null = null;
   let hasOverflown = false;
   for (;;) {
+    if (bodies.length >= enough) return { bodies, code };
     try {
       const bytes = Buffer.from(datagram.subarray(0, readSync(fd, datagram)));
       for (const { type, body } of messagesIn(bytes)) {

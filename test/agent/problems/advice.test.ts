@@ -42,6 +42,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'path-blocked': [{ where: 'web2', ports: 'TCP 8379' }],
   'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel, outdated: [] })),
   'router-full': [app],
+  'tracking-full': [{ isRefused: true, entries: 524_288 }],
   'instance-failing': [{ name: 'shop/web', end: 'other', hints: [] }],
   'out-of-memory': [{ hints: [] }],
   'instance-missing': [{ waitsFor: undefined }, { waitsFor: undefined, unconfirmed: true }],
