@@ -1,7 +1,10 @@
 import { spawn } from 'node:child_process';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { cpuShares } from '../../src/apps/project/program/adjustments.ts';
+import { oomWords, precedentShares } from '../../src/lithos/daemons/precedence.ts';
 import { freezeOf, needsCall, newVigil, type Thread, vigilAfter } from '../../src/lithos/daemons/step.ts';
 import { readThread } from '../../src/lithos/daemons/threads.ts';
+import { precedenceFiles } from '../../src/lithos/instance/cgroups.ts';
 import { until } from '../support/until.ts';
 
 /** The first verdict within 100 looks, with its number. `calls` tells whether connections succeed. */
@@ -53,4 +56,20 @@ it('reads whether a process sleeps, is stopped or has ended', async () => {
   await until(() => read()?.state === 'stopped' && (read()?.switches ?? 0) > before);
   child.kill('SIGKILL');
   await until(() => read() === null);
+});
+
+describe('on a saturated host', () => {
+  it('the router weighs as much as apps that have reserved all processors, with both versions of cgroups', () => {
+    expect(precedentShares(4)).toBe(cpuShares(4, null));
+    const files = (unified: boolean): readonly string[] =>
+      precedenceFiles({ unified, controllers: ['cpu', 'memory'], own: '' }, 99, 40_960).map(
+        ({ file, text }) => `${file} ${text}`,
+      );
+    expect([files(true), files(false)]).toEqual([['cpu.weight 1563', 'memory.low 99'], ['cpu.shares 40960']]);
+  });
+
+  it("only the router keeps the tree's protection from the OOM killer", () => {
+    expect(oomWords('app@shop', -500)).toEqual(['oom-score-adjust', '0']);
+    expect([oomWords('stellwerk-router', -500), oomWords('app@shop', 200)]).toEqual([[], []]);
+  });
 });

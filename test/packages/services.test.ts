@@ -99,7 +99,8 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
   it('has the cgroups of containers in a delegated scope, and starts it again after it was stopped', async () => {
     const inScope = `[ $(for pid in $(pidof sleep); do grep -m1 /system.slice/lithos.scope/app: /proc/$pid/cgroup; done | wc -l) = 2 ]`;
     await machine.must(`systemctl daemon-reload; ${inScope}`);
-    const unit = await machine.must('systemctl show lithos.scope --property=Delegate,Before');
+    const unit = await machine.must('systemctl show lithos.scope --property=Delegate,Before,MemoryLow');
+    expect(unit).toMatch(/^MemoryLow=[1-9]/m);
     expect(unit).toMatch(/^Delegate=yes$/m);
     expect(unit).toMatch(/^Before=.*lithos-tree\.service/m);
     await machine.until(`curl -sf ${page}metrics | grep -qF 'cgroup="system.lithos.app:sleep.0"'`);

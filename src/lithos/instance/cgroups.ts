@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { meansNoLimit } from '../config/no-limit.ts';
+import { isRouterLeaf, precedentShares, protectedBytes } from '../daemons/precedence.ts';
 import { joinCgroup, processesOf, supervisorLeaf } from './cgroup-processes.ts';
 import { delegatedScope } from './delegated-scope.ts';
 import type { DeviceLimit, InstanceLimits } from './desired.ts';
@@ -84,7 +85,8 @@ export interface Cgroups {
   folderOf(leaf: string): string | null;
   /**
    * Moves a knot out of the tree's service so that systemd does not kill it with the service. Also moves its container,
-   * which an earlier version may have left there.
+   * which an earlier version may have left there. The knots and the router get their precedence here, so that one that is
+   * adopted gets it too.
    */
   shelter(knotPid: number, leaf: string): void;
   /** Call after the last `shelter`. Removes leftovers of earlier versions; some would block a service restart. */
@@ -147,6 +149,12 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
       warnOnce(`cgroup: …/${file}: ${code}: this limit does not hold`);
       return `${file}: ${code}`;
     }
+  };
+
+  const shares = precedentShares();
+  const prefer = (leaf: string, which: string | undefined, bytes: number): void => {
+    for (const each of usable)
+      for (const file of precedenceFiles(each, bytes, shares)) give(folder(each, leaf, which), file);
   };
 
   const prepare = (hierarchy: Hierarchy): boolean => {
@@ -247,6 +255,8 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
           joinCgroup(knots, [`${knotPid}`]);
           if (existsSync(before)) copyLimits(before, now);
         }
+        prefer(supervisorLeaf, homeOf.get(leaf), protectedBytes.knots);
+        if (isRouterLeaf(leaf)) prefer(leaf, homeOf.get(leaf), protectedBytes.router);
         // Not every hierarchy had a cgroup for containers. The next round moves children that are forked meanwhile.
         const members = (): readonly string[] => [...new Set(places.flatMap(({ before }) => processesOf(before)))];
         for (let left = members(), rounds = 0; left.length > 0 && rounds < maxRounds; left = members(), rounds++) {
@@ -444,6 +454,18 @@ export function limitFiles({ unified, controllers }: Hierarchy, limits: Instance
     for (const limit of ioMax) files.push(...deviceFiles(unified, limit));
   }
   return files;
+}
+
+/** Version 1 cannot protect memory. */
+export function precedenceFiles(hierarchy: Hierarchy, bytes: number, shares: number): readonly LimitFile[] {
+  const { unified, controllers } = hierarchy;
+  const weight = unified
+    ? { file: 'cpu.weight', text: `${weightOf(shares)}` }
+    : { file: 'cpu.shares', text: `${shares}` };
+  return [
+    ...(controllers.includes('cpu') ? [weight] : []),
+    ...(unified && controllers.includes('memory') ? [{ file: 'memory.low', text: `${bytes}` }] : []),
+  ].map((each) => ({ ...each, needed: false }));
 }
 
 function deviceFiles(unified: boolean, limit: DeviceLimit): readonly LimitFile[] {

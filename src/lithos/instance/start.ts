@@ -2,6 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withAddress } from '../config/network-files.ts';
 import { openSecrets } from '../config/secrets.ts';
+import { oomWords } from '../daemons/precedence.ts';
 import { type LogPlace, logWords, makeLogFolder } from '../logs/instance-log.ts';
 import { keeperCall } from '../tree/status.ts';
 import { identityProblem, isLocked, isSuperseded, noteUse } from '../volumes/identity.ts';
@@ -11,7 +12,7 @@ import type { DesiredInstance } from './desired.ts';
 import type { Listeners } from './listeners.ts';
 import { prepareInstance } from './prepare.ts';
 import { encodeSecrets } from './secret-entries.ts';
-import { stateDirOf, writeInstance } from './state-dirs.ts';
+import { readIfThere, stateDirOf, writeInstance } from './state-dirs.ts';
 
 /** The host resources used to prepare an instance. */
 export interface StartPlace {
@@ -51,7 +52,8 @@ export function readyInstance(
     };
   }
   makeLogFolder(logs.stdioLogDir, instance.name);
-  const plan = writeInstance(dir, instance, folders, [...sealed, ...words, ...logWords(logs, instance.name)]);
+  const oom = oomWords(instance.sandbox, Number(readIfThere('/proc/self/oom_score_adj')));
+  const plan = writeInstance(dir, instance, folders, [...sealed, ...oom, ...words, ...logWords(logs, instance.name)]);
   const refused = prepareInstance(withAddress(instance, address));
   if (refused !== null) return refused;
   for (const { path } of volumes) noteUse(path, Date.now());

@@ -1,0 +1,24 @@
+// Gives the router and the knots precedence over the containers beside them. All apps depend on them, and an app that
+// reserves one processor has ten times the kernel's standard weight.
+import { cpus } from 'node:os';
+import { nginxSandbox } from './api.ts';
+
+/** The weight of apps that have reserved all processors. So they and the router each get half of a saturated host. */
+export function precedentShares(processors = cpus().length): number {
+  return Math.min(262_144, Math.max(1, processors) * 10_240);
+}
+
+/** The kernel reclaims this memory last. packaging/systemd/lithos.scope.d has the sum. */
+export const protectedBytes = { router: 64 * 1024 ** 2, knots: 32 * 1024 ** 2 } as const;
+
+export function isRouterLeaf(leaf: string): boolean {
+  return leaf.startsWith(`${nginxSandbox}:`);
+}
+
+/**
+ * Words for the beginning of a plan, which its own may override. Knots inherit the tree's protection from the OOM killer,
+ * and so does the router. With any other program, the kernel would kill the wrong one.
+ */
+export function oomWords(sandbox: string, treeScore: number): readonly string[] {
+  return treeScore >= 0 || sandbox === nginxSandbox ? [] : ['oom-score-adjust', '0'];
+}
