@@ -193,12 +193,21 @@ time.sleep(1000)`;
         'a new image',
         (status) => status.startTimeMs > startTimeMs && status.containers[0],
       );
+      // As the unit does. It needs CAP_SYS_RESOURCE, which the guest with cgroup v2 always has.
+      spawnSync('choom', ['--adjust=-500', `--pid=${host.treePid()}`]);
       process.kill(before.pid ?? -1, 'SIGKILL');
       const after = await host.until(
         'a restart',
         ({ containers: [each] }) => (each?.restarts ?? 0) > 0 && each?.phase === 'running' && each,
       );
       expect(after.cgroup).toBe(before.cgroup);
+      const [tree = 0, knot, program] = [host.treePid(), after.knotPid, after.pid].map((pid) =>
+        Number(readFileSync(`/proc/${pid}/oom_score_adj`, 'utf8')),
+      );
+      expect([knot, program]).toEqual([tree, Math.max(0, tree)]);
+      if (process.env.STELLWERK_ROOT !== undefined) expect(tree).toBe(-500);
+      if (isUnified)
+        expect(readFileSync(`${after.cgroup}/../supervisor.scope/memory.low`, 'utf8')).toBe(`${2 ** 25}\n`);
       expect(limit('pids.max')).toBe('20');
       expect(await host.endTree('SIGTERM')).toBe(0);
       const left = spawnSync('find', ['/sys/fs/cgroup', '-name', host.cgroupName], { encoding: 'utf8' }).stdout;
