@@ -152,6 +152,8 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       });
 
       it('stops a reboot at a failing command, and completes it when it is repeated', async () => {
+        // The broken version has stopped a tree, and an installation starts no stopped service.
+        await Promise.all(lab.hosts.map((host) => host.must('systemctl start lithos-tree')));
         const reboot = `stellwerk hosts reboot --run 'echo patching; test -e /run/fine' --watch 1s ops@web3`;
         const stopped = await ends(4, reboot, `${sudoPassword}\n`);
         expect(stopped).toMatch(/web3: +patching.*ended with status 1.*web3 stays drained/s);

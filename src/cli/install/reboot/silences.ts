@@ -61,11 +61,6 @@ export async function silence(shell: Shell, scopes: readonly Scope[], forMs: num
   await setAll(shell, dueScopes([...ownOf(present), ...scopes], present), forMs, ownReason);
 }
 
-export async function silenceLateErrors(shell: Shell): Promise<void> {
-  const present = await silencesOn(shell);
-  await setAll(shell, dueScopes(laterScopes(present), present), laterMs, laterReason);
-}
-
 async function setAll(shell: Shell, scopes: readonly Scope[], forMs: number, reason: string): Promise<void> {
   for (const scope of scopes)
     await shell.must(`${commandFor(scope)} --for ${Math.ceil(forMs / 1_000)}s --reason ${quoted(reason)}`);
@@ -73,5 +68,7 @@ async function setAll(shell: Shell, scopes: readonly Scope[], forMs: number, rea
 
 /** Also ends those of an interrupted command. */
 export async function endSilences(shell: Shell): Promise<void> {
-  for (const scope of ownOf(await silencesOn(shell))) await shell.must(`${commandFor(scope)} --undo`);
+  const present = await silencesOn(shell);
+  await setAll(shell, dueScopes(laterScopes(present), present), laterMs, laterReason);
+  for (const scope of ownOf(present)) await shell.must(`${commandFor(scope)} --undo`);
 }

@@ -18,7 +18,7 @@ import {
   rebootingReason,
   type Step,
 } from './plan.ts';
-import { endSilences, losesMajority, scopesOf, silence, silenceLateErrors } from './silences.ts';
+import { endSilences, losesMajority, scopesOf, silence } from './silences.ts';
 
 export interface Logins {
   /** Always logs in. */
@@ -69,8 +69,10 @@ export async function takeTurn(turn: Turn): Promise<void> {
     noteDrained(false);
     say('is back');
   }
-  await check(turn, host, faultsOfHosts, 0);
-  if (!staysDrained) await setDrain(host, null);
+  if (!staysDrained) {
+    await check(turn, host, faultsOfHosts, 0);
+    await setDrain(host, null);
+  }
   report(({ done, left }) => ({
     done: [...done, name],
     left: left.filter((each) => each !== step.host),
@@ -78,7 +80,6 @@ export async function takeTurn(turn: Turn): Promise<void> {
   }));
   say(`${staysDrained ? 'stays drained, as before' : 'takes work again'}; watching the cluster`);
   await check(turn, host, faultsWithCopies, options.watch);
-  await silenceLateErrors(host.shell);
   await endSilences(host.shell);
   say('has rebooted, without new problems');
 }
