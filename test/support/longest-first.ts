@@ -47,6 +47,7 @@ const longest = [
   'packages/firewalls',
   'packages/ssh-setup',
   'packages/recovery',
+  'packages/soak',
   'packages/services',
   'packages/setup',
   'packages/tutorial',

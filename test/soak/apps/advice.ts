@@ -28,7 +28,7 @@ async function resultOf(
 ): Promise<Followed['result']> {
   if (code === 2 || code === 127) return 'invalid';
   if (advised.purpose !== 'mend' || !isAlone) return 'fine';
-  const isGone = async (): Promise<boolean> => !isListed(advised.problem, await operator.status());
+  const isGone = async (): Promise<boolean> => !isListed(advised.problem, await operator.answer());
   if (code !== 0) return (await isGone()) ? 'fine' : 'refused';
   return operator.until('the end of the problem', isGone, helpsWithinMs).then(
     () => 'fine',
@@ -43,11 +43,11 @@ export async function followAdvice(
 ): Promise<readonly Mend[]> {
   const [mends, done] = [[] as Mend[], new Set<string>()];
   const isAlone = operator.faults().length <= 1;
-  for (const advised of advisedIn(await operator.status()).filter(isWanted)) {
+  for (const advised of advisedIn(await operator.answer()).filter(isWanted)) {
     const { command, problem, purpose } = advised;
     const key = command.startsWith('stellwerk ') && purpose === 'look' ? command : `${command} ${problem.host}`;
     // An earlier command may have ended this problem too.
-    if (done.has(key) || (purpose !== 'look' && !isListed(problem, await operator.status()))) continue;
+    if (done.has(key) || (purpose !== 'look' && !isListed(problem, await operator.answer()))) continue;
     done.add(key);
     const doomed = operator.hosts.find(({ name, machine }) => name === advised.switchOff && machine !== null);
     // The operator keeps a host on which to work.

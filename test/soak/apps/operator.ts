@@ -168,6 +168,11 @@ export class Operator {
     return until(probe, { what, limitMs: limitMs * this.patience, intervalMs: 1_000, spares: true, retryErrors: true });
   }
 
+  /** Repeats `status` if an agent is too busy for it. */
+  answer(): Promise<StatusOutput> {
+    return this.until('an answer of status', () => this.status(), 30_000);
+  }
+
   app(name: App): Promise<AppView> {
     return this.until(
       `the app ${name}`,
