@@ -133,6 +133,8 @@ describe('a host whose agent is silent', { timeout: 60_000 }, () => {
       expect(await move()).toEqual(refusal);
       expect(await shop.press('promote', { host: other, snapshots: { data: 's1' } })).toEqual(refusal);
     }
+    await see({ presence: 'absent' }, null);
+    expect(await move()).toHaveProperty('error');
     await see({ presence: 'absent' });
     expect(await move()).not.toHaveProperty('error');
   });

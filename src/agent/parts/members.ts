@@ -1,4 +1,3 @@
-import { mayRun } from '../../apps/model/sighting.ts';
 import { appsOf, appsStateOf } from '../../apps/model/state.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { peopleRoutes } from '../access/people.ts';
@@ -18,8 +17,10 @@ export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswer
   const nowMs = Date.now;
   const lastWork = lastWorkOf({ lastAnswers, scheduleData: () => verwalter.schedule()?.data ?? null, lithosMaster });
   const state = () => appsStateOf(verwalter.schedule()?.data);
-  const mayWrite = (host: string): boolean =>
-    mayRun(state()?.hosts[host]) && appsOf(state()).some(({ volumes }) => Object.values(volumes).includes(host));
+  const silenceOf = (host: string) =>
+    appsOf(state()).some(({ volumes }) => Object.values(volumes).includes(host))
+      ? state()?.hosts[host]?.silence
+      : undefined;
   const scheduled = () =>
     Object.entries(state()?.hosts ?? {}).flatMap(([hostname, { id }]) => (id === undefined ? [] : { id, hostname }));
   const place = () => {
@@ -41,7 +42,7 @@ export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswer
       }),
       ...peopleRoutes({ records, hasKey: keys.length > 0, nowMs }),
       ...drainRoutes({ records, peers: cluster, nowMs }),
-      ...removalRoutes({ records, cluster, lastWork, scheduled, mayWrite, nowMs }),
+      ...removalRoutes({ records, cluster, lastWork, scheduled, silenceOf, nowMs }),
     ],
     onChange: (listener) => records.onChange(listener),
   };

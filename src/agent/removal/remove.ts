@@ -1,3 +1,4 @@
+import { mayRun, type Silence } from '../../apps/model/sighting.ts';
 import { isObject } from '../../base/json.ts';
 import { quorum } from '../../cluster/election/quorum.ts';
 import type { Cluster } from '../../cluster/shell.ts';
@@ -26,8 +27,8 @@ export interface RemovalOptions {
   readonly lastWork: (node: { readonly id: string; readonly hostname: string }) => LastWork;
   /** The hosts of the schedule. After its restart, an agent has never heard of those that are down. */
   readonly scheduled?: () => readonly { readonly id: string; readonly hostname: string }[];
-  /** Whether a host runs without its agent, and has volumes. */
-  readonly mayWrite?: (hostname: string) => boolean;
+  /** What the leader has concluded about a silent host that has volumes. */
+  readonly silenceOf?: (hostname: string) => Silence | undefined;
   readonly nowMs: () => number;
 }
 
@@ -88,9 +89,14 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
   if (member.liveness !== 'dead' && !accepted.includes('alive' satisfies Danger)) {
     return refused('alive', isAlive ? aliveText(hostname) : silentText(hostname), { silent: !isAlive, work });
   }
-  if (member.liveness === 'dead' && options.mayWrite?.(hostname) && !accepted.includes('alive' satisfies Danger)) {
-    const text = `${hostname} has volumes and still answers; only its agent is down. Start that agent, or switch the host off`;
-    return refused('alive', text, { work });
+  // Without a leader, the conclusion may be outdated.
+  const silence = cluster.electionView().leaderId === null ? undefined : options.silenceOf?.(hostname);
+  if (silence !== undefined && mayRun({ silence }) && !accepted.includes('alive' satisfies Danger)) {
+    const isOpen = silence.presence === undefined || silence.doubted !== undefined;
+    const text = isOpen
+      ? `the hosts are testing whether ${hostname} still runs`
+      : `${hostname} has volumes and still answers; only its agent is down. Start that agent, or switch the host off`;
+    return refused('alive', text, { silent: isOpen, work });
   }
   const { needed, known, expectedPeers } = cluster.electionView();
   const told = 1 + others.length - untold.length + (isAlive ? 1 : 0);

@@ -93,6 +93,7 @@ export class Witness {
     const state = this.#options.state();
     if (state === null) return pausesMs.settled;
     const signs = await this.#test(state, name);
+    if (signs === null) return pausesMs.inDoubt;
     const nowMs = performance.now();
     each.watched = watchedAfter(each.watched, signs, nowMs);
     const before = JSON.stringify(each.sighting);
@@ -102,7 +103,7 @@ export class Witness {
   }
 
   /** Programs may log a connection without a request, so their doors are tested only if the result is needed. */
-  async #test(state: AppsState, name: string): Promise<Signs> {
+  async #test(state: AppsState, name: string): Promise<Signs | null> {
     const { peers, table } = this.#options;
     const members = peers.members();
     const { address, id } = state.hosts[name] ?? {};
@@ -117,6 +118,8 @@ export class Witness {
     const router = !isTaken && hasRouter(state, name);
     // Whether large packets pass does not matter here.
     const result = await test(testDoor, 'echo').then((found) => (found === 'stalled' ? 'open' : found));
+    // Only a completed connection tells a hung host from a lack of resources on this one.
+    if (result === 'unclear' && (await test(testDoor)) === 'unclear') return null;
     const needsAll = peers.leadership().role === 'leader' && (result === 'open' || result === 'refused');
     const ports = doorsOn(state, name).slice(0, needsAll ? undefined : result === 'refused' ? sampleDoors : 0);
     const doors = new Map(await Promise.all(ports.map(async (port) => [port, await test(port)] as const)));

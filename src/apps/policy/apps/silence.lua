@@ -62,7 +62,7 @@ local function concluded(round, host, before)
   if reported + pending == 0 then return nil end
   local is_clear = best == 'serving' or pending == 0 or reported >= enough_witnesses
   -- A host that has announced its shutdown is not waited for.
-  if is_clear or before.shutting_down or (last.presence or 'serving') ~= 'serving' then
+  if is_clear or before.shutting_down or last.presence == 'absent' or best and best == last.presence then
     return { since = last.since, presence = best or last.presence or 'absent' }
   end
   local doubted = last.doubted or round.now

@@ -97,7 +97,9 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   process.stderr.write(
     `stellwerk forget: ${answer.error}.\nNothing was changed. To ${options.undo ? 'take it back' : 'remove it'} nevertheless, add ${option}.\n`,
   );
-  process.stderr.write(plainText(answer.danger === 'alive' ? moveFirstLines(held) : ways('lost')));
+  // A move needs the agent of that host.
+  const movable = mayRun((await knownState(cluster))?.hosts[node]) ? [] : held;
+  process.stderr.write(plainText(answer.danger === 'alive' ? moveFirstLines(movable) : ways('lost')));
   return exits.notFine;
 }
 
