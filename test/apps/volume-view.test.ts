@@ -130,6 +130,19 @@ describe('the id of a snapshot', () => {
     const volumes = volumesWith({ data: [], files }, { data: [snapshot('diverged', 10)], files });
     expect(picked(volumes, { ids: ['diverged', 'idle'] })).toEqual(['diverged on other', 'idle on other']);
   });
+
+  it.each([
+    ['the host that reports it as diverged', 'older', 'other'],
+    ['the host of the volume if the former host had no other writes', 'a', home],
+  ])('selects %s, although both have it', (_, continued, host) => {
+    const forked = (from: string) =>
+      ({ marks: [{ reason: 'diverged', atMs: 30, fork: { snapshot: from, atMs: 20 } }] }) as const;
+    const volumes = volumesWith(
+      { data: [snapshot('a', 10)], files: [snapshot('idle', 5)] },
+      { data: [snapshot('a', 10, forked(continued))], files: [snapshot('idle', 5, forked('idle'))] },
+    ).map((each) => ({ ...each, host: home }));
+    expect(picked(volumes, { ids: ['a', 'idle'] })).toEqual([`a on ${host}`, `idle on ${host}`]);
+  });
 });
 
 describe('the files before a restore', () => {

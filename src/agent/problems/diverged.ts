@@ -8,7 +8,7 @@ import type { Finding } from './problem.ts';
 export function divergedFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
   if (!apps?.kept) return [];
   const host = apps.paths?.hostname ?? 'A host';
-  return divergencesOn(apps.kept).map(({ app, parts, fork, untilMs, keptAtMs }) => {
+  return divergencesOn(apps.kept).map(({ app, parts, fork, keptAtMs }) => {
     const volumes = parts.flatMap(({ volume, hasWrites }) => (hasWrites ? volume : []));
     const lack = volumes.length === 1 ? 'lacks. The volume' : 'lack. The volumes';
     const source = fork.upToMs === undefined ? 'a restored snapshot' : `a copy of ${utcText(fork.upToMs)}`;
@@ -18,7 +18,7 @@ export function divergedFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Fi
       app,
       subject: `${app} ${fork.atMs}`,
       sinceMs: keptAtMs,
-      message: `${host} has writes up to ${utcText(untilMs)} that ${volumes.join(' and ')} ${lack} continued from ${source} at ${utcText(fork.atMs)}`,
+      message: `${host} has writes, set aside at ${utcText(keptAtMs)}, that ${volumes.join(' and ')} ${lack} continued from ${source} at ${utcText(fork.atMs)}`,
     };
   });
 }

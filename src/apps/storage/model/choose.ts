@@ -8,7 +8,7 @@ export type Moment = { readonly atMs: number } | { readonly ids: readonly string
 export interface Choice {
   readonly volume: VolumeView;
   readonly snapshot: SnapshotView;
-  /** One that has the snapshot; a sound one, and the host of the volume, if possible. */
+  /** One that has the snapshot; if possible a sound one, and the one on which it has diverged or else that of the volume. */
   readonly host: string;
 }
 
@@ -71,9 +71,10 @@ export function choose(volumes: readonly VolumeView[], moment: Moment): readonly
   const choices = chooseSnapshots(volumes, moment);
   return choices.map((choice) => {
     if (choice === null) return null;
+    // Only a restore on the host that reports diverged data ends that problem.
     const hostFor = (group: readonly Choice[]): string | undefined =>
-      [choice.host, ...choice.snapshot.hosts].find((host) =>
-        group.every(({ snapshot }) => snapshot.hosts.includes(host) && !snapshot.damagedOn?.includes(host)),
+      [...group.flatMap(({ snapshot }) => snapshot.divergedOn ?? []), choice.host, ...choice.snapshot.hosts].find(
+        (host) => group.every(({ snapshot }) => snapshot.hosts.includes(host) && !snapshot.damagedOn?.includes(host)),
       );
     // Volumes of one host may belong together, so they leave it and avoid damage only together.
     const neighbours = choices.filter((each): each is Choice => each?.volume.host === choice.volume.host);

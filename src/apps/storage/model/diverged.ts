@@ -29,8 +29,6 @@ export interface Divergence {
   readonly app: string;
   readonly parts: readonly DivergedPart[];
   readonly fork: ForkPoint;
-  /** The snapshots have the writes up to this time. */
-  readonly untilMs: number;
   /** When the host has set its folders aside. */
   readonly keptAtMs: number;
 }
@@ -38,19 +36,19 @@ export interface Divergence {
 /** The diverged data of a host that nobody has restored, discarded or removed. */
 export function divergencesOn({ volumes }: Pick<KeeperList, 'volumes'>): readonly Divergence[] {
   const marked = Object.entries(volumes).flatMap(([volume, { snapshots }]) =>
-    snapshots.flatMap(({ id, atMs: untilMs, marks, removedAtMs }) =>
+    snapshots.flatMap(({ id, atMs, marks, removedAtMs }) =>
       marks.flatMap(({ fork, atMs: keptAtMs }) => {
         if (fork === undefined || removedAtMs !== undefined) return [];
         const part = { volume, snapshot: id, hasWrites: id !== fork.snapshot };
-        return [{ app: volume.slice(0, volume.indexOf('/')), part, fork, untilMs, keptAtMs }];
+        return [{ app: volume.slice(0, volume.indexOf('/')), part, fork, atMs, keptAtMs }];
       }),
     ),
   );
   return [...groupBy(marked, ({ app, fork }) => `${app} ${fork.atMs}`).values()].flatMap((group) => {
-    const [last] = group.filter(({ part }) => part.hasWrites).sort((a, b) => b.untilMs - a.untilMs);
+    const [last] = group.filter(({ part }) => part.hasWrites).sort((a, b) => b.atMs - a.atMs);
     if (last === undefined) return [];
-    const { part: _, ...common } = last;
+    const { app, fork, keptAtMs } = last;
     // An interrupted attempt of the keeper may have marked an earlier snapshot of the volume.
-    return [{ ...common, parts: [...new Map(group.map(({ part }) => [part.volume, part])).values()] }];
+    return [{ app, fork, keptAtMs, parts: [...new Map(group.map(({ part }) => [part.volume, part])).values()] }];
   });
 }

@@ -53,6 +53,8 @@ export interface SnapshotView {
   readonly hosts: readonly string[];
   /** Those of `hosts` on which it has a damaged file. Absent: none. */
   readonly damagedOn?: readonly string[];
+  /** Those of `hosts` that report it as writes which the volume lacks. Absent: none. */
+  readonly divergedOn?: readonly string[];
   /** The volume had these files at `atMs`. That is not so for an import, diverged data, or another volume of its name. */
   readonly isHistory: boolean;
   readonly set?: SnapshotSet;
@@ -161,14 +163,17 @@ function mergedSnapshots(
     if (first === undefined) return [];
     const { atMs, reason, volume, removedAtMs = null } = first;
     const marks = shown.flatMap((each) => each.marks).sort((a, b) => a.atMs - b.atMs);
-    const isDiverged = reason === 'diverged' || marks.some(({ fork }) => fork && fork.snapshot !== first.id);
+    const divergedOn = shown.flatMap((each) =>
+      each.marks.some(({ fork }) => fork && fork.snapshot !== first.id) ? each.host : [],
+    );
+    const isDiverged = reason === 'diverged' || divergedOn.length > 0;
     const isHistory = volume !== null && volume.id === (id ?? volume.id) && !isDiverged;
     const sets = shown.flatMap((each) => each.set ?? []);
     const [set] = sets.sort((a, b) => b.others.length - a.others.length);
     const hosts = shown.map(({ host }) => host);
     const damagedOn = shown.flatMap(({ host, damaged }) => (damaged ? host : []));
-    const damage = damagedOn.length > 0 && { damagedOn };
-    return [{ id: first.id, atMs, reason, marks, hosts, ...damage, isHistory, ...(set && { set }), removedAtMs }];
+    const notes = { ...(damagedOn.length > 0 && { damagedOn }), ...(divergedOn.length > 0 && { divergedOn }) };
+    return [{ id: first.id, atMs, reason, marks, hosts, ...notes, isHistory, ...(set && { set }), removedAtMs }];
   });
   return views.sort((a, b) => a.atMs - b.atMs);
 }
