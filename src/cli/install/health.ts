@@ -8,6 +8,8 @@ export interface Fault {
   readonly key: string;
   readonly text: string;
   readonly isWarning: boolean;
+  /** It usually ends by itself, but that may take minutes. */
+  readonly isPassing?: true;
 }
 
 const error = (key: string, text: string): Fault => ({ key, text, isWarning: false });

@@ -18,7 +18,11 @@ function rebootCommand(): Command {
     .argument('<host...>', hostsHelp)
     .option('--run <command>', 'a shell command to run as root on each drained host before its reboot')
     .option('--keep-volumes', 'stop processes with volumes during the reboot instead of moving their data', false)
-    .option('--force', 'start although the cluster has errors, and pass over containers that belong to no app', false)
+    .option(
+      '--force',
+      'start despite errors or copies that are not current, and pass over containers that belong to no app',
+      false,
+    )
     .option(
       '--watch <time>',
       'how long the cluster must stay healthy after each host (default: 15s)',
@@ -49,8 +53,8 @@ function rebootCommand(): Command {
     examples: [
       ['stellwerk hosts reboot root@web1 root@web2 root@web3', 'Reboot them in turn.'],
       [
-        'stellwerk hosts reboot --run "apt-get update && apt-get upgrade --yes" root@web1 root@web2',
-        'Install the updates of the distribution first.',
+        'stellwerk hosts reboot --run "apt-get update && apt-get upgrade --yes -o Dpkg::Options::=--force-confold" root@web1 root@web2',
+        'Install the updates of the distribution first, and keep changed config files.',
       ],
     ],
   });

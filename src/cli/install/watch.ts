@@ -39,14 +39,19 @@ export interface Start {
  * Returns the faults that do not stop the command. Errors are not among them, or a repeated command would accept the error
  * at which it has stopped.
  */
-export async function acceptedFaults(look: Look, start: Start): Promise<readonly Fault[]> {
+export async function acceptedFaults(look: Look, start: Start, time = clock): Promise<readonly Fault[]> {
   const { what, acceptsErrors, isUnfinished, deadlineMs } = start;
   let faults: readonly Fault[] = [];
   const lookForErrors: Look = async () => {
     faults = await look();
     return acceptsErrors || isUnfinished ? [] : faults.filter(({ isWarning }) => !isWarning);
   };
-  const errors = await lastingFaults(lookForErrors, { watchMs: 0, deadlineMs: Math.min(settleMs, deadlineMs) }, clock);
+  const firstMs = Math.min(settleMs, deadlineMs);
+  let errors = await lastingFaults(lookForErrors, { watchMs: 0, deadlineMs: firstMs }, time);
+  if (errors.length > 0 && errors.every(({ isPassing }) => isPassing)) {
+    print(...errors.map(({ text }) => `waiting: ${text}`));
+    errors = await lastingFaults(lookForErrors, { watchMs: 0, deadlineMs: deadlineMs - firstMs }, time);
+  }
   if (errors.length > 0)
     throw new Refusal([
       ...errors.map(({ text }) => text),

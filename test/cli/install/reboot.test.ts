@@ -2,11 +2,13 @@ import { describe, expect, it } from 'vitest';
 import type { Silence } from '../../../src/agent/alerts/silence.ts';
 import type { CopyView } from '../../../src/apps/model/api.ts';
 import type { Work } from '../../../src/cli/cluster/nodes/drain-work.ts';
+import { newFaults } from '../../../src/cli/install/health.ts';
 import { drainProgress, drainResult } from '../../../src/cli/install/reboot/drain-result.ts';
 import { usualTimes } from '../../../src/cli/install/reboot/options.ts';
 import {
   faultsOfHosts,
   faultsWithCopies,
+  localNotice,
   nextHost,
   ownReason,
   planReboot,
@@ -15,6 +17,7 @@ import {
 } from '../../../src/cli/install/reboot/plan.ts';
 import { dueScopes, laterScopes, scopesOf } from '../../../src/cli/install/reboot/silences.ts';
 import type { ClusterStatus } from '../../../src/cli/install/status.ts';
+import { acceptedFaults } from '../../../src/cli/install/watch.ts';
 import { clusterAt, fresh, member } from './hosts.ts';
 
 const cluster = (changes: Partial<ClusterStatus> = {}, count = 3): ClusterStatus =>
@@ -108,6 +111,36 @@ describe('the health around a reboot', () => {
   });
 });
 
+describe('a copy that is not current at the start', () => {
+  const lateOn = (host: string) => faultsWithCopies('web1', cluster({ apps: [app('shop', 'web1', host, 'new')] }));
+
+  function start(currentAtMs: number, changes: { acceptsErrors?: true; isUnfinished?: true } = {}) {
+    let nowMs = 0;
+    const pause = async (): Promise<void> => {
+      nowMs += 1_000;
+    };
+    return acceptedFaults(
+      async () => (nowMs < currentAtMs ? lateOn('web2') : []),
+      { what: 'reboot', acceptsErrors: false, isUnfinished: false, deadlineMs: 600_000, ...changes },
+      { now: () => nowMs, pause },
+    );
+  }
+
+  it('is awaited until the deadline', async () => {
+    expect(await start(590_000)).toEqual([]);
+    await expect(start(610_000)).rejects.toThrow('the copy of shop/data on web2 is not current');
+  });
+
+  it('still counts after an unfinished host', async () => {
+    expect(await start(Infinity, { isUnfinished: true })).toEqual([]);
+  });
+
+  it('is accepted with --force, but not on another host', async () => {
+    const known = await start(Infinity, { acceptsErrors: true });
+    expect(['web2', 'web3'].map((host) => newFaults(lateOn(host), known).length)).toEqual([0, 1]);
+  });
+});
+
 describe('the drain before a reboot', () => {
   const outputOf = (...events: readonly object[]): string => events.map((each) => JSON.stringify(each)).join('\n');
   const pinned = work('shop/db', 'its volume "data" is on web1');
@@ -188,6 +221,15 @@ describe('a reboot that stops', () => {
       `To continue: stellwerk hosts reboot --run 'apt-get upgrade -y' --keep-volumes --watch 3s root@web1 root@web3`,
       'To give it work again instead: stellwerk undrain web3',
     ]);
+  });
+
+  it('says what is left when it ends with its own host', () => {
+    expect(localNotice(member(1), false, options)).toMatch(
+      /To finish afterwards: stellwerk hosts reboot .* root@web1$/,
+    );
+    expect(localNotice(member(1), true, options)).toMatch(
+      /stays drained.*silences end by themselves within 23 minutes/,
+    );
   });
 
   it('does not advise to undrain a host that was drained before', () => {

@@ -12,6 +12,14 @@ export interface RebootOptions {
 /** The watch is longer than the 10 s after which agents report most problems. A server may need minutes to boot. */
 export const usualTimes = { watch: 15_000, deadline: 600_000 } as const;
 
+/** For the steps between the waits. */
+const silenceMarginMs = 120_000;
+
+/** Covers two waits, such as for the boot and for the health of the cluster. */
+export function silenceMs({ deadline, watch }: RebootOptions): number {
+  return 2 * deadline + watch + silenceMarginMs;
+}
+
 /** The command with the same options for other hosts. */
 export function rebootCommandText(options: RebootOptions, targets: readonly string[]): string {
   const { run, keepVolumes, force } = options;

@@ -3,7 +3,7 @@ import { type Fault, faultsOf } from '../health.ts';
 import { isMember, type NamedHost, refuseIfAny } from '../refusals.ts';
 import type { ClusterStatus } from '../status.ts';
 import { nextStep } from '../upgrade-plan.ts';
-import { type RebootOptions, rebootCommandText } from './options.ts';
+import { type RebootOptions, rebootCommandText, silenceMs } from './options.ts';
 
 /** The reason of its drains and silences. The cluster keeps them, so a later command finds an unfinished host. */
 export const ownReason = 'hosts reboot';
@@ -68,7 +68,7 @@ export function nextHost<S extends Step<NamedHost>>(left: readonly S[], leader: 
 /** This alert rule fires for minutes after the planned stop of an app. */
 export const requestErrors = 'app-errors';
 
-/** The next host must not go down while a volume has only one disk because of the last one. */
+/** No host may go down while a volume has only one current disk. A repeated command would accept a mere warning. */
 export function faultsWithCopies(asked: string, status: ClusterStatus | string): readonly Fault[] {
   if (typeof status === 'string') return faultsOf(asked, status);
   const problems = status.problems.filter(({ kind, silencedUntil }) => kind !== requestErrors || !silencedUntil);
@@ -77,9 +77,10 @@ export function faultsWithCopies(asked: string, status: ClusterStatus | string):
       copies
         .filter(({ state }) => state !== 'current')
         .map(({ host }) => ({
-          key: `copy ${app}/${name}`,
+          key: `copy ${app}/${name} ${host}`,
           text: `the copy of ${app}/${name} on ${host} is not current`,
-          isWarning: true,
+          isWarning: false,
+          isPassing: true as const,
         })),
     ),
   );
@@ -91,6 +92,14 @@ export function faultsOfHosts(asked: string, status: ClusterStatus | string): re
   if (typeof status === 'string') return faultsOf(asked, status);
   const problems = status.problems.filter(({ host, app }) => host === asked && !app);
   return faultsOf(asked, { ...status, apps: [], problems });
+}
+
+/** For the host that runs the command. If it was drained before, a second command would reboot it again. */
+export function localNotice({ target }: NamedHost, staysDrained: boolean, options: RebootOptions): string {
+  const rest = staysDrained
+    ? `The host stays drained, as before. The silences end by themselves within ${Math.ceil(silenceMs(options) / 60_000)} minutes; "stellwerk alerts" lists them`
+    : `To finish afterwards: ${rebootCommandText(options, [target])}`;
+  return `this command ends with its host. ${rest}`;
 }
 
 export interface Progress {

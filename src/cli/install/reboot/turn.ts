@@ -8,11 +8,12 @@ import type { ClusterStatus } from '../status.ts';
 import { faultsOn, untilHealthy } from '../watch.ts';
 import { drainProgress, drainResult } from './drain-result.ts';
 import { bootOf, runCommand, startReboot, untilBooted } from './machine.ts';
-import { type RebootOptions, rebootCommandText } from './options.ts';
+import { type RebootOptions, silenceMs } from './options.ts';
 import {
   faultsOfHosts,
   faultsWithCopies,
   isOwnDrain,
+  localNotice,
   ownReason,
   type Progress,
   rebootingReason,
@@ -39,9 +40,6 @@ export interface Turn {
   report(change: (before: Progress) => Progress): void;
 }
 
-/** For the steps between the waits. */
-const silenceMarginMs = 120_000;
-
 export async function takeTurn(turn: Turn): Promise<void> {
   const { step, logins, options, say, report } = turn;
   const name = step.host.hostname;
@@ -54,6 +52,8 @@ export async function takeTurn(turn: Turn): Promise<void> {
     noteDrained(false);
     say('has rebooted already');
   } else {
+    // The first silence is a change, which the message after Ctrl-C must admit.
+    report((before) => before);
     await silenceFor(turn, host, []);
     noteDrained(false);
     const staying = await drain(turn, host, staysDrained);
@@ -90,11 +90,9 @@ async function statusOf(host: Host): Promise<ClusterStatus> {
   return status;
 }
 
-/** Covers two waits, such as for the boot and for the health of the cluster. */
 async function silenceFor({ options }: Turn, host: Host, staying: readonly Work[]): Promise<ClusterStatus> {
   const status = await statusOf(host);
-  const forMs = 2 * options.deadline + options.watch + silenceMarginMs;
-  await silence(host.shell, scopesOf(status, host.hostname, staying), forMs);
+  await silence(host.shell, scopesOf(status, host.hostname, staying), silenceMs(options));
   return status;
 }
 
@@ -136,8 +134,7 @@ async function prepareReboot(turn: Turn, host: Host, staying: readonly Work[], s
   for (const work of staying) say(`${labelOf(work)} is down during the reboot: ${work.stays ?? 'it has not left'}`);
   if (status.nodes.length > 1 && losesMajority(status, host.hostname))
     say('the cluster has no leader during the reboot');
-  if (step.isLocal && !staysDrained)
-    say(`this command ends with its host. To finish afterwards: ${rebootCommandText(options, [host.target])}`);
+  if (step.isLocal) say(localNotice(host, staysDrained, options));
   say('rebooting');
   return boot;
 }
