@@ -1,6 +1,9 @@
 // The tutorial's test covers one host with a login as root. This file has the rest of `setup HOST…`, `upgrade` and `hosts reboot`.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { faultsOf } from '../../src/cli/install/health.ts';
+import { readStatus } from '../../src/cli/install/status.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { untilPasses } from '../support/until.ts';
 import { type Booted, cannotBoot } from './booted.ts';
 import { expectPoolAndTunnel } from './installed.ts';
 import { ownVersion } from './place.ts';
@@ -22,6 +25,15 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       const said = await lab.run(script, input);
       expect(said.code, said.output).toBe(code);
       return said.output;
+    }
+
+    /** Warnings do not count, because a busy machine or its disk can cause them. */
+    async function expectNoErrors(): Promise<void> {
+      for (const [index, host] of lab.hosts.entries()) {
+        const { output } = await host.run('stellwerk status --json');
+        const faults = faultsOf(`web${index + 1}`, readStatus(output) ?? output);
+        expect(faults.flatMap(({ isWarning, text }) => (isWarning ? [] : text)).join('\n')).toBe('');
+      }
     }
 
     beforeAll(async () => {
@@ -154,6 +166,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       it('stops a reboot at a failing command, and completes it when it is repeated', async () => {
         // The broken version has stopped a tree, and an installation starts no stopped service.
         await Promise.all(lab.hosts.map((host) => host.must('systemctl start lithos-tree')));
+        await untilPasses(expectNoErrors, { limitMs: commandTimeoutMs, spares: true });
         const reboot = `stellwerk hosts reboot --run 'echo patching; test -e /run/fine' --watch 1s ops@web3`;
         const stopped = await ends(4, reboot, `${sudoPassword}\n`);
         expect(stopped).toMatch(/web3: +patching.*ended with status 1.*web3 stays drained/s);
