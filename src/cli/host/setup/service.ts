@@ -60,8 +60,7 @@ function installService(root: string, packaging: string): void {
     ['tmpfiles.d', '/etc/tmpfiles.d'],
     ['systemd', '/etc/systemd/system'],
   ] as const) {
-    mkdirSync(to, { recursive: true });
-    for (const file of readdirSync(join(packaging, from))) copyFileSync(join(packaging, from, file), join(to, file));
+    copyFolder(join(packaging, from), to);
   }
   must('systemd-sysusers', '/etc/sysusers.d/stellwerk.conf');
   const folders = '/etc/tmpfiles.d/stellwerk.conf';
@@ -71,6 +70,15 @@ function installService(root: string, packaging: string): void {
   }
   must('systemd-tmpfiles', '--create', folders);
   must('systemctl', 'daemon-reload');
+}
+
+/** Unlike cpSync, it does not give new folders the modes of the unpacked ones. */
+export function copyFolder(from: string, to: string): void {
+  mkdirSync(to, { recursive: true });
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const copy = entry.isDirectory() ? copyFolder : copyFileSync;
+    copy(join(from, entry.name), join(to, entry.name));
+  }
 }
 
 export function agentOwner(): Owner {
