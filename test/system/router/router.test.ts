@@ -44,6 +44,7 @@ const sites: RouterRole['sites'] = {
   'api.wild.test': site({ '/v1': web('blog', farDoor) }),
   'down.test': site({ '/': web('down', shutDoor) }),
   'brief.test': site({ '/': { ...web('brief'), limits: { bodyBytes: 10, timeMs: 300 } } }),
+  'nap.test': site({ '/': { ...web('nap'), wakes: true, router: { streamUploads: true } } }),
   'docs.test': site({ '/': { app: 'docs', limits } }),
   'counted.test': site({ '/': web('counted') }),
 };
@@ -94,6 +95,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await host.tree.status()).toMatchObject({ containers: [], sockets: [] });
     await host.serve({ sites });
     expect(await seen('http://shop.test/a%2Fb//c?d=%20')).toMatchObject({ url: '/a%2Fb//c?d=%20' });
+    expect(await seen('http://nap.test/', post)).toMatchObject({ bytes: 5 });
     expect(host.output()).not.toMatch(/\[(warn|error|crit|alert|emerg)\]/);
   });
 
