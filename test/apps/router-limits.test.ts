@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { routerFullFindings } from '../../src/agent/problems/connections.ts';
-import { routerLimits } from '../../src/apps/router/capacity.ts';
+import { openFiles, routerLimits } from '../../src/apps/router/capacity.ts';
 import { workerWatch } from '../../src/apps/router/lost-workers.ts';
 import { holdersIn } from '../../src/apps/router/overload.ts';
 
 const limitsOf = (workers: number, gib: number, doors = 1, sourcePorts = 28_232) =>
-  routerLimits({ workers, memoryBytes: gib * 1024 ** 3, sourcePorts }, doors);
+  routerLimits({ workers, memoryBytes: gib * 1024 ** 3, sourcePorts }, doors, 2);
 
 describe('the limits of the router', () => {
   it.each([
@@ -25,10 +25,16 @@ describe('the limits of the router', () => {
       for (const doors of [1, 20, 300]) {
         const { worker_connections, app, shared, reserve } = limitsOf(workers, 64, doors);
         expect(2 * (shared + workers * doors * reserve)).toBeLessThan(workers * worker_connections);
+        expect(worker_connections).toBeLessThanOrEqual(openFiles - 2_048);
         expect(app).toBeLessThan(shared);
         expect(shared).toBeLessThan(2 ** 16);
       }
     }
+  });
+
+  it('give a lone app all that the apps share', () => {
+    const host = { workers: 2, memoryBytes: 1024 ** 3, sourcePorts: 28_232 };
+    expect(routerLimits(host, 3, 1)).toMatchObject({ app: 9_856, shared: 9_856, reserve: 336 });
   });
 
   it('are lower on a host with little memory or few source ports', () => {
@@ -51,11 +57,15 @@ it('blames the app that has the connections, and not the one that is refused', (
 });
 
 it('renames the counters if a worker is lost, but not after a reload or a restart', () => {
-  let nowMs = 0;
-  const watch = workerWatch(() => nowMs);
-  expect([watch.look(1, [2, 3]), watch.look(1, [2, 4]), watch.look(1, [2, 4])]).toEqual([false, true, false]);
-  watch.forget();
-  watch.look(1, [2, 4]);
-  nowMs += 5_000;
-  expect([watch.look(1, [5, 6]), watch.look(7, [8, 9]), watch.losses()]).toEqual([false, false, 1]);
+  const watch = workerWatch();
+  const looks = (...all: readonly number[][]): boolean[] => all.map((workers) => watch.look(1, workers));
+  expect(looks([2, 3], [2, 4], [2, 4])).toEqual([false, true, false]);
+  watch.expectReload(1, [2, 4]);
+  expect(looks([2, 4], [2, 4], [5, 6])).not.toContain(true);
+  watch.expectReload(1, [5, 6]);
+  expect(looks([5, 6, 7, 8], [6, 7, 8], [7, 8])).not.toContain(true);
+  // nginx refuses this configuration and keeps its workers.
+  watch.expectReload(1, [7, 8]);
+  expect(looks([7, 8], [7, 9])).toEqual([false, true]);
+  expect([watch.look(10, [11]), watch.look(10, [12]), watch.losses()]).toEqual([false, true, 3]);
 });

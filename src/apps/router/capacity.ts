@@ -27,12 +27,16 @@ export type RouterLimits = {
 
 /** Of each process of nginx. Only a restart could change it. */
 export const openFiles = 16_384;
+/** nginx closes idle connections when it runs out of these, but not when it runs out of files. */
+const maxConnections = (openFiles * 7) / 8;
+/** Version 0.3.0 could pass on this many requests in each worker. */
+const appRequests = 4_096;
 /** An idle stream without TLS takes 24 KiB, including the kernel's share. */
 const requestBytes = 32 * 1024;
 /** nginx counts in 16 bits. */
 const maxLimit = 65_535;
 /** Even a host with one app keeps reserves for this many, so that the next deployments do not shrink them. */
-const minDoors = 6;
+const minDoors = 4;
 const minReserve = 4;
 
 export function hostResources(): HostResources {
@@ -42,19 +46,25 @@ export function hostResources(): HostResources {
 }
 
 /**
- * One app may take half of the capacity, and all together 11/16. The reserves have 3/16. The rest is for connections
- * without a request, for logs and files, and for workers that get more than their share.
+ * All apps together may take 11/16 of the capacity, and so may a lone one. The reserves have 3/16. The rest is for
+ * connections without a request, and for workers that get more than their share.
  */
-export function routerLimits({ workers, memoryBytes, sourcePorts }: HostResources, doors: number): RouterLimits {
-  const capacity = Math.min((workers * openFiles) / 2, memoryBytes / 2 / requestBytes);
+export function routerLimits(
+  { workers, memoryBytes, sourcePorts }: HostResources,
+  doors: number,
+  apps: number,
+): RouterLimits {
+  const inMemory = memoryBytes / 2 / requestBytes;
+  const capacity = Math.min((workers * maxConnections) / 2, inMemory);
   // Each address of a door has all source ports. The search for one of the last would slow the worker down.
   const perAddress = (sourcePorts * 7) / 8;
   const shared = Math.min((capacity * 11) / 16, maxLimit);
+  const ofApp = apps <= 1 ? shared : Math.min(workers * appRequests, inMemory / 2);
   const reserve = Math.min(((capacity * 7) / 8 - shared) / Math.max(doors, minDoors), perAddress);
   const ofWorker = Math.max(minReserve, Math.floor(reserve / workers));
   return {
-    worker_connections: Math.min(openFiles, Math.max(openFiles / 2, Math.ceil((2 * capacity) / workers))),
-    app: Math.floor(Math.min(capacity / 2, 2 * perAddress, shared)),
+    worker_connections: Math.min(maxConnections, Math.max(openFiles / 2, Math.ceil((2 * capacity) / workers))),
+    app: Math.floor(Math.min(ofApp, 2 * perAddress, shared)),
     shared: Math.floor(shared),
     reserve: ofWorker,
     sticky_reserve: Math.ceil(ofWorker / stickyAddresses.length),

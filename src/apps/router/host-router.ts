@@ -58,7 +58,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
   const overload = overloadWatch();
   const logs = requestLogs(settings, overload.note);
   const loop = repeater(step, (problem) => options.log(`router: ${problem}`));
-  let limits = routerLimits(resources, 0);
+  let limits = routerLimits(resources, 0, 0);
   let wanted: RouterTarget | null = null;
   let written: RouterTarget | null = null;
   let missingImages: readonly MissingImage[] = [];
@@ -145,7 +145,9 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     overload: overload.current,
     want(next) {
       wanted = next;
-      limits = routerLimits(resources, new Set(locationsOf(next.routing).flatMap(({ door }) => door ?? [])).size);
+      const locations = locationsOf(next.routing);
+      const doors = new Set(locations.flatMap(({ door }) => door ?? []));
+      limits = routerLimits(resources, doors.size, new Set(locations.map(({ app }) => app)).size);
       changedAtMs = performance.now();
       loop.wake();
     },

@@ -4,30 +4,31 @@
 export interface WorkerWatch {
   /** `workers` are those of the current configuration. Returns true if one has ended without a reload. */
   look(master: number | null, workers: readonly number[]): boolean;
-  /** Call at each reload. */
-  forget(): void;
+  /** Call before each reload, with the workers that it will replace. */
+  expectReload(master: number | null, workers: readonly number[]): void;
   /** Part of the names of the zones. */
   losses(): number;
 }
 
-/** Until then, the workers of the last configuration may not show that they are old. */
-const reloadMs = 3_000;
-
-export function workerWatch(nowMs: () => number = () => performance.now()): WorkerWatch {
+export function workerWatch(): WorkerWatch {
   let known = { master: null as number | null, workers: [] as readonly number[] };
-  let reloadedAtMs = Number.NEGATIVE_INFINITY;
+  /** A reload can take any time. It is over when all workers have been replaced. */
+  let isReloading = false;
   let losses = 0;
   return {
     look(master, workers) {
-      if (nowMs() - reloadedAtMs < reloadMs) return false;
-      const isLost = master === known.master && known.workers.some((pid) => !workers.includes(pid));
+      const kept = known.workers.filter((pid) => workers.includes(pid)).length;
+      // A reload starts all new workers before it ends an old one, so it cannot replace just some.
+      const isPartlyReplaced = kept > 0 && workers.length === known.workers.length;
+      const isLost = master === known.master && kept < known.workers.length && (!isReloading || isPartlyReplaced);
+      if (kept === 0 && known.workers.length > 0) isReloading = false;
       known = { master, workers };
       if (isLost) losses += 1;
       return isLost;
     },
-    forget() {
-      known = { master: null, workers: [] };
-      reloadedAtMs = nowMs();
+    expectReload(master, workers) {
+      known = { master, workers };
+      isReloading = true;
     },
     losses: () => losses,
   };

@@ -113,9 +113,9 @@ export function upgrader(settings: HostSettings, program: string, { treeStatus, 
     lostWorkers: workers.losses,
     async signal(name, whom) {
       await findContainers();
-      if (name === 'SIGHUP') workers.forget();
       if (whom === 'all') send(name, state.roster.retiring);
       const pid = servingPid();
+      if (name === 'SIGHUP' && pid !== null) workers.expectReload(pid, currentWorkersOf(pid));
       return pid !== null && process.kill(pid, name);
     },
     problem() {
