@@ -86,6 +86,18 @@ it('keeps source ports for the others, but does not count closed connections or 
   ).toEqual([]);
 });
 
+it('ends a refusal of ports only beyond the error of the sample', () => {
+  const before = judge([[outward(chat), 49]]);
+  expect([46, 43].map((count) => judge([[outward(chat), count]], before).length)).toEqual([1, 0]);
+});
+
+it('reports a lone sandbox, but does not refuse it', () => {
+  const owners = { leases: leases.slice(0, 1), doors: [] };
+  const found = crowdingsOf({ count: 230_000, max: 256_000, sample: [outward(chat)] }, owners, []);
+  expect(found.map(({ isRefused }) => isRefused)).toEqual([false, false]);
+  expect(messagesOf(found).join()).not.toContain('refused');
+});
+
 it("enlarges the kernel's default table on a small host, and keeps the operator's", () => {
   const mib = 1024 ** 2;
   expect([wantedSize(4_096, 4_096, 512 * mib), wantedSize(65_536, 16_384, 2_048 * mib)]).toEqual([131_072, 262_144]);

@@ -34,7 +34,7 @@ function crowdingFinding({ sandbox, connections, available, destination, isRefus
       ...declared('source-ports-low'),
       sandbox,
       subject: `${name} ${address}`,
-      message: `${name} uses ${amount} source ports of this host for ${address}, so its new connections to that address are refused`,
+      message: `${name} uses ${amount} source ports of this host for ${address}${isRefused ? ', so its new connections to that address are refused' : ''}`,
     };
   }
   const cause = name === null ? `${amount} belong to no container` : `${name} has ${amount}`;

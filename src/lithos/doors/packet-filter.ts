@@ -240,8 +240,14 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       saveDoors(file, { ...leases.saved(), table, allowed, leases: [], uplinks: [], unreachable: [] });
     },
     close() {
-      watchStalled([]);
+      const hasRefusals = tracking.rules().length > 0;
       tracking.close();
+      // The rules outlive the tree, and nobody would end a refusal.
+      if (hasRefusals) {
+        isChanged = true;
+        write();
+      }
+      watchStalled([]);
     },
   };
 }

@@ -28,22 +28,27 @@ const maxPorts = (sourcePorts * 3) / 4;
 const fullShare = 7 / 8;
 /** A sandbox that has opened less than this part of the table is never refused. */
 const reservedShare = 1 / 16;
-/** A refusal ends at this part of its limit. */
-const relief = 0.97;
+/** A refusal ends at this part of its limit. The table's count is exact, but that of ports can be wrong by 4 %. */
+const relief = { table: 0.97, ports: 0.9 } as const;
 
 /** Below this number of entries, nothing can be short. */
 export function harmlessCount(max: number): number {
-  return Math.min(maxPorts * relief, max / 2);
+  return Math.min(maxPorts * relief.ports, max / 2);
 }
 
 export function crowdingsOf(table: Table, owners: Owners, before: readonly Crowding[]): readonly Crowding[] {
   const sandboxes = new Map(owners.leases.map(({ address, sandbox }) => [address, sandbox]));
   const limit = (usual: number, isOfPorts: boolean): number =>
-    before.some(({ destination }) => (destination !== undefined) === isOfPorts) ? usual * relief : usual;
-  return [
+    before.some(({ destination }) => (destination !== undefined) === isOfPorts)
+      ? usual * relief[isOfPorts ? 'ports' : 'table']
+      : usual;
+  const found = [
     ...(table.count >= limit(table.max * fullShare, false) ? ofTable(table, sandboxes, owners.doors) : []),
     ...ofPorts(table, sandboxes, limit(maxPorts, true)),
   ];
+  // A refusal protects no other sandbox if there is none. The sample cannot tell, because it misses the quiet ones.
+  const isAlone = new Set(sandboxes.values()).size <= 1;
+  return isAlone ? found.map((each) => ({ ...each, isRefused: false })) : found;
 }
 
 function ofTable(table: Table, sandboxes: ReadonlyMap<string, string>, doors: Owners['doors']): readonly Crowding[] {

@@ -21,6 +21,7 @@ export interface TrackingWatch {
   rules(): readonly Rule[];
   /** The last ones within 30 s, because a refusal comes and goes while its cause lasts. */
   crowdings(): readonly Crowding[] | undefined;
+  /** Afterwards, there are no rules. */
   close(): void;
 }
 
@@ -71,6 +72,7 @@ export function trackingWatch({ owners, changed, warn }: TrackingWatchOptions): 
       clearTimeout(timer);
       for (const file of files ?? []) file?.close();
       files = [];
+      current = [];
     },
   };
 }

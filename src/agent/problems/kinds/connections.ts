@@ -15,7 +15,7 @@ export const connectionKinds = {
     except: { applies: ({ isRefused }) => !isRefused, severity: 'warning', manual: 'if the tree refuses nothing' },
     page: 'host',
     advice: ({ isRefused, entries }) =>
-      advice`${isRefused ? 'Make the program close or reuse its connections, or enlarge' : 'Enlarge'} the table, as root on that host: ${command('sysctl', `net.netfilter.nf_conntrack_max=${entries}`)}. A file in /etc/sysctl.d keeps the setting.`,
+      advice`${isRefused ? 'Make the program close or reuse its connections, or enlarge' : 'Enlarge'} the table, as root on that host: ${command('sysctl', `net.netfilter.nf_conntrack_max=${entries}`)}. To keep the setting, put it into a file in /etc/sysctl.d, and the line nf_conntrack into a file in /etc/modules-load.d.`,
     manual:
       'in the last 30 s, 7/8 of the [tracked connections](lithos-apps.md#tracked-connections) of a host were in use',
   }),
