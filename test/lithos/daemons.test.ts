@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { cpuShares } from '../../src/apps/project/program/adjustments.ts';
 import { oomWords, precedentShares } from '../../src/lithos/daemons/precedence.ts';
 import { freezeOf, needsCall, newVigil, type Thread, vigilAfter } from '../../src/lithos/daemons/step.ts';
-import { readThread } from '../../src/lithos/daemons/threads.ts';
+import { busyDescendantsOf, readThread } from '../../src/lithos/daemons/threads.ts';
 import { precedenceFiles } from '../../src/lithos/instance/cgroups.ts';
 import { until } from '../support/until.ts';
 
@@ -58,6 +58,13 @@ it('reads whether a process sleeps, is stopped or has ended', async () => {
   await until(() => read() === null);
 });
 
+it('finds the busy programs that a sleeping process waits for', async () => {
+  const { pid = Number.NaN } = spawn('sh', ['-c', 'sleep 600 & (while :; do :; done) & wait'], { detached: true });
+  onTestFinished(() => void process.kill(-pid, 'SIGKILL'));
+  await until(() => readThread(pid)?.state === 'asleep' && busyDescendantsOf(pid).length === 1);
+  expect(busyDescendantsOf(pid).map((id) => readThread(id)?.state)).toEqual(['busy']);
+});
+
 describe('on a saturated host', () => {
   it('the router weighs as much as apps that have reserved all processors, with both versions of cgroups', () => {
     expect(precedentShares(4)).toBe(cpuShares(4, null));
@@ -68,8 +75,8 @@ describe('on a saturated host', () => {
     expect([files(true), files(false)]).toEqual([['cpu.weight 1563', 'memory.low 99'], ['cpu.shares 40960']]);
   });
 
-  it("only the router keeps the tree's protection from the OOM killer", () => {
-    expect(oomWords('app@shop', -500)).toEqual(['oom-score-adjust', '0']);
-    expect([oomWords('stellwerk-router', -500), oomWords('app@shop', 200)]).toEqual([[], []]);
+  it("no container keeps the tree's protection from the OOM killer", () => {
+    expect(oomWords(-500)).toEqual(['oom-score-adjust', '0']);
+    expect(oomWords(200)).toEqual([]);
   });
 });

@@ -31,13 +31,15 @@ export function freezeFindings({ tree }: Pick<NodeFacts, 'tree'>): readonly Find
 }
 
 /** The freeze that explains a problem. One that began at another time has another cause. */
-export function freezeBehind<T extends Pick<Problem, 'kind' | 'since'>>(
-  { kind, since }: T,
+export function freezeBehind<T extends Pick<Problem, 'kind' | 'since' | 'host'>>(
+  { kind, since, host }: T,
   all: readonly T[],
 ): T | undefined {
   return all.find(
     (each) =>
       causesOf(each.kind).explains?.includes(kind) &&
+      // The tunnel and the keeper also serve other hosts, but a router fails only its own requests.
+      (each.kind !== 'router-frozen' || each.host === host) &&
       since >= each.since - effects.beforeMs &&
       since <= each.since + effects.afterMs,
   );

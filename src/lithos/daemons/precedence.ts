@@ -17,8 +17,8 @@ export function isRouterLeaf(leaf: string): boolean {
 
 /**
  * Words for the beginning of a plan, which its own may override. Knots inherit the tree's protection from the OOM killer,
- * and so does the router. With any other program, the kernel would kill the wrong one.
+ * but no program does. Not even the router: it has no memory limit, so slow clients could get a database killed.
  */
-export function oomWords(sandbox: string, treeScore: number): readonly string[] {
-  return treeScore >= 0 || sandbox === nginxSandbox ? [] : ['oom-score-adjust', '0'];
+export function oomWords(treeScore: number): readonly string[] {
+  return treeScore >= 0 ? [] : ['oom-score-adjust', '0'];
 }

@@ -22,3 +22,7 @@ export function threadIdsOf(pid: number): readonly number[] {
 export function childrenOf(pid: number): readonly number[] {
   return readIfThere(`/proc/${pid}/task/${pid}/children`)?.match(/\d+/g)?.map(Number) ?? [];
 }
+
+export function busyDescendantsOf(pid: number): readonly number[] {
+  return childrenOf(pid).flatMap((child) => (readThread(child)?.state === 'busy' ? child : busyDescendantsOf(child)));
+}

@@ -6,7 +6,7 @@ import { tunnelInterface } from '../tunnel/api.ts';
 import { type DaemonName, type Freeze, freezesKeptMs, nginxSandbox } from './api.ts';
 import { servicePid } from './services.ts';
 import { freezeOf, lookMs, needsCall, newVigil, type Vigil, vigilAfter } from './step.ts';
-import { childrenOf, readThread, threadIdsOf } from './threads.ts';
+import { busyDescendantsOf, childrenOf, readThread, threadIdsOf } from './threads.ts';
 
 export interface DaemonWatchOptions {
   readonly runtimeDir: string;
@@ -52,7 +52,9 @@ export function daemonWatch({ runtimeDir, instances, nowMs, warn }: DaemonWatchO
 
   function keeper(): Daemon {
     const pids = pidsOf('keeper');
-    return { pids, threadIds: pids, socket: { path: join(runtimeDir, 'keeper.sock') } };
+    // It sleeps while it waits for mount or umount, which may wait for a disk.
+    const threadIds = pids.flatMap((pid) => [pid, ...busyDescendantsOf(pid)]);
+    return { pids, threadIds, socket: { path: join(runtimeDir, 'keeper.sock') } };
   }
 
   function examine(daemon: DaemonName, { pids, threadIds, socket }: Daemon): void {

@@ -52,7 +52,7 @@ export function readyInstance(
     };
   }
   makeLogFolder(logs.stdioLogDir, instance.name);
-  const oom = oomWords(instance.sandbox, Number(readIfThere('/proc/self/oom_score_adj')));
+  const oom = oomWords(Number(readIfThere('/proc/self/oom_score_adj')));
   const plan = writeInstance(dir, instance, folders, [...sealed, ...oom, ...words, ...logWords(logs, instance.name)]);
   const refused = prepareInstance(withAddress(instance, address));
   if (refused !== null) return refused;

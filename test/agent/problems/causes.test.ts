@@ -51,6 +51,14 @@ describe('problems are grouped', () => {
     ]);
   });
 
+  it('under a frozen router only on its host', () => {
+    const errors = ['n1', 'n2'].map((host) => member('app-errors', { host }));
+    expect(shown(member('router-frozen', { app: null, host: 'n2' }), ...errors)).toEqual([
+      ['router-frozen n2', 'also on n2: app-errors'],
+      ['app-errors n1'],
+    ]);
+  });
+
   it('not with those of another app or another cause', () => {
     const others = [member('app-errors', { app: 'wiki' }), member('job-failing'), member('job-failing')];
     expect(shown(...crashes, ...others, member('disk-full', { app: null, host: 'n1' }))).toHaveLength(5);
