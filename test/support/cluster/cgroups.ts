@@ -1,14 +1,4 @@
-import { spawnSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmdirSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { besideService, findHierarchies } from '../../../src/lithos/instance/cgroups.ts';
 
@@ -33,25 +23,6 @@ export function prepareSysRoot(root: string, slice: string): readonly string[] {
   const pairs = foldersOf(slice).flatMap((folder) => [folder, join(root, relative('/sys', folder))]);
   for (const folder of pairs) mkdirSync(folder, { recursive: true });
   return ['sh', '-ec', 'while [ $# -gt 0 ]; do mount -n --bind "$1" "$2"; shift 2; done', 'sh', ...pairs];
-}
-
-/**
- * Where both versions are mounted, lithos gives containers a cgroup of version 2 only if it runs in a service. The keeper
- * freezes them with it. Call it before the hosts start.
- */
-export function enterServiceCgroup(): void {
-  const unified = '/sys/fs/cgroup/unified';
-  if (!existsSync(unified)) return;
-  const [service, enter] = [
-    join(unified, `soak-${process.pid}.service`),
-    (folder: string) => writeFileSync(join(folder, 'cgroup.procs'), `${process.pid}`),
-  ];
-  mkdirSync(service);
-  enter(service);
-  process.on('exit', () => {
-    enter(unified);
-    spawnSync('rmdir', [service]);
-  });
 }
 
 /** Throws while a process is in it. */
