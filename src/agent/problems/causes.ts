@@ -2,7 +2,7 @@
 import { groupBy } from '../../base/group-by.ts';
 import { bySeverity } from '../../base/severity.ts';
 import { freezeBehind } from './freezes.ts';
-import { causesOf, isKind } from './kinds/all.ts';
+import { causesOf } from './kinds/all.ts';
 import type { Problem } from './problem.ts';
 
 /** The part that problems and alerts have in common. Alerts of version 0.2.0 have no app. */
@@ -54,20 +54,17 @@ export function groupByCause<T extends Member>(all: readonly T[]): readonly Grou
   });
 }
 
-/** The blocked paths of one host have one cause: its firewall, or else the oldest path to it. */
+/** The blocked paths of one host have one cause. The oldest path to that host stands for it. */
 function causesOfPaths<T extends Member>(all: readonly T[]): ReadonlyMap<T, T> {
   const causes = new Map<T, T>();
-  const firewallOf = (host: string): T | undefined =>
-    all.find((each) => isKind(each, 'firewall') && each.host === host);
   let left = all.filter(({ from }) => from !== undefined).sort(byExplanation);
   while (left.length > 0) {
     const open = left;
     const pathsOf = (end: string): readonly T[] => open.filter(({ host, from }) => host === end || from === end);
-    const weight = (end: string): number => pathsOf(end).length + (firewallOf(end) ? open.length : 0);
     const ends = new Set(open.flatMap(({ host, from }) => [host ?? '', from ?? '']));
-    const [end = ''] = [...ends].sort((a, b) => weight(b) - weight(a));
+    const [end = ''] = [...ends].sort((a, b) => pathsOf(b).length - pathsOf(a).length);
     const paths = pathsOf(end);
-    const cause = firewallOf(end) ?? paths.find(({ host }) => host === end) ?? paths[0];
+    const cause = paths.find(({ host }) => host === end) ?? paths[0];
     if (cause === undefined) break;
     for (const path of paths) causes.set(path, cause);
     left = open.filter((each) => !causes.has(each));

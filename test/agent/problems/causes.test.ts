@@ -19,14 +19,18 @@ const shown = (...all: readonly Member[]) =>
 describe('problems are grouped', () => {
   const crashes = ['n2', 'n1'].map((host) => member('instance-failing', { host }));
 
-  it('by the host whose paths are blocked, under its firewall if it has one', () => {
+  it('by the host whose paths are blocked, but not under a firewall for its containers', () => {
     const path = (from: string, host: string) =>
       member('path-blocked', { app: null, from, host, message: `${from} to ${host}` });
     const paths = [path('n2', 'n1'), path('n2', 'n3'), path('n1', 'n2'), path('n3', 'n2'), path('n4', 'n5')];
     const causes = (all: readonly Member[]) =>
       groupByCause(all).map(({ cause, symptoms }) => `${cause.message}: ${symptoms.length}`);
     expect(causes(paths)).toEqual(['n1 to n2: 3', 'n4 to n5: 0']);
-    expect(causes([...paths, member('firewall', { app: null, host: 'n2' })])).toEqual(['firewall: 4', 'n4 to n5: 0']);
+    expect(causes([...paths, member('firewall', { app: null, host: 'n2' })])).toEqual([
+      'n1 to n2: 3',
+      'n4 to n5: 0',
+      'firewall: 0',
+    ]);
   });
 
   it('by app, across hosts, under the kind that explains the others', () => {
