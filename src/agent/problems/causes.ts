@@ -1,7 +1,6 @@
 // Groups problems by their cause. The list of problems and the notifications use the same groups.
 import { groupBy } from '../../base/group-by.ts';
 import { bySeverity } from '../../base/severity.ts';
-import { freezeBehind } from './freezes.ts';
 import { causesOf } from './kinds/all.ts';
 import type { Problem } from './problem.ts';
 
@@ -70,6 +69,21 @@ function causesOfPaths<T extends Member>(all: readonly T[]): ReadonlyMap<T, T> {
     left = open.filter((each) => !causes.has(each));
   }
   return causes;
+}
+
+/** A freeze lasts for at most 30 s before the restart, and its effects need about a minute to become problems. */
+const effects = { beforeMs: 30_000, afterMs: 90_000 } as const;
+
+/** The freeze that explains a problem. One that began at another time has another cause. */
+function freezeBehind<T extends Member>({ kind, since, host }: T, all: readonly T[]): T | undefined {
+  return all.find(
+    (each) =>
+      causesOf(each.kind).explains?.includes(kind) &&
+      // The tunnel and the keeper also serve other hosts, but a router fails only its own requests.
+      (each.kind !== 'router-frozen' || each.host === host) &&
+      since >= each.since - effects.beforeMs &&
+      since <= each.since + effects.afterMs,
+  );
 }
 
 function isExplainedByLoss({ host, lostHosts = [] }: Member, lost: string | null): boolean {
