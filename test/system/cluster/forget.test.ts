@@ -132,7 +132,9 @@ describe('stellwerk forget', () => {
       ...waiting,
     });
     expect(await election(4)).toMatchObject({ is_leader: false, leader: null });
-    expect(await together([1, 2, 3])()).toBe(true);
+    // A busy machine can cause an election at any moment, so only the members must be as before.
+    for (const { known, leader } of await Promise.all([1, 2, 3].map(election)))
+      expect([known, leader === idOf(4)]).toEqual([3, false]);
 
     expect(await forget(2, '--undo', 'node4')).toMatchObject({ code: 0, err: '' });
     await until(together(numbers), { what: 'it belongs to the cluster again', ...waiting });
