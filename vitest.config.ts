@@ -95,6 +95,8 @@ export default defineConfig({
       project('packages', 7, {
         include: ['test/packages/**/*.test.ts'],
         globalSetup: 'test/packages/build-packages.ts',
+        // Each of the long files boots three hosts. A fourth such file doubles the time of all, through idle daemons.
+        maxWorkers: maxWorkers - 1,
         testTimeout: 120_000,
       }),
       project('examples', 8, { include: ['test/examples/**/*.test.ts'], maxWorkers: 1 }),
