@@ -145,7 +145,10 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     putFaults: async (faults) => void (await ask('PUT', '/v1/faults', faults)),
     testPaths: async () => ((await ask('POST', '/v1/paths')) as { readonly blocked: LocalBlockage | null }).blocked,
     shutdown: async () => {
-      await ask('POST', '/v1/shutdown');
+      await ask('POST', '/v1/shutdown').catch((error: NodeJS.ErrnoException) => {
+        // A tree with nothing to stop can exit before it has answered.
+        if (error.code !== 'ECONNRESET') throw error;
+      });
     },
   };
 }
@@ -171,6 +174,6 @@ function explain(socketPath: string, error: NodeJS.ErrnoException): Error {
     case undefined:
       return error;
     default:
-      return new Error(`tree at ${socketPath}: ${error.code}`);
+      return Object.assign(new Error(`tree at ${socketPath}: ${error.code}`), { code: error.code });
   }
 }
