@@ -57,18 +57,17 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       isFresh ? options.notes(state) : null,
     ]);
     notes = fresh ?? notes;
-    return { notes, volumes, idle: idleVolumes(state, notes) };
+    return { notes, volumes, idle: idleVolumes(state, notes), reach: options.reach() };
   }
 
   function viewOf(
     state: AppsState,
     app: AppState,
-    { notes, volumes, idle }: Awaited<ReturnType<typeof hostDetails>>,
+    { notes, volumes, idle, reach }: Awaited<ReturnType<typeof hostDetails>>,
     isAlone = true,
     backups = options.backups(),
   ): AppView {
     const storage = storageViews(state, app, notes);
-    const reach = options.reach();
     const view = appView(state, app, {
       lostHosts: reach.lost,
       certificates: options.certificates,

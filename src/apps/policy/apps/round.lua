@@ -94,7 +94,6 @@ function rounds.begin(input)
     takers = {},
   }, round)
   silence.observe(begun, before)
-  for name, host in pairs(hosts) do host.silent = silence.may_run(begun, name) or nil end
   return begun
 end
 

@@ -70,23 +70,15 @@ local function concluded(round, host, before)
   return { since = last.since, presence = last.presence, doubted = doubted }
 end
 
---- Sets `silence` of the hosts that gossip has lost.
+--- Sets `silence` of the hosts that gossip has lost, and `silent` of those that may still run.
 ---@param round Round
 ---@param before table<string, HostState> The hosts of the last schedule.
 function silence.observe(round, before)
   for name, known in pairs(round.state.hosts) do
     local host = round:host(name)
     known.silence = not host.alive and concluded(round, host, before[name]) or nil
+    host.silent = known.silence and known.silence.presence ~= 'absent' or nil
   end
-end
-
---- Whether only the agent of the host is down, or may be.
----@param round Round
----@param name string
----@return boolean
-function silence.may_run(round, name)
-  local found = (round.state.hosts[name] or {}).silence
-  return found ~= nil and found.presence ~= 'absent'
 end
 
 --- Whether the door of the instance is open on its host. Nil: no host has tested it.
@@ -131,7 +123,7 @@ function silence.text(host) return host.silent and 'runs without its agent' or '
 function silence.refusal(round, app, names)
   for _, name in ipairs(names) do
     local home = app.volumes[name]
-    if home and silence.may_run(round, home) then
+    if home and round:host(home).silent then
       if not round.state.hosts[home].silence.presence then return { error = ('The hosts are testing whether %s still runs.'):format(home), retry = true } end
       local text = '%s has the volume "%s" and still answers; only its agent is down. Two instances would accept writes. '
         .. 'To lose nothing, run "systemctl restart stellwerk-agent" there. Otherwise switch %s off first.'

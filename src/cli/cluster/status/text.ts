@@ -32,11 +32,12 @@ function summary({ clusterName, nodes, version, leaderId, problems }: Overview):
   const alive = nodes.filter(({ liveness }) => liveness === 'alive');
   const hostsWith = (kind: string): readonly string[] =>
     problems.flatMap((each) => (each.kind === kind && each.host) || []);
-  const unknown = [...hostsWith('node-gone'), ...hostsWith('agent-down')]
+  const withoutAgent = hostsWith('agent-down');
+  const unknown = [...hostsWith('node-gone'), ...withoutAgent]
     .filter((name) => !nodes.some(({ hostname }) => hostname === name))
     .map((hostname) => ({ hostname, liveness: 'dead', reachable: false }) as const);
-  const hosts = [...nodes, ...unknown].map((node) => nodeText(node, hostsWith('agent-down')));
-  const uncounted = hostsWith('agent-down').join(', ');
+  const hosts = [...nodes, ...unknown].map((node) => nodeText(node, withoutAgent));
+  const uncounted = withoutAgent.join(', ');
   const versions = [...new Set(nodes.flatMap((node) => node.version ?? []))].sort();
   const leader = nodes.find(({ id }) => id === leaderId);
   // Agents of version 0.2.0 also list the containers of dead nodes.

@@ -1,4 +1,5 @@
 import { quoted } from '../shell.ts';
+import { watchMs } from '../upgrade-command.ts';
 
 export interface RebootOptions {
   readonly run?: string;
@@ -9,8 +10,8 @@ export interface RebootOptions {
   readonly deadline: number;
 }
 
-/** The watch is longer than the 10 s after which agents report most problems. A server may need minutes to boot. */
-export const usualTimes = { watch: 15_000, deadline: 600_000 } as const;
+/** A server may need minutes to boot. */
+export const usualTimes = { watch: watchMs, deadline: 600_000 } as const;
 
 /** For the steps between the waits. */
 const silenceMarginMs = 120_000;
