@@ -4,7 +4,9 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import type { JsonObject } from '../../src/base/json.ts';
+import { namePattern } from '../../src/lithos/config/common.ts';
 import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
+import { rolesOfNode } from '../../src/verwalter/render/variables.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
 import { ModelCluster, releaseOf } from '../support/model-cluster.ts';
 
@@ -100,4 +102,11 @@ it.each(readdirSync(folder).filter((name) => name !== 'README.md'))('the example
     expect(model.parents[0]?.nodes).toMatchObject(reference.parents[0]?.nodes as JsonObject);
     expect(Object.keys(model.parents[0]?.roles ?? {}).length).toBeGreaterThan(3);
   }
+  const daemons = [...rolesOfNode(model.parents[0] ?? {}, 'h1').values()].flatMap((role) =>
+    Object.keys(role.daemons ?? {}),
+  );
+  expect(
+    daemons.filter((daemon) => !namePattern.test(daemon)),
+    'names that lithos refuses',
+  ).toEqual([]);
 });

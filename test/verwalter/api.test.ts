@@ -67,7 +67,7 @@ describe('groups of the api convention', () => {
       roles: { shop: { frontend: { kind: 'api' }, versions: ['v1.1', 'v1.0'] } },
       nodes: {
         node1: {
-          roles: { shop: { daemons: { 'main-web-v1.0': { image: 'shop-v1.0', variables: { colour: 'blue' } } } } },
+          roles: { shop: { daemons: { 'main-web-v1_0': { image: 'shop-v1.0', variables: { colour: 'blue' } } } } },
         },
       },
     });

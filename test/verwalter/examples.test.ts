@@ -197,8 +197,8 @@ describe('the version rollout', () => {
   const errors = (perSecond: number | null) =>
     Object.fromEntries(three.map((host) => [host, perSecond === null ? {} : { 'django.errors': rate(perSecond / 3) }]));
   const split = ({ data }: Round) => [
-    total(instances(data, 'django', 'django-v1.9')),
-    total(instances(data, 'django', 'django-v1.10')),
+    total(instances(data, 'django', 'django-v1_9')),
+    total(instances(data, 'django', 'django-v1_10')),
   ];
   const begun = async () => {
     const dir = join(folder, 'version-rollout');

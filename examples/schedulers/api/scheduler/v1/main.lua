@@ -60,7 +60,10 @@ local function scheduler(input)
     explain = why:result(),
   }
   for host in pairs(known) do
-    schedule.nodes[host] = { roles = { shop = { daemons = daemons[host] or json.object {} } } }
+    local named = json.object {}
+    -- lithos allows no dot in the name of a process.
+    for name, daemon in pairs(daemons[host] or {}) do named[name:gsub('%.', '_')] = daemon end
+    schedule.nodes[host] = { roles = { shop = { daemons = named } } }
   end
   return { schedule = schedule, actions = answers }
 end

@@ -92,7 +92,8 @@ local function scheduler(input)
     local daemons = json.object {}
     for name, counts in pairs(placement) do
       local of = runtime.versions[name] or {}
-      daemons['django-' .. name] = { image = of.image, config = of.config, instances = counts[host] }
+      -- lithos allows no dot in the name of a process.
+      daemons['django-' .. name:gsub('%.', '_')] = { image = of.image, config = of.config, instances = counts[host] }
     end
     schedule.nodes[host] = { roles = { django = { daemons = daemons } } }
   end
