@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { WatchedRequests } from '../../src/apps/host/watched-requests.ts';
 import type { AppsState } from '../../src/apps/model/state.ts';
 
-const watching = (entered: number) =>
+const watching = (entered: number, since = entered) =>
   ({
-    apps: { shop: { name: 'shop', updates: [{ phase: 'watch', entered }], processes: { web: {} } } },
+    apps: { shop: { name: 'shop', updates: [{ phase: 'watch', entered, since }], processes: { web: {} } } },
   }) as unknown as AppsState;
 
 /** One request per second. Until the time 104 000, the router answers itself with 503. */
@@ -25,6 +25,18 @@ describe('the requests of a watch', () => {
     watched.count(watching(100_000), router, true, 104_000);
     expect(watched.count(watching(100_000), router, false, 110_000)).toMatchObject({
       'shop/web': { since: 100_000, requests: 6, errors: 0 },
+    });
+  });
+
+  it('are compared with the time before the update, and not with its own gap', () => {
+    const down = {
+      requests: (app: string, process: string, _fromMs: number, toMs: number) => ({
+        ...router.requests(app, process, 0, toMs),
+        errors: Math.max(0, toMs - 90_000) / 1000,
+      }),
+    };
+    expect(new WatchedRequests().count(watching(100_000, 90_000), down, true, 100_000)).toMatchObject({
+      'shop/web': { errors_before: 0 },
     });
   });
 

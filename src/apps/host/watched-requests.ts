@@ -2,7 +2,10 @@ import { type AppsState, appsOf } from '../model/state.ts';
 import type { Router } from '../router/start.ts';
 import type { AppFacts, RequestCounts } from './facts.ts';
 
-/** Errors during a watch are compared with this period, which ends shortly before the new instance got requests. */
+/**
+ * Errors during a watch are compared with this period. It ends before the update, because the 503s while a process with
+ * a volume restarts would excuse as many errors of the new release.
+ */
 const beforeMs = 300_000;
 const gapMs = 2_000;
 
@@ -38,7 +41,7 @@ export class WatchedRequests {
       routed.set(name, { since, atMs });
       for (const process of Object.keys(processes)) {
         const during = router.requests(name, process, atMs, nowMs);
-        const before = router.requests(name, process, since - beforeMs, since - gapMs);
+        const before = router.requests(name, process, update.since - beforeMs, Math.min(update.since, since - gapMs));
         if (during === null) continue;
         found[`${name}/${process}`] = {
           since,
