@@ -1,29 +1,41 @@
-import { describe, expect, it } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { routerFullFindings } from '../../src/agent/problems/connections.ts';
 import { openFiles, routerLimits } from '../../src/apps/router/capacity.ts';
 import { workerWatch } from '../../src/apps/router/lost-workers.ts';
+import { featureReader, nginxProblem } from '../../src/apps/router/nginx.ts';
 import { holdersIn } from '../../src/apps/router/overload.ts';
+import { scratchFolder } from '../support/scratch.ts';
 
-const limitsOf = (workers: number, gib: number, doors = 1, sourcePorts = 28_232) =>
-  routerLimits({ workers, memoryBytes: gib * 1024 ** 3, sourcePorts }, doors, 2);
+const limitsOf = (processors: number, gib: number, doors = 1, sourcePorts = 28_232) =>
+  routerLimits({ processors, memoryBytes: gib * 1024 ** 3, sourcePorts }, doors, 2);
 
 describe('the limits of the router', () => {
   it.each([
     [1, 0.5],
     [2, 1],
+    [4, 2],
+    [6, 16],
+  ])('give one of several apps the downloads of version 0.3.0 with %i processors and %f GiB', (processors, gib) => {
+    expect(limitsOf(processors, gib).app).toBeGreaterThanOrEqual(processors * 8_192);
+  });
+
+  it.each([
+    [4, 1],
     [8, 16],
     [16, 32],
     [64, 256],
-  ])('give one app what version 0.3.0 gave it with %i processors and %f GiB', (workers, gib) => {
-    const { app, reserve } = limitsOf(workers, gib);
+  ])('give one app the streams of version 0.3.0 with %i processors and %f GiB', (processors, gib) => {
+    const { app, workers, reserve } = limitsOf(processors, gib);
     // Its workers had 8192 connections each, and a stream went to one of two addresses.
-    expect(app + workers * reserve).toBeGreaterThanOrEqual(Math.min(workers * 4_096, 2 * 28_232));
+    expect(app + workers * reserve).toBeGreaterThanOrEqual(Math.min(processors * 4_096, 2 * 28_232));
   });
 
   it('fit into the workers together with all reserves, and into the counters of nginx', () => {
-    for (const workers of [1, 2, 12, 64]) {
+    for (const processors of [1, 2, 12, 64]) {
       for (const doors of [1, 20, 300]) {
-        const { worker_connections, app, shared, reserve } = limitsOf(workers, 64, doors);
+        const { workers, worker_connections, app, shared, reserve } = limitsOf(processors, 64, doors);
         expect(2 * (shared + workers * doors * reserve)).toBeLessThan(workers * worker_connections);
         expect(worker_connections).toBeLessThanOrEqual(openFiles - 2_048);
         expect(app).toBeLessThan(shared);
@@ -32,15 +44,30 @@ describe('the limits of the router', () => {
     }
   });
 
+  it('add workers only where the files of one for each processor are too few', () => {
+    expect([limitsOf(2, 4), limitsOf(2, 0.5), limitsOf(8, 16), limitsOf(16, 32)].map(({ workers }) => workers)).toEqual(
+      [4, 2, 13, 16],
+    );
+  });
+
   it('give a lone app all that the apps share', () => {
-    const host = { workers: 2, memoryBytes: 1024 ** 3, sourcePorts: 28_232 };
-    expect(routerLimits(host, 3, 1)).toMatchObject({ app: 9_856, shared: 9_856, reserve: 336 });
+    const host = { processors: 2, memoryBytes: 1024 ** 3, sourcePorts: 28_232 };
+    expect(routerLimits(host, 3, 1)).toMatchObject({ app: 19_712, shared: 19_712, reserve: 336 });
   });
 
   it('are lower on a host with little memory or few source ports', () => {
     expect([limitsOf(4, 4), limitsOf(4, 1), limitsOf(4, 4, 1, 4_000)].map(({ app }) => app)).toEqual([
-      16_384, 8_192, 7_000,
+      32_768, 16_384, 7_000,
     ]);
+  });
+
+  it('are left out for an nginx that was built without them', () => {
+    const folder = scratchFolder('nginx-', 'disk');
+    onTestFinished(folder.remove);
+    const program = join(folder.dir, 'nginx');
+    const build = 'nginx version: nginx/1.26.3 --with-http_ssl_module --without-http_limit_conn_module';
+    writeFileSync(program, `#!/bin/sh\necho '${build}' >&2\n`, { mode: 0o755 });
+    expect([nginxProblem(program), featureReader(program)().without_limits]).toEqual([null, true]);
   });
 });
 

@@ -5,8 +5,7 @@ import { stickyAddresses } from '../../lithos/doors/api.ts';
 import { readIfThere } from '../../lithos/instance/state-dirs.ts';
 
 export interface HostResources {
-  /** nginx starts one for each processor. */
-  readonly workers: number;
+  readonly processors: number;
   readonly memoryBytes: number;
   /** The size of net.ipv4.ip_local_port_range. */
   readonly sourcePorts: number;
@@ -14,6 +13,7 @@ export interface HostResources {
 
 /** `machine.router.limits` of templates. */
 export type RouterLimits = {
+  readonly workers: number;
   readonly worker_connections: number;
   /** The open requests of one app. */
   readonly app: number;
@@ -29,8 +29,10 @@ export type RouterLimits = {
 export const openFiles = 16_384;
 /** nginx closes idle connections when it runs out of these, but not when it runs out of files. */
 const maxConnections = (openFiles * 7) / 8;
-/** Version 0.3.0 could pass on this many requests in each worker. */
-const appRequests = 4_096;
+/** Version 0.3.0 could hold this many static downloads or HTTP/2 streams for each processor. */
+const appRequests = 8_192;
+/** One of several apps may take this part of the capacity. */
+const appPart = 4 / 7;
 /** An idle stream without TLS takes 24 KiB, including the kernel's share. */
 const requestBytes = 32 * 1024;
 /** nginx counts in 16 bits. */
@@ -42,7 +44,7 @@ const minReserve = 4;
 export function hostResources(): HostResources {
   const range = readIfThere('/proc/sys/net/ipv4/ip_local_port_range') ?? '32768 60999';
   const [first = 0, last = 0] = range.split(/\s+/).map(Number);
-  return { workers: Math.max(1, cpus().length), memoryBytes: totalmem(), sourcePorts: last - first + 1 };
+  return { processors: Math.max(1, cpus().length), memoryBytes: totalmem(), sourcePorts: last - first + 1 };
 }
 
 /**
@@ -50,19 +52,23 @@ export function hostResources(): HostResources {
  * connections without a request, and for workers that get more than their share.
  */
 export function routerLimits(
-  { workers, memoryBytes, sourcePorts }: HostResources,
+  { processors, memoryBytes, sourcePorts }: HostResources,
   doors: number,
   apps: number,
 ): RouterLimits {
-  const inMemory = memoryBytes / 2 / requestBytes;
-  const capacity = Math.min((workers * maxConnections) / 2, inMemory);
+  const wanted = Math.min(processors * appRequests, memoryBytes / 2 / requestBytes);
   // Each address of a door has all source ports. The search for one of the last would slow the worker down.
   const perAddress = (sourcePorts * 7) / 8;
+  const ofOne = Math.min(wanted, 2 * perAddress, maxLimit);
+  // A worker has too few files for the requests of a processor and the reserves, and a reload can only add workers.
+  const workers = Math.max(processors, Math.ceil(Math.round(ofOne / appPart) / (maxConnections / 2)));
+  const capacity = Math.min((workers * maxConnections) / 2, wanted / appPart);
   const shared = Math.min((capacity * 11) / 16, maxLimit);
-  const ofApp = apps <= 1 ? shared : Math.min(workers * appRequests, inMemory / 2);
+  const ofApp = apps <= 1 ? shared : ofOne;
   const reserve = Math.min(((capacity * 7) / 8 - shared) / Math.max(doors, minDoors), perAddress);
   const ofWorker = Math.max(minReserve, Math.floor(reserve / workers));
   return {
+    workers,
     worker_connections: Math.min(maxConnections, Math.max(openFiles / 2, Math.ceil((2 * capacity) / workers))),
     app: Math.floor(Math.min(ofApp, 2 * perAddress, shared)),
     shared: Math.floor(shared),

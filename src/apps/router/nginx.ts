@@ -10,6 +10,8 @@ export type NginxFeatures = {
   readonly keepalive_min_timeout: boolean;
   /** It lacks `ssl_reject_handshake` and `keepalive_time`, and limits the headers of HTTP/2 separately. */
   readonly before_1_20?: true;
+  /** It was built without the module that limits open requests. */
+  readonly without_limits?: true;
   /** The processes of the sandbox. There are several while a new program takes over. */
   readonly processes: readonly string[];
   /** See lost-workers.ts. */
@@ -28,7 +30,7 @@ export function nginxProblem(program: string): string | null {
   if (!build.includes('nginx version')) return `${program} is missing or is not nginx (apt-get install nginx)`;
   if (!isAtLeast(build, minVersion)) return `${program} is too old: the router needs nginx ${minVersion} or newer`;
   if (!build.includes('--with-http_ssl_module')) return `${program} was built without http_ssl_module`;
-  const [, missing] = /--without-(http_(?:geo|limit_conn|limit_req)_module)/.exec(build) ?? [];
+  const [, missing] = /--without-(http_(?:geo|limit_req)_module)/.exec(build) ?? [];
   return missing === undefined ? null : `${program} was built without ${missing} (apt-get install nginx-core)`;
 }
 
@@ -50,6 +52,7 @@ function featuresOf(build: string): ProgramFeatures {
     http2: build.includes('--with-http_v2_module') ? http2 : 'none',
     keepalive_min_timeout: isAtLeast(build, '1.27.4'),
     ...(build !== '' && !isAtLeast(build, '1.20.0') && { before_1_20: true }),
+    ...(build.includes('--without-http_limit_conn_module') && { without_limits: true }),
   };
 }
 

@@ -63,8 +63,8 @@ const sites = {
   }),
 };
 
-/** An app may have 32 open requests, and all together 44. */
-const resources = { workers: 1, memoryBytes: 4 * 1024 * 1024, sourcePorts: 28_232 };
+/** An app may have 32 open requests, and all together 38. */
+const resources = { processors: 1, memoryBytes: 2 * 1024 * 1024, sourcePorts: 28_232 };
 
 let host: RouterHost;
 const programs: Server[] = [];
@@ -427,7 +427,7 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
     const first = await fill('sticky.test');
     expect(first).toBeGreaterThan(32);
     const overload = await until(host.router.overload);
-    expect(overload).toMatchObject({ refused: ['sticky'], app: 32, shared: 44 });
+    expect(overload).toMatchObject({ refused: ['sticky'], app: 32, shared: 38 });
     expect(overload.holders[0]?.app).toBe('sticky');
     expect(await fill('headers.test')).toBeGreaterThan(8);
     // The apps of this file share a door, whose reserve is now taken. These have others.
@@ -435,7 +435,7 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
     expect(await statusOf('http://http2.test/')).toBe(200);
     expect(await statusOf('http://plain.test/files/')).toBe(200);
     // This frees only the reserve.
-    for (const answer of held.splice(first + 44 - 32)) answer.destroy();
+    for (const answer of held.splice(first + 38 - 32)) answer.destroy();
     await until(async () => (await statusOf('http://plain.test/')) === 200);
     await until(async () => (await ask('http://plain.test/echo', { ...gzip, method: 'POST', body: 'a' })).text === 'a');
     await until(async () => (await ask('http://raw.test/echo', { method: 'POST', body: 'b' })).text === 'b');
