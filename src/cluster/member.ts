@@ -9,6 +9,15 @@ export interface ScheduleStamp {
 
 export type Liveness = 'alive' | 'suspect' | 'dead';
 
+/**
+ * What a leader must know of a node even if TCP fails. schedule-lost: it has had a schedule, and has none now;
+ * leader-unreachable: its requests to the leader fail.
+ */
+export type Trouble = 'schedule-lost' | 'leader-unreachable';
+
+/** The part of its record that verwalter sets. */
+export type Announcement = Pick<NodeRecord, 'schedule' | 'errors'> & { readonly trouble?: Trouble | undefined };
+
 /** What a node reports of itself, and what others report of it. Only the node itself may raise its incarnation. */
 export interface NodeRecord {
   /** The machine id: 32 hex digits. */
@@ -31,6 +40,7 @@ export interface NodeRecord {
   readonly hasRemote?: true;
   /** 16 hex digits that describe its shares (src/sync/shell.ts). Absent: it has no share. */
   readonly sync?: string;
+  readonly trouble?: Trouble;
 }
 
 /** A report about a node that is passed on. */
@@ -56,8 +66,8 @@ export function sameAddrs(a: readonly string[], b: readonly string[]): boolean {
 }
 
 /**
- * Whether the copy `a` has the content of `b`, apart from incarnation and liveness. A copy may lack `sync`, because
- * nodes of 0.1.0 drop this field when they pass a record on.
+ * Whether the copy `a` has the content of `b`, apart from incarnation and liveness. A copy may lack `sync` and
+ * `trouble`, because nodes of 0.1.0 and 0.3.0 respectively drop them when they pass a record on.
  */
 export function sameContent(a: NodeRecord, b: NodeRecord): boolean {
   return (
@@ -69,6 +79,7 @@ export function sameContent(a: NodeRecord, b: NodeRecord): boolean {
     a.errors === b.errors &&
     a.hasRemote === b.hasRemote &&
     (a.sync === undefined || a.sync === b.sync) &&
+    (a.trouble === undefined || a.trouble === b.trouble) &&
     sameStamp(a.schedule, b.schedule)
   );
 }

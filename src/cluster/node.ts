@@ -9,7 +9,7 @@ import type { Report } from './gossip/message.ts';
 import { type GossipState, startGossip } from './gossip/state.ts';
 import { type GossipEvent, stepGossip } from './gossip/step.ts';
 import { leadershipOf } from './leadership.ts';
-import { type NodeRecord, type ScheduleStamp, sameStamp } from './member.ts';
+import { type Announcement, type NodeRecord, type ScheduleStamp, sameStamp } from './member.ts';
 import type { Packet } from './packet.ts';
 
 /**
@@ -36,7 +36,7 @@ export type NodeEvent =
   | { readonly kind: 'tick' }
   /** An authentic packet. `from` is the signed sender, `addr` the address from which it came. */
   | { readonly kind: 'packet'; readonly from: string; readonly addr: string; readonly packet: Packet }
-  | { readonly kind: 'announce'; readonly schedule: ScheduleStamp | null; readonly errors: number }
+  | ({ readonly kind: 'announce' } & Announcement)
   | { readonly kind: 'add-host'; readonly addr: string }
   /** This node's own addresses have changed. */
   | { readonly kind: 'addresses'; readonly addr: string; readonly otherAddrs: readonly string[] }

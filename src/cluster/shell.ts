@@ -6,7 +6,7 @@ import { election } from './election/config.ts';
 import type { Forgotten } from './forgotten.ts';
 import { lan } from './gossip/config.ts';
 import { type Leadership, leadershipOf } from './leadership.ts';
-import type { ScheduleStamp } from './member.ts';
+import type { Announcement, ScheduleStamp } from './member.ts';
 import { openMemory } from './memory.ts';
 import { type NodeEvent, nodeWakeMs, startNode, stepNode } from './node.ts';
 import { type ClusterOptions, checkOptions } from './options.ts';
@@ -45,7 +45,7 @@ export interface Cluster {
    */
   onChange(listener: () => void): () => void;
   /** Sets what this node reports of itself. Throws a RangeError if it does not fit into a packet. */
-  announce(own: { readonly schedule: ScheduleStamp | null; readonly errors: number }): void;
+  announce(own: Announcement): void;
   /** Reports the duration of a finished scan to the other nodes. */
   scanned(tookMs: number): void;
   /** Sets whether this node holds connections to the others for queries about the whole cluster. */
@@ -203,9 +203,14 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       listeners.add(listener);
       return () => listeners.delete(listener);
     },
-    announce({ schedule, errors }) {
+    announce({ schedule, errors, trouble }) {
       checkStamp(schedule);
-      step({ kind: 'announce', schedule, errors: Math.min(0xffff_ffff, Math.max(0, Math.trunc(errors) || 0)) });
+      step({
+        kind: 'announce',
+        schedule,
+        trouble,
+        errors: Math.min(0xffff_ffff, Math.max(0, Math.trunc(errors) || 0)),
+      });
     },
     scanned(tookMs) {
       step({ kind: 'scanned', tookMs });

@@ -5,7 +5,7 @@ import type { GossipConfig } from './gossip/config.ts';
 import { mayRest } from './gossip/rest.ts';
 import type { GossipState, Peer } from './gossip/state.ts';
 import { type Leadership, leadershipOf } from './leadership.ts';
-import type { Liveness, NodeRecord, ScheduleStamp } from './member.ts';
+import type { Liveness, NodeRecord, ScheduleStamp, Trouble } from './member.ts';
 import type { NodeState } from './node.ts';
 
 /** The state of a node for the API. Times are durations in milliseconds unless stated otherwise. */
@@ -30,11 +30,12 @@ export interface Member {
   readonly hasRemote: boolean;
   /** As in NodeRecord. */
   readonly sync?: string | undefined;
+  readonly trouble?: Trouble;
 }
 
 /** `epochMs` converts times of the monotonic clock to milliseconds since the epoch. */
 export function memberOf(peer: Peer, epochMs: number): Member {
-  const { id, hostname, name, version, liveness, schedule, errors } = peer.record;
+  const { id, hostname, name, version, liveness, schedule, errors, trouble } = peer.record;
   const { addr, knownSinceMs, lastReportDirectMs } = peer;
   return {
     id,
@@ -49,6 +50,7 @@ export function memberOf(peer: Peer, epochMs: number): Member {
     errors,
     hasRemote: peer.record.hasRemote === true,
     sync: peer.record.sync,
+    ...(trouble && { trouble }),
   };
 }
 

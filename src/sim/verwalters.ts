@@ -5,6 +5,7 @@ import type { NodeEffect } from '../cluster/node.ts';
 import { memberOf } from '../cluster/views.ts';
 import { type Effect, type Env, type Event, initialState, type State, type Step } from '../verwalter/decide/state.ts';
 import { step as stepVerwalter } from '../verwalter/decide/step.ts';
+import { troubleOf } from '../verwalter/decide/trouble.ts';
 import type { ScheduleStamp } from '../verwalter/ports.ts';
 import type { Schedule } from '../verwalter/schedule/schedule.ts';
 import type { Companion, SimNode, World } from './model.ts';
@@ -37,6 +38,8 @@ export interface VerwaltersOptions {
   readonly decide?: Decide;
   /** The content of a node's disk at its first start; default: empty. */
   readonly disk?: (index: number) => Schedule | null;
+  /** True: this node finds only traces of a schedule at its start. */
+  readonly hasLost?: (index: number) => boolean;
   /** False: this node takes part in gossip, but does not answer requests for bodies. */
   readonly serves?: (index: number) => boolean;
 }
@@ -62,6 +65,7 @@ export function verwalters({
   step = stepVerwalter,
   decide = mergeByStamp,
   disk: first = () => null,
+  hasLost = () => false,
   serves = () => true,
 }: VerwaltersOptions): Verwalters {
   const all = new Map<string, Mutable>();
@@ -78,10 +82,11 @@ export function verwalters({
     own.state = state;
     checker.observe(world, node, before, event, state, effects);
     for (const effect of effects) perform(world, node, own, effect);
-    const key = JSON.stringify(own.stamp);
+    const trouble = troubleOf(state);
+    const key = JSON.stringify([own.stamp, trouble]);
     if (key === own.announced) return;
     own.announced = key;
-    world.announce(node.index, own.stamp, 0);
+    world.tell(node.index, { kind: 'announce', schedule: own.stamp, errors: 0, trouble });
   };
 
   const perform = (world: World, node: SimNode, own: Mutable, effect: Effect): void => {
@@ -177,7 +182,7 @@ export function verwalters({
     started(world, node) {
       const disk = all.has(node.id) ? (all.get(node.id)?.disk ?? null) : first(node.index);
       const settings = { selfId: node.id, roundIntervalMs: 5_000, maxShrink: 0.5 };
-      const state = initialState(settings, disk);
+      const state = initialState(settings, disk, disk === null && hasLost(node.index));
       const stamp = disk === null ? null : { timestamp: disk.timestamp, hash: disk.hash, origin: disk.origin };
       const own: Mutable = { life: node.life, state, disk, rendered: null, stamp, announced: '', looks: false };
       all.set(node.id, own);
@@ -187,6 +192,7 @@ export function verwalters({
       world.later(node.index, 100 + random() * 2_000, () => {
         dispatch(world, node, { kind: 'changed', reason: 'scheduler' });
       });
+      if (state.loss !== null) dispatch(world, node, { kind: 'searched', schedule: null });
       look(world, node);
       world.later(node.index, random() * tickMs, () => tick(world, node));
     },

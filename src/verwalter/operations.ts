@@ -80,6 +80,7 @@ export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'st
       return main === policy.library.main ? 'included' : 'own';
     },
     hurry: (kind = 'ready') => dispatch({ kind }),
+    reported: (leaderId, error) => dispatch({ kind: 'reported', leaderId, error }),
     standAside() {
       if (state().sitsOutUntilMs !== null) return;
       log('this host has only the included scheduler, so it lets a host with a scheduler file lead');

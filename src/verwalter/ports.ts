@@ -1,4 +1,5 @@
 import type { JsonObject } from '../base/json.ts';
+import type { Announcement, Trouble } from '../cluster/member.ts';
 import type { Output } from '../datacenters/report.ts';
 
 /** Interfaces to the components that verwalter uses. The agent wires them up, so they do not import each other. */
@@ -28,6 +29,8 @@ export interface Member {
   readonly schedule: ScheduleStamp | null;
   /** Number of its errors and failed roles, as reported in pongs. */
   readonly errors: number;
+  /** Version 0.3.0 reports none. */
+  readonly trouble?: Trouble;
 }
 
 export type Leadership =
@@ -49,7 +52,7 @@ export interface Peers {
   /** Called after each change of membership, leadership or a peer's stamp. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
   /** Sets the state that this node gossips about itself. */
-  announce(own: { readonly schedule: ScheduleStamp | null; readonly errors: number }): void;
+  announce(own: Announcement): void;
   /** If false, this node steps down and stays out of elections until it is set to true. */
   mayLead(allowed: boolean): void;
 }

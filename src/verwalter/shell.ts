@@ -6,6 +6,7 @@ import { defaultMaxShrink } from './decide/guard.ts';
 import { isStranded } from './decide/loss.ts';
 import { type Effect, type Event, initialState, type State } from './decide/state.ts';
 import { step } from './decide/step.ts';
+import { reportErrorOf } from './decide/trouble.ts';
 import type { ErrorBoard } from './error-board.ts';
 import type { ScheduleStamp } from './ports.ts';
 import { type Counts, counted, noCounts } from './round/counts.ts';
@@ -119,15 +120,19 @@ export function startShell(
     state = result.state;
     timer.plan(Math.ceil(tickDelayMs(state, nowMs)));
     counts = counted(counts, event, result.effects);
-    for (const kind of ['scheduler', 'fetch', 'guard'] as const) {
+    for (const kind of ['scheduler', 'guard'] as const) {
       if (before.errors[kind] !== state.errors[kind]) errors.set(kind, state.errors[kind]);
     }
+    errors.set('fetch', state.errors.fetch ?? reportErrorOf(state));
     // The reason for the loss is in the log, and the disk may be sound.
     if (isStranded(state) && !isStranded(before)) errors.set('storage', null);
     errors.set('schedule_lost', isStranded(state) ? 'no host that answers has a schedule; nothing is changed' : null);
     for (const effect of result.effects) perform(effect);
     const isOther =
-      before.phase.kind !== state.phase.kind || before.errors !== state.errors || before.loss !== state.loss;
+      before.phase.kind !== state.phase.kind ||
+      before.errors !== state.errors ||
+      before.loss !== state.loss ||
+      reportErrorOf(before) !== reportErrorOf(state);
     if (isOther || result.effects.length > 0) changed();
   }
 
@@ -142,7 +147,9 @@ export function startShell(
         void rounds.run(effect);
         return;
       case 'may-lead':
-        if (!effect.allowed && state.errors.scheduler !== null) {
+        if (!effect.allowed && state.outageSinceMs !== null) {
+          log('most hosts cannot reach this one by TCP: it leads no longer, and lets others try for a minute');
+        } else if (!effect.allowed && state.errors.scheduler !== null) {
           log('no round has gone well for five minutes: this host leads no longer, and lets others try for a minute');
         }
         peers.mayLead(effect.allowed);

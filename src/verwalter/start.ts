@@ -1,4 +1,5 @@
 import { type Configuration, openConfiguration } from './configuration/configuration.ts';
+import { troubleOf } from './decide/trouble.ts';
 import { errorBoard } from './error-board.ts';
 import { operationsOf } from './operations.ts';
 import { startServices } from './services.ts';
@@ -20,7 +21,11 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
   function changed(): void {
     const stamp = shell.stamp();
     const failed = renderer.status().failedRoles.length;
-    const own = { schedule: stamp === null ? null : { ...stamp }, errors: errors.all().size + failed };
+    const own = {
+      schedule: stamp === null ? null : { ...stamp },
+      errors: errors.all().size + failed,
+      trouble: troubleOf(shell.state()),
+    };
     const key = JSON.stringify(own);
     if (key !== announced) {
       announced = key;

@@ -136,6 +136,8 @@ export interface Verwalter {
   schedulerKind(): 'included' | 'own' | null;
   /** Starts a round early, if this node leads. The default reason is `ready`. */
   hurry(reason?: 'ready' | 'datacenters'): void;
+  /** Takes the outcome of a request to a leader. A leader that most hosts cannot reach steps down. */
+  reported(leaderId: string, error: string | null): void;
   /** Steps down for a minute, in favour of a node with its own scheduler. */
   standAside(): void;
   /** Called after each change of schedule, leadership, render or errors. Returns a function that unsubscribes. */

@@ -76,8 +76,10 @@ const content = {
   errors: small,
 };
 
-const remote: fc.Arbitrary<Pick<NodeRecord, 'hasRemote' | 'sync'>> = fc.constantFrom(
+const remote: fc.Arbitrary<Pick<NodeRecord, 'hasRemote' | 'sync' | 'trouble'>> = fc.constantFrom(
   {},
+  { trouble: 'schedule-lost' },
+  { trouble: 'leader-unreachable' },
   { hasRemote: true },
   { hasRemote: true, sync: '00befedcba987654' },
 );

@@ -106,6 +106,44 @@ it('another node takes over when a leader had no successful round for 300 s, and
   }
 });
 
+it('a new node that leads makes no schedule while other nodes have lost theirs', () => {
+  const beside = verwalters({ seed: 1, hasLost: (index) => index !== 2 });
+  const sim = world({ seed: 1, nodes: 3, companion: beside });
+  for (const node of sim.nodes) sim.start(node.index);
+  sim.runTo(3 * second);
+  for (const index of [0, 1]) sim.tell(index, { kind: 'willing', willing: false });
+  sim.runTo(120 * second);
+  expect(leaders(sim).map((node) => [node.index, beside.of(node)?.state.loss])).toEqual([[2, 'stranded']]);
+  expect(beside.checker.rounds).toEqual([]);
+});
+
+/** Blocks TCP to some nodes of a settled cluster, changes the schedule, and returns the leaders of five minutes. */
+function leadersWithout(nodes: number, isBlocked: (index: number, leader: number) => boolean) {
+  let first: number | null = null;
+  const serves = (index: number): boolean => first === null || !isBlocked(index, first);
+  const [sim, beside] = started(1, nodes, () => null, serves);
+  sim.runUntil(() => scheduleProblem(beside, sim.nodes) === null, 60 * second);
+  first = leaders(sim)[0]?.index ?? 0;
+  const led = [first];
+  for (let step = 0; step < 30; step += 1) {
+    const leader = leaders(sim)[0]?.index;
+    if (leader !== undefined && leader !== led.at(-1)) led.push(leader);
+    if (leader !== undefined && step < 25)
+      beside.act(sim, leader, { key: `${step}`, role: 'web', version: `v${step}` });
+    sim.runTo(sim.nowMs() + 10 * second);
+  }
+  return { led, problem: scheduleProblem(beside, sim.nodes) };
+}
+
+it('a leader from which the majority cannot fetch steps down, and all nodes get schedules again', () => {
+  const { led, problem } = leadersWithout(3, (index, leader) => index === leader);
+  expect([led.length, problem]).toEqual([2, null]);
+});
+
+it('the leadership moves only once if no node can be fetched from, and not at all between two nodes', () => {
+  expect([3, 2].map((nodes) => leadersWithout(nodes, () => true).led.length)).toEqual([2, 1]);
+});
+
 it('stamps increase from leader to leader, even if one clock was an hour ahead', () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const [sim, beside] = started(seed, 3, () => null);

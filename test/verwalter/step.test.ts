@@ -173,12 +173,13 @@ describe('a new leader', () => {
     expect(test.state().errors.fetch).toBeNull();
   });
 
-  it('gives up on a body after 75 s', () => {
+  it('gives up on a body after 75 s, unless it has no other', () => {
     const b = scheduleOf({ b: 1 }, 20, ids[1]);
-    const test = node();
-    test.cluster(leader(1), [member(0, { schedule: stampOf(b) })]);
+    const [test, joined] = [node(scheduleOf({ a: 1 }, 10, ids[1])), node()];
+    for (const each of [test, joined]) each.cluster(leader(1), [member(0, { schedule: stampOf(b) })]);
     expect(test.ofType('start-round', test.wait(74_900))).toEqual([]);
     startOf(test, test.wait(100));
+    expect(joined.ofType('start-round', joined.wait(80_000))).toEqual([]);
   });
 });
 
@@ -689,6 +690,23 @@ describe('a leader that has lost its schedule', () => {
 
   it('continues from a host that returns late', () => {
     expect(parentsWith(stranded(), copy)).toEqual([copy]);
+  });
+
+  it('is also a new host that hears of the loss', () => {
+    const test = node();
+    test.cluster(leader(1), [member(0, { trouble: 'schedule-lost' })]);
+    expect(test.wait(80_000)).toEqual([]);
+    expect(startOf(test, test.send({ kind: 'start-empty' })).parents).toEqual([]);
+  });
+
+  it('does not continue from the blank schedule that a host has made before it joined', () => {
+    const blank = (origin: string): Schedule => scheduleOf({ nodes: {}, roles: {} }, wallStart - 5, origin);
+    const joined = node(blank(self));
+    joined.cluster(leader(1), [member(0, { trouble: 'schedule-lost' })]);
+    expect(joined.wait(80_000)).toEqual([]);
+    expect(() => parentsWith(stranded(), blank(ids[0]))).toThrow('0 rounds');
+    // This one has come from a leader, so the cluster has had nothing else.
+    expect(parentsWith(stranded(), blank(self))).toEqual([blank(self)]);
   });
 
   it('waits for the search on its own host', () => {

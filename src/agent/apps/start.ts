@@ -92,7 +92,12 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     log: warn,
     rerender: verwalter.recheckRender,
   });
-  const exchange = new FactExchange({ peers, http, onChange: () => state() && verwalter.hurry() });
+  const exchange = new FactExchange({
+    peers,
+    http,
+    onChange: () => state() && verwalter.hurry(),
+    onSent: verwalter.reported,
+  });
   const images = new HostImages({
     hostname: peers.self.hostname,
     placed: () => sync.summary.ready,

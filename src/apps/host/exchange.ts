@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts';
 import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
@@ -10,6 +11,8 @@ export interface ExchangeOptions {
   readonly http: Pick<PeerClient, 'postJson'>;
   /** The facts of a host with apps have changed. */
   readonly onChange: () => void;
+  /** A request to this leader has ended. */
+  readonly onSent?: (leaderId: string, error: string | null) => void;
 }
 
 const path = '/v1/peer/host';
@@ -97,10 +100,12 @@ export class FactExchange {
     const { addr, version } = peers.members().find(({ id }) => id === leadership.leaderId) ?? {};
     if (addr === undefined || !can(levelOfVersion(version), 'apps')) return;
     this.#isSending = true;
-    const pauseMs = await http.postJson(addr, path, { id: peers.self.id, epoch, facts }, timeoutMs, 4096).then(
-      () => repeatMs,
-      () => retryMs,
+    const error = await http.postJson(addr, path, { id: peers.self.id, epoch, facts }, timeoutMs, 4096).then(
+      () => null,
+      (cause: unknown) => `the leader at ${addr} cannot be reached: ${errorText(cause)}`,
     );
+    this.#options.onSent?.(leadership.leaderId, error);
+    const pauseMs = error === null ? repeatMs : retryMs;
     this.#isSending = false;
     this.#sent = { key, untilMs: performance.now() + pauseMs };
     // A host at rest does not publish often enough to repeat a failed request.

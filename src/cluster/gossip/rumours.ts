@@ -37,6 +37,7 @@ export function rumourOf(peer: Peer, nowMs: number): Rumour {
   };
   if (record.hasRemote !== undefined) rumour.hasRemote = record.hasRemote;
   if (record.sync !== undefined) rumour.sync = record.sync;
+  if (record.trouble !== undefined) rumour.trouble = record.trouble;
   return rumour;
 }
 

@@ -1,6 +1,6 @@
 import type { Env } from '../../base/env.ts';
 import type { Forgotten } from '../forgotten.ts';
-import { type ScheduleStamp, sameAddrs, sameStamp } from '../member.ts';
+import { type Announcement, type ScheduleStamp, sameAddrs, sameStamp } from '../member.ts';
 import { type Edit, edit, type GossipEffect, isLive, put, remove, send } from './edit.ts';
 import { addHost, joinTimers, settle } from './join.ts';
 import { bury, hear, meet } from './membership.ts';
@@ -26,7 +26,7 @@ export type GossipEvent =
       readonly schedule: ScheduleStamp | null;
       readonly errors: number | null;
     }
-  | { readonly kind: 'announce'; readonly schedule: ScheduleStamp | null; readonly errors: number }
+  | ({ readonly kind: 'announce' } & Announcement)
   | { readonly kind: 'add-host'; readonly addr: string }
   /** This node's own addresses have changed. */
   | { readonly kind: 'addresses'; readonly addr: string; readonly otherAddrs: readonly string[] }
@@ -55,7 +55,7 @@ export function stepGossip(state: GossipState, event: GossipEvent, env: Env): Go
       heard(draft, event.id, event.schedule, event.errors);
       break;
     case 'announce':
-      announce(draft, event.schedule, event.errors);
+      announce(draft, event);
       break;
     case 'remote':
       announceRemote(draft, event.on);
@@ -191,10 +191,10 @@ function heard(draft: Edit, id: string, schedule: ScheduleStamp | null, errors: 
   put(draft, { ...peer, record, lastReportDirectMs: env.nowMs });
 }
 
-function announce(draft: Edit, schedule: ScheduleStamp | null, errors: number): void {
-  const own = draft.state.self;
-  if (sameStamp(own.schedule, schedule) && own.errors === errors) return;
-  draft.state.self = { ...own, incarnation: own.incarnation + 1, schedule, errors };
+function announce(draft: Edit, { schedule, errors, trouble }: Announcement): void {
+  const { trouble: former, ...own } = draft.state.self;
+  if (sameStamp(own.schedule, schedule) && own.errors === errors && former === trouble) return;
+  draft.state.self = { ...own, incarnation: own.incarnation + 1, schedule, errors, ...(trouble && { trouble }) };
   spread(draft, own.id);
 }
 

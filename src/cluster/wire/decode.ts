@@ -28,6 +28,7 @@ import type { Record as WireRecord } from './generated/record.ts';
 import type { Report as WireReport } from './generated/report.ts';
 import type { Sighting as WireSighting } from './generated/sighting.ts';
 import type { Stamp } from './generated/stamp.ts';
+import { Trouble as WireTrouble } from './generated/trouble.ts';
 import { ip4Text, ip6Text } from './ips.ts';
 
 export type Decoded =
@@ -295,7 +296,13 @@ function readRecord(reader: Reader, wire: WireRecord): Rumour {
     }),
     ...(field(reader, 'has_remote', () => wire.hasRemote()) ? { hasRemote: true as const } : {}),
     ...syncOf(field(reader, 'sync', () => wire.sync())),
+    ...troubleOf(field(reader, 'trouble', () => wire.trouble())),
   };
+}
+
+function troubleOf(wire: WireTrouble): Pick<NodeRecord, 'trouble'> {
+  if (wire === WireTrouble.ScheduleLost) return { trouble: 'schedule-lost' };
+  return wire === WireTrouble.LeaderUnreachable ? { trouble: 'leader-unreachable' } : {};
 }
 
 function plainRecord(rumour: Rumour): NodeRecord {

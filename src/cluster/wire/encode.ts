@@ -2,7 +2,7 @@ import { Builder, type Offset } from 'flatbuffers';
 import { splitAddr } from '../../base/address.ts';
 import type { ElectionMessage } from '../election/message.ts';
 import type { GossipMessage, Report, Sighting } from '../gossip/message.ts';
-import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../member.ts';
+import type { Liveness, NodeRecord, Rumour, ScheduleStamp, Trouble } from '../member.ts';
 import { maxBodyBytes } from './authenticate.ts';
 import { isNodeId, roomForAddrs, type Text, textProblem } from './bounds.ts';
 import type { Envelope } from './envelope.ts';
@@ -28,6 +28,7 @@ import { Record as WireRecord } from './generated/record.ts';
 import { Report as WireReport } from './generated/report.ts';
 import { Sighting as WireSighting } from './generated/sighting.ts';
 import { Stamp } from './generated/stamp.ts';
+import { Trouble as WireTrouble } from './generated/trouble.ts';
 import { packIps } from './ips.ts';
 
 export type Encoded =
@@ -166,6 +167,11 @@ function election(builder: Builder, message: ElectionMessage): [Message, Offset]
   }
 }
 
+const troubles: Readonly<Record<Trouble, WireTrouble>> = {
+  'schedule-lost': WireTrouble.ScheduleLost,
+  'leader-unreachable': WireTrouble.LeaderUnreachable,
+};
+
 const liveness: Readonly<Record<Liveness, WireLiveness>> = {
   alive: WireLiveness.Alive,
   suspect: WireLiveness.Suspect,
@@ -211,6 +217,7 @@ function record(builder: Builder, node: NodeRecord | Rumour): Offset {
   WireRecord.addSeenAt(builder, seenAt);
   WireRecord.addHasRemote(builder, node.hasRemote === true);
   if (node.sync !== undefined) WireRecord.addSync(builder, BigInt(`0x${node.sync}`));
+  if (node.trouble !== undefined) WireRecord.addTrouble(builder, troubles[node.trouble]);
   if ('accuser' in node) {
     if (node.accuser !== null) WireRecord.addAccuser(builder, id(builder, node.accuser));
     WireRecord.addSilentMs(builder, whole(node.silentMs));

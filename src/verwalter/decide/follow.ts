@@ -8,7 +8,16 @@ export function startFollowing(state: State, epoch: number, leaderId: string, en
   return {
     ...state,
     stable: null,
-    phase: { kind: 'following', epoch, leaderId, sinceMs: env.nowMs, wanted: null, fetch: null, retryMs: 0 },
+    phase: {
+      kind: 'following',
+      epoch,
+      leaderId,
+      sinceMs: env.nowMs,
+      wanted: null,
+      fetch: null,
+      retryMs: 0,
+      reportError: null,
+    },
   };
 }
 

@@ -1,5 +1,6 @@
 import type { Member } from '../ports.ts';
 import { readSchedule, type Schedule } from '../schedule/schedule.ts';
+import { knowsCluster } from './loss.ts';
 import {
   askAnotherMs,
   type Effect,
@@ -79,8 +80,8 @@ export function gatherStep(before: State, phase: Gathering, env: Env): Step & { 
     (member) => member.lastReportDirect !== null && member.lastReportDirect >= phase.sinceMs + state.membersClockMs,
   );
   const graceful = allReported ? gracefulMinMs : gracefulMs;
-  // Without any schedule, a host that has lost its own must go on asking.
-  const mayGiveUp = found.length > 0 || state.loss === null || state.lastKnown !== null;
+  // A first round from nothing would stop the apps of the hosts that have a schedule.
+  const mayGiveUp = knowsCluster(state, found) || state.loss === 'replaced' || state.loss === 'accepted';
   if ((waited >= graceful && missing.length === 0) || (waited >= gatherMaxMs && mayGiveUp)) {
     return { state: { ...state, phase: { ...phase, found, fetches: [] } }, effects: [], finished: true };
   }

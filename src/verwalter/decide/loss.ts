@@ -1,4 +1,5 @@
 // A host that has lost its schedule must not lead from nothing, because its first round would stop every container.
+import { isObject, type JsonObject } from '../../base/json.ts';
 import { type Schedule, stampOf } from '../schedule/schedule.ts';
 import { type Effect, remember, type State, type Step } from './state.ts';
 
@@ -15,12 +16,29 @@ export function searched(state: State, schedule: Schedule | null): Step {
 }
 
 /** The parents of a leader that has finished gathering. Null: it must go on waiting. */
-export function parentsAfterLoss({ loss, lastKnown }: State, found: readonly Schedule[]): readonly Schedule[] | null {
-  if (loss === null) return found;
+export function parentsAfterLoss(state: State, found: readonly Schedule[]): readonly Schedule[] | null {
+  const { loss, lastKnown, members } = state;
   if (loss === 'searching') return null;
-  if (lastKnown === null) return found.length > 0 ? found : null;
+  if (loss === 'accepted') return found;
   // The copy counts like the lost file. A later schedule from the other side of a partition may lack its apps.
-  return [lastKnown, ...found.filter(({ hash }) => hash !== lastKnown.hash)];
+  if (loss === 'replaced' && lastKnown !== null)
+    return [lastKnown, ...found.filter(({ hash }) => hash !== lastKnown.hash)];
+  // A host that is down counts too, because it would stop its containers when it returns.
+  const isLost = loss !== null || members.some(({ trouble }) => trouble === 'schedule-lost');
+  return isLost && !knowsCluster(state, found) ? null : found;
+}
+
+/** Whether any of these is more than the blank schedule that a new host has made for itself before it joined. */
+export function knowsCluster({ settings, lastKnown, members }: State, found: readonly Schedule[]): boolean {
+  const hosts = [{ id: settings.selfId, schedule: lastKnown }, ...members];
+  return found.some(
+    ({ hash, data }) =>
+      !isBlank(data) || hosts.some(({ id, schedule }) => schedule?.hash === hash && schedule.origin !== id),
+  );
+}
+
+function isBlank({ nodes, roles }: JsonObject): boolean {
+  return [nodes, roles].every((table) => isObject(table) && Object.keys(table).length === 0);
 }
 
 /** Whether this host leads, and neither it nor a host that it reaches has a schedule. */

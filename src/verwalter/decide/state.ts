@@ -132,14 +132,18 @@ export type Phase =
       readonly sinceMs: number;
       readonly wanted: ScheduleStamp | null;
       readonly fetch: Fetch | null;
+      /** 0 until a fetch from this leader fails. */
       readonly retryMs: number;
+      /** Why the last report to this leader has failed. */
+      readonly reportError: string | null;
     };
 
 /**
  * The stored schedule was missing or damaged. searching: on this host; replaced: `lastKnown` was found there; unknown:
- * nothing was found; stranded: this host leads, and the other hosts have given it none either.
+ * nothing was found; stranded: this host leads, and the other hosts have given it none either; accepted: an operator has
+ * given it up. A leader that has never had a schedule is also stranded by the loss of another host.
  */
-export type Loss = 'searching' | 'replaced' | 'unknown' | 'stranded';
+export type Loss = 'searching' | 'replaced' | 'unknown' | 'stranded' | 'accepted';
 
 export interface State {
   readonly settings: Settings;
@@ -154,6 +158,10 @@ export interface State {
   readonly loaded: boolean;
   /** After leading without success, the node stays out of elections until this time. Otherwise null. */
   readonly sitsOutUntilMs: number | null;
+  /** Since when a majority of the hosts cannot reach the present leader. */
+  readonly outageSinceMs: number | null;
+  /** When this node last followed a leader during a long outage. */
+  readonly formerOutageMs: number;
   /** Timestamp of the first stamp with this hash. An unchanged schedule gets a new stamp in each round. */
   readonly heldSince: number;
   /** Hash that the current leader has confirmed or produced. */
@@ -186,6 +194,8 @@ export type Event =
   | { readonly kind: 'searched'; readonly schedule: Schedule | null }
   /** An operator gives the lost schedule up. */
   | { readonly kind: 'start-empty' }
+  /** The outcome of a request that another part of the agent has sent to a leader. */
+  | { readonly kind: 'reported'; readonly leaderId: string; readonly error: string | null }
   | { readonly kind: 'fetched'; readonly request: number; readonly body: unknown }
   | { readonly kind: 'fetch-failed'; readonly request: number; readonly error: string }
   | {
@@ -240,6 +250,8 @@ export function initialState(settings: Settings, stored: Schedule | null, isLost
     loss: isLost ? 'searching' : null,
     loaded: false,
     sitsOutUntilMs: null,
+    outageSinceMs: null,
+    formerOutageMs: Number.NEGATIVE_INFINITY,
     stable: null,
     store: stored === null ? [] : [stored],
     actions: [],

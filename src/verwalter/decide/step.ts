@@ -17,6 +17,7 @@ import {
 import { isStranded, parentsAfterLoss, searched, settleLoss } from './loss.ts';
 import { giveWay, schedulerLoaded, sitOut, standAgain, standing } from './stand.ts';
 import type { Effect, Env, Event, State, Step } from './state.ts';
+import { reported, watchOutage } from './trouble.ts';
 
 /** Maps an event to the next state and its effects. Pure: it uses no clock, disk or network. */
 export function step(state: State, event: Event, env: Env): Step {
@@ -25,7 +26,7 @@ export function step(state: State, event: Event, env: Env): Step {
   const { phase } = second.state;
   const led = phase.kind === 'leading' ? giveWay(second.state, phase, env) : second.state;
   const isNew = led.lastKnown !== null && led.lastKnown.hash !== state.lastKnown?.hash;
-  const last = settleLoss(isNew ? { ...led, heldSince: led.lastKnown.timestamp } : led);
+  const last = watchOutage(settleLoss(isNew ? { ...led, heldSince: led.lastKnown.timestamp } : led), env);
   return { state: last, effects: [...first.effects, ...second.effects, ...standing(state, last)] };
 }
 
@@ -56,7 +57,9 @@ function take(state: State, event: Event, env: Env): Step {
     case 'searched':
       return searched(state, event.schedule);
     case 'start-empty':
-      return nothing(isStranded(state) ? { ...state, loss: null } : state);
+      return nothing(isStranded(state) ? { ...state, loss: 'accepted' } : state);
+    case 'reported':
+      return nothing(reported(state, event.leaderId, event.error));
     case 'fetched':
       if (phase.kind === 'gathering' || phase.kind === 'leading') {
         return nothing(gatherFetched(state, phase, event.request, event.body, env));
@@ -90,7 +93,7 @@ function proceed(state: State, env: Env): Step {
       if (!gathered.finished || gathered.state.phase.kind !== 'gathering') return gathered;
       const parents = parentsAfterLoss(state, gathered.state.phase.found);
       if (parents !== null) return proceed(startLeading(gathered.state, phase.epoch, parents, env), env);
-      return state.loss === 'unknown' ? { ...gathered, state: { ...gathered.state, loss: 'stranded' } } : gathered;
+      return state.loss === 'searching' ? gathered : { ...gathered, state: { ...gathered.state, loss: 'stranded' } };
     }
     case 'leading': {
       const asked = apartStep(state, phase, env);
@@ -135,9 +138,10 @@ function clusterChanged(before: State, leadership: Leadership, members: readonly
         value: { error: 'this host leads no longer; nothing was done' },
       }))
     : [];
+  const anew: State = { ...state, outageSinceMs: null };
   const clean: State = lost
-    ? { ...state, actions: [], errors: { ...state.errors, scheduler: null, guard: null } }
-    : state;
+    ? { ...anew, actions: [], errors: { ...state.errors, scheduler: null, guard: null } }
+    : anew;
   const own = clean.lastKnown === null ? null : stampOf(clean.lastKnown);
   switch (leadership.role) {
     case 'leader':

@@ -38,7 +38,7 @@ export const schedulingKinds = {
     severity: 'error',
     page: 'host',
     advice: ({ folder, startEmptyFile }) =>
-      advice`Add no new host now. Start any host that has gone down lately. Otherwise restore the last backup from before the loss on this host (docs/operations.md): ${stellwerk('restore', 'FILE', '--only', folder)}. To forget all apps and stop their containers instead, run there: ${command('touch', startEmptyFile)}`,
+      advice`Start any host that has gone down lately. Otherwise restore the last backup from before the loss on this host (docs/operations.md): ${stellwerk('restore', 'FILE', '--only', folder)}. To forget all apps and stop their containers instead, run there: ${command('touch', startEmptyFile)}`,
     manual: 'the leader has [lost its schedule](operations.md#a-lost-schedule), and no other host has one',
   }),
   'schedule-missing': kind({
@@ -46,7 +46,7 @@ export const schedulingKinds = {
     afterMs: 10_000,
     page: 'host',
     advice: 'This host keeps its last schedule. Check that it reaches the other hosts by TCP.',
-    manual: 'a host cannot fetch the schedule',
+    manual: 'a host cannot fetch the schedule, or cannot report to the leader',
   }),
   'scheduler-error': kind<{ readonly step: keyof typeof ofScheduler }>({
     severity: 'error',

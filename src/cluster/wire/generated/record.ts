@@ -7,6 +7,7 @@ import * as flatbuffers from 'flatbuffers';
 import { Id } from './id.ts';
 import { Liveness } from './liveness.ts';
 import { Stamp } from './stamp.ts';
+import { Trouble } from './trouble.ts';
 
 
 /**
@@ -147,8 +148,16 @@ sync():bigint {
   return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
 }
 
+/**
+ * Readers take a value that they do not know as None.
+ */
+trouble():Trouble {
+  const offset = this.bb!.__offset(this.bb_pos, 36);
+  return offset ? this.bb!.readUint8(this.bb_pos + offset) : Trouble.None;
+}
+
 static startRecord(builder:flatbuffers.Builder) {
-  builder.startObject(16);
+  builder.startObject(17);
 }
 
 static addId(builder:flatbuffers.Builder, idOffset:flatbuffers.Offset) {
@@ -234,6 +243,10 @@ static addHasRemote(builder:flatbuffers.Builder, hasRemote:boolean) {
 
 static addSync(builder:flatbuffers.Builder, sync:bigint) {
   builder.addFieldInt64(15, sync, BigInt('0'));
+}
+
+static addTrouble(builder:flatbuffers.Builder, trouble:Trouble) {
+  builder.addFieldInt8(16, trouble, Trouble.None);
 }
 
 static endRecord(builder:flatbuffers.Builder):flatbuffers.Offset {
