@@ -51,7 +51,8 @@ const groupOf = ({ data }: Round) => {
     services: JsonObject;
   };
 };
-const placed = ({ data }: Round, version: string, name = 'web') => instances(data, 'shop', `main-${name}-${version}`);
+const placed = ({ data }: Round, version: string, name = 'web') =>
+  instances(data, 'shop', `main-${name}-${version.replaceAll('.', '_')}`);
 
 describe('groups of the api convention', () => {
   it('are created and get processes on the given servers', async () => {
