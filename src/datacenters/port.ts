@@ -69,7 +69,7 @@ export class LinkPort {
   /** `failed` is called instead of `secureConnect`. */
   dial(addr: string, failed: (reason: string, isRefused: boolean) => void): TLSSocket {
     const key = this.#keys[0]!;
-    const socket = connect({ ...splitAddr(addr), ...tlsClientOptions(key), secureContext: this.#secureContext() });
+    const socket = connect({ ...splitAddr(addr), ...tlsClientOptions(key) });
     let isTalking = false;
     const onError = ({ code, message }: NodeJS.ErrnoException): void => {
       const isRefused = isTalking && code !== 'ECONNRESET' && code !== 'ETIMEDOUT';

@@ -56,7 +56,6 @@ export interface PeerMember {
 
 export function peerConnector(options: PeerConnectorOptions): PeerConnector {
   const { mode, nodes, members, askStatus, log, handshakeMs = 3_000, againMs = 60_000 } = options;
-  const tls = tlsClientOptions(options.key);
   const ways = new Map<string, PeerWay>();
   /** Shared by all connections that wait for the same answer. */
   const searches = new Map<string, Promise<PeerWay>>();
@@ -87,7 +86,7 @@ export function peerConnector(options: PeerConnectorOptions): PeerConnector {
       const { host, port } = placeOf(addr);
       const tlsPort = tlsPortOf(port);
       if (tlsPort === null) throw new Error(`port ${port} leaves no port for TLS`);
-      const socket = connectTls({ ...tls, host, port: tlsPort });
+      const socket = connectTls({ ...tlsClientOptions(options.key), host, port: tlsPort });
       const timer = setTimeout(
         () => socket.destroy(new Error(`no answer from port ${tlsPort} within ${handshakeMs} ms`)),
         handshakeMs,

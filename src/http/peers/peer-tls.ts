@@ -1,5 +1,5 @@
 import { constants, hkdfSync } from 'node:crypto';
-import type { ConnectionOptions, TlsOptions } from 'node:tls';
+import { type ConnectionOptions, createSecureContext, type SecureContext, type TlsOptions } from 'node:tls';
 
 /** The state of the port at which an agent accepts TLS from others, as /status shows it. */
 export interface PeerTlsPort {
@@ -52,11 +52,16 @@ export function tlsServerOptions(keys: readonly Uint8Array[]): TlsOptions {
   };
 }
 
-/** Uses the first key of the cluster, which also signs the requests. */
+/** Does not depend on the key, so all connections share it. */
+let clientContext: SecureContext | undefined;
+
+/** Uses the first key of the cluster, which also signs the requests. The first call takes a megabyte. */
 export function tlsClientOptions(key: Uint8Array): ConnectionOptions {
   const { identity, psk } = sharedKey(key);
+  // The empty `ca` avoids parsing the built-in certificates.
+  clientContext ??= createSecureContext({ ...protocol, ca: [] });
   return {
-    ...protocol,
+    secureContext: clientContext,
     // Explicit, because an environment variable can change the default.
     rejectUnauthorized: true,
     pskCallback: () => ({ identity, psk }),
