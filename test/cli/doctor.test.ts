@@ -71,6 +71,18 @@ describe('a service', () => {
     });
   });
 
+  it('that is enabled and stopped is a problem, unless the other agent runs', () => {
+    const its = { LoadState: 'loaded', ActiveState: 'inactive', SubState: 'dead', UnitFileState: 'enabled' };
+    expect(service(unit, its)).toMatchObject({ available: false, required: true, fix: `systemctl start ${unit}` });
+    expect(service(unit, its, { Id: 'cantal-agent.service', ActiveState: 'active' }).available).toBe(true);
+  });
+
+  it('whose start would stop the agent of the cluster gets no advice to start it', () => {
+    const its = { LoadState: 'loaded', ActiveState: 'inactive', SubState: 'dead', UnitFileState: 'disabled' };
+    const { detail } = service('cantal-agent.service', its, { Id: unit, UnitFileState: 'enabled' });
+    expect(detail).toBe(`does not run (inactive); this host uses ${unit} instead`);
+  });
+
   it('that was never started is not a problem', () => {
     const its = { LoadState: 'loaded', ActiveState: 'inactive', SubState: 'dead', UnitFileState: 'disabled' };
     expect(service(unit, its)).toMatchObject({ available: true, detail: expect.stringContaining('enable --now') });

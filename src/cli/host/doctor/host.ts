@@ -135,6 +135,13 @@ function existing(path: string): string {
 }
 
 const units = ['lithos-tree.service', 'stellwerk-agent.service', 'cantal-agent.service'];
+/** The start of one stops the other. */
+const rivals: Readonly<Record<string, string>> = {
+  'stellwerk-agent.service': 'cantal-agent.service',
+  'cantal-agent.service': 'stellwerk-agent.service',
+};
+
+type Properties = Partial<Record<string, string>>;
 
 /** The package's units; empty if systemd is not running or the package is not installed. */
 function services(): readonly Finding[] {
@@ -145,17 +152,18 @@ function services(): readonly Finding[] {
     ['show', '--property=Id,LoadState,ActiveState,SubState,UnitFileState,Result', ...units],
     { encoding: 'utf8' },
   );
-  return (stdout ?? '').split('\n\n').flatMap((block) => {
-    const its = Object.fromEntries(block.split('\n').map((line) => line.split(/=(.*)/s, 2))) as Partial<
-      Record<string, string>
-    >;
+  const all = (stdout ?? '')
+    .split('\n\n')
+    .map((block): Properties => Object.fromEntries(block.split('\n').map((line) => line.split(/=(.*)/s, 2))));
+  return all.flatMap((its) => {
     const { Id: unit = '' } = its;
-    return unit === '' || its.LoadState === 'not-found' ? [] : [service(unit, its)];
+    const rival = all.find(({ Id }) => Id === rivals[unit]);
+    return unit === '' || its.LoadState === 'not-found' ? [] : [service(unit, its, rival)];
   });
 }
 
-/** A unit that was never started is not a problem, because administrators choose the units of each node. */
-export function service(unit: string, its: Partial<Record<string, string>>): Finding {
+/** A disabled unit need not run, because administrators choose the units of each node. */
+export function service(unit: string, its: Properties, rival: Properties = {}): Finding {
   const { LoadState = '', ActiveState = '', SubState = '', UnitFileState = '', Result = '' } = its;
   const feature = unit.replace(/\.service$/, '');
   const failing = ActiveState === 'failed' || SubState === 'auto-restart' || LoadState === 'bad-setting';
@@ -165,6 +173,13 @@ export function service(unit: string, its: Partial<Record<string, string>>): Fin
     return { feature, available: false, detail, fix, required: true };
   }
   if (ActiveState === 'active') return { feature, available: true, detail: `runs, ${UnitFileState} at boot` };
+  const isEnabled = UnitFileState === 'enabled';
+  if (rival.ActiveState === 'active' || (rival.UnitFileState === 'enabled' && !isEnabled))
+    return { feature, available: true, detail: `does not run (${ActiveState}); this host uses ${rival.Id} instead` };
+  if (isEnabled && ActiveState === 'inactive') {
+    const detail = `${unit} is enabled, but has been stopped`;
+    return { feature, available: false, detail, fix: `systemctl start ${unit}`, required: true };
+  }
   const start = UnitFileState === 'masked' ? `systemctl unmask ${unit}` : `systemctl enable --now ${unit}`;
   return { feature, available: true, detail: `does not run (${ActiveState}); to start it: ${start}` };
 }
