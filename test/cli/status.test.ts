@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import type { Overview } from '../../src/agent/overview/api.ts';
+import { stallText } from '../../src/cli/cluster/nodes/drain-work.ts';
 import { statusCommand } from '../../src/cli/cluster/status/command.ts';
 import { clusterText } from '../../src/cli/cluster/status/text.ts';
 import { simulatedOverview } from '../web/simulated.ts';
@@ -35,6 +36,22 @@ describe('the text of stellwerk status', () => {
 
 it('does not say "no problems" while another data centre has some', () => {
   expect(clusterText({ ...overview, problems: [] }, [], ['fra'])).toMatch(/\n\ndata centres with problems: fra\n$/);
+});
+
+it('names the drained hosts with their reasons', () => {
+  expect(clusterText(overview, [], [], { a: '', b: 'new disk' })).toContain('\ndrained    a, b (new disk)\n');
+  expect(clusterText(overview)).not.toContain('drained');
+});
+
+it('drain names a problem that keeps the scheduler from moving work', () => {
+  const { hostname } = overview.nodes.find(({ containers }) => containers.length > 0)!;
+  const withKind = (kind: string) => ({
+    ...overview,
+    problems: [{ ...overview.problems[0]!, kind, message: 'It is held', advice: 'Correct it.' }],
+  });
+  expect(stallText(hostname, withKind('apps-dropped'), [])).toMatch(/cannot leave yet\. It is held\. Correct it\.$/);
+  expect(stallText('an empty host', withKind('apps-dropped'), [])).toBeNull();
+  expect(stallText(hostname, withKind('disk-full'), [])).toBeNull();
 });
 
 describe('stellwerk status', () => {

@@ -1,5 +1,6 @@
 import { appInstanceOf } from '../../../agent/logs/name.ts';
-import type { ContainerReport } from '../../../agent/overview/api.ts';
+import type { ContainerReport, Overview } from '../../../agent/overview/api.ts';
+import { ungrouped } from '../../../agent/problems/causes.ts';
 import type { AppView, ProcessView } from '../../../apps/model/api.ts';
 import { appOfSandbox, routerSandbox } from '../../../apps/model/names.ts';
 import { groupBy } from '../../../base/group-by.ts';
@@ -95,4 +96,16 @@ export function openingText(host: string, work: readonly Work[]): string {
 export function restText(host: string, left: readonly Work[]): string {
   const [subject, object] = countOf(left) === 1 ? ['1 instance is', 'it'] : [`${countOf(left)} instances are`, 'them'];
   return `${subject} still there. --stop-rest stops ${object} until ${host} is back.`;
+}
+
+/** These last until somebody acts, so a drain would only wait for its deadline. */
+const stalls = ['apps-dropped', 'schedule-lost'];
+
+/** Why the scheduler moves none of the work on the host. Null: it may, or there is none. */
+export function stallText(host: string, { problems, nodes }: Overview, apps: readonly AppView[]): string | null {
+  // Version 0.1.0 does not list problems.
+  const stall = ungrouped(problems ?? []).find(({ kind }) => stalls.includes(kind));
+  const containers = nodes.find(({ hostname }) => hostname === host)?.containers ?? [];
+  if (stall === undefined || workOn(host, containers, apps).length === 0) return null;
+  return `${host} is drained, but its work cannot leave yet. ${stall.message}. ${stall.advice}`;
 }

@@ -3,14 +3,23 @@ import type { AppView, ProcessView } from '../../../apps/model/api.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { exits } from '../../../client/exits.ts';
+import { exits, PartlyDone } from '../../../client/exits.ts';
 import { allApps, overviewOf, sendAction } from '../../apps/requests.ts';
 import { shortfallLines } from '../../apps/status-text.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { moveVolumes } from './drain-volumes.ts';
-import { gainedHosts, labelOf, openingText, processesOf, restText, type Work, workOn } from './drain-work.ts';
+import {
+  gainedHosts,
+  labelOf,
+  openingText,
+  processesOf,
+  restText,
+  stallText,
+  type Work,
+  workOn,
+} from './drain-work.ts';
 
 export interface DrainOptions extends WaitOptions {
   readonly reason?: string;
@@ -28,6 +37,8 @@ export async function drain(session: Session, node: string, options: DrainOption
   const { cluster, print } = session;
   const apps = await allApps(cluster);
   const host = await change(cluster, { node, reason: options.reason });
+  const stall = stallText(host, await overviewOf(cluster), apps);
+  if (stall !== null) throw new PartlyDone(stall);
   let left = await followMoves(session, host, apps, options);
   const stopped = options.stopRest ? (left ?? []).filter(({ app }) => app !== null).map(({ name }) => name) : [];
   if (stopped.length > 0) {

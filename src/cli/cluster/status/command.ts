@@ -16,7 +16,7 @@ import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { watch } from '../../remote/watch.ts';
 import { datacenterLines } from '../datacenters/text.ts';
-import { clusterText, problemLines } from './text.ts';
+import { clusterText, type Drained, problemLines } from './text.ts';
 
 interface StatusOptions extends RemoteOptions {
   readonly watch: boolean;
@@ -62,7 +62,7 @@ async function statusOf(
   const [reply, datacenters, drains] = await Promise.all([
     cluster.get('/v1/overview?brief'),
     app === null ? datacentersOf(cluster) : null,
-    json ? cluster.get('/v1/drained') : null,
+    json || app === null ? cluster.get('/v1/drained') : null,
   ]);
   const overview = accepted(reply) as Overview;
   // Version 0.1.0 does not list problems.
@@ -72,12 +72,14 @@ async function statusOf(
     );
   const { view, apps } = await measured;
   const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
-  const drained = drains?.status === 200 ? drains.value : undefined;
+  const drained = drains?.status === 200 ? (drains.value as Drained) : undefined;
   const troubledSites = datacenters?.sites.filter(needsAttention).map(({ name }) => name) ?? [];
   return {
     text: json
       ? `${JSON.stringify({ ...summaryOf(overview), drained, apps, idleVolumes, ...(datacenters === null ? {} : { datacenters }) })}\n`
-      : (app === null ? wholeText(overview, apps, troubledSites) : appText(overview, apps, app, view.names ?? [])) +
+      : (app === null
+          ? wholeText(overview, apps, troubledSites, drained)
+          : appText(overview, apps, app, view.names ?? [])) +
         plainText(idleVolumeLines(idleVolumes)) +
         plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),
     isFine: overview.problems.length === 0 && !apps.some(hasProblem) && troubledSites.length === 0,
@@ -97,10 +99,15 @@ function needsAttention({ state, figures }: SiteView): boolean {
   return figures.errors > 0 || figures.nodes.alive < figures.nodes.known;
 }
 
-function wholeText(overview: Overview, apps: readonly MeasuredApp[], troubledSites: readonly string[]): string {
+function wholeText(
+  overview: Overview,
+  apps: readonly MeasuredApp[],
+  troubledSites: readonly string[],
+  drained?: Drained,
+): string {
   const { now, problems } = overview;
   const troubled = apps.filter(hasProblem).map(({ name }) => name);
-  return clusterText(overview, troubled, troubledSites) + plainText(appListLines(apps, now, problems));
+  return clusterText(overview, troubled, troubledSites, drained) + plainText(appListLines(apps, now, problems));
 }
 
 /** The exit code counts the problems of other apps too, so a line must explain it. */

@@ -8,11 +8,15 @@ import { plain } from '../../../terminal/plain.ts';
 /** With more apps than this, each healthy one gets a single line. */
 export const maxDetailed = 5;
 
+/** The reasons by hostname. */
+export type Drained = Readonly<Record<string, string>>;
+
 /** What `stellwerk status` prints: a summary of the cluster, then its problems. */
 export function clusterText(
   overview: Overview,
   troubledApps: readonly string[] = [],
   troubledSites: readonly string[] = [],
+  drained: Drained = {},
 ): string {
   const troubled = Object.entries({ apps: troubledApps, 'data centres': troubledSites })
     .filter(([, names]) => names.length > 0)
@@ -20,7 +24,7 @@ export function clusterText(
   const none = troubled.join('\n') || 'no problems';
   const { problems, now } = overview;
   return [
-    ...summary(overview),
+    ...summary(overview, drained),
     '',
     ...(problems.length === 0 ? [none] : [`${problems.length} problem${problems.length === 1 ? '' : 's'}:`]),
     ...problems.flatMap((problem) => ['', ...problemLines(problem, now)]),
@@ -28,7 +32,7 @@ export function clusterText(
   ].join('\n');
 }
 
-function summary({ clusterName, nodes, version, leaderId, problems }: Overview): readonly string[] {
+function summary({ clusterName, nodes, version, leaderId, problems }: Overview, drained: Drained): readonly string[] {
   const alive = nodes.filter(({ liveness }) => liveness === 'alive');
   const hostsWith = (kind: string): readonly string[] =>
     problems.flatMap((each) => (each.kind === kind && each.host) || []);
@@ -37,6 +41,7 @@ function summary({ clusterName, nodes, version, leaderId, problems }: Overview):
     .filter((name) => !nodes.some(({ hostname }) => hostname === name))
     .map((hostname) => ({ hostname, liveness: 'dead', reachable: false }) as const);
   const hosts = [...nodes, ...unknown].map((node) => nodeText(node, withoutAgent));
+  const drains = Object.entries(drained).map(([host, reason]) => (reason === '' ? host : `${host} (${reason})`));
   const uncounted = withoutAgent.join(', ');
   const versions = [...new Set(nodes.flatMap((node) => node.version ?? []))].sort();
   const leader = nodes.find(({ id }) => id === leaderId);
@@ -57,6 +62,7 @@ function summary({ clusterName, nodes, version, leaderId, problems }: Overview):
   return [
     `cluster    ${clusterName}`,
     `hosts      ${alive.length === hosts.length ? alive.length : `${alive.length} of ${hosts.length}`}: ${hosts.join(', ')}`,
+    ...(drains.length === 0 ? [] : [`drained    ${drains.join(', ')}`]),
     `leader     ${leader?.hostname ?? 'none'}`,
     `version    ${(versions.length === 0 ? [version] : versions).join(', ')}`,
     `running    ${running.length === 0 ? 'nothing' : running.join(', ')}${uncounted === '' ? '' : ` (not counting ${uncounted})`}`,
