@@ -41,10 +41,10 @@ function ports(own: string, { hostname, paths, way, isTunnelSilent, cause }: Blo
     ...(door === undefined ? [] : [`the doors of apps${way?.isTunnel ? ` (tunnel, ${doors})` : ''}`]),
   ].join(' and ');
   const closed = [...ofAgent, ...(door === undefined ? [] : [doors])].join(' and ');
-  const firewall = cause === null ? `a firewall on ${hostname} or between the hosts` : `${cause} on that host`;
+  const firewall = cause === null ? 'a firewall on one of them or between them' : `${cause} on that host`;
   return [
     {
-      ...declared('path-blocked', { where: hostname, ports: closed }),
+      ...declared('path-blocked', { where: cause === null ? `${hostname} and ${own}` : hostname, ports: closed }),
       host: hostname,
       from: own,
       subject: `${own} ports`,
