@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { goneFindings } from '../../src/agent/problems/cluster.ts';
 import type { Sighting } from '../../src/apps/model/sighting.ts';
 import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
@@ -137,5 +138,21 @@ describe('a host whose agent is silent', { timeout: 60_000 }, () => {
     expect(await move()).toHaveProperty('error');
     await see({ presence: 'absent' });
     expect(await move()).not.toHaveProperty('error');
+  });
+
+  it('is a critical problem if it answers again after its volume has continued elsewhere', async () => {
+    const { shop, home, other, see } = await shopWithWitnesses();
+    const problem = () =>
+      goneFindings({ members: [], absences: new Map([[home, 'serving']]), apps: shop.state }).map(
+        ({ severity, message }) => `${severity}: ${message}`,
+      );
+    await see({ presence: 'absent' });
+    await shop.press('move', { process: 'db', host: other });
+    await see({ presence: 'serving' });
+    expect(problem()).toEqual([expect.stringMatching(/^critical: .* may still accept writes for shop\/data,/)]);
+    shop.host(home).isDead = false;
+    await shop.settle();
+    await see({ presence: 'serving' });
+    expect(problem()).toEqual([expect.stringMatching(/^error: Only the agent/)]);
   });
 });

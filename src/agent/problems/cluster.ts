@@ -1,6 +1,8 @@
+import { type AppsState, appsOf } from '../../apps/model/state.ts';
+import type { VolumeState } from '../../apps/storage/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
-import { declared } from './kinds/all.ts';
+import { type Declared, declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
 /** With a larger difference, schedules may be merged in the wrong order. */
@@ -40,7 +42,7 @@ function whyNoLeader({ visible, known, needed, minCluster, neverLead, willing }:
     : 'this host has no working scheduler, and no other one leads';
 }
 
-export function goneFindings(facts: Pick<ClusterFacts, 'members' | 'absences'>): readonly Finding[] {
+export function goneFindings(facts: Pick<ClusterFacts, 'members' | 'absences' | 'apps'>): readonly Finding[] {
   const dead = facts.members.filter(({ liveness }) => liveness === 'dead');
   const neverHeard = unknownHosts(facts).map((hostname) => ({ hostname, lastReportDirect: null }));
   return [...dead, ...neverHeard].flatMap(({ hostname: host, lastReportDirect }): readonly Finding[] => {
@@ -51,14 +53,33 @@ export function goneFindings(facts: Pick<ClusterFacts, 'members' | 'absences'>):
       return [
         { ...declared('node-gone', { host }), ...common, message: `Host ${host} is gone: nothing is heard from it` },
       ];
-    const message =
-      absence === 'serving'
-        ? `Only the agent of ${host} is down: its doors still answer, but its instances get no checks, updates or copies of their volumes`
-        : `The agent of ${host} is down and its instances cannot be used from here, but the host still runs`;
     // An agent that has just started hears the others only after a moment.
     const delay = lastReportDirect === null && { afterMs: firstContactMs };
-    return [{ ...declared('agent-down'), ...common, ...delay, message }];
+    return [{ ...agentDown(host, absence === 'serving', facts.apps ?? null), ...common, ...delay }];
   });
+}
+
+function agentDown(host: string, isServing: boolean, state: AppsState | null): Declared & Pick<Finding, 'message'> {
+  const volumes = (test: (identity: VolumeState) => boolean): string =>
+    appsOf(state)
+      .flatMap(({ name, identities = {} }) =>
+        Object.entries(identities).flatMap(([volume, identity]) => (test(identity) ? `${name}/${volume}` : [])),
+      )
+      .join(', ');
+  const doubled = volumes(({ unstopped }) => unstopped?.[host] === true);
+  if (doubled !== '')
+    return {
+      ...declared('agent-down', { hasSecondWriter: true }),
+      message: `${host} runs without its agent, and may still accept writes for ${doubled}, which continued on another host`,
+    };
+  const text = isServing
+    ? `Only the agent of ${host} is down: its doors still answer, but its instances get no checks, updates or copies of their volumes`
+    : `The agent of ${host} is down and its instances cannot be used from here, but the host still runs`;
+  const leased = volumes((identity) => identity.host === host && identity.lease !== undefined);
+  return {
+    ...declared('agent-down', { hasSecondWriter: false }),
+    message: leased === '' ? text : `${text}. The programs with ${leased} stop when their lease ends (failover: auto)`,
+  };
 }
 
 /** The hosts of the schedule that this agent has not heard since its start. */

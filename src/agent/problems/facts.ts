@@ -99,6 +99,8 @@ export interface ClusterFacts {
   readonly members: readonly MemberFacts[];
   readonly election: ElectionFacts;
   readonly absences?: AppsFacts['absences'];
+  /** The state in the schedule that this node holds. */
+  readonly apps?: AppsFacts['held'];
   /** The notes in the newest schedule. */
   readonly notes: unknown;
 }

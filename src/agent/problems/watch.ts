@@ -91,13 +91,15 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     if (cluster === null) return [];
     const election = cluster.electionView();
     const notes = verwalter?.schedule()?.data ?? null;
+    const apps = options.apps?.();
     const findings = clusterFindings({
       nowMs: nowMs(),
       hostname,
       version,
       members: cluster.peerViews(),
       election,
-      absences: options.apps?.().absences,
+      absences: apps?.absences,
+      apps: apps?.held,
       notes,
     });
     // A cluster that only monitors never has a leader.

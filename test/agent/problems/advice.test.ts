@@ -22,6 +22,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
     { lacksHosts: true, away: ['web2'] },
     { lacksHosts: false, away: [], removed: 'web2' },
   ],
+  'agent-down': [{ hasSecondWriter: false }, { hasSecondWriter: true }],
   'node-gone': [{ host: 'web2' }],
   'version-difference': [{ of: 'tree' }],
   'host-fault': [{ fix: 'boot another kernel', stopsApps: true }],

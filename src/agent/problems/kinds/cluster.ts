@@ -30,14 +30,20 @@ export const clusterKinds = {
       advice`Check its power, its network and its agent. If it will not return: ${stellwerk('forget', host)}`,
     manual: 'gossip considers a host dead, and neither its doors nor its router answer',
   }),
-  'agent-down': kind({
+  'agent-down': kind<{ readonly hasSecondWriter: boolean }>({
     severity: 'error',
+    except: {
+      applies: ({ hasSecondWriter }) => hasSecondWriter,
+      severity: 'critical',
+      manual: 'if a volume has continued without that host',
+    },
     isOutage: true,
     page: 'peers',
     // By then an agent has restarted.
     notifyAfterRounds: 4,
     causes: { isLoss: true },
-    advice: advice`Run there: ${command('systemctl', 'restart', 'stellwerk-agent')}. If that does not help, read its log: ${command('journalctl', '-u', 'stellwerk-agent')}`,
+    advice: ({ hasSecondWriter }) =>
+      advice`Run there: ${command('systemctl', 'restart', 'stellwerk-agent')}. ${hasSecondWriter ? 'The agent stops that program and keeps its data. Until then, switch the host off or keep clients from it. ' : ''}If the agent does not start, read its log: ${command('journalctl', '-u', 'stellwerk-agent')}`,
     manual: 'gossip considers a host dead, but [its doors or its router answer](availability.md#a-silent-agent)',
   }),
   'agent-silent': kind({

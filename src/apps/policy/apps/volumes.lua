@@ -72,7 +72,11 @@ function volumes.assign(round, app, name, host, claim, id)
   }
   if before then
     identity.formers, identity.lease = before.formers, before.lease and (before.away and volumes.new_id(round) or before.lease)
-    identity.forks = before.forks
+    identity.forks, identity.unstopped = before.forks, before.unstopped
+    if before.away and not before.lease and not before.lost and before.host ~= host.name then
+      identity.unstopped = identity.unstopped or {}
+      identity.unstopped[before.host] = true
+    end
     for other in pairs(before.copies or {}) do
       identity.copies = identity.copies or {}
       identity.copies[other] = 'new'
@@ -152,6 +156,10 @@ function volumes.observe(round, app)
     local identity = app.identities[name]
     if not identity or identity.host ~= home then identity = volumes.assign(round, app, name, round:host(home), 'adopt') end
     judge(round, app, name, identity)
+    local unstopped = {}
+    -- A host stops the program as soon as its agent has the schedule.
+    for host in pairs(identity.unstopped or {}) do unstopped[host] = round.state.hosts[host] and not round:host(host).alive or nil end
+    identity.unstopped = next(unstopped) and unstopped or nil
   end
 end
 
