@@ -49,6 +49,12 @@ export function judge(history: History, patience = 1): readonly Finding[] {
   ].sort((a, b) => a.atMs - b.atMs);
 }
 
+/** Those before the last step. What happens next can still excuse the later ones. */
+export function earlierFindings(history: History, patience: number): readonly Finding[] {
+  const endMs = history.steps.at(-1)?.fromMs ?? 0;
+  return judge(history, patience).filter(({ atMs }) => atMs < endMs);
+}
+
 /** Each lost write is reported once, at the first read that lacks it. */
 function lostWrites({ requests, reads, losses }: History, app: DatabaseApp): readonly Finding[] {
   const finding = (atMs: number, text: string): Finding => ({ rule: 'writes', atMs, text: `${app}: ${text}` });

@@ -11,7 +11,7 @@ import { connectMachines } from '../../packages/network.ts';
 import { architecture } from '../../packages/place.ts';
 import { drawSteps, type StepKind, stepKinds } from './draw.ts';
 import { SoakHost } from './host.ts';
-import { judge } from './judge.ts';
+import { earlierFindings, judge } from './judge.ts';
 import { soakObstacle } from './obstacle.ts';
 import { Operator } from './operator.ts';
 import { findingLines, summaryOf } from './report.ts';
@@ -110,8 +110,7 @@ async function soak(options: Options, dir: string, packageFile: string): Promise
       if (isInterrupted) return;
       isInterrupted = true;
       // Ctrl-C has also reached the hosts, so what follows the last complete step says nothing about the product.
-      const endMs = operator.history.steps.at(-1)?.fromMs ?? 0;
-      const findings = judge(operator.history, patience).filter(({ atMs }) => atMs < endMs);
+      const findings = earlierFindings(operator.history, patience);
       const lines = findingLines(operator.history, findings, operator.startMs);
       say(
         [...lines, `interrupted, with ${findings.length} findings in the earlier steps; the log is in ${dir}`].join(

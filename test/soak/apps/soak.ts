@@ -6,7 +6,7 @@ import { query, startClient } from './client.ts';
 import { isFault, type Step } from './draw.ts';
 import { takesHost } from './faults.ts';
 import { apps, databaseApps, type Performed, type Rule, seconds, sleepingApp } from './history.ts';
-import { outageGapMs } from './judge.ts';
+import { earlierFindings, outageGapMs } from './judge.ts';
 import { watchLives } from './lives.ts';
 import type { Operator } from './operator.ts';
 import { volume, writeProjects } from './stack.ts';
@@ -169,6 +169,10 @@ export async function runSoak(operator: Operator, { steps, isOver, say }: SoakOp
       ),
     ];
     say(`${seconds(performed.fromMs).padStart(9)}  ${title.padEnd(48)} ${details.join(', ')}`);
+    // A long run shows its findings early, so that their causes can be examined on the running hosts.
+    for (const { rule, atMs, text } of earlierFindings(history, operator.patience))
+      if (atMs >= (history.steps.at(-2)?.fromMs ?? 0))
+        say(`${seconds(atMs).padStart(9)}  suspected [${rule}] ${text.split('\n')[0]}`);
     return isHealed;
   }
 

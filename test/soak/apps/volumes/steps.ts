@@ -45,21 +45,31 @@ async function newMoment(operator: Operator, { database: app, pick }: Step): Pro
   return new Date(atMs).toISOString().replace('.000', '');
 }
 
+/** Waits for an acknowledged write that is sent from now on, and returns its number. */
+async function nextWrite(operator: Operator, app: DatabaseApp): Promise<number | null> {
+  const nowMs = operator.nowMs();
+  const { id } = await operator.until(`a write to ${app}`, () =>
+    operator.history.requests.find((each) => each.app === app && each.sentAtMs >= nowMs && each.failure === null),
+  );
+  return id;
+}
+
+async function hasRow(operator: Operator, app: DatabaseApp, id: number | null): Promise<boolean> {
+  return (await operator.until('the rows', () => query(operator.nextHost(), app, 'all'))).includes(`${id}`);
+}
+
 async function restore(operator: Operator, step: Step): Promise<string> {
   const [app, fromMs] = [step.database, operator.nowMs()];
   const moment = await newMoment(operator, step);
-  const momentMs = operator.nowMs();
-  const later = await operator.until(`a write to ${app}`, () =>
-    operator.history.requests.find((each) => each.app === app && each.sentAtMs >= momentMs && each.failure === null),
-  );
+  const later = await nextWrite(operator, app);
   const loss = { app, fromMs, toMs: Infinity };
   operator.history.losses.push(loss);
   const output = await operator.run(`volume restore ${app} --at ${moment}`).finally(() => {
     loss.toMs = operator.nowMs();
   });
   if (output.includes('may not show one moment')) throw new Error(`the restore has mixed snapshots: ${output}`);
-  const rows = await operator.until('the rows', () => query(operator.nextHost(), app, 'all'));
-  if (rows.includes(`${later.id}`)) throw new Error(`write ${later.id} is newer than the snapshot, but is still there`);
+  if (await hasRow(operator, app, later))
+    throw new Error(`write ${later} is newer than the snapshot, but is still there`);
   return `${app} to ${moment}`;
 }
 
@@ -171,19 +181,29 @@ async function moveByHand(operator: Operator, { pick }: Step): Promise<string> {
   return `from ${home.label} to ${next.label}`;
 }
 
-/** A folder that the database has outrun must not become the volume. The judge finds the writes that this would lose. */
-async function moveBack(operator: Operator, { pick }: Step): Promise<string> {
+/** A folder that the database has outrun must not become the volume: `move` refuses, or sends the present data. */
+async function moveBack(operator: Operator, { pick, lastsMs }: Step): Promise<string> {
   const { name, subject, home } = await operator.database();
   const other = operator.other(home, pick);
-  await operator.run(`scale ledger ${name}=0`);
+  const scale = (count: string) => operator.run(`scale ledger ${name}=${count}`);
+  operator.isLossless = true;
+  await scale('0');
   await copyLedger(ledgerOn(home), ledgerOn(other));
-  await operator.run(`scale ledger ${name}=auto`);
-  await sleep(3_000);
+  await scale('auto');
+  const later = await nextWrite(operator, 'ledger');
+  // Without a running program, only the records show that the folder is outdated.
+  const isStopped = lastsMs % 2 === 1;
+  if (isStopped) await scale('0');
   const { code, output } = await operator.attempt(`move ${subject} ${other.name}`);
-  if (code === 0) return 'the data was sent instead';
-  for (const each of ledgerFiles) rmSync(join(ledgerOn(other), each), { recursive: true });
-  if (code !== 1) throw new Error(`the move to an outdated copy ended with ${code}:\n${output}`);
-  return 'refused';
+  const isRefused = code === 1 && output.includes('is outdated');
+  if (isRefused) for (const each of ledgerFiles) rmSync(join(ledgerOn(other), each), { recursive: true });
+  if (isStopped) await scale('auto');
+  if (code !== 0 && !isRefused) throw new Error(`the move to an outdated folder ended with ${code}:\n${output}`);
+  const now = (await operator.database()).home;
+  if (now !== (isRefused ? home : other)) throw new Error(`the volume is on ${now.name} after this move:\n${output}`);
+  if (!(await hasRow(operator, 'ledger', later)))
+    throw new Error(`the outdated folder has become the volume, which lacks write ${later}:\n${output}`);
+  return `${isStopped ? 'stopped' : 'running'}, ${isRefused ? 'refused' : 'the data was sent instead'}`;
 }
 
 /** The host starts before the disk with the volumes is there. */
