@@ -104,11 +104,10 @@ async function soak(options: Options, dir: string, packageFile: string): Promise
       rmSync(join(dir, name), { recursive: true, force: true, maxRetries: 5 });
   }
 
-  let isInterrupted = false;
+  let interruption = null as Promise<void> | null;
   for (const signal of ['SIGINT', 'SIGTERM'] as const)
     process.on(signal, () => {
-      if (isInterrupted) return;
-      isInterrupted = true;
+      if (interruption !== null) return;
       // Ctrl-C has also reached the hosts, so what follows the last complete step says nothing about the product.
       const findings = earlierFindings(operator.history, patience);
       const lines = findingLines(operator.history, findings, operator.startMs);
@@ -117,7 +116,7 @@ async function soak(options: Options, dir: string, packageFile: string): Promise
           '\n',
         ),
       );
-      void cleanUp().finally(() => process.exit(1));
+      interruption = cleanUp().finally(() => process.exit(1));
     });
 
   say(`seed ${seed}, ${packageFile}; the log is ${dir}/soak.log`);
@@ -138,8 +137,9 @@ async function soak(options: Options, dir: string, packageFile: string): Promise
     say(`\nthe logs are in ${dir}; the same steps again: --seed ${seed}, and --skip to begin later`);
     return 1;
   } finally {
-    if (isKept && !isInterrupted) await saveLogs(operator).catch((error: Error) => say(error.message));
-    if (!isInterrupted) await cleanUp();
+    if (isKept && interruption === null) await saveLogs(operator).catch((error: Error) => say(error.message));
+    // An error must not end the process before the disks are removed.
+    await (interruption ?? cleanUp());
   }
 }
 
