@@ -173,6 +173,20 @@ describe('an instance that fails', () => {
     expect(failing(played)).toEqual({ sinceMs: 300, ends: 3, settledMs: 10_500 });
   });
 
+  it.each<[string, (atMs: number, restarts: number) => readonly Event[]]>([
+    [
+      'by the tree',
+      (atMs) => [ended(atMs, { signal: 9 }), { kind: 'tick', nowMs: atMs }, spawned('a', atMs), reported],
+    ],
+    ['in place', (startedAtMs, restarts) => [{ kind: 'running', name, status: knotStatus({ startedAtMs, restarts }) }]],
+  ])('has not crashed if it was killed as frozen and started again %s', (_, killed) => {
+    const frozen: Event = { kind: 'frozen', name };
+    const twice = [configured(), spawned(), reported, frozen, ...killed(9_000, 1), frozen, ...killed(300_000, 2)];
+    expect(failing(play(...twice))).toBe(null);
+    expect(counts(play(...twice).state)).toMatchObject({ failures: 2 });
+    expect(failing(play(...twice, ...killed(400_000, 3)))).toMatchObject({ sinceMs: 400_000, ends: 1 });
+  });
+
   it('works again after it has run for longer than before', () => {
     const told = { sinceMs: 300, ends: 3, settledMs: 10_500 };
     expect(stillFailing(told, null, 99_000)).toBe(told);

@@ -10,7 +10,9 @@ import { busyDescendantsOf, childrenOf, readThread, threadIdsOf } from './thread
 
 export interface DaemonWatchOptions {
   readonly runtimeDir: string;
-  readonly instances: () => Iterable<Pick<Instance, 'sandbox' | 'phase' | 'program' | 'desired'>>;
+  readonly instances: () => Iterable<Pick<Instance, 'name' | 'sandbox' | 'phase' | 'program' | 'desired'>>;
+  /** Called before the program of an instance is killed. */
+  readonly onFrozen: (name: string) => void;
   readonly nowMs: () => number;
   readonly warn: (text: string) => void;
 }
@@ -25,13 +27,15 @@ export interface DaemonWatch {
 interface Daemon {
   /** Killing these ends it. */
   readonly pids: readonly number[];
+  /** Those in which it runs. */
+  readonly containers?: readonly string[];
   /** The threads that serve. */
   readonly threadIds: readonly number[];
   /** Null: it has no known socket. */
   readonly socket: NetConnectOpts | null;
 }
 
-export function daemonWatch({ runtimeDir, instances, nowMs, warn }: DaemonWatchOptions): DaemonWatch {
+export function daemonWatch({ runtimeDir, instances, onFrozen, nowMs, warn }: DaemonWatchOptions): DaemonWatch {
   const vigils = new Map<DaemonName, Vigil>();
   let freezes: readonly Freeze[] = [];
   let lookAtMs = 0;
@@ -42,7 +46,8 @@ export function daemonWatch({ runtimeDir, instances, nowMs, warn }: DaemonWatchO
     const pids = running.flatMap(({ program }) => program?.pid ?? []);
     const port = running[0]?.desired?.sockets[0]?.port;
     const socket = port === undefined ? null : { host: '127.0.0.1', port };
-    return { pids, threadIds: pids.flatMap((pid) => [pid, ...childrenOf(pid)]), socket };
+    const containers = running.map(({ name }) => name);
+    return { pids, containers, threadIds: pids.flatMap((pid) => [pid, ...childrenOf(pid)]), socket };
   }
 
   function tunnel(): Daemon {
@@ -57,7 +62,7 @@ export function daemonWatch({ runtimeDir, instances, nowMs, warn }: DaemonWatchO
     return { pids, threadIds, socket: { path: join(runtimeDir, 'keeper.sock') } };
   }
 
-  function examine(daemon: DaemonName, { pids, threadIds, socket }: Daemon): void {
+  function examine(daemon: DaemonName, { pids, containers = [], threadIds, socket }: Daemon): void {
     const threads = threadIds.flatMap((id) => readThread(id) ?? []);
     const vigil = vigilAfter(vigils.get(daemon) ?? newVigil, threads);
     const kind = freezeOf(vigil);
@@ -65,6 +70,7 @@ export function daemonWatch({ runtimeDir, instances, nowMs, warn }: DaemonWatchO
     if (kind !== null) {
       warn(`the ${daemon} is ${kind}: killing ${pids.join(', ')}, so that it starts again`);
       freezes = [...recent(), { daemon, kind, atMs: nowMs() }];
+      for (const name of containers) onFrozen(name);
       for (const pid of pids) process.kill(pid, 'SIGKILL');
     } else if (socket !== null && needsCall(vigil)) {
       call(socket, () => vigils.get(daemon) === vigil && vigils.set(daemon, { ...vigil, looksSinceCall: 0 }));

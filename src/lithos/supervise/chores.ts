@@ -47,6 +47,7 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
   const daemons = daemonWatch({
     runtimeDir: master.runtimeDir,
     instances: () => state().instances.values(),
+    onFrozen: (name) => shell.dispatch({ kind: 'frozen', name }),
     nowMs,
     warn: (text) => log.warn(text),
   });

@@ -34,6 +34,8 @@ export interface Instance {
   readonly killSent: boolean;
   /** It is stopping in order to sleep. */
   readonly fallsAsleep?: boolean;
+  /** The tree is killing its program, which is frozen. That end is no crash, and has a problem of its own. */
+  readonly isFrozen?: boolean;
   readonly adopted: boolean;
   readonly restarts: number;
   /** The number of those restarts that the current knot did in place. */
@@ -133,6 +135,8 @@ export type Event =
   /** A user requests a restart of a running instance, or an earlier start of a waiting one. */
   | { readonly kind: 'restart'; readonly name: string; readonly nowMs: number }
   | { readonly kind: 'sleep' | 'wake'; readonly name: string; readonly nowMs: number }
+  /** The tree is about to kill the program. */
+  | { readonly kind: 'frozen'; readonly name: string }
   | { readonly kind: 'booted' }
   /** The configs are current, or the wait for that has reached its limit. */
   | { readonly kind: 'confirmed'; readonly nowMs: number }

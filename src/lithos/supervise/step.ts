@@ -59,6 +59,8 @@ export function step(state: State, event: Event): Step {
       return fallAsleep(state, event.name, event.nowMs);
     case 'wake':
       return then(wake(state, event.name, event.nowMs), event.nowMs);
+    case 'frozen':
+      return frozen(state, event.name);
     case 'booted':
       return done({ ...state, isUnconfirmed: true });
     case 'confirmed':
@@ -109,7 +111,6 @@ function running(state: State, name: string, status: KnotStatus): Step {
   // A restart in place counts as an ordinary exit and start.
   const again = Math.max(0, status.restarts - instance.inPlace);
   const { startedAtMs } = status;
-  const ranMs = runMs(instance, startedAtMs);
   const counted = again === 0 ? state : count(state, instance, { started: again, deaths: again, failures: again });
   const next: Instance = {
     ...instance,
@@ -118,9 +119,21 @@ function running(state: State, name: string, status: KnotStatus): Step {
     restarts: instance.restarts + again,
     inPlace: status.restarts,
     lastEnd: again === 0 ? instance.lastEnd : endOf(status, startedAtMs),
-    failing: again === 0 ? instance.failing : failedAgain(instance.failing, startedAtMs, ranMs, again),
+    ...(again > 0 && crashed(instance, startedAtMs, again)),
   };
   return done(put(counted, next));
+}
+
+function frozen(state: State, name: string): Step {
+  const instance = state.instances.get(name);
+  return done(instance?.phase === 'running' ? put(state, { ...instance, isFrozen: true }) : state);
+}
+
+/** Records unrequested ends, of which the last was at `atMs`. */
+function crashed(instance: Instance, atMs: number, ends: number): Pick<Instance, 'failing' | 'isFrozen'> {
+  const crashes = instance.isFrozen ? ends - 1 : ends;
+  const failing = crashes <= 0 ? null : failedAgain(instance.failing, atMs, runMs(instance, atMs), crashes);
+  return { failing, isFrozen: false };
 }
 
 function draining(state: State, name: string, untilMs: number): Step {
@@ -380,8 +393,7 @@ function ended(state: State, name: string, status: KnotStatus | null, nowMs: num
     // Kills reported during the run are already counted.
     oomKills: (status?.oomKills ?? 0) > instance.oomKills ? 1 : 0,
   });
-  const failing = failed ? failedAgain(instance.failing, end.atMs, runMs(instance, end.atMs)) : null;
-  const after = afterEnd(counted, { ...instance, lastEnd: end, failing }, nowMs);
+  const after = afterEnd(counted, { ...instance, lastEnd: end, ...crashed(instance, end.atMs, failed ? 1 : 0) }, nowMs);
   const text = `${name}: ${describeEnd(end, status)}`;
   const released: readonly Effect[] = instance.holds.length === 0 ? [] : [{ kind: 'released', paths: instance.holds }];
   return {
