@@ -47,6 +47,7 @@ export async function perform(operator: Operator, step: Step, host: SoakHost, se
     const hasSpare = kind === 'pass volume';
     if ((await operator.shape()).hasSpare !== hasSpare) await operator.deploy({ hasSpare });
   }
+  if (kind === 'rollback' && (await formerReleases(operator)).length === 0) await operator.deploy({});
   const mends: Mend[] = [];
 
   async function strike(): Promise<void> {
@@ -80,10 +81,16 @@ async function changeHolder(operator: Operator, hasSpare: boolean): Promise<void
 }
 
 async function rollback(operator: Operator, { pick }: Step): Promise<void> {
+  const release = picked(await formerReleases(operator), pick);
+  if (release === undefined) throw new Error('the ledger has no former release');
+  await operator.run(`rollback ledger r${release}`);
+}
+
+async function formerReleases(operator: Operator): Promise<readonly number[]> {
   const { releases } = await operator.app('ledger');
-  const usable = releases.filter(({ state, number }) => state === 'served' && !operator.withoutVolume.has(number));
-  const release = picked(usable, pick);
-  if (release !== undefined) await operator.run(`rollback ledger r${release.number}`);
+  return releases.flatMap(({ state, number }) =>
+    state === 'served' && !operator.withoutVolume.has(number) ? number : [],
+  );
 }
 
 async function promote(operator: Operator): Promise<void> {
