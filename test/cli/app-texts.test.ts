@@ -6,7 +6,7 @@ import { instanceOf } from '../../src/cli/apps/programs.ts';
 import type { MeasuredApp } from '../../src/cli/apps/requests.ts';
 import { appListLines } from '../../src/cli/apps/status-list.ts';
 import { appLines, hasProblem, topLines, unplacedLines } from '../../src/cli/apps/status-text.ts';
-import { openingText, workOn } from '../../src/cli/cluster/nodes/drain-work.ts';
+import { openingText, undrainedText, workOn } from '../../src/cli/cluster/nodes/drain-work.ts';
 
 const mebibyte = 2 ** 20;
 const now = new Date(2026, 0, 10, 12).getTime();
@@ -169,6 +169,12 @@ it('a drain waits for all containers but the router, and says which cannot leave
   expect(openingText('web2', work)).toBe('web2: 3 instances of 1 app are there');
   expect(workOn('web2', containers, [{ ...shop, processes: [full] }])[1]?.stays).toBe(
     'no other host takes it (web1: 210 MiB free of 3.5 GiB)',
+  );
+});
+
+it('undrain announces that instances may move to the host', () => {
+  expect(undrainedText('web2', ['shop/db'])).toBe(
+    'web2 takes work again. shop/db runs there. After a minute, instances without volumes may move there to spread the load.',
   );
 });
 

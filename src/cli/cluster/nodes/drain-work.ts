@@ -109,3 +109,12 @@ export function stallText(host: string, { problems, nodes }: Overview, apps: rea
   if (stall === undefined || workOn(host, containers, apps).length === 0) return null;
   return `${host} is drained, but its work cannot leave yet. ${stall.message}. ${stall.advice}`;
 }
+
+/** `started` are the processes that have waited for the host. */
+export function undrainedText(host: string, started: readonly string[]): string {
+  return [
+    `${host} takes work again.`,
+    ...(started.length === 0 ? [] : [`${started.join(', ')} ${started.length === 1 ? 'runs' : 'run'} there.`]),
+    'After a minute, instances without volumes may move there to spread the load.',
+  ].join(' ');
+}

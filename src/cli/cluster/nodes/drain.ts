@@ -17,6 +17,7 @@ import {
   processesOf,
   restText,
   stallText,
+  undrainedText,
   type Work,
   workOn,
 } from './drain-work.ts';
@@ -151,14 +152,7 @@ export async function undrain({ cluster, print }: Session, node: string, { deadl
       .filter(isMissing)
       .flatMap((each) => [`${name}/${each.name} is not ready there.`, ...shortfallLines(name, each, null)]),
   );
-  const isAllPlaced =
-    missing.length === 0 && [...processesOf(apps).values()].every(({ unplaced }) => unplaced === null);
-  const sentences = [
-    `${host} takes work again.`,
-    ...(started.length === 0 ? [] : [`${started.join(', ')} ${started.length === 1 ? 'runs' : 'run'} there.`]),
-    ...(isAllPlaced ? [`Nothing ${started.length === 0 ? '' : 'else '}moves: the other hosts are not full.`] : []),
-  ];
-  print({ host, started }, sentences.join(' '), ...missing);
+  print({ host, started }, undrainedText(host, started), ...missing);
   return missing.length === 0 ? exits.fine : exits.partly;
 }
 
