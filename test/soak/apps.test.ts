@@ -121,6 +121,17 @@ describe('the judge of stopped instances', () => {
     expect(brokenBy('instances', '+', movedTo('web3'))).toHaveLength(1);
   });
 
+  it('allows an instance to move to a host that was undrained in the step before', () => {
+    const movedTo = (host: string, atMs = 70_000) => ({
+      lives: [web, life('web', host, 128)],
+      undrains: [{ host: 'web2', atMs }],
+      steps,
+    });
+    expect(brokenBy('instances', '+', movedTo('web2'))).toEqual([]);
+    expect(brokenBy('instances', '+', movedTo('web3'))).toHaveLength(1);
+    expect(brokenBy('instances', '+', movedTo('web2', -100_000))).toHaveLength(1);
+  });
+
   it('allows an action to stop only the instances that it concerns', () => {
     expect(
       brokenBy('instances', '+', { lives: [web, db], steps: [step(100, 200, { mayStop: ['ledger/web'] })] }),

@@ -84,6 +84,12 @@ export interface Replacement {
   readonly atMs: number;
 }
 
+/** A drained host takes work again. */
+export interface Undrain {
+  readonly host: string;
+  readonly atMs: number;
+}
+
 /** A command that `status` has advised, and that the operator has run. */
 export interface Followed {
   readonly atMs: number;
@@ -114,6 +120,7 @@ export interface History {
   readonly steps: Performed[];
   readonly losses: ReportedLoss[];
   readonly replacements: Replacement[];
+  readonly undrains: Undrain[];
   readonly followed: Followed[];
   /** Waits that have run out, and checks of steps that have failed. */
   readonly failures: Finding[];
@@ -122,7 +129,7 @@ export interface History {
 export function emptyHistory(): History {
   return {
     ...{ requests: [], reads: [], statuses: [], faults: [], lives: [] },
-    ...{ steps: [], losses: [], replacements: [], followed: [], failures: [] },
+    ...{ steps: [], losses: [], replacements: [], undrains: [], followed: [], failures: [] },
   };
 }
 

@@ -97,7 +97,9 @@ function canStop({ kind, host }: Fault, life: Life): boolean {
 }
 
 /** Its successor has started on a host that has returned lately. */
-function movesBack(life: Life, lives: readonly Life[], faults: readonly Fault[], patience: number): boolean {
+function movesBack(life: Life, { lives, faults, undrains }: History, patience: number): boolean {
+  const mended = faults.filter(({ kind }) => pathFaults.includes(kind) || kind === 'reboot without agent');
+  const returns = [...undrains, ...mended.map(({ host, toMs }) => ({ host, atMs: toMs }))];
   const isRecent = (atMs: number, limitMs: number): boolean =>
     atMs <= life.toMs && life.toMs < atMs + limitMs * patience;
   return (
@@ -107,14 +109,13 @@ function movesBack(life: Life, lives: readonly Life[], faults: readonly Fault[],
         app === life.app &&
         host !== life.host &&
         isRecent(fromMs, drainMs) &&
-        faults.some(
-          (fault) => fault.host === host && pathFaults.includes(fault.kind) && isRecent(fault.toMs, returnMs),
-        ),
+        returns.some((each) => each.host === host && isRecent(each.atMs, returnMs)),
     )
   );
 }
 
-function needlessStops({ lives, steps, faults, replacements }: History, patience: number): readonly Finding[] {
+function needlessStops(history: History, patience: number): readonly Finding[] {
+  const { lives, steps, faults, replacements } = history;
   return lives.flatMap((life): Finding | readonly Finding[] => {
     if (life.toMs === Infinity) return [];
     const recent = { fromMs: life.toMs - allowedDelayMs * patience, toMs: life.toMs };
@@ -128,7 +129,7 @@ function needlessStops({ lives, steps, faults, replacements }: History, patience
     if (
       isAsked ||
       isReplaced ||
-      movesBack(life, lives, faults, patience) ||
+      movesBack(life, history, patience) ||
       faults.some((fault) => overlaps(fault, since) && canStop(fault, life))
     )
       return [];

@@ -122,6 +122,7 @@ async function drain(operator: Operator, { pick, lastsMs }: Step, host: SoakHost
   const { code, output } = await operator.attempt(`drain ${host.name} ${options}`);
   await sleep(lastsMs / 2);
   await operator.run(`undrain ${host.name}`);
+  operator.history.undrains.push({ host: host.label, atMs: operator.nowMs() });
   if (code !== (stays ? 4 : 0)) throw new Error(`stellwerk drain ended with ${code}:\n${output}`);
   return `${host.label} ${options}`;
 }
