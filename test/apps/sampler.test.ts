@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Rises } from '../../src/apps/host/feedback/rises.ts';
+import { hasBrokenPath } from '../../src/apps/host/reach-view.ts';
 import { Sampler } from '../../src/apps/host/feedback/sampler.ts';
 import { countLines, RequestCounts } from '../../src/apps/router/request-counts.ts';
 import { stickyAddresses } from '../../src/lithos/doors/api.ts';
@@ -87,5 +88,41 @@ describe('a rise of errors', () => {
       );
     expect(measure(1, 30, 9)).toMatchObject({ 'shop/web': { errors: 30, errors_before: 1 } });
     expect([measure(30, 30, 9), measure(1, 30, 11)]).toEqual([undefined, undefined]);
+  });
+
+  it('may come from a broken path until the routers have forgotten its errors', async () => {
+    const shop = await shopWith(web('a', {}));
+    await shop.deploy(web('b', {}));
+    const rises = new Rises();
+    const cutOffAt = (seconds: number, isBroken: boolean) => {
+      rises.measure(
+        shop.state,
+        () => null,
+        shop.nowMs + seconds * 1000,
+        () => isBroken,
+      );
+      return rises.cutOff()?.shop === true;
+    };
+    expect([cutOffAt(0, false), cutOffAt(10, true), cutOffAt(99, false), cutOffAt(100, false)]).toEqual([
+      false,
+      true,
+      true,
+      false,
+    ]);
+    expect(cutOffAt(660, true), 'without a recent update').toBe(false);
+  });
+
+  it('comes only from the paths that lead to instances of the app', async () => {
+    const { state } = await shopWith(web('a', { instances: 1 }));
+    const home = Object.values(state.apps.shop!.instances)[0]!.host;
+    const [own = '', third = ''] = Object.keys(state.hosts).filter((name) => name !== home);
+    const without = (host: string) =>
+      hasBrokenPath(state, state.apps.shop!, own, { unreachable: [state.hosts[host]!.address] });
+    expect([home, third].map(without)).toEqual([true, false]);
+    const blockedOn = (host: string) =>
+      (['router', 'door', 'outside'] as const).filter((path) =>
+        hasBrokenPath(state, state.apps.shop!, host, { blocked: { paths: [path], cause: 'ufw', fix: '' } }),
+      );
+    expect([home, own].map(blockedOn)).toEqual([['router', 'door'], ['router']]);
   });
 });

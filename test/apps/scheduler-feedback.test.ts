@@ -49,11 +49,12 @@ describe('an instance that answers worse than its siblings', () => {
 });
 
 describe('errors that rise after an update', () => {
-  async function risen(more: object, errorsBefore = 0): Promise<Shop> {
+  async function risen(more: object, errorsBefore = 0, otherFacts = {}): Promise<Shop> {
     const shop = await shopWith(web('a', {}));
     await shop.deploy(web('b', { update: { ...processOf('b').update, ...more } }));
     const counts = { requests: 100, errors: 30, requests_before: 100, errors_before: errorsBefore };
     router(shop).more = { rises: { 'shop/web': { update: shop.view.updates[0]!.id, since: shop.nowMs, ...counts } } };
+    [...shop.hosts.values()][1]!.more = otherFacts;
     await shop.round();
     expect(shop.view.warnings).toEqual([]);
     shop.nowMs += 30_000;
@@ -75,6 +76,12 @@ describe('errors that rise after an update', () => {
     const shop = await risen({ rollback: 'auto' });
     expect(shop.view).toMatchObject({ release: 1, warnings: [] });
     expect(texts(shop)).toEqual([expect.stringContaining('goes back to r1')]);
+  });
+
+  it('do not count while another host has a broken path to the app', async () => {
+    const shop = await risen({ rollback: 'auto' }, 0, { cut_off: { shop: true } });
+    expect(shop.view).toMatchObject({ release: 2, warnings: [] });
+    expect((await risen({ rollback: 'auto' }, 0, { cut_off: { wiki: true } })).view.release).toBe(1);
   });
 
   it('are compared with those of the earlier release', async () => {

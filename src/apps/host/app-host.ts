@@ -21,6 +21,8 @@ import { Feedback } from './feedback/feedback.ts';
 import { imageFacts } from './images.ts';
 import { Instances } from './instances.ts';
 import { LocalSchedule } from './local-schedule.ts';
+import { hasBrokenPath } from './reach-view.ts';
+import type { AppState } from '../model/state.ts';
 import { type MeasurementOptions, Measurements } from './measurements.ts';
 import { pauseMs } from './pacing.ts';
 import { publishingFacts } from './port-facts.ts';
@@ -139,7 +141,9 @@ export class AppHost {
   metrics(): readonly OwnMetric[] {
     const { state, locals } = this.#schedule;
     const measured = this.#measurements.take(locals, Date.now());
-    if (this.#feedback.measure(state, Date.now())) this.#options.onChange();
+    const isCutOff = (app: AppState): boolean =>
+      state !== null && hasBrokenPath(state, app, this.#options.peers.self.hostname, this.status?.paths);
+    if (this.#feedback.measure(state, Date.now(), isCutOff)) this.#options.onChange();
     return [...this.#instances.metrics(locals), ...measured];
   }
 

@@ -70,6 +70,8 @@ export interface AppFacts {
   readonly comparisons?: Table<ComparisonFacts> | undefined;
   /** By `APP/PROCESS`, while it has more errors than before a recent update. */
   readonly rises?: Table<RiseFacts> | undefined;
+  /** The apps with a recent update whose errors may come from a broken path of this host. */
+  readonly cut_off?: Table<true> | undefined;
   /** Bytes that new images may use. */
   readonly disk: number | undefined;
   /** Why an image `APP/ID` does not arrive. */

@@ -1,5 +1,6 @@
 // What the view of an app says about the instances that this host cannot reach.
 import { advice, adviceText, stellwerk } from '../../base/advice.ts';
+import type { PathsStatus } from '../../lithos/paths/api.ts';
 import type { AppState, AppsState } from '../model/state.ts';
 import { wayTo } from './ways.ts';
 
@@ -30,4 +31,18 @@ export function reachWarnings(
       advice`${hostname} cannot connect to ${app.name}/${name} on ${cutOff.join(', ')}, and ${effect}. A firewall or the network blocks the path; see ${stellwerk('status')}`,
     );
   });
+}
+
+/** Whether the router or the containers of this host fail to reach an instance of the app. */
+export function hasBrokenPath(
+  state: AppsState,
+  app: AppState,
+  hostname: string,
+  { blocked, unreachable = [] }: Partial<PathsStatus> = {},
+): boolean {
+  const hosts = Object.values(app.instances).flatMap(({ host, lost }) => (lost ? [] : host));
+  return (
+    blocked?.paths.some((path) => path === 'router' || (path === 'door' && hosts.includes(hostname))) ||
+    hosts.some((host) => unreachable.includes(wayTo(state, hostname, host)?.address ?? ''))
+  );
 }

@@ -1,4 +1,4 @@
-import type { AppsState } from '../../model/state.ts';
+import type { AppState, AppsState } from '../../model/state.ts';
 import type { Router } from '../../router/start.ts';
 import type { AppFacts } from '../facts.ts';
 import { Rises } from './rises.ts';
@@ -11,7 +11,7 @@ export class Feedback {
   readonly #rises = new Rises();
   /** The sampler needs other doors than those that `follow` has returned. */
   needsDoors = false;
-  facts: Pick<AppFacts, 'comparisons' | 'rises'> = {};
+  facts: Pick<AppFacts, 'comparisons' | 'rises' | 'cut_off'> = {};
 
   constructor(router: Pick<Router, 'requests' | 'takeAnswers' | 'sample'>) {
     this.#router = router;
@@ -30,11 +30,11 @@ export class Feedback {
   }
 
   /** Returns true if the doors have to change. */
-  measure(state: AppsState | null, nowMs: number): boolean {
+  measure(state: AppsState | null, nowMs: number, isCutOff: (app: AppState) => boolean): boolean {
     const hasChanged = this.#sampler.step(this.#router.takeAnswers, nowMs);
     this.needsDoors ||= hasChanged;
-    const rises = this.#rises.measure(state, this.#router.requests, nowMs);
-    this.facts = { comparisons: this.#sampler.facts(), rises };
+    const rises = this.#rises.measure(state, this.#router.requests, nowMs, isCutOff);
+    this.facts = { comparisons: this.#sampler.facts(), rises, cut_off: this.#rises.cutOff() };
     return hasChanged;
   }
 }

@@ -18,10 +18,26 @@ export class Rises {
   /** By app: until when its errors are those of such a stop. */
   readonly #stoppedUntil = new Map<string, number>();
 
-  /** By `APP/PROCESS`. */
-  measure(state: AppsState | null, count: Count, nowMs: number): Readonly<Record<string, RiseFacts>> | undefined {
+  /** By app with a recent update: until when other routers may count the errors of a broken path of this host. */
+  #cutOffUntil = new Map<string, number>();
+
+  /** Other routers cannot see that an instance here lacks its database, so the scheduler has to know. */
+  cutOff(): Readonly<Record<string, true>> | undefined {
+    const names = [...this.#cutOffUntil.keys()];
+    return names.length === 0 ? undefined : Object.fromEntries(names.map((name) => [name, true]));
+  }
+
+  /** By `APP/PROCESS`. `isCutOff`: a broken path of this host concerns the app. */
+  measure(
+    state: AppsState | null,
+    count: Count,
+    nowMs: number,
+    isCutOff: (app: AppState) => boolean = () => false,
+  ): Readonly<Record<string, RiseFacts>> | undefined {
     const [known, facts] = [this.#before, {} as Record<string, RiseFacts>];
+    const wasCutOff = this.#cutOffUntil;
     this.#before = new Map();
+    this.#cutOffUntil = new Map();
     for (const [name, untilMs] of this.#stoppedUntil) if (untilMs < nowMs - recentMs) this.#stoppedUntil.delete(name);
     for (const app of appsOf(state)) {
       if (isInterrupted(app, state?.hosts ?? {})) this.#stoppedUntil.set(app.name, nowMs + restartMs);
@@ -30,6 +46,8 @@ export class Rises {
       if (!update?.careful || update.from === undefined || update.failure) continue;
       const isReported = app.regression?.update === update.id;
       if (!isReported && update.outcome !== 'running' && nowMs > update.entered + watchedMs) continue;
+      const untilMs = isCutOff(app) ? nowMs + restartMs + recentMs : (wasCutOff.get(app.name) ?? 0);
+      if (untilMs > nowMs) this.#cutOffUntil.set(app.name, untilMs);
       for (const process of Object.keys(app.processes)) {
         const [key, id] = [`${app.name}/${process}`, `${app.name}/${process} ${update.id}`];
         const before = known.get(id) ?? count(app.name, process, update.since - beforeMs, update.since);

@@ -24,6 +24,17 @@ local function rise_of(round, app, name)
   return share, before
 end
 
+--- A rollback does not help against the errors of a broken path.
+---@param round Round
+---@param app AppState
+---@return boolean
+local function is_cut_off(round, app)
+  for _, host in ipairs(round.host_list) do
+    if ((host.facts or {}).cut_off or {})[app.name] then return true end
+  end
+  return false
+end
+
 ---@param round Round
 ---@param app AppState
 ---@param found RegressionState
@@ -62,7 +73,13 @@ function regression.step(round, press)
       end
     end
     local found = app.regression
-    if found and not found.text and round:reached(found.since + lasting_ms) then report(round, app, found, press) end
+    if found and not found.text then
+      if is_cut_off(round, app) then
+        app.regression = nil
+      elseif round:reached(found.since + lasting_ms) then
+        report(round, app, found, press)
+      end
+    end
   end
 end
 

@@ -60,6 +60,8 @@
 ---@field comparisons? table<string, ComparisonFacts>
 --- By `APP/PROCESS`, while it has more errors than before a recent update.
 ---@field rises? table<string, RiseFacts>
+--- The apps with a recent update whose errors may come from a broken path of this host.
+---@field cut_off? table<string, true>
 --- Bytes that new images may use.
 ---@field disk? number
 --- Why an image `APP/ID` does not arrive.
