@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Rises } from '../../src/apps/host/feedback/rises.ts';
-import { hasBrokenPath } from '../../src/apps/host/reach-view.ts';
 import { Sampler } from '../../src/apps/host/feedback/sampler.ts';
+import { hasBrokenPath } from '../../src/apps/host/reach-view.ts';
 import { countLines, RequestCounts } from '../../src/apps/router/request-counts.ts';
 import { stickyAddresses } from '../../src/lithos/doors/api.ts';
 import { shopWith, web } from './scheduled.ts';
