@@ -91,7 +91,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
         peerStreams: [datacenters.peerStream],
         metrics: datacenters.metrics,
       },
-      serveMembers(node, verwalter, overview),
+      serveMembers(node, verwalter, overview, apps),
       serveContainers(node, overview, apps, audit),
       serveClients(verwalter, apps, audit),
       { routes: [auditRoute(audit)] },

@@ -1,6 +1,7 @@
 import { appsOf, appsStateOf } from '../../apps/model/state.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { peopleRoutes } from '../access/people.ts';
+import type { Apps } from '../apps/start.ts';
 import { invitationRoutes } from '../invitations/routes.ts';
 import { commonOptionsOf } from '../options/common.ts';
 import { drainRoutes } from '../peers/drain.ts';
@@ -11,15 +12,20 @@ import type { OverviewPart } from './overview.ts';
 import type { Served } from './served.ts';
 
 /** The shared records, and the routes that admit and remove hosts and people. */
-export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswers }: OverviewPart): Served {
+export function serveMembers(
+  node: AgentNode,
+  verwalter: Verwalter,
+  { lastAnswers }: OverviewPart,
+  apps: Pick<Apps, 'absences'>,
+): Served {
   const { options, records, keys, cluster, http } = node;
   const { configDir, lithosMaster } = options;
   const nowMs = Date.now;
   const lastWork = lastWorkOf({ lastAnswers, scheduleData: () => verwalter.schedule()?.data ?? null, lithosMaster });
   const state = () => appsStateOf(verwalter.schedule()?.data);
-  const silenceOf = (host: string) =>
+  const signsOf = (host: string) =>
     appsOf(state()).some(({ volumes }) => Object.values(volumes).includes(host))
-      ? state()?.hosts[host]?.silence
+      ? { own: apps.absences().get(host), concluded: state()?.hosts[host]?.silence }
       : undefined;
   const scheduled = () =>
     Object.entries(state()?.hosts ?? {}).flatMap(([hostname, { id }]) => (id === undefined ? [] : { id, hostname }));
@@ -42,7 +48,7 @@ export function serveMembers(node: AgentNode, verwalter: Verwalter, { lastAnswer
       }),
       ...peopleRoutes({ records, hasKey: keys.length > 0, nowMs }),
       ...drainRoutes({ records, peers: cluster, nowMs }),
-      ...removalRoutes({ records, cluster, lastWork, scheduled, silenceOf, nowMs }),
+      ...removalRoutes({ records, cluster, lastWork, scheduled, signsOf, nowMs }),
     ],
     onChange: (listener) => records.onChange(listener),
   };

@@ -1,3 +1,4 @@
+import type { Absence } from '../../apps/host/silence/decide.ts';
 import { mayRun, type Silence } from '../../apps/model/sighting.ts';
 import { isObject } from '../../base/json.ts';
 import { quorum } from '../../cluster/election/quorum.ts';
@@ -27,9 +28,16 @@ export interface RemovalOptions {
   readonly lastWork: (node: { readonly id: string; readonly hostname: string }) => LastWork;
   /** The hosts of the schedule. After its restart, an agent has never heard of those that are down. */
   readonly scheduled?: () => readonly { readonly id: string; readonly hostname: string }[];
-  /** What the leader has concluded about a silent host that has volumes. */
-  readonly silenceOf?: (hostname: string) => Silence | undefined;
+  /** What is known about a silent host. Undefined: it has no volumes. */
+  readonly signsOf?: (hostname: string) => SignsOfLife | undefined;
   readonly nowMs: () => number;
+}
+
+export interface SignsOfLife {
+  /** The result of this agent's tests. */
+  readonly own: Absence | undefined;
+  /** The conclusion in the schedule. */
+  readonly concluded: Silence | undefined;
 }
 
 /** Enough for a returning node to find the others. */
@@ -89,10 +97,10 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
   if (member.liveness !== 'dead' && !accepted.includes('alive' satisfies Danger)) {
     return refused('alive', isAlive ? aliveText(hostname) : silentText(hostname), { silent: !isAlive, work });
   }
-  // Without a leader, the conclusion may be outdated.
-  const silence = cluster.electionView().leaderId === null ? undefined : options.silenceOf?.(hostname);
-  if (silence !== undefined && mayRun({ silence }) && !accepted.includes('alive' satisfies Danger)) {
-    const isOpen = silence.presence === undefined || silence.doubted !== undefined;
+  const signs = options.signsOf?.(hostname);
+  const verdict = signs === undefined ? 'off' : verdictOf(signs, cluster.electionView().leaderId !== null);
+  if (verdict !== 'off' && !accepted.includes('alive' satisfies Danger)) {
+    const isOpen = verdict === 'open';
     const text = isOpen
       ? `the hosts are testing whether ${hostname} still runs`
       : `${hostname} has volumes and still answers; only its agent is down. Start that agent, or switch the host off`;
@@ -128,6 +136,15 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
     needed: after.needed,
     ...(expectedPeers === null ? {} : { expectedPeers }),
   });
+}
+
+/** The own tests count too, because the leader concludes a moment later than gossip, and there may be no leader. */
+export function verdictOf({ own, concluded }: SignsOfLife, hasLeader: boolean): 'runs' | 'open' | 'off' {
+  if (own === 'serving' || own === 'running') return 'runs';
+  // Without a leader, the conclusion may be outdated.
+  if (hasLeader && concluded !== undefined && mayRun({ silence: concluded }))
+    return concluded.presence === undefined || concluded.doubted !== undefined ? 'open' : 'runs';
+  return own === 'untested' ? 'open' : 'off';
 }
 
 async function takeBack(options: RemovalOptions, name: string, accepted: readonly unknown[]): Promise<HttpReply> {
