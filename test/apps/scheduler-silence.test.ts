@@ -62,6 +62,15 @@ describe('a host whose agent is silent', { timeout: 60_000 }, () => {
     expect(states('web')).toEqual(['lost']);
   });
 
+  it('stays if its doors have answered, and the hosts then report no test', async () => {
+    const { shop, see, states } = await shopWithWitnesses();
+    await see({ presence: 'serving' });
+    await see(null);
+    shop.nowMs += 6_000;
+    await shop.round();
+    expect(states('web')).toEqual(['ready']);
+  });
+
   it('is not replaced by a new leader that has no facts yet', async () => {
     const { shop, see, states } = await shopWithWitnesses();
     const input = shop.input.bind(shop);

@@ -293,7 +293,7 @@ const volume = record<VolumeState>({
   ),
   formers: optional(table(oneOf('move', 'diverged'))),
   forks: optional(table(record<Fork>({ snapshot: text, at: number, up_to: optional(number) }))),
-  unstopped: optional(table(oneOf(true))),
+  unstopped: optional(table(mark)),
   moving: optional(
     record<MoveState>({
       token: text,

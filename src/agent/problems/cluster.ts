@@ -66,7 +66,7 @@ function agentDown(host: string, isServing: boolean, state: AppsState | null): D
         Object.entries(identities).flatMap(([volume, identity]) => (test(identity) ? `${name}/${volume}` : [])),
       )
       .join(', ');
-  const doubled = volumes(({ unstopped }) => unstopped?.[host] === true);
+  const doubled = volumes(({ unstopped }) => unstopped?.[host] !== undefined);
   if (doubled !== '')
     return {
       ...declared('agent-down', { hasSecondWriter: true }),

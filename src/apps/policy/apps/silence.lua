@@ -66,7 +66,10 @@ local function concluded(round, host, before)
     return { since = last.since, presence = best or last.presence or 'absent' }
   end
   local doubted = last.doubted or round.now
-  if (last.presence or not host.is_unheard) and round:reached(doubted + wait_ms) then return { since = last.since, presence = best or 'absent' } end
+  if (last.presence or not host.is_unheard) and round:reached(doubted + wait_ms) then
+    -- Without any report, nothing contradicts the last verdict.
+    return { since = last.since, presence = best or reported == 0 and last.presence or 'absent' }
+  end
   return { since = last.since, presence = last.presence, doubted = doubted }
 end
 

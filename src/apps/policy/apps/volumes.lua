@@ -75,7 +75,7 @@ function volumes.assign(round, app, name, host, claim, id)
     identity.forks, identity.unstopped = before.forks, before.unstopped
     if before.away and not before.lease and not before.lost and before.host ~= host.name then
       identity.unstopped = identity.unstopped or {}
-      identity.unstopped[before.host] = true
+      identity.unstopped[before.host] = round:mark()
     end
     for other in pairs(before.copies or {}) do
       identity.copies = identity.copies or {}
@@ -157,8 +157,11 @@ function volumes.observe(round, app)
     if not identity or identity.host ~= home then identity = volumes.assign(round, app, name, round:host(home), 'adopt') end
     judge(round, app, name, identity)
     local unstopped = {}
-    -- A host stops the program as soon as its agent has the schedule.
-    for host in pairs(identity.unstopped or {}) do unstopped[host] = round.state.hosts[host] and not round:host(host).alive or nil end
+    -- A host stops the program when its agent has the schedule. Its return in gossip does not prove that.
+    for host, mark in pairs(identity.unstopped or {}) do
+      local facts = round:host(host).alive and round:host(host).facts
+      unstopped[host] = round.state.hosts[host] and not (facts and facts.applied.doors >= mark.serial) and mark or nil
+    end
     identity.unstopped = next(unstopped) and unstopped or nil
   end
 end

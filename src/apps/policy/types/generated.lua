@@ -1101,8 +1101,8 @@
 ---@field formers? table<string, 'diverged'|'move'>
 --- For those of `formers` that were out of reach when the volume continued without them.
 ---@field forks? table<string, Fork>
---- By name: the lost hosts that had the volume without a lease. Their programs run until their agents return.
----@field unstopped? table<string, true>
+--- By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark.
+---@field unstopped? table<string, Mark>
 --- The move with its data that is under way.
 ---@field moving? MoveState
 --- Why the last move has failed.
