@@ -40,6 +40,17 @@ describe('the requests of a watch', () => {
     });
   });
 
+  it('are compared with that time also if the router has forgotten it during prepare', () => {
+    const watched = new WatchedRequests();
+    const preparing = watching(100_000);
+    Object.assign(preparing.apps.shop!.updates[0]!, { phase: 'prepare' });
+    watched.count(preparing, router, true, 100_000);
+    const forgetful = { requests: () => router.requests('shop', 'web', 0, 0) };
+    expect(watched.count(watching(900_000, 100_000), forgetful, true, 900_000)).toMatchObject({
+      'shop/web': { requests_before: 298 },
+    });
+  });
+
   it('begin again with the next watch', () => {
     const watched = new WatchedRequests();
     watched.count(watching(100_000), router, true, 104_000);

@@ -1,4 +1,5 @@
 import { type AppsState, appsOf } from '../model/state.ts';
+import type { Requests } from '../router/request-counts.ts';
 import type { Router } from '../router/start.ts';
 import type { AppFacts, RequestCounts } from './facts.ts';
 
@@ -15,10 +16,18 @@ interface Routed {
   readonly atMs: number;
 }
 
+interface Baseline {
+  /** The start of the update. */
+  readonly since: number;
+  readonly byProcess: ReadonlyMap<string, Requests | null>;
+}
+
 /** Counts the requests of each process whose update is being watched, before and since its start. */
 export class WatchedRequests {
   /** By app. Until the doors of this host lead to the new instances, its answers say nothing about them. */
   #routed: ReadonlyMap<string, Routed> = new Map();
+  /** By app. The router forgets these counts before a long `prepare` has ended. */
+  #baselines: ReadonlyMap<string, Baseline> = new Map();
 
   /** `hasDoors`: the door table of this state is in effect. */
   count(
@@ -29,19 +38,29 @@ export class WatchedRequests {
   ): AppFacts['requests'] {
     const found: Record<string, RequestCounts> = {};
     const routed = new Map<string, Routed>();
+    const baselines = new Map<string, Baseline>();
     for (const {
       name,
       updates: [update],
       processes,
     } of appsOf(state)) {
-      if (update?.phase !== 'watch') continue;
+      if (update?.phase === undefined) continue;
+      const kept = this.#baselines.get(name);
+      const count = (process: string) =>
+        [process, router.requests(name, process, update.since - beforeMs, update.since - gapMs)] as const;
+      const baseline =
+        kept?.since === update.since
+          ? kept
+          : { since: update.since, byProcess: new Map(Object.keys(processes).map(count)) };
+      baselines.set(name, baseline);
+      if (update.phase !== 'watch') continue;
       const [since, known] = [update.entered, this.#routed.get(name)];
       if (known?.since !== since && !hasDoors) continue;
       const atMs = known?.since === since ? known.atMs : Math.max(since, nowMs);
       routed.set(name, { since, atMs });
       for (const process of Object.keys(processes)) {
         const during = router.requests(name, process, atMs, nowMs);
-        const before = router.requests(name, process, update.since - beforeMs, Math.min(update.since, since - gapMs));
+        const before = baseline.byProcess.get(process);
         if (during === null) continue;
         found[`${name}/${process}`] = {
           since,
@@ -53,7 +72,7 @@ export class WatchedRequests {
         };
       }
     }
-    this.#routed = routed;
+    [this.#routed, this.#baselines] = [routed, baselines];
     return found;
   }
 }
