@@ -91,11 +91,11 @@ it('ends a refusal of ports only beyond the error of the sample', () => {
   expect([46, 43].map((count) => judge([[outward(chat), count]], before).length)).toEqual([1, 0]);
 });
 
-it('reports a lone sandbox, but does not refuse it', () => {
+it('refuses a lone sandbox for the table, which the router needs too, but not for ports', () => {
   const owners = { leases: leases.slice(0, 1), doors: [] };
   const found = crowdingsOf({ count: 230_000, max: 256_000, sample: [outward(chat)] }, owners, []);
-  expect(found.map(({ isRefused }) => isRefused)).toEqual([false, false]);
-  expect(messagesOf(found).join()).not.toContain('refused');
+  expect(found.map(({ isRefused }) => isRefused)).toEqual([true, false]);
+  expect(messagesOf(found.slice(1)).join()).not.toContain('refused');
 });
 
 it("enlarges the kernel's default table on a small host, and keeps the operator's", () => {

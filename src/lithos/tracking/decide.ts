@@ -42,13 +42,13 @@ export function crowdingsOf(table: Table, owners: Owners, before: readonly Crowd
     before.some(({ destination }) => (destination !== undefined) === isOfPorts)
       ? usual * relief[isOfPorts ? 'ports' : 'table']
       : usual;
-  const found = [
-    ...(table.count >= limit(table.max * fullShare, false) ? ofTable(table, sandboxes, owners.doors) : []),
-    ...ofPorts(table, sandboxes, limit(maxPorts, true)),
-  ];
-  // A refusal protects no other sandbox if there is none. The sample cannot tell, because it misses the quiet ones.
+  // Only containers need these ports, but the router and the agent need the table too. The sample cannot tell whether a
+  // sandbox is alone, because it misses the quiet ones.
   const isAlone = new Set(sandboxes.values()).size <= 1;
-  return isAlone ? found.map((each) => ({ ...each, isRefused: false })) : found;
+  return [
+    ...(table.count >= limit(table.max * fullShare, false) ? ofTable(table, sandboxes, owners.doors) : []),
+    ...ofPorts(table, sandboxes, limit(maxPorts, true)).map((each) => ({ ...each, isRefused: !isAlone })),
+  ];
 }
 
 function ofTable(table: Table, sandboxes: ReadonlyMap<string, string>, doors: Owners['doors']): readonly Crowding[] {
