@@ -180,6 +180,7 @@ describe('a new leader', () => {
     expect(test.ofType('start-round', test.wait(74_900))).toEqual([]);
     startOf(test, test.wait(100));
     expect(joined.ofType('start-round', joined.wait(80_000))).toEqual([]);
+    expect([test, joined].map((each) => each.state().sitsOutUntilMs !== null)).toEqual([false, true]);
   });
 });
 
@@ -705,6 +706,8 @@ describe('a leader that has lost its schedule', () => {
     joined.cluster(leader(1), [member(0, { trouble: 'schedule-lost' })]);
     expect(joined.wait(80_000)).toEqual([]);
     expect(() => parentsWith(stranded(), blank(ids[0]))).toThrow('0 rounds');
+    const alone = { nodes: { web4: { roles: { router: {} } } }, roles: { router: {} } };
+    expect(() => parentsWith(stranded(), scheduleOf(alone, wallStart - 5, ids[0]))).toThrow('0 rounds');
     // This one has come from a leader, so the cluster has had nothing else.
     expect(parentsWith(stranded(), blank(self))).toEqual([blank(self)]);
   });

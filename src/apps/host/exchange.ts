@@ -1,7 +1,7 @@
 import { errorText } from '../../base/error-text.ts';
 import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
-import type { PeerClient } from '../../http/peers/peer-http.ts';
+import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { HostFacts } from './facts.ts';
@@ -100,12 +100,17 @@ export class FactExchange {
     const { addr, version } = peers.members().find(({ id }) => id === leadership.leaderId) ?? {};
     if (addr === undefined || !can(levelOfVersion(version), 'apps')) return;
     this.#isSending = true;
-    const error = await http.postJson(addr, path, { id: peers.self.id, epoch, facts }, timeoutMs, 4096).then(
+    const failure = await http.postJson(addr, path, { id: peers.self.id, epoch, facts }, timeoutMs, 4096).then(
       () => null,
-      (cause: unknown) => `the leader at ${addr} cannot be reached: ${errorText(cause)}`,
+      (cause: Error) => cause,
     );
-    this.#options.onSent?.(leadership.leaderId, error);
-    const pauseMs = error === null ? repeatMs : retryMs;
+    // A refusal is an answer, and another leader would give the same.
+    const isReached = failure === null || (failure instanceof PeerError && failure.status !== null);
+    this.#options.onSent?.(
+      leadership.leaderId,
+      isReached ? null : `the leader at ${addr} cannot be reached: ${errorText(failure)}`,
+    );
+    const pauseMs = failure === null ? repeatMs : retryMs;
     this.#isSending = false;
     this.#sent = { key, untilMs: performance.now() + pauseMs };
     // A host at rest does not publish often enough to repeat a failed request.

@@ -1,6 +1,7 @@
 import type { Member } from '../ports.ts';
 import { readSchedule, type Schedule } from '../schedule/schedule.ts';
 import { knowsCluster } from './loss.ts';
+import { sitOut } from './stand.ts';
 import {
   askAnotherMs,
   type Effect,
@@ -86,7 +87,9 @@ export function gatherStep(before: State, phase: Gathering, env: Env): Step & { 
     return { state: { ...state, phase: { ...phase, found, fetches: [] } }, effects: [], finished: true };
   }
 
-  const asked = askHolders(state, phase, missing, have, env);
+  // The hosts that have the schedule can lead without fetching it.
+  const isStuck = waited >= gatherMaxMs && state.sitsOutUntilMs === null;
+  const asked = askHolders(isStuck ? sitOut(state, env) : state, phase, missing, have, env);
   return { ...asked, state: { ...asked.state, phase: { ...phase, found, fetches: asked.fetches } }, finished: false };
 }
 

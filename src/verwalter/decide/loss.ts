@@ -37,8 +37,10 @@ export function knowsCluster({ settings, lastKnown, members }: State, found: rea
   );
 }
 
+/** A host that was set up alone has its router. */
 function isBlank({ nodes, roles }: JsonObject): boolean {
-  return [nodes, roles].every((table) => isObject(table) && Object.keys(table).length === 0);
+  if (!isObject(nodes) || !isObject(roles)) return false;
+  return Object.keys(nodes).length <= 1 && Object.keys(roles).every((role) => role === 'router');
 }
 
 /** Whether this host leads, and neither it nor a host that it reaches has a schedule. */

@@ -38,7 +38,9 @@ export function watchOutage(state: State, env: Env): State {
   if (state.leadership.role === 'follower')
     return lastedMs < outageMs / 2 ? state : { ...state, formerOutageMs: env.nowMs };
   const isInherited = state.outageSinceMs - state.formerOutageMs < sameOutageMs;
-  return lastedMs < outageMs || isInherited || state.sitsOutUntilMs !== null ? state : sitOut(state, env);
+  if (lastedMs < outageMs || isInherited || state.sitsOutUntilMs !== null) return state;
+  // It is its own predecessor if no other host can lead.
+  return sitOut({ ...state, formerOutageMs: env.nowMs }, env);
 }
 
 function isOutage(state: State): boolean {
