@@ -51,8 +51,13 @@ describe('the limits of the router', () => {
   });
 
   it('give a lone app all that the apps share', () => {
-    const host = { processors: 2, memoryBytes: 1024 ** 3, sourcePorts: 28_232 };
+    const host = { processors: 2, memoryBytes: 2 * 1024 ** 3, sourcePorts: 28_232 };
     expect(routerLimits(host, 3, 1)).toMatchObject({ app: 19_712, shared: 19_712, reserve: 336 });
+  });
+
+  it('keep idle streams within half of the memory', () => {
+    const { shared, workers, reserve } = limitsOf(2, 1, 4);
+    expect((shared + 4 * workers * reserve) * 24 * 1024).toBeLessThanOrEqual(1024 ** 3 / 2);
   });
 
   it('are lower on a host with little memory or few source ports', () => {

@@ -62,7 +62,8 @@ export function routerLimits(
   const ofOne = Math.min(wanted, 2 * perAddress, maxLimit);
   // A worker has too few files for the requests of a processor and the reserves, and a reload can only add workers.
   const workers = Math.max(processors, Math.ceil(Math.round(ofOne / appPart) / (maxConnections / 2)));
-  const capacity = Math.min((workers * maxConnections) / 2, wanted / appPart);
+  // The router has no memory limit. With this one, idle streams in all limits and reserves take half of the memory.
+  const capacity = Math.min((workers * maxConnections) / 2, wanted / appPart, (memoryBytes * 3) / 4 / requestBytes);
   const shared = Math.min((capacity * 11) / 16, maxLimit);
   const ofApp = apps <= 1 ? shared : ofOne;
   const reserve = Math.min(((capacity * 7) / 8 - shared) / Math.max(doors, minDoors), perAddress);
