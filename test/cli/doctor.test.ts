@@ -71,10 +71,11 @@ describe('a service', () => {
     });
   });
 
-  it('that is enabled and stopped is a problem, unless the other agent runs', () => {
+  it('that is enabled and stopped is a problem, unless the other agent is enabled and runs', () => {
     const its = { LoadState: 'loaded', ActiveState: 'inactive', SubState: 'dead', UnitFileState: 'enabled' };
     expect(service(unit, its)).toMatchObject({ available: false, required: true, fix: `systemctl start ${unit}` });
-    expect(service(unit, its, { Id: 'cantal-agent.service', ActiveState: 'active' }).available).toBe(true);
+    const beside = (UnitFileState: string) => service(unit, its, { ActiveState: 'active', UnitFileState }).available;
+    expect([beside('enabled'), beside('disabled')]).toEqual([true, false]);
   });
 
   it('whose start would stop the agent of the cluster gets no advice to start it', () => {

@@ -174,7 +174,8 @@ export function service(unit: string, its: Properties, rival: Properties = {}): 
   }
   if (ActiveState === 'active') return { feature, available: true, detail: `runs, ${UnitFileState} at boot` };
   const isEnabled = UnitFileState === 'enabled';
-  if (rival.ActiveState === 'active' || (rival.UnitFileState === 'enabled' && !isEnabled))
+  const [isRivalEnabled, isRivalActive] = [rival.UnitFileState === 'enabled', rival.ActiveState === 'active'];
+  if (isEnabled ? isRivalEnabled && isRivalActive : isRivalEnabled || isRivalActive)
     return { feature, available: true, detail: `does not run (${ActiveState}); this host uses ${rival.Id} instead` };
   if (isEnabled && ActiveState === 'inactive') {
     const detail = `${unit} is enabled, but has been stopped`;
