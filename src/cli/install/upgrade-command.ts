@@ -30,7 +30,7 @@ export function upgradeCommand(): Command {
     );
   return withNotes(command, {
     text: [
-      'Installs the newest of the packages that it finds. Containers keep running, and the leader comes last. Hosts that have the version are skipped, so the same command continues an upgrade that has stopped.',
+      'Installs the newest of the packages that it finds. The leader comes last. Containers keep running, but a leader older than 0.4.0 replaces those of a host whose agent restarts slowly. Hosts that have the version are skipped, so the same command continues an upgrade that has stopped.',
       packageNote,
     ],
     exitStatus: [

@@ -1,4 +1,5 @@
 // Decides which hosts `stellwerk upgrade` changes, and in which order.
+import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import {
   compareVersions,
   missingPackageText,
@@ -9,6 +10,7 @@ import {
 } from './packages.ts';
 import { type NamedHost, Refusal, refuseIfAny } from './refusals.ts';
 import type { Seen } from './setup-plan.ts';
+import type { ClusterStatus } from './status.ts';
 
 export interface Step<Host> {
   readonly host: Host;
@@ -91,4 +93,11 @@ export function stopLines({ version, changed, left }: Stop): readonly string[] {
       ? []
       : [`To go back: stellwerk upgrade --downgrade --package PACKAGE_OF_${back[0].from} ${targets}`]),
   ];
+}
+
+/** An older leader takes the restart of an agent for the loss of its host, and nothing can tell it to wait. */
+export function leaderNote({ leader, nodes }: Pick<ClusterStatus, 'leader' | 'nodes'>): string | null {
+  const version = nodes.find(({ hostname }) => hostname === leader)?.version ?? undefined;
+  if (nodes.length < 2 || can(levelOfVersion(version), 'sightings')) return null;
+  return `note: the leader has version ${version}. If a busy host needs more than about 6 s to restart its agent, that leader replaces its instances.`;
 }

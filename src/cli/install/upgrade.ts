@@ -10,7 +10,7 @@ import { print, type Say, sayer } from './report.ts';
 import { chooseSource } from './sources/choose.ts';
 import { type Contents, keptBuildNotes, readPackages } from './sources/source.ts';
 import { otherMembers } from './status.ts';
-import { nextStep, planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
+import { leaderNote, nextStep, planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
 import { acceptedFaults, faultsOn, firstStatus, untilHealthy } from './watch.ts';
 
 export interface UpgradeOptions extends PackageOption {
@@ -34,6 +34,9 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
     const { version, steps } = planUpgrade(seen, source.list(), options.downgrade);
     for (const host of hosts.filter((each) => !steps.some((step) => step.host === each)))
       sayer(host, hosts)(`has ${version} already`);
+    const cluster = seen.find(({ host, status }) => isMember(host) && status !== null)?.status;
+    const note = cluster && steps.length > 0 ? leaderNote(cluster) : null;
+    if (note !== null) print(note);
     // A build or download can take minutes, so the check of the cluster follows it.
     const contents = await readPackages(source, steps);
     // Going back is the cure for errors, and so is the completion of a host.
@@ -45,7 +48,6 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
     });
     await upgradeAll(steps, { hosts, version, known, options, contents });
     const names = hosts.map(({ hostname }) => hostname);
-    const cluster = seen.find(({ host, status }) => isMember(host) && status !== null)?.status;
     const others = cluster ? otherMembers(cluster, names) : [];
     const list = others.map((node) => `${node.hostname} (${node.version ?? 'does not answer'})`).join(', ');
     print(

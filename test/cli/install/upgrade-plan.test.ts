@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Fault, faultsOf, lastingFaults, newFaults } from '../../../src/cli/install/health.ts';
 import { compareVersions } from '../../../src/cli/install/packages.ts';
 import type { ClusterStatus } from '../../../src/cli/install/status.ts';
-import { nextStep, planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';
+import { leaderNote, nextStep, planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';
 import { clusterAt, fresh, member, packagesOf } from './hosts.ts';
 
 const packages = packagesOf('stellwerk_0.2.0-1_amd64.deb', 'stellwerk_0.4.0-1_amd64.deb');
@@ -105,4 +105,20 @@ describe('the health of a cluster', () => {
     const lasting = await lastingFaults(look, { watchMs: 3000, deadlineMs: 8000 }, clock);
     expect([lasting.length, now]).toEqual([count, seconds]);
   });
+});
+
+it('warns of a leader that replaces the instances of a slow host', () => {
+  const noteFor = (leader: string, ...versions: readonly string[]) =>
+    leaderNote({
+      leader,
+      nodes: versions.map((version, index) => ({
+        hostname: `web${index + 1}`,
+        addr: '',
+        liveness: 'alive',
+        reachable: true,
+        version,
+      })),
+    });
+  expect(noteFor('web1', '0.3.0', '0.4.0')).toContain('the leader has version 0.3.0');
+  expect([noteFor('web2', '0.3.0', '0.4.0'), noteFor('web1', '0.3.0')]).toEqual([null, null]);
 });
