@@ -46,8 +46,13 @@ export class SoakHost {
     return join(this.#folder, 'root', path);
   }
 
+  /** Where the pool is mounted in the host. Unlike a path through /proc, this one has a real path on this machine. */
+  get mountPoint(): string {
+    return join(this.#folder, 'data/stellwerk/volumes');
+  }
+
   get poolFile(): string {
-    return join(this.#folder, 'data/stellwerk/volumes.pool/btrfs.img');
+    return `${this.mountPoint}.pool/btrfs.img`;
   }
 
   run(script: string, input = ''): Promise<Said> {

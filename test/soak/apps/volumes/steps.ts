@@ -135,7 +135,8 @@ async function flip(operator: Operator, { database: app, pick }: Step): Promise<
   const [file, word] = [join(volumesFolder, app, 'data/lines'), `line-${Date.now()}`];
   writeFileSync((await operator.database(app)).home.path(file), numberedLines(word));
   const to = await copied(operator, app);
-  flipBit(to.path(volumesFolder), `${word}-${1000 + Math.floor(pick * 4000)}`);
+  await to.must(`sync -f ${volumesFolder}`);
+  flipBit(to.mountPoint, `${word}-${1000 + Math.floor(pick * 4000)}`);
   await moveTo(operator, app, to);
   if (readFileSync(to.path(file), 'utf8') !== numberedLines(word)) throw new Error(`${file} has changed`);
   return `in the copy of ${app} on ${to.label}`;
