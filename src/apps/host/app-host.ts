@@ -20,7 +20,7 @@ import { dueConfirmation } from './confirmation.ts';
 import type { AppFacts } from './facts.ts';
 import { Feedback } from './feedback/feedback.ts';
 import { imageFacts } from './images.ts';
-import { Instances } from './instances.ts';
+import { Instances, knowsInstances } from './instances.ts';
 import { LocalSchedule } from './local-schedule.ts';
 import { type MeasurementOptions, Measurements } from './measurements.ts';
 import { pauseMs } from './pacing.ts';
@@ -104,8 +104,10 @@ export class AppHost {
       ? await this.#volumes.pass(tree(), { state: confirmed, hostId: peers.self.id, hash, status, nowMs })
       : undefined;
     const renderErrors = new Map(isRendered ? roles.map(({ role, error }) => [role, error]) : []);
-    const instances = status && this.#instances.facts(locals, status, renderErrors, nowMs);
-    const untold = instances && (await this.#instances.tellReadiness(instances, locals, status).catch(errorText));
+    const isKnown = status !== null && knowsInstances(state, status.containers);
+    const instances = isKnown ? this.#instances.facts(locals, status, renderErrors, nowMs) : null;
+    const untold =
+      instances && status && (await this.#instances.tellReadiness(instances, locals, status).catch(errorText));
     this.problems = [
       ...[status && problem, unconfirmed, uncleaned, untold, status?.tunnel?.problem],
       ...(volumes?.problems ?? []),

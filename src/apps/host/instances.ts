@@ -3,7 +3,8 @@ import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import { tcpExchanges } from '../../native/exchanges.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
-import { sandboxOf } from '../model/names.ts';
+import { appOfSandbox, sandboxOf } from '../model/names.ts';
+import type { AppsState } from '../model/state.ts';
 import { Checker } from './checker.ts';
 import { checkMetrics, containerFacts, type LocalInstance, tendDoors } from './containers.ts';
 import type { InstanceFacts } from './facts.ts';
@@ -15,6 +16,11 @@ export interface TreeAnswer {
   readonly status: TreeStatus | null;
   /** Why the host cannot start apps. */
   readonly problem: string | undefined;
+}
+
+/** False while apps run here without a schedule. An empty report would tell the leader that none of them is ready. */
+export function knowsInstances(state: AppsState | null, containers: readonly { readonly sandbox: string }[]): boolean {
+  return state !== null || containers.every(({ sandbox }) => appOfSandbox(sandbox) === null);
 }
 
 /** Checks the instances of this host, and tells the tree which of them get requests. */
