@@ -90,6 +90,26 @@ describe('a rise of errors', () => {
     expect([measure(30, 30, 9), measure(1, 30, 11)]).toEqual([undefined, undefined]);
   });
 
+  it('does not count while an agent is silent, or from before the restart of the own one', async () => {
+    const shop = await shopWith(web('a', {}));
+    await shop.deploy(web('b', {}));
+    const { nowMs, state } = shop;
+    const count = (_app: string, _process: string, fromMs: number) => ({
+      requests: 100,
+      errors: fromMs < nowMs - 200_000 ? 0 : 50,
+      timeouts: 0,
+      accepted: 0,
+      refused: 0,
+    });
+    const hasRisen = (rises: Rises, seconds: number, hosts = state.hosts) =>
+      rises.measure({ ...state, hosts }, count, nowMs + seconds * 1000) !== undefined;
+    const restarted = new Rises(nowMs + 60_000);
+    expect([hasRisen(new Rises(), 70), hasRisen(restarted, 70), hasRisen(restarted, 100)]).toEqual([true, false, true]);
+    const { host } = Object.values(state.apps.shop!.instances)[0]!;
+    const silent = { ...state.hosts[host]!, silence: { since: nowMs, presence: 'serving' as const } };
+    expect(hasRisen(new Rises(), 70, { ...state.hosts, [host]: silent })).toBe(false);
+  });
+
   it('may come from a broken path until the routers have forgotten its errors', async () => {
     const shop = await shopWith(web('a', {}));
     await shop.deploy(web('b', {}));

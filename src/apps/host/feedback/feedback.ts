@@ -8,7 +8,7 @@ import { Sampler } from './sampler.ts';
 export class Feedback {
   readonly #router: Pick<Router, 'requests' | 'takeAnswers' | 'sample'>;
   readonly #sampler = new Sampler();
-  readonly #rises = new Rises();
+  readonly #rises = new Rises(Date.now());
   /** The sampler needs other doors than those that `follow` has returned. */
   needsDoors = false;
   facts: Pick<AppFacts, 'comparisons' | 'rises' | 'cut_off'> = {};

@@ -20,6 +20,12 @@ export class Rises {
 
   /** By app with a recent update: until when other routers may count the errors of a broken path of this host. */
   #cutOffUntil = new Map<string, number>();
+  readonly #startMs: number;
+
+  /** `startMs`: since when this agent knows of interruptions. The log of the router goes further back. */
+  constructor(startMs = 0) {
+    this.#startMs = startMs;
+  }
 
   /** Other routers cannot see that an instance here lacks its database, so the scheduler has to know. */
   cutOff(): Readonly<Record<string, true>> | undefined {
@@ -41,9 +47,10 @@ export class Rises {
     for (const [name, untilMs] of this.#stoppedUntil) if (untilMs < nowMs - recentMs) this.#stoppedUntil.delete(name);
     for (const app of appsOf(state)) {
       if (isInterrupted(app, state?.hosts ?? {})) this.#stoppedUntil.set(app.name, nowMs + restartMs);
-      const fromMs = Math.max(nowMs - recentMs, this.#stoppedUntil.get(app.name) ?? 0);
       const [update] = app.updates;
       if (!update?.careful || update.from === undefined || update.failure) continue;
+      const knownMs = update.since < this.#startMs ? this.#startMs + restartMs : 0;
+      const fromMs = Math.max(nowMs - recentMs, knownMs, this.#stoppedUntil.get(app.name) ?? 0);
       const isReported = app.regression?.update === update.id;
       if (!isReported && update.outcome !== 'running' && nowMs > update.entered + watchedMs) continue;
       const untilMs = isCutOff(app) ? nowMs + restartMs + recentMs : (wasCutOff.get(app.name) ?? 0);
@@ -76,7 +83,10 @@ function isInterrupted(app: AppState, hosts: AppsState['hosts']): boolean {
     used
       .flatMap((name) => identityOf(app, name) ?? [])
       .some(({ lost, away, claim, moving }) => lost || away || claim === 'promote' || moving?.phase === 'stop') ||
-    Object.values(instances).some(({ lost, leaving, host }) => (lost && !leaving) || hosts[host]?.shutting_down)
+    Object.values(instances).some(
+      // A host without its agent reports no broken path, and may have rebooted.
+      ({ lost, leaving, host }) => (!leaving && (lost || hosts[host]?.silence)) || hosts[host]?.shutting_down,
+    )
   );
 }
 
