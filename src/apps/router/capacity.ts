@@ -33,7 +33,8 @@ const maxConnections = (openFiles * 7) / 8;
 const appRequests = 8_192;
 /** One of several apps may take this part of the capacity. */
 const appPart = 4 / 7;
-/** An idle stream without TLS takes 24 KiB, including the kernel's share. */
+/** Without TLS, and including the kernel's share. */
+const idleStreamBytes = 24 * 1024;
 const requestBytes = 32 * 1024;
 /** nginx counts in 16 bits. */
 const maxLimit = 65_535;
@@ -62,11 +63,12 @@ export function routerLimits(
   const ofOne = Math.min(wanted, 2 * perAddress, maxLimit);
   // A worker has too few files for the requests of a processor and the reserves, and a reload can only add workers.
   const workers = Math.max(processors, Math.ceil(Math.round(ofOne / appPart) / (maxConnections / 2)));
-  // The router has no memory limit. With this one, idle streams in all limits and reserves take half of the memory.
-  const capacity = Math.min((workers * maxConnections) / 2, wanted / appPart, (memoryBytes * 3) / 4 / requestBytes);
+  const capacity = Math.min((workers * maxConnections) / 2, wanted / appPart);
   const shared = Math.min((capacity * 11) / 16, maxLimit);
   const ofApp = apps <= 1 ? shared : ofOne;
-  const reserve = Math.min(((capacity * 7) / 8 - shared) / Math.max(doors, minDoors), perAddress);
+  // The router has no memory limit, so the kernel would kill other programs first.
+  const withReserves = Math.min((capacity * 7) / 8, memoryBytes / 2 / idleStreamBytes);
+  const reserve = Math.min((withReserves - shared) / Math.max(doors, minDoors), perAddress);
   const ofWorker = Math.max(minReserve, Math.floor(reserve / workers));
   return {
     workers,
