@@ -180,7 +180,16 @@ describe('a new leader', () => {
     expect(test.ofType('start-round', test.wait(74_900))).toEqual([]);
     startOf(test, test.wait(100));
     expect(joined.ofType('start-round', joined.wait(80_000))).toEqual([]);
-    expect([test, joined].map((each) => each.state().sitsOutUntilMs !== null)).toEqual([false, true]);
+  });
+
+  it('gives way to the holder of the only schedule if it cannot fetch that', () => {
+    const test = node();
+    const holders = [member(0, { schedule: stampOf(scheduleOf({ b: 1 }, 20, ids[1])) })];
+    const [fetch] = test.ofType('fetch', test.cluster(leader(1), holders));
+    test.wait(80_000);
+    expect(test.state().sitsOutUntilMs).toBeNull();
+    test.send({ kind: 'fetch-failed', request: fetch?.request ?? 0, error: 'no answer' });
+    expect(test.state().sitsOutUntilMs).not.toBeNull();
   });
 });
 

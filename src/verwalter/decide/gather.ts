@@ -88,7 +88,8 @@ export function gatherStep(before: State, phase: Gathering, env: Env): Step & { 
   }
 
   // The hosts that have the schedule can lead without fetching it.
-  const isStuck = waited >= gatherMaxMs && state.sitsOutUntilMs === null;
+  const hasFailed = missing.some(([, addresses]) => addresses.every((addr) => addr in phase.resting));
+  const isStuck = waited >= gatherMaxMs && hasFailed && state.sitsOutUntilMs === null;
   const asked = askHolders(isStuck ? sitOut(state, env) : state, phase, missing, have, env);
   return { ...asked, state: { ...asked.state, phase: { ...phase, found, fetches: asked.fetches } }, finished: false };
 }
