@@ -28,6 +28,8 @@ interface Answer {
   readonly expectedPeers?: number;
   readonly error?: string;
   readonly danger?: Danger;
+  /** The removed host has volumes, and still answers. */
+  readonly isRunning?: true;
   readonly silent?: boolean;
 }
 
@@ -89,7 +91,7 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   }
   const answer = reply.value as Answer;
   if (answer?.danger === undefined) {
-    const runsOn = mayRun(state?.hosts[answer?.removed?.hostname ?? '']) ? [runsOnText] : [];
+    const runsOn = answer?.isRunning || mayRun(state?.hosts[answer?.removed?.hostname ?? '']) ? [runsOnText] : [];
     print(answer, ...doneText(node, accepted(reply) as Answer), ...runsOn, ...ways('removed'));
     return exits.fine;
   }
