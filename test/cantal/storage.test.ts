@@ -8,6 +8,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
@@ -17,15 +18,37 @@ import { setImmediate as immediate, setTimeout as sleep } from 'node:timers/prom
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { startJournal } from '../../src/cantal/journal.ts';
 import { restoreHistory, type StorageOptions, startStorage } from '../../src/cantal/storage.ts';
-import { createScanner, type Scanner } from '../../src/native/scanner.ts';
+import { type Scanner, type ScannerOptions, createScanner as scannerOf } from '../../src/native/scanner.ts';
 import { skipped } from '../support/skipped.ts';
 import { until } from '../support/until.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
+
+// A scanner keeps several files open for each process and cgroup, and a test has up to ten scanners. So they see the
+// machine without these, whose numbers depend on the other tests.
+const procRoot = mkdtempSync(join(tmpdir(), 'proc-'));
+for (const name of readdirSync('/proc'))
+  if (!/^\d+$/.test(name)) symlinkSync(join('/proc', name), join(procRoot, name));
+const sysRoot = mkdtempSync(join(tmpdir(), 'sys-'));
+afterAll(() => {
+  for (const root of [procRoot, sysRoot]) rmSync(root, { recursive: true });
+});
+
+/** Such scans take less than a millisecond. Without a pause, their time stamps would run ahead of the clock. */
+function createScanner(more: Partial<ScannerOptions> = {}): Scanner {
+  const scanner = scannerOf({ procRoot, sysRoot, ...more });
+  const scanOnce = scanner.scanOnce.bind(scanner);
+  return Object.defineProperty(scanner, 'scanOnce', {
+    value() {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+      return scanOnce();
+    },
+  });
+}
 
 const hour = 3_600_000;
 let folder = '';
