@@ -35,6 +35,7 @@ const appRequests = 8_192;
 const appPart = 4 / 7;
 /** Without TLS, and including the kernel's share. */
 const idleStreamBytes = 24 * 1024;
+/** The memory that the limit of an app allows for each request. */
 const requestBytes = 32 * 1024;
 /** nginx counts in 16 bits. */
 const maxLimit = 65_535;

@@ -42,12 +42,9 @@ export function crowdingsOf(table: Table, owners: Owners, before: readonly Crowd
     before.some(({ destination }) => (destination !== undefined) === isOfPorts)
       ? usual * relief[isOfPorts ? 'ports' : 'table']
       : usual;
-  // Only containers need these ports, but the router and the agent need the table too. The sample cannot tell whether a
-  // sandbox is alone, because it misses the quiet ones.
-  const isAlone = new Set(sandboxes.values()).size <= 1;
   return [
     ...(table.count >= limit(table.max * fullShare, false) ? ofTable(table, sandboxes, owners.doors) : []),
-    ...ofPorts(table, sandboxes, limit(maxPorts, true)).map((each) => ({ ...each, isRefused: !isAlone })),
+    ...ofPorts(table, sandboxes, limit(maxPorts, true)),
   ];
 }
 
@@ -72,6 +69,9 @@ function ofTable(table: Table, sandboxes: ReadonlyMap<string, string>, doors: Ow
 
 /** The ports of a door are those of its own sandbox. The kernel can reuse the port of a closed connection. */
 function ofPorts(table: Table, sandboxes: ReadonlyMap<string, string>, limit: number): readonly Crowding[] {
+  // Only containers need these ports, whereas the router and the agent need the table too. The sample cannot tell whether
+  // a sandbox is alone, because it misses the quiet ones.
+  const isRefused = new Set(sandboxes.values()).size > 1;
   const leaving = table.sample.flatMap((flow) =>
     flow?.isMasqueraded && !flow.isClosed && !contains(containerNetwork, flow.asked.host) ? flow : [],
   );
@@ -81,7 +81,7 @@ function ofPorts(table: Table, sandboxes: ReadonlyMap<string, string>, limit: nu
     const all = estimates(table, flows, (flow) => sandboxes.get(flow.source) ?? null);
     return all
       .filter(({ sandbox, connections }) => sandbox !== null && 2 * connections >= (all[0]?.connections ?? 0))
-      .map((each) => ({ ...each, available: sourcePorts, destination: first.asked, isRefused: true }));
+      .map((each) => ({ ...each, available: sourcePorts, destination: first.asked, isRefused }));
   });
 }
 

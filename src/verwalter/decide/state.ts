@@ -160,7 +160,7 @@ export interface State {
   readonly sitsOutUntilMs: number | null;
   /** Since when a majority of the hosts cannot reach the present leader. */
   readonly outageSinceMs: number | null;
-  /** When this node last followed a leader during a long outage. */
+  /** When this node last followed a leader during a long outage, or stepped down because of one. */
   readonly formerOutageMs: number;
   /** Timestamp of the first stamp with this hash. An unchanged schedule gets a new stamp in each round. */
   readonly heldSince: number;
