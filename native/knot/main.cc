@@ -2,6 +2,7 @@
 // knot --exec FILE PID START-TIME: runs a further program in the container of that plan and that knot (session.hpp).
 #include "base/failure_text.hpp"
 #include "base/fd.hpp"
+#include "container/isolation/apparmor.hpp"
 #include "knot/memory_copy.hpp"
 #include "knot/plan.hpp"
 #include "knot/session.hpp"
@@ -92,6 +93,7 @@ int main(int count, char** words) {
   fillStandardStreams();
   signal(SIGHUP, SIG_IGN);
   signal(SIGPIPE, SIG_IGN);
+  stellwerk::leaveHostProfiles();
   if (executes) {
     return execute(words);
   }

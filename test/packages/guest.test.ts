@@ -17,12 +17,36 @@ const timeoutMs = 3 * guestTimeoutMs;
 const guestAddress = '10.78.0.2';
 
 const manifest = `image: ./image
-port: 8080
 memory: 64Mi
-volumes: { /data: data }
 place: { labels: { kernel: stock } }
 update: { watch: 0s }
+processes:
+  web: { port: 8080, volumes: { /data: data } }
+  # A second process gives the app a dnsmasq.
+  idle: { run: exec /bin/busybox sleep 86400, http: none }
 `;
+/** Like Ubuntu's profiles, each allows only what the program needs on a host. */
+const profiles = `include <tunables/global>
+profile wg /usr/bin/wg {
+  include <abstractions/base>
+  include <abstractions/nameservice>
+  capability net_admin,
+  capability net_bind_service,
+  network,
+  /usr/bin/wg mr,
+  /etc/wireguard/{,**} rw,
+}
+profile dnsmasq /usr/sbin/dnsmasq {
+  include <abstractions/base>
+  /usr/sbin/dnsmasq mr,
+}
+profile busybox /{,usr/}bin/busybox {
+  /{,usr/}bin/busybox mr,
+}
+`;
+const enforce = `set -e
+cat > /etc/apparmor.d/of-the-host; apparmor_parser --replace /etc/apparmor.d/of-the-host
+echo kernel.apparmor_restrict_unprivileged_unconfined=1 > /etc/sysctl.d/ubuntu.conf; sysctl -p /etc/sysctl.d/ubuntu.conf`;
 const bootId = '/proc/sys/kernel/random/boot_id';
 const install = 'DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /root/stellwerk.deb';
 const curl = (url: string): string => `curl -sSf -m 60 -H 'Host: shop.apps.test' ${url}`;
@@ -67,7 +91,8 @@ describe.skipIf(longOnly(title) || skipped(reason === null, title, reason ?? '')
 
   async function expectClosedDoor(): Promise<void> {
     const table: DoorTable = JSON.parse(readFileSync(join(web1.root, 'run/lithos/doors.json'), 'utf8')).table;
-    const atDoor = (address: string | undefined): string => curl(`http://${address}:${table.doors[0]?.port}/rows`);
+    const port = table.doors.find(({ name }) => name === 'web')?.port;
+    const atDoor = (address: string | undefined): string => curl(`http://${address}:${port}/rows`);
     expect(await onWeb1(atDoor(table.tunnel?.peers[0]?.address))).toBe('saved\n');
     // 7 is a refused connection.
     await web1.until(`${atDoor(guestAddress)}; [ $? = 7 ]`);
@@ -78,7 +103,18 @@ describe.skipIf(longOnly(title) || skipped(reason === null, title, reason ?? '')
     for (const line of ['container', 'connection', 'memoryLimit', 'tunnel'])
       expect(report).toMatch(new RegExp(`^yes +${line} `, 'm'));
     expect(await guest.must('systemctl --failed --no-legend')).toBe('');
-    expect(await guest.must('journalctl --boot --quiet | grep apparmor=.DENIED || true')).toBe('');
+    expect(report).toMatch(/^yes +sshLogin .*has reached the agent/m);
+    // The tree learns from this denial where wg may read.
+    const denials = 'journalctl --boot --quiet | grep apparmor=.DENIED | grep -v /run/lithos/tunnel.conf || true';
+    expect(await guest.must(denials)).toBe('');
+  }
+
+  async function expectNoProfileInContainers(): Promise<void> {
+    for (const program of ['httpd', 'dnsmasq'])
+      expect(await guest.must(`cat /proc/$(pgrep -o ${program})/attr/current`)).toBe(':stellwerk:unconfined\n');
+    expect(await onWeb1('stellwerk exec shop/web /bin/cat /proc/self/attr/current')).toBe('unconfined\n');
+    expect(await onWeb1('stellwerk exec shop/web /bin/busybox nslookup -type=a idle. 127.0.0.11')).toMatch(/^Name:/m);
+    expect(await guest.must('ls /sys/kernel/security/apparmor/policy/namespaces/stellwerk/namespaces')).toBe('');
   }
 
   beforeAll(async () => {
@@ -91,6 +127,7 @@ describe.skipIf(longOnly(title) || skipped(reason === null, title, reason ?? '')
     web1.copyIn(debianPackage(), '/root/stellwerk.deb');
     await guest.copyIn(debianPackage(), '/root/stellwerk.deb');
     await Promise.all([onWeb1(install), guest.must(install)]);
+    await guest.must(enforce, { input: profiles });
     await nameMachine(web1, 'web1', ['web1', 'guest']);
     writeProject(join(web1.root, 'srv', 'shop'), join(web1.root, 'bin', 'busybox'));
   }, timeoutMs);
@@ -129,6 +166,8 @@ describe.skipIf(longOnly(title) || skipped(reason === null, title, reason ?? '')
 
   it('refuses connections to the door at its plain address', expectClosedDoor);
 
+  it('attaches no profile of the host to a program in a container', expectNoProfileInContainers);
+
   it('passes doctor, without a failed unit or a denial by AppArmor', expectHealthy);
 
   it('keeps the data and the tunnel across a reboot', async () => {
@@ -139,6 +178,13 @@ describe.skipIf(longOnly(title) || skipped(reason === null, title, reason ?? '')
     expect(await onWeb1(fromRouter('rows'))).toBe('saved\n');
     await expectKernelTunnel();
     await expectClosedDoor();
+    await expectNoProfileInContainers();
     await expectHealthy();
+  });
+
+  it('does attach the profile to the same program if the host starts it', async () => {
+    const inside = 'nsenter --target $(pgrep -o httpd) --mount --root --wd /bin/cat /data/rows';
+    expect((await guest.run(inside)).output).toContain('Permission denied');
+    await guest.until('journalctl --boot --quiet | grep "apparmor=.DENIED.*profile=.busybox"');
   });
 });

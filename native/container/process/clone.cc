@@ -1,6 +1,7 @@
 #include "container/process/clone.hpp"
 
 #include "base/fd.hpp"
+#include "container/isolation/apparmor.hpp"
 #include "container/isolation/identity.hpp"
 #include "container/kernel.hpp"
 
@@ -70,6 +71,10 @@ Result<Done> writeMaps(pid_t child, const Maps& maps) noexcept {
 }
 
 Report goBetween(const Spec& spec, const Maps& maps, ChildTask task) noexcept {
+  // For containers without a knot, such as that of dnsmasq.
+  if (!spec.root.empty()) {
+    leaveHostProfiles();
+  }
   if (auto done = enter(spec.join); !done) {
     return {.child = -1, .failed = true, .failure = done.failure()};
   }
