@@ -1,8 +1,10 @@
 // Node.js servers. site.ts has the projects that only build static files.
-import { existing, type Files } from './files.ts';
+import { manifestFile } from '../manifest/manifest.ts';
+import { codeOf, existing, type Files } from './files.ts';
 import { configOf, dependsOn, type NodePackages, nodePackages } from './node-packages.ts';
+import { prismaOf } from './prisma.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
-import { aptInstall, cachedRun, cmd, type Recipe, storageNotes } from './recipe.ts';
+import { cachedRun, cmd, type Lines, type Recipe, storageNotes } from './recipe.ts';
 import { site } from './site.ts';
 
 /** Servers for development and previews, and servers of static files. */
@@ -19,6 +21,7 @@ const frameworks = [
 ] as const;
 
 const standalone = '.next/standalone';
+const movedServer = 'next-server.js';
 
 export function node(files: Files, procfile: Procfile): Recipe | null {
   if (!files.has('package.json')) return null;
@@ -53,15 +56,20 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
   const isMoved = /\b(?:distDir|outputFileTracingRoot)\b/.test(config);
   const isStandalone =
     isNext && json.scripts?.build !== undefined && /\boutput:\s*["']standalone["']/.test(config) && !isMoved;
-  const start = isStandalone && given === 'next start' ? `node ${standalone}/server.js` : given;
-  // Prisma's engines load OpenSSL, and do not use the certificates that Node.js contains.
-  const libraries = dependsOn(packages, 'prisma', '@prisma/client') && aptInstall(['ca-certificates openssl']);
-  const commands = [start, procfile.release, ...procfile.processes.values()].join(' ');
+  const isMovedUp = isStandalone && given === 'next start';
+  const start = isMovedUp ? `node ${movedServer}` : given;
+  const ofManifest = codeOf(files, manifestFile).match(/(?<=\b(?:prepare|run|command):).*/g) ?? [];
+  const others = [...procfile.processes].flatMap(([name, line]) => (name === 'web' ? [] : [line]));
+  const further = [procfile.release ?? [], others, ofManifest].flat();
+  const commands = [start, ...further].join(' ');
   const scripts = Object.entries(json.scripts ?? {}).filter(([name]) => commands.split(' ').includes(name));
   const used = [commands, ...scripts.map(([, script]) => script)].join(' ');
+  const prisma = prismaOf(files, packages, used);
+  const hasOnlyServer = isMovedUp && further.length === 0 && prisma === undefined;
   const needsDevelopmentPackages =
     // Next.js loads TypeScript to read such a config.
     files.has('next.config.ts') ||
+    prisma?.hasMigrations ||
     Object.keys(json.devDependencies ?? {}).some((name) =>
       used.split(/[\s=/]/).includes(name.replace(/^@nestjs\/cli$/, 'nest').replace(/-cli$/, '')),
     );
@@ -72,18 +80,22 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
     title: `${title} with ${manager}`,
     dockerfile: [
       `FROM ${packages.image} AS build`,
-      libraries,
+      ...(prisma?.libraries ?? []),
+      ...(prisma?.arguments ?? []),
       ...setup,
       'WORKDIR /app',
       ...packages.install,
+      ...(prisma?.generate ?? []),
       json.scripts?.build !== undefined && cachedRun(isNext ? ['/app/.next/cache'] : [], `${manager} run build`),
-      // Next.js leaves these to a CDN.
-      isStandalone &&
-        `RUN cp -r .next/static ${standalone}/.next/${files.has('public') ? ` && cp -r public ${standalone}/` : ''}`,
-      prune !== undefined && json.devDependencies !== undefined && !needsDevelopmentPackages && `RUN ${prune}`,
+      ...(isStandalone ? standaloneLines(files, isMovedUp, hasOnlyServer) : []),
+      prune !== undefined &&
+        json.devDependencies !== undefined &&
+        !needsDevelopmentPackages &&
+        !hasOnlyServer &&
+        `RUN ${prune}`,
       '',
       `FROM node:${packages.version}-slim`,
-      libraries,
+      ...(prisma?.libraries ?? []),
       ...(used.includes(`${manager} `) ? setup : []),
       'ENV NODE_ENV=production HOST=0.0.0.0 PORT=8080 PATH=/app/node_modules/.bin:$PATH',
       // The server listens on the address of this name.
@@ -96,6 +108,7 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
     ignore: [...packages.ignore, isNext && '.next', ...(title === 'Nuxt' ? ['.nuxt', '.output'] : [])],
     notes: [
       ...packages.notes,
+      ...(prisma?.notes ?? []),
       hasPublicVariables &&
         'The build does not read .env files. Set NEXT_PUBLIC_ variables with ENV in the Dockerfile.',
       ...storageNotes({
@@ -107,4 +120,19 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
       }),
     ],
   };
+}
+
+/**
+ * The standalone server of Next.js works in the folder of its file. Like `next start`, it must work in /app, or relative
+ * paths would miss the volumes.
+ */
+function standaloneLines(files: Files, isMovedUp: boolean, hasOnlyServer: boolean): Lines {
+  if (!isMovedUp)
+    // Next.js leaves these files to a CDN.
+    return [
+      `RUN cp -r .next/static ${standalone}/.next/${files.has('public') ? ` && cp -r public ${standalone}/` : ''}`,
+    ];
+  // Next.js has copied only the packages that its server loads.
+  const packages = hasOnlyServer ? ` && rm -r node_modules && mv ${standalone}/node_modules .` : '';
+  return [`RUN mv ${standalone}/server.js ${movedServer}${packages} && rm -r ${standalone}`];
 }

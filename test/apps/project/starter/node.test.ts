@@ -81,14 +81,46 @@ describe('a Node.js server', () => {
     expect(said).toContain('an SQLite database and uploads. Each restart discards');
   });
 
-  it('starts a standalone Next.js with its static files, on all addresses', () => {
-    const { command, dockerfile } = starter({
-      'package.json': { scripts: { start: 'next start', build: 'next build' }, dependencies: { next: '16' } },
-      'next.config.mjs': "export default { output: 'standalone' }",
-      'public/a.svg': '',
-    });
-    expect(command).toBe('node .next/standalone/server.js');
-    expect(dockerfile).toMatch(/run build\nRUN cp -r .next\/static .* cp -r public .*HOSTNAME=0.0.0.0/s);
+  const standalone = (start: string) => ({
+    'package.json': { scripts: { start, build: 'next build' }, dependencies: { next: '16' } },
+    'next.config.mjs': "export default { output: 'standalone' }",
+    'public/a.svg': '',
+  });
+
+  it('starts a standalone Next.js in /app, on all addresses, with only the packages that it loads', () => {
+    const { command, dockerfile } = starter(standalone('next start'));
+    expect(command).toBe('node next-server.js');
+    expect(dockerfile).toMatch(/server.js next-server.js && rm -r node_modules && mv .*HOSTNAME=0.0.0.0/s);
+  });
+
+  it.each([{ Procfile: 'worker: node mail.js' }, { 'stellwerk.yaml': 'prepare: node migrate.js' }])(
+    'keeps all packages of a standalone Next.js for %j',
+    (files) =>
+      expect(starter({ ...standalone('next start'), ...files }).dockerfile).not.toContain('rm -r node_modules'),
+  );
+
+  it('gives the static files to a standalone server that the project starts', () => {
+    const { dockerfile } = starter(standalone('node .next/standalone/server.js'));
+    expect(dockerfile).toMatch(/run build\nRUN cp -r .next\/static .* cp -r public /);
+  });
+
+  it('keeps the packages for development that a command of the manifest uses', () => {
+    const project = { 'package.json': { scripts: { start: 'node a' }, devDependencies: { knex: '3' } } };
+    expect(starter(project).dockerfile).toContain('npm prune');
+    expect(starter({ ...project, 'stellwerk.yaml': 'prepare: knex migrate:latest' }).dockerfile).not.toContain('prune');
+  });
+
+  it('generates the client of Prisma without a database, and names migrations that nothing applies', () => {
+    const project = {
+      'package.json': { scripts: { start: 'node a' }, devDependencies: { prisma: '7' } },
+      'prisma.config.ts': 'export default { datasource: { url: env("DATABASE_URL") } }',
+      'prisma/schema.prisma': 'generator client {}',
+      'prisma/migrations/0/migration.sql': '',
+    };
+    const { dockerfile, said } = starter(project);
+    expect(dockerfile).toMatch(/ARG DATABASE_URL=.*npm install.*prisma generate\n\nFROM/s);
+    expect(said).toContain('prepare: prisma migrate deploy');
+    expect(starter({ ...project, 'stellwerk.yaml': 'prepare: prisma migrate deploy' }).said).not.toContain('Prisma');
   });
 
   it('installs OpenSSL for Prisma in both stages', () => {
