@@ -60,6 +60,8 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
         invitation,
       );
       expect(joined).toMatch(/web2 has joined: 2 hosts.\nweb2 runs apps, but has no router.*nginx is not installed/s);
+      expect(await on(web2, 'wg show stellwerk0 latest-handshakes | cut -f 2')).toMatch(/^[1-9]\d+\n$/);
+      expect(joined).toMatch(/Connection refused\n +fix: systemctl enable --now ssh\n/);
       expect(joined).toContain('warning: volumes have no snapshots or copies: btrfs-progs is not installed\n');
       expect(await on(web2, keys)).toBe(await on(web1, keys));
       expect(await on(web2, 'cat /etc/verwalter/machine/apps.yaml')).not.toContain('acme');
@@ -119,6 +121,12 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       );
       await on(web2, 'stellwerk allow anna --remove');
       expect((await asAnna('ssh deploy@10.78.0.1 id')).output).toContain('Permission denied');
+    });
+
+    it('setup reports a login that only a trial shows to be broken', async () => {
+      const output = await on(web1, 'usermod --shell /usr/sbin/nologin deploy; stellwerk setup');
+      expect(output).toMatch(/^warning: a test login as deploy at 127.0.0.1:22 has failed.*\n +fix: check the shell/m);
+      await on(web1, '! ls /run/stellwerk-login-trial.* && [ -z "$(stellwerk _ssh-keys)" ]');
     });
 
     it('setup gives no rights to an existing account, and --no-router stops nginx', async () => {

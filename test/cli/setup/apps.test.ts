@@ -12,10 +12,12 @@ import { ensureFolder, ensureText } from '../../../src/apps/setup/files.ts';
 import { type HostSetup, readHostSettings, writeHostFiles } from '../../../src/apps/setup/host-files.ts';
 import { newAppKeys } from '../../../src/apps/setup/keys.ts';
 import { addressFinding, doorsFinding } from '../../../src/cli/host/doctor/apps.ts';
+import { tunnelFinding } from '../../../src/cli/host/doctor/tunnel.ts';
 import { chooseKeys, refuseOtherKeys } from '../../../src/cli/host/setup/app-keys.ts';
 import { withAppOptions } from '../../../src/cli/host/setup/app-options.ts';
 import { mergeChoices } from '../../../src/cli/host/setup/apps.ts';
 import { authorizedKeys } from '../../../src/cli/host/setup/ssh-keys.ts';
+import { sshdAddress } from '../../../src/cli/host/setup/ssh-trial.ts';
 import { loadSandbox } from '../../../src/lithos/config/sandbox.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
@@ -233,7 +235,26 @@ it('sshd gets a forced command for each person with a valid grant', () => {
   expect(fromList()).toBe('');
 });
 
+it.each([
+  ['listenaddress [::]:22\nlistenaddress 0.0.0.0:22', '127.0.0.1', '22'],
+  ['listenaddress [::]:2222', '::1', '2222'],
+  ['port 22\nlistenaddress 10.0.0.5:2200\nlistenaddress 10.0.0.6:22', '10.0.0.5', '2200'],
+])('the test login finds sshd with %j', (settings, ip, port) => {
+  expect(sshdAddress(settings)).toEqual({ ip, port });
+});
+
 describe('setup and doctor warn', () => {
+  it('of a living host without a handshake', () => {
+    const peers = [2, 3, 4].map((host) => ({ address: `10.83.0.${host}`, endpoint: `192.0.2.${host}` }));
+    const table = { tunnel: { address: '10.83.0.1', peers }, lost: ['10.83.0.3'] };
+    const finding = (...silent: string[]) => tunnelFinding(true, null, { key: 'a', problem: null, silent }, table);
+    expect(finding('10.83.0.3').available).toBe(true);
+    expect(finding('10.83.0.2', '10.83.0.3')).toMatchObject({
+      available: false,
+      detail: 'the tunnel has had no handshake with 192.0.2.2',
+    });
+  });
+
   it('of a public address and of a host without doors', () => {
     expect(['203.0.113.5', '10.0.0.1'].map((ip) => addressFinding(ip).available)).toEqual([false, true]);
     expect(doorsFinding({ doors: { version: null, problem: 'no nf_tables' } }).detail).toBe(

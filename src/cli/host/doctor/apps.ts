@@ -12,14 +12,16 @@ import { findDnsmasq } from '../../../lithos/dns/dnsmasq.ts';
 import { type TreeClient, treeClient } from '../../../lithos/tree/client.ts';
 import type { TreeStatus } from '../../../lithos/tree/status.ts';
 import { candidates, isPrivate, isWildcard } from '../setup/addresses.ts';
-import { readAgentConfig } from '../setup/agent-config.ts';
+import { localAddr, readAgentConfig } from '../setup/agent-config.ts';
 import { sshFinding } from '../setup/ssh.ts';
+import { receiveLine } from '../setup/ssh-keys.ts';
+import { writtenOptions } from '../setup/written-options.ts';
 import type { Finding } from './finding.ts';
 import { forwarding } from './forwarding.ts';
 import { tcpIsFree } from './host.ts';
 import { switchedOff } from './optional.ts';
 import { poolFinding } from './pool.ts';
-import { tunnelFinding, tunnelObstacle } from './tunnel.ts';
+import { doorTable, tunnelFinding, tunnelObstacle } from './tunnel.ts';
 
 /** Empty unless root asks on a host that is set up for apps. */
 export async function apps(examine = allFindings): Promise<readonly Finding[]> {
@@ -45,7 +47,8 @@ function dnsFindings(): readonly Finding[] {
   return [{ feature: 'dns', available: false, detail, fix }];
 }
 
-export async function appFindings({ configDir, lithosMaster, host }: AgentOptions): Promise<readonly Finding[]> {
+export async function appFindings(options: AgentOptions): Promise<readonly Finding[]> {
+  const { configDir, lithosMaster, host, tokenFile = writtenOptions['token-file'] } = options;
   const { router, http, https, sshUser, tunnel, firewall = true } = readChoices(configDir) ?? {};
   if (http === undefined || https === undefined || sshUser === undefined) return [];
   const tree = await treeAt(lithosMaster)
@@ -57,9 +60,9 @@ export async function appFindings({ configDir, lithosMaster, host }: AgentOption
     doorsFinding(tree),
     ...(router ? [obstacle ?? routerFinding(installed)] : []),
     await poolFinding(lithosMaster),
-    sshFinding(sshUser),
+    await sshFinding(sshUser, receiveLine(localAddr(options), tokenFile)),
     addressFinding(isWildcard(host) ? (candidates(systemAddresses())[0]?.ip ?? host) : host, hasTunnel),
-    ...(tunnel ? [tunnelFinding(hasTunnel, tunnelObstacle(), tree?.tunnel)] : []),
+    ...(tunnel ? [tunnelFinding(hasTunnel, tunnelObstacle(), tree?.tunnel, doorTable(lithosMaster))] : []),
     await forwarding(treeAt(lithosMaster), firewall),
   ];
 }

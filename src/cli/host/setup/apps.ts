@@ -19,7 +19,7 @@ import { chooseKeys, type PeerOffer, refuseOtherKeys } from './app-keys.ts';
 import { type PoolChoices, setUpPool } from './pool.ts';
 import { agentOwner, reloadAgent, startKeeper, startTree } from './service.ts';
 import { installSshLogin } from './ssh.ts';
-import { awaitTunnel, setUpTunnel } from './tunnel.ts';
+import { setUpTunnel } from './tunnel.ts';
 import { writtenOptions } from './written-options.ts';
 
 const defaults: Choices = {
@@ -106,7 +106,6 @@ export async function setUpApps(options: AgentOptions, { given, pool, joined, as
   reloadAgent();
   // The findings that setup prints afterwards explain a failure.
   await tree.reload().catch(() => {});
-  if (tunnel.hasTunnel) await awaitTunnel(tree);
   if (joined === undefined) refuseOtherKeys(keys, await askPeers());
   return changes.includes(true);
 }

@@ -30,6 +30,7 @@ import { checkPoolChoices, type PoolChoices } from './pool.ts';
 import { reach, requestWelcome } from './reach.ts';
 import { ensureAdminToken, existingKeys, letAgentRead, newKey, writeKeys } from './secrets.ts';
 import { agentOwner, ensureService, isCurrent, restart } from './service.ts';
+import { awaitTunnel } from './tunnel.ts';
 import { configuredPlacement, missingOptions } from './wanted-options.ts';
 import { writtenOptions } from './written-options.ts';
 
@@ -80,6 +81,8 @@ export async function runSetup({ address: addressText, join: host, domain, ...re
   if (joined !== null && placement.advertise !== null) await checkNat(joined, placement, options, keyFile);
   const place = isWildcard(chosen) ? (candidates(systemAddresses())[0]?.ip ?? chosen) : chosen;
   const settings = readHostSettings(options.configDir);
+  const hasOwn = hasOwnScheduler(options.configDir);
+  if (settings?.tunnel) await awaitTunnel(options.lithosMaster, !hasOwn && !joined?.welcome.ownScheduler);
   const outcome = {
     hasJoined: joined !== null,
     router: settings?.router,
@@ -89,8 +92,7 @@ export async function runSetup({ address: addressText, join: host, domain, ...re
   if (!changes.includes(true)) process.stdout.write('Nothing had to be changed.\n');
   process.stdout.write(nextSteps(state, { address: place, port: options.port }, outcome));
   const scheduler = join(options.configDir, 'scheduler');
-  if (hasOwnScheduler(options.configDir))
-    process.stdout.write(`Apps run only if the scheduler in ${scheduler} uses the module stellwerk/apps.\n`);
+  if (hasOwn) process.stdout.write(`Apps run only if the scheduler in ${scheduler} uses the module stellwerk/apps.\n`);
   else if (joined?.welcome.ownScheduler)
     process.stdout.write(
       `The cluster has its own scheduler. Copy ${scheduler} and the templates from ${joined.welcome.hosts[0]} to this host.\n`,

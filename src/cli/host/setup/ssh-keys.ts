@@ -18,15 +18,21 @@ export function printSshKeys(): void {
   const file = join(options.storageDir, recordsFileName);
   if (options.clusterKeyFile === undefined || options.tokenFile === undefined || !existsSync(file)) return;
   const { records } = sortOut(readKeys(options.clusterKeyFile), entriesOfText(readTextFile(file)));
-  const keyFile = join(dirname(options.tokenFile), receiveKeyName);
-  process.stdout.write(
-    authorizedKeys(records, `/usr/bin/stellwerk receive --to '${localAddr(options)}' --key-file '${keyFile}'`),
-  );
+  process.stdout.write(authorizedKeys(records, receiveLine(localAddr(options), options.tokenFile)));
+}
+
+/** The forced command, without the name of a person. */
+export function receiveLine(agent: string, tokenFile: string): string {
+  return `/usr/bin/stellwerk receive --to '${agent}' --key-file '${join(dirname(tokenFile), receiveKeyName)}'`;
 }
 
 /** One line of authorized_keys for each person with a key. bin/stellwerk prints the same. */
 export function authorizedKeys(records: readonly Pick<SharedRecord, 'key' | 'value'>[], command: string): string {
   return sshLogins(records)
-    .map(({ name, key }) => `restrict,command="${command} -- ${name}" ${key}\n`)
+    .map((login) => authorizedKey(login, command))
     .join('');
+}
+
+export function authorizedKey({ name, key }: Readonly<Record<'name' | 'key', string>>, command: string): string {
+  return `restrict,command="${command} -- ${name}" ${key}\n`;
 }

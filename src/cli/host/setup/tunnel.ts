@@ -1,9 +1,9 @@
 import { existsSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ensureFile } from '../../../apps/setup/files.ts';
-import type { TreeClient } from '../../../lithos/tree/client.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
-import { tunnelObstacle } from '../doctor/tunnel.ts';
+import { treeAt } from '../doctor/apps.ts';
+import { doorTable, tunnelObstacle, withoutHandshake } from '../doctor/tunnel.ts';
 import { run } from './programs.ts';
 
 /** It runs only where the kernel has no WireGuard. */
@@ -30,12 +30,23 @@ export function setUpTunnel(lithosMaster: string, isWanted: boolean): TunnelSetu
   return { hasTunnel: true, isChanged: !hadKey };
 }
 
-/** The tree repeats a failed attempt after 3 s. */
-const repairMs = 10_000;
+/** The scheduler assigns the address and passes the keys on. WireGuard repeats a lost handshake after 5 s. */
+const handshakeMs = 30_000;
 
-/** A tree that has wanted its tunnel before setup, as after a restore, reports that failure until its next attempt. */
-export async function awaitTunnel(tree: TreeClient): Promise<void> {
-  const problem = async () => (await tree.status().catch(() => null))?.tunnel?.problem;
-  const deadlineMs = performance.now() + repairMs;
-  while (performance.now() < deadlineMs && (await problem())) await sleep(250);
+/**
+ * Waits until the tree has configured the tunnel, and has had a handshake with each living host. The findings of setup
+ * report what is still missing then. A trial by setup itself would prove less, because a security module can treat the
+ * tree's `wg` differently. Without `getsAddress`, the scheduler may never use the tunnel.
+ */
+export async function awaitTunnel(lithosMaster: string, getsAddress: boolean): Promise<void> {
+  const tree = treeAt(lithosMaster);
+  const deadlineMs = performance.now() + handshakeMs;
+  while (performance.now() < deadlineMs) {
+    const status = await tree.status().catch(() => null);
+    if (status?.doors?.problem !== null) return;
+    const { tunnel } = status;
+    if (tunnel === undefined && !getsAddress) return;
+    if (tunnel?.problem === null && withoutHandshake(tunnel, doorTable(lithosMaster)).length === 0) return;
+    await sleep(250);
+  }
 }
