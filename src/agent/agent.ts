@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { appsStateOf } from '../apps/model/state.ts';
 import { keyFileOf } from '../apps/setup/keys.ts';
 import { logToJournalOrJson } from '../base/log.ts';
 import { nameProcess } from '../base/process-name.ts';
@@ -91,7 +92,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
         peerStreams: [datacenters.peerStream],
         metrics: datacenters.metrics,
       },
-      serveMembers(node, verwalter, overview, apps),
+      serveMembers(node, verwalter, overview, apps, sync),
       serveContainers(node, overview, apps, audit),
       serveClients(verwalter, apps, audit),
       { routes: [auditRoute(audit)] },
@@ -99,6 +100,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       events,
     ]),
     status: () => ({ datacenter: datacenters.name() }),
+    appNames: () => Object.keys(appsStateOf(verwalter.schedule()?.data)?.apps ?? {}),
     people: peopleOf(records, node.keys),
     frontends: { folder: join(options.configDir, 'frontend'), defaultName: options.defaultFrontend },
     audit: warningAudit(audit, ends.warn),

@@ -37,8 +37,7 @@ export function openTunnel(stream: Duplex): Promise<Tunnel> {
     session.once('remoteSettings', () => {
       session.setLocalWindowSize(2 * windowBytes);
       resolve({
-        // HTTP clients accept any duplex stream, although their types ask for a socket.
-        open: (service) => open(service) as Socket,
+        open: (service) => asSocket(open(service)),
         isOpen: () => !session.closed && !session.destroyed,
         close,
       });
@@ -73,4 +72,11 @@ export function plainStream(inner: Duplex): Duplex {
 /** Fails on first use, as a socket does that cannot connect. */
 function brokenStream(): Duplex {
   return new Duplex({ read() {}, write: (_chunk, _encoding, done) => done(new Error('ssh has ended')) });
+}
+
+/** HTTP clients accept any duplex stream, but set and clear the timeout of a request on it. */
+function asSocket(stream: Duplex): Socket {
+  // The timeout of a handshake is not needed, because ssh ends if the host stops answering.
+  Object.assign(stream, { setTimeout: () => stream });
+  return stream as Socket;
 }

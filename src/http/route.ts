@@ -1,5 +1,5 @@
 import type { Access } from './access/access.ts';
-import type { Grant } from './access/token.ts';
+import type { Grant } from './access/rights.ts';
 import type { Format } from './answers/format-name.ts';
 import type { Answer } from './answers/written-answer.ts';
 import type { OpenFile } from './files/open-file.ts';
@@ -85,6 +85,10 @@ export interface Route {
   readonly access: Access;
   /** For `act`: the route itself checks tokens for single roles of the scheduler. Other routes refuse such tokens. */
   readonly byRole?: boolean;
+  /** For `act`: it only returns the output of containers, so the right to read that is enough. */
+  readonly isOutput?: boolean;
+  /** It is refused to those who see only some apps. */
+  readonly spansCluster?: boolean;
   /** Users of this host never need a token for it, as for health checks. */
   readonly localAlways?: boolean;
   /** No event announces the changes of its answer, so equal requests must not share one. */
@@ -104,7 +108,7 @@ export interface Route {
  * A WebSocket stream of JSON messages. `send` drops all but the newest message if the client is slow. If the message is
  * a function, it is called when the message is sent, so that it can include all changes since the last one.
  */
-export interface Stream {
+export interface Stream extends Pick<Route, 'isOutput' | 'spansCluster'> {
   /** A path with the end "/*" matches all paths that continue there. */
   readonly path: string;
   /** Default: read. */

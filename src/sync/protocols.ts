@@ -220,6 +220,7 @@ export type MoverProtocol = {
   grants: [{ readonly grants: readonly unknown[] }, Nothing];
   select: [{ readonly selection: Selection | null }, Nothing];
   wake: PeerProtocol['wake'];
+  tickets: PeerProtocol['tickets'];
   /** `absent` names the nodes of the cluster that cannot be asked. */
   submit: [Submission & { readonly absent: readonly string[] }, Admission];
   image: [{ readonly path: string }, { readonly image: ClusterImage | null }];

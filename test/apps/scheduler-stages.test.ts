@@ -132,7 +132,7 @@ it('lets a stage reach production only for somebody who may act on production', 
   const cluster = await Stages.create();
   const release = { processes: { web: processOf('i0', { reaches: ['shop/db'] }) } };
   cluster.roles = ['shop_'];
-  expect(await cluster.send(stage, {}, release)).toBe('A stage that reaches shop/db needs the right to act on shop.');
+  expect(await cluster.send(stage, {}, release)).toMatch(/^shop_pr-1 may not reach shop\/db .*may act on shop can/);
   cluster.roles = ['shop'];
   expect(await cluster.send(stage, {}, release)).toBeUndefined();
 });

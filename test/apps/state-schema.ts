@@ -8,6 +8,7 @@ import type { Silence } from '../../src/apps/model/sighting.ts';
 import type {
   AppState,
   AppsState,
+  ConnectionState,
   HostState,
   InstanceState,
   JobState,
@@ -177,6 +178,7 @@ const keptRelease = record<KeptRelease>({
   images: text,
   prepare: flag,
   served: flag,
+  distrusted: flag,
   follows: optional(number),
   outcome: optional(outcome),
   left: optional(record<At<KeptRelease, 'left'>>({ to: number, at: number, snapshots: table(text) })),
@@ -345,6 +347,8 @@ const app = record<AppState>({
   previous: optional(number),
   since: optional(number),
   paused: optional(record<At<AppState, 'paused'>>({ message: text, since: number })),
+  lock: optional(record<At<AppState, 'lock'>>({ by: text, reason: text, since: number })),
+  history: optional(text),
   expiry: optional(record<At<AppState, 'expiry'>>({ at: number, afterMs: number })),
   removing: flag,
   wipe: flag,
@@ -365,7 +369,18 @@ const app = record<AppState>({
       record<KeptAction>({
         revision: number,
         at: number,
-        action: oneOf('deploy', 'rollback', 'scale', 'restart', 'pause', 'resume', 'remove'),
+        action: oneOf(
+          'deploy',
+          'rollback',
+          'scale',
+          'restart',
+          'pause',
+          'resume',
+          'remove',
+          'lock',
+          'unlock',
+          'distrust',
+        ),
         by: optional(text),
         process: optional(text),
         instances: optional(number),
@@ -435,6 +450,9 @@ export const validateAppsState = validator(
     serial: number,
     wake: optional(number),
     side_door: optional(number),
+    connections: optional(
+      table(record<ConnectionState>({ app: text, target: text, allowed: boolean, by: text, at: number })),
+    ),
     balance: optional(balance),
     images: optional(
       record<At<AppsState, 'images'>>({

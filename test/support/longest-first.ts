@@ -20,6 +20,7 @@ const longest = [
   'system/storage/copies.test',
   'system/storage/backups.test',
   'system/deploy/stages.test',
+  'system/deploy/team.test',
   'system/deploy/sleep.test',
   'system/deploy/events.test',
   'system/deploy/faults.test',

@@ -1,114 +1,96 @@
-import { isObject, type Json } from '../../base/json.ts';
-import { isValidName, isValidSchedulerRole, type TokenRole, tokenRoles } from '../../http/access/token.ts';
-import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
-import { readGrant } from '../../sync/trust/grant.ts';
+import { type AppsState, appsOf } from '../../apps/model/state.ts';
+import { isObject } from '../../base/json.ts';
+import { failable, type HttpRequest, json, RequestFailure, type Route } from '../../http/route.ts';
+import type { Sync } from '../../sync/shell.ts';
+import { readTickets, ticketText } from '../../sync/trust/ticket.ts';
 import type { RecordStore } from '../records/store.ts';
+import { type Circumstances, changePerson, formerKeysOf } from './change-person.ts';
+import { appShares, deployAuthority, type KeyFolders } from './deploy-key.ts';
+import { type PeopleView, peoplePath, type SignedView } from './people-api.ts';
+import { grantsKind, keysOf, readPerson } from './person.ts';
+import { signedBy } from './signed-releases.ts';
 
-export const peoplePath = '/v1/people';
-/** The records `upload-grants/NAME` hold the signed rights of people's ssh keys (src/sync/trust/grant.ts). */
-export const grantsKind = 'upload-grants';
-
-/** The value of a record `people/NAME`. */
-export interface Person {
-  readonly role: TokenRole;
-  /** For `act`: the roles of the scheduler on which this person may act; null: all. */
-  readonly schedulerRoles: readonly string[] | null;
-  /** SHA-256 of the token, in hex. */
-  readonly digest: string;
-  /** When the token was made, in milliseconds since the epoch. */
-  readonly at: number;
-}
-
-export interface PeopleOptions {
+export interface PeopleOptions extends KeyFolders {
   readonly records: Pick<RecordStore, 'get' | 'all' | 'set'>;
   /** Without a cluster key, no host trusts the list. */
   readonly hasKey: boolean;
+  readonly clusterName: string;
+  readonly members: () => Circumstances['members'];
+  readonly sync: Pick<Sync, 'mover'>;
+  readonly state: () => AppsState | null;
   readonly nowMs: () => number;
 }
 
 /** The people who may use the cluster. All hosts hold the list. */
-export function peopleRoutes({ records, hasKey, nowMs }: PeopleOptions): readonly Route[] {
-  const list = (): readonly {
-    readonly name: string;
-    readonly role: Json;
-    readonly schedulerRoles: Json;
-    readonly at: Json;
-  }[] =>
-    [...records.all('people')].flatMap(([name, value]) =>
-      isObject(value)
-        ? [{ name, role: value.role ?? null, schedulerRoles: value.schedulerRoles ?? null, at: value.at ?? null }]
-        : [],
-    );
+export function peopleRoutes(options: PeopleOptions): readonly Route[] {
+  const { records, clusterName: cluster, sync, nowMs } = options;
 
-  const change = async (body: unknown): Promise<HttpReply> => {
-    if (!hasKey) return problem(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
-    if (!isObject(body)) return problem(400, expected);
-    const { name, remove, role, schedulerRoles = null, digest, uploadGrant } = body;
-    if (typeof name !== 'string' || !isValidName(name)) {
-      return problem(
-        400,
-        'a name has letters, digits, _ . @ - and at most 64 of them, and is none of the reserved names',
-      );
-    }
-    const key = `people/${name}`;
-    const grant = readGrant(uploadGrant);
-    if (uploadGrant !== undefined && (grant?.name !== name || (remove === true && grant.paths.length > 0))) {
-      return problem(400, `uploadGrant is not a signed grant for this change to ${name}`);
-    }
-    const store = async (person: Json, keepsRights: boolean): Promise<HttpReply> => {
-      const record = `${grantsKind}/${name}`;
-      // An upload right must not outlive the role for which it was signed.
-      const ends = grant === null && !keepsRights && (readGrant(records.get(record))?.paths.length ?? 0) > 0;
-      const upload = grant !== null || ends ? { [record]: grant && { ...grant.signed } } : {};
-      return json({ ...(ends && { endsUploads: true }), untold: await records.set({ ...upload, [key]: person }) });
-    };
-    if (remove === true) {
-      if (records.get(key) === null) return problem(404, `nobody has the name ${name}`);
-      return store(null, false);
-    }
-    const known = tokenRoles.find((each) => each === role);
-    if (known === undefined || typeof digest !== 'string' || !/^[0-9a-f]{64}$/.test(digest))
-      return problem(400, expected);
-    if (schedulerRoles !== null && (known !== 'act' || !isRoleList(schedulerRoles))) {
-      return problem(400, 'only the role act can be limited, to a list of names of roles of the scheduler');
-    }
-    const person: Person = {
-      role: known,
-      schedulerRoles: schedulerRoles as readonly string[] | null,
-      digest,
-      at: nowMs(),
-    };
-    const former = records.get(key);
-    const keepsRights =
-      isObject(former) && former.role === known && String(former.schedulerRoles) === String(schedulerRoles);
-    return store({ ...person }, keepsRights);
-  };
+  function list(): PeopleView {
+    const grants = records.all(grantsKind);
+    const people = [...records.all('people')].flatMap(([name, value]) => {
+      const person = readPerson(value);
+      if (person === null) return [];
+      const { digest: _, ...rest } = person;
+      return { name, ...rest, keys: keysOf(grants, name) };
+    });
+    return { people, signs: deployAuthority(options).isEnough };
+  }
 
+  async function change({ body }: HttpRequest): Promise<object> {
+    if (!options.hasKey)
+      throw new RequestFailure(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
+    const given = { records, cluster, members: options.members(), sign: deployAuthority(options).sign, nowMs: nowMs() };
+    const { changes, answer } = changePerson(body, given);
+    return { ...answer, untold: await records.set(changes) };
+  }
+
+  async function signed({ params: { name = '' }, body }: HttpRequest): Promise<SignedView> {
+    const { keys = formerKeysOf(records, name), since = 0, remove } = isObject(body) ? body : {};
+    if (!Array.isArray(keys) || typeof since !== 'number')
+      throw new RequestFailure(400, 'the body is {"keys"?: [FINGERPRINT], "since"?: MS, "remove"?: true}');
+    const mover = sync.mover();
+    const answers = await Promise.all(appShares.map((share) => mover?.call('tickets', { share })));
+    const tickets = readTickets(answers.flatMap((answer) => answer?.tickets ?? []));
+    const view = signedBy(keys.map(String), since, tickets, appsOf(options.state()));
+    const { sign } = deployAuthority(options);
+    for (const path of remove === true ? view.images : []) {
+      if (sign === null)
+        throw new RequestFailure(
+          409,
+          `the shares of this host do not trust its deploy.key; run with your master key: stellwerk sync remove ${path}`,
+        );
+      const time = Math.max(nowMs(), ...tickets.map((each) => (each.path === path ? each.time + 1 : 0)));
+      const ticket = sign(ticketText({ cluster, path, mode: 'remove', id: '', bytes: 0, indexBytes: 0, time }));
+      const verdict = await mover?.call('submit', { ticket, as: null, absent: [] });
+      if (verdict?.kind === 'refused') throw new RequestFailure(409, `${path} is not removed: ${verdict.error}`);
+    }
+    return { ...view, staysValid: sign !== null };
+  }
+
+  const post = (path: string, summary: string, answer: (request: HttpRequest) => Promise<object>): Route => ({
+    method: 'POST',
+    path,
+    access: 'admin',
+    summary,
+    handle: failable(async (request) => json(await answer(request))),
+  });
   return [
     {
       method: 'GET',
       path: peoplePath,
       access: 'admin',
-      summary: 'the people who may use the cluster, with their roles',
-      handle: () => json({ people: list() }),
+      summary: 'the people who may use the cluster, with their roles and keys',
+      handle: () => json(list()),
     },
-    {
-      method: 'POST',
-      path: peoplePath,
-      access: 'admin',
-      summary: '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest"} or {"name", "remove": true}',
-      handle: failable(({ body }) => change(body)),
-    },
+    post(
+      peoplePath,
+      '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest", "keys"?, "logs"?, "sees"?, "expires"?} or {"name", "remove": true}',
+      change,
+    ),
+    post(
+      `${peoplePath}/:name/signed`,
+      '{"keys"?, "since"?, "remove"?} → the releases and images that only these keys have signed',
+      signed,
+    ),
   ];
-}
-
-const expected =
-  'the body is {"name": …, "role": "view", "act" or "admin", "digest": SHA-256 of the token in hex}, or {"name": …, "remove": true}';
-
-function isRoleList(value: Json): boolean {
-  return (
-    Array.isArray(value) &&
-    value.length > 0 &&
-    value.every((each: Json) => typeof each === 'string' && isValidSchedulerRole(each))
-  );
 }

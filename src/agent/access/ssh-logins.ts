@@ -4,11 +4,10 @@ import { removeFile, replaceFile } from '../../base/replace-file.ts';
 import { isValidName } from '../../http/access/token.ts';
 import { blobOf } from '../../ssh/public-key.ts';
 import { storedKey } from '../../ssh/signing-key.ts';
-import { readGrant } from '../../sync/trust/grant.ts';
 import type { AgentOptions } from '../options/agent.ts';
 import type { SharedRecord } from '../records/merge.ts';
 import type { RecordStore } from '../records/store.ts';
-import { grantsKind } from './people.ts';
+import { grantsKind, keysOf } from './person.ts';
 
 /** RuntimeDirectory= of the unit. */
 export const loginsFolder = '/run/stellwerk-agent';
@@ -19,16 +18,19 @@ export interface SshLogin {
   readonly key: string;
 }
 
-/** The people with a key. The records are not trusted to be well-formed. */
+/** Each key of each person. The records are not trusted to be well-formed. */
 export function sshLogins(records: readonly Pick<SharedRecord, 'key' | 'value'>[]): readonly SshLogin[] {
-  const values = new Map(records.map(({ key, value }) => [key, value]));
-  return records.flatMap(({ key, value }) => {
-    const { name = '', holder = '', paths = [] } = readGrant(value) ?? {};
-    const type = storedKey(holder)?.type;
-    const isPerson = isValidName(name) && key === `${grantsKind}/${name}` && values.get(`people/${name}`);
-    if (!isPerson || paths.length === 0 || type === undefined) return [];
-    return [{ name, key: `${type} ${blobOf(holder).toString('base64')}` }];
-  });
+  const ofKind = (kind: string) =>
+    new Map(
+      records.flatMap(({ key, value }) => (key.startsWith(`${kind}/`) ? [[key.slice(kind.length + 1), value]] : [])),
+    );
+  const grants = ofKind(grantsKind);
+  return [...ofKind('people')].flatMap(([name, person]) =>
+    (person && isValidName(name) ? keysOf(grants, name) : []).map((holder) => ({
+      name,
+      key: `${storedKey(holder)?.type} ${blobOf(holder).toString('base64')}`,
+    })),
+  );
 }
 
 /** Whether the forced command in bin/stellwerk leads to this agent. */

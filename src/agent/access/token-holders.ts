@@ -11,9 +11,9 @@ import {
   receiveKeyName,
   receiveSecrets,
   type Token,
-  tokenRoles,
 } from '../../http/access/token.ts';
 import type { RecordStore } from '../records/store.ts';
+import { readPerson } from './person.ts';
 
 /** Tokens that do not come from this node's file. */
 export interface People {
@@ -89,11 +89,8 @@ export function peopleOf(records: Pick<RecordStore, 'all' | 'onChange'>, keys: r
 }
 
 function tokenOf(name: string, value: Json): readonly KeptToken[] {
-  const { role: roleName, schedulerRoles = null, digest } = (value ?? {}) as Readonly<Record<string, unknown>>;
-  const role = tokenRoles.find((each) => each === roleName);
-  const isDigest = typeof digest === 'string' && /^[0-9a-f]{64}$/.test(digest);
-  if (role === undefined || !isDigest || !isValidName(name)) return [];
-  if (schedulerRoles === null) return [{ name, role, schedulerRoles, digest }];
-  const isList = Array.isArray(schedulerRoles) && schedulerRoles.every((each) => typeof each === 'string');
-  return isList ? [{ name, role, schedulerRoles, digest }] : [];
+  const person = readPerson(value);
+  if (person === null || !isValidName(name)) return [];
+  const { at: _, ...token } = person;
+  return [{ name, ...token }];
 }

@@ -3,6 +3,7 @@ import { isObject } from '../../base/json.ts';
 import { alertNamePattern } from '../../cantal/alerts/config.ts';
 import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
+import { refusalFor } from '../../http/access/rights.ts';
 import { failable, type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { RecordStore } from '../records/store.ts';
 import { type AlertsAnswer, storedKeyOf, storedNameOf } from './api.ts';
@@ -40,6 +41,7 @@ export function alertRoutes(options: AlertRoutesOptions): readonly Route[] {
       method: 'POST',
       path: '/v1/silence',
       access: 'act',
+      byRole: true,
       summary:
         '{"kind"?, "host"?, "app"?, "for": "2h", "reason"?} → suppresses notifications; {"kind"?, "host"?, "app"?, "undo": true} → ends that',
       handle: failable((request) => changeSilence(options, request)),
@@ -82,7 +84,7 @@ async function alertsAnswer(options: AlertRoutesOptions): Promise<AlertsAnswer> 
 
 async function changeSilence(
   { records, hostnames, nowMs }: AlertRoutesOptions,
-  { body, principal }: HttpRequest,
+  { body, principal, grant }: HttpRequest,
 ): Promise<HttpReply> {
   const { kind = null, host = null, app: named = null, for: length, reason = '', undo } = isObject(body) ? body : {};
   if (kind !== null && (typeof kind !== 'string' || !alertNamePattern.test(kind))) {
@@ -91,6 +93,8 @@ async function changeSilence(
   if (host !== null && typeof host !== 'string') return problem(400, 'host: expected a host name');
   if (named !== null && (typeof named !== 'string' || !appNamePattern.test(named)))
     return problem(400, 'app: expected the name of an app');
+  const refusal = refusalFor(grant, named);
+  if (refusal !== null) return problem(403, named === null ? `${refusal}; name the app with --app` : refusal);
   if (kind === null && host === null && named === null) return problem(400, 'name a kind, a host or an app');
   const app = named ?? undefined;
   const key = silenceKey(kind, host, app);

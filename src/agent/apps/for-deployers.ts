@@ -1,4 +1,4 @@
-import { refusalFor } from '../../http/access/token.ts';
+import { refusalFor } from '../../http/access/rights.ts';
 import { failable, type HttpRequest, json, problem } from '../../http/route.ts';
 
 /** The part of a GET route that answers with JSON, but only to those who may act on the app `:app`. */

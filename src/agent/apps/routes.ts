@@ -1,6 +1,7 @@
 import { type HostNotes, killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
 import { type Reach, reachWarnings } from '../../apps/host/reach-view.ts';
 import type { AllUsageView, AppsView, AppView } from '../../apps/model/api.ts';
+import { connectionsPath, connectionsView } from '../../apps/model/connections.ts';
 import { drillText } from '../../apps/model/drill.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
@@ -186,6 +187,9 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       } satisfies AllUsageView);
     }),
     planRoute(options.scheduling),
+    reading(connectionsPath, 'the processes of other apps and the networks that apps may reach', () =>
+      json(connectionsView(options.state())),
+    ),
     reading('/v1/doors', 'the doors of this host, and the other hosts to which they lead', () =>
       json(options.doors() ?? { hosts: [], doors: [] }),
     ),
@@ -207,7 +211,7 @@ function planRoute(scheduling: readonly Route[]): Route {
     byRole: true,
     summary: '{release, bytes} → whether and where the release would run',
     async handle(request) {
-      const { release, bytes = 0, takeFrom } = isObject(request.body) ? request.body : {};
+      const { release, bytes = 0, takeFrom, history, unrelated } = isObject(request.body) ? request.body : {};
       if (!isObject(release) || typeof bytes !== 'number')
         return problem(400, 'the body is {"release": …, "bytes": N}');
       const button = {
@@ -216,6 +220,8 @@ function planRoute(scheduling: readonly Route[]): Route {
         release,
         bytes,
         ...(takeFrom !== undefined && { takeFrom }),
+        ...(history !== undefined && { history }),
+        ...(unrelated !== undefined && { unrelated }),
       };
       const reply = await action.handle({ ...request, path, body: { button } });
       if (reply.status >= 300) return reply;

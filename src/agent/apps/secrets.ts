@@ -1,8 +1,12 @@
 import type { SecretsView } from '../../apps/model/api.ts';
 import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
+import type { AppsState } from '../../apps/model/state.ts';
+import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
-import { refusalFor } from '../../http/access/token.ts';
+import { mayAct, refusalFor } from '../../http/access/rights.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
+import { saltOf } from '../../lithos/secrets/secret.ts';
+import { readPrivateKeys } from '../../ssh/private-key.ts';
 import type { RecordStore } from '../records/store.ts';
 
 /** Shared records `app-secrets/APP:NAME` = `{sealed, at, by}`. The next release copies them. */
@@ -16,10 +20,27 @@ export function storedSecrets(records: Pick<RecordStore, 'all'>, app: string): S
   return Object.fromEntries(own.map(([key, value]) => [key.slice(app.length + 1), value])) as SecretsView['secrets'];
 }
 
+/** Empty if a host could not open a salted value, or if the agent cannot read the key. */
+export function saltingOf(
+  state: AppsState | null,
+  keyFile: string,
+  app: string,
+): Pick<SecretsView, 'salt' | 'usedHashes'> {
+  const read = readPrivateKeys(keyFile);
+  const [key] = 'keys' in read ? read.keys : [];
+  const hosts = Object.values(state?.hosts ?? {});
+  if (key === undefined || hosts.length === 0 || !hosts.every((host) => can(levelOfHost(host), 'salted-secrets')))
+    return {};
+  const wires = JSON.stringify(state?.apps[app]?.specs ?? {}).matchAll(/"v2:[^:"]{8}:[^:"]{8}:([^:"]{8}):/g);
+  const usedHashes = [...new Set([...wires].map(([, hash = '']) => hash))];
+  return { salt: Buffer.from(saltOf(key, app)).toString('base64'), usedHashes };
+}
+
 export function secretRoutes(
   records: Pick<RecordStore, 'all' | 'set' | 'unverified'>,
   publicKey: () => string | null,
   nowMs: () => number,
+  salting: (app: string) => Pick<SecretsView, 'salt' | 'usedHashes'> = () => ({}),
 ): readonly Route[] {
   return [
     {
@@ -27,11 +48,13 @@ export function secretRoutes(
       path,
       access: 'read',
       summary: 'the sealed secrets of an app, and the key that seals them',
-      handle({ params: { app = '' } }) {
+      handle({ params: { app = '' }, grant }) {
         const unverified = records
           .unverified(kind)
           .flatMap((key) => (key.startsWith(`${app}:`) ? key.slice(app.length + 1) : []));
-        return json({ publicKey: publicKey(), secrets: storedSecrets(records, app), unverified, takesSeveral: true });
+        const secrets = storedSecrets(records, app);
+        const own = grant !== undefined && mayAct(grant, app) && salting(app);
+        return json({ publicKey: publicKey(), secrets, unverified, takesSeveral: true, ...own });
       },
     },
     {

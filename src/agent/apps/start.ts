@@ -44,7 +44,7 @@ import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
 import { betterLeaders, hurryRounds } from './rounds.ts';
 import { type AppRoutesOptions, appRoutes } from './routes.ts';
-import { secretRoutes } from './secrets.ts';
+import { saltingOf, secretRoutes } from './secrets.ts';
 
 export interface AppsOptions extends StorageOptions, AgentPorts {
   readonly tree: TreeAccess;
@@ -246,7 +246,12 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       }),
       ...contentsRoutes({ state, releases, records, placed: () => sync.summary.ready, peers, http }),
       ...imageRoutes({ sync, peers, http }),
-      ...secretRoutes(records, () => settings()?.secrets_key ?? null, Date.now),
+      ...secretRoutes(
+        records,
+        () => settings()?.secrets_key ?? null,
+        Date.now,
+        (app) => saltingOf(state(), keyFileOf(options.configDir, 'secrets'), app),
+      ),
       ...router.routes,
       exchange.route,
       notes.route,

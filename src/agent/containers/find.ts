@@ -1,15 +1,15 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
-import { refusalFor } from '../../http/access/token.ts';
+import { refusalFor } from '../../http/access/rights.ts';
 import { type HttpReply, problem, type Route } from '../../http/route.ts';
 import type { Overview, OverviewNode } from '../overview/api.ts';
 
 /** Opens a route for the containers `*name` to tokens that are limited to the app of these containers. */
-export function forOwnApp(handle: Route['handle']): Pick<Route, 'byRole' | 'handle'> {
+export function forOwnApp(handle: Route['handle'], refusalOf = refusalFor): Pick<Route, 'byRole' | 'handle'> {
   return {
     byRole: true,
     handle(request) {
       const [sandbox = ''] = (request.params.name ?? '').split('/');
-      const refusal = refusalFor(request.grant, appOfSandbox(sandbox));
+      const refusal = refusalOf(request.grant, appOfSandbox(sandbox));
       return refusal === null ? handle(request) : problem(403, refusal);
     },
   };

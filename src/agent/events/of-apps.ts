@@ -77,10 +77,13 @@ function actionEvents(
     restart: `Restart of ${process ?? 'all instances'}`,
     pause: 'The app is paused',
     resume: 'The app is resumed',
+    lock: 'Deployments are locked',
+    unlock: 'Deployments are unlocked',
+    distrust: 'Releases are distrusted, because their key was stolen',
     remove: expired ? 'The stage has expired, and is removed with its volumes' : 'The app is removed',
   }[action];
   if (text === undefined) return [];
-  const level = action === 'pause' || (action === 'remove' && !expired) ? 'warning' : 'info';
+  const level = action === 'pause' || action === 'distrust' || (action === 'remove' && !expired) ? 'warning' : 'info';
   return [recordOf(['action', app, at, action, process], { at, kind: action, level, app, by: by ?? null, text })];
 }
 

@@ -1,6 +1,7 @@
 import type { MessagePort, Worker } from 'node:worker_threads';
 import type { AuditEntry } from '../../http/access/audit.ts';
-import type { Grant, KeptToken } from '../../http/access/token.ts';
+import type { Grant } from '../../http/access/rights.ts';
+import type { KeptToken } from '../../http/access/token.ts';
 import type { Answer } from '../../http/answers/written-answer.ts';
 import type { PeerTlsPort } from '../../http/peers/peer-tls.ts';
 import type { HttpRequest, Route, Stream } from '../../http/route.ts';

@@ -136,7 +136,7 @@ async function serve(): Promise<void> {
   const own = data.exports === null ? [] : (await import('./exports.ts')).exportsOf(data.exports);
   const routes = data.routes.map(({ facts, owner, at, shared, rank, told }): Route => {
     const local = own.find(({ method, path }) => method === facts.method && path === facts.path);
-    if (local !== undefined) return { ...local, handle: counted(local.handle) };
+    if (local !== undefined) return { ...facts, handle: counted(local.handle) };
     const how = { shared, ...(rank === undefined ? {} : { rank }) };
     const asked = (owner === 'reader' && ofReader !== null ? ofReader : ofControl).route(facts, at, how);
     if (told) return { ...facts, handle: (request) => healthReply(facts.path, request) ?? asked.handle(request) };

@@ -1,4 +1,5 @@
 import { appOfSandbox, sandboxOf } from '../../apps/model/names.ts';
+import { outputRefusal } from '../../http/access/rights.ts';
 import { json, problem, type Route, type Stream } from '../../http/route.ts';
 import { forOwnApp } from '../containers/find.ts';
 import { type LogAnswer, maxLines } from './api.ts';
@@ -23,6 +24,7 @@ export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs, search: LogS
       method: 'GET',
       path: '/v1/logs/*name',
       access,
+      isOutput: true,
       summary: `output of the containers SANDBOX[/PROCESS[.N]] of all hosts: the last ?lines=${usualLines}, since ?since=MS, of ?host=HOST; for app@APP also ?release=N and ?requests=1; ?grep=PATTERN&fixed&ignore-case and ?until=MS search all files`,
       ...forOwnApp(async ({ params, query }) => {
         if (query.has('follow')) return problem(400, 'to follow a log, open the WebSocket /v1/logs?name=NAME');
@@ -33,7 +35,7 @@ export function containerLogRoutes(logs: ClusterLogs, own: OwnLogs, search: LogS
         if ('error' in selection) return problem(400, selection.error);
         const answer = await (isSearch ? search.all({ ...question, ...selection }) : logs.last(question));
         return 'error' in answer ? problem(answer.isUnanswered ? 504 : 404, answer.error) : json(answer);
-      }),
+      }, outputRefusal),
     },
     {
       method: 'POST',
@@ -71,6 +73,7 @@ export function containerLogStream(logs: ClusterLogs): Stream {
   return {
     path: '/v1/logs',
     access,
+    isOutput: true,
     rolePrefix: sandboxOf(''),
     summary: 'WebSocket ?name=SANDBOX[/PROCESS[.N]]: the same lines as GET /v1/logs/NAME, and then each new one',
     open(query, _send, socket) {

@@ -1,5 +1,6 @@
 import { appsStateOf } from '../../apps/model/state.ts';
 import { mayWriteOn } from '../../apps/storage/model/writers.ts';
+import type { Sync } from '../../sync/shell.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { peopleRoutes } from '../access/people.ts';
 import type { Apps } from '../apps/start.ts';
@@ -18,6 +19,7 @@ export function serveMembers(
   verwalter: Verwalter,
   { lastAnswers }: OverviewPart,
   apps: Pick<Apps, 'absences'>,
+  sync: Sync,
 ): Served {
   const { options, records, keys, cluster, http } = node;
   const { configDir, lithosMaster } = options;
@@ -49,7 +51,15 @@ export function serveMembers(
         configDir,
         nowMs,
       }),
-      ...peopleRoutes({ records, hasKey: keys.length > 0, nowMs }),
+      ...peopleRoutes({
+        ...options,
+        records,
+        hasKey: keys.length > 0,
+        members: () => cluster.members(),
+        sync,
+        state,
+        nowMs,
+      }),
       ...drainRoutes({ records, peers: cluster, scheduled, nowMs }),
       ...removalRoutes({ records, cluster, lastWork, scheduled, isTestable, signsOf, nowMs }),
     ],

@@ -1,10 +1,12 @@
 import { resolve } from 'node:path';
 import { fingerprintOf } from '../../ssh/public-key.ts';
+import { signText } from '../../ssh/signature.ts';
 import { syncMetrics, syncRoutes, syncStream } from '../../sync/routes.ts';
 import { Sync } from '../../sync/shell.ts';
-import { readGrant } from '../../sync/trust/grant.ts';
+import { acceptanceText } from '../../sync/trust/acceptance.ts';
 import { type Greeting, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
-import { grantsKind } from '../access/people.ts';
+import { deployKey } from '../access/deploy-key.ts';
+import { grantsKind, grantsOf, keysOf } from '../access/person.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from './node.ts';
 import type { Served } from './served.ts';
@@ -26,7 +28,12 @@ export function startSync({ options, hostname, keys, cluster, records }: AgentNo
       placerSocket: options.syncPlacer ?? null,
     },
     cluster,
-    grants: () => [...records.all(grantsKind).values()],
+    grants() {
+      const stored = records.all(grantsKind);
+      const grants = [...stored.keys()].flatMap((name) => grantsOf(stored, name).map(({ signed }) => signed));
+      const key = deployKey(options.configDir);
+      return key === undefined ? grants : [...grants, signText(acceptanceText(options.clusterName), key)];
+    },
     log: warn,
   });
   stops.push(
@@ -38,11 +45,11 @@ export function startSync({ options, hostname, keys, cluster, records }: AgentNo
 
 export function serveSync(sync: Sync, { options, cluster, records }: AgentNode): Served {
   const greet = (name: string | null): Greeting => {
-    const holder = name === null ? undefined : readGrant(records.get(`${grantsKind}/${name}`))?.holder;
+    const [holder, ...others] = name === null ? [] : keysOf(records.all(grantsKind), name);
     return {
       cluster: options.clusterName,
       keyTypes: verifiableKeyTypes(cluster.members().map(({ version }) => version)),
-      ...(holder && { signer: fingerprintOf(holder) }),
+      ...(holder && others.length === 0 && { signer: fingerprintOf(holder) }),
     };
   };
   return {

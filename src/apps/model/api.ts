@@ -6,12 +6,13 @@ import type { StageWishes } from './stages.ts';
 
 /** `button` of an action, without `role`, which is the name of the app. */
 export type AppAction = { readonly by?: string } & (
-  | (StageWishes & {
-      readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
-      readonly release: string | number;
-      /** The apps whose addresses move to this one when the release serves. The sender must be able to act on them. */
-      readonly takeFrom?: readonly string[];
-    })
+  | (StageWishes &
+      HistoryClaim & {
+        readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
+        readonly release: string | number;
+        /** The apps whose addresses move to this one when the release serves. The sender must be able to act on them. */
+        readonly takeFrom?: readonly string[];
+      })
   /** Renews, changes or ends the expiry of a stage, as a deployment does. */
   | ({ readonly action: 'expire' } & Pick<StageWishes, 'expiresAfterMs'>)
   /**
@@ -34,6 +35,12 @@ export type AppAction = { readonly by?: string } & (
   | { readonly action: 'resume' }
   /** Lets the app `to` claim `DOMAIN` or `DOMAIN/PATH` and the paths below it. */
   | { readonly action: 'delegate'; readonly address: string; readonly to: string; readonly remove?: boolean }
+  /** Holds deployments, but no rollback. */
+  | { readonly action: 'lock'; readonly reason: string }
+  | { readonly action: 'unlock' }
+  /** These releases never run again. If one serves, the app stops. */
+  | { readonly action: 'distrust'; readonly releases: readonly number[] }
+  | ConnectionAction
   | { readonly action: 'remove'; readonly volumes?: boolean }
   /** Starts the `shell` of a release. It ends unless `keep-run` arrives at least every two minutes. */
   | { readonly action: 'run'; readonly release?: number }
@@ -44,6 +51,22 @@ export type AppAction = { readonly by?: string } & (
   /** Makes the hosts read their volumes again. The next `move` waits for that. */
   | { readonly action: 'survey' }
 );
+
+/** Tells one project from another with the same name. */
+export interface HistoryClaim {
+  /** The first commits of the checkout, separated by spaces. Absent: it is shallow, or no git repository. */
+  readonly history?: string;
+  /** It replaces the project from which the app was deployed. */
+  readonly unrelated?: true;
+}
+
+/** Allows or revokes an entry of `reaches`. Its role is the app of the target, or `hosts` for a network. */
+export interface ConnectionAction {
+  readonly action: 'connection';
+  readonly app: string;
+  readonly target: string;
+  readonly allowed: boolean;
+}
 
 /**
  * Ties the volumes of a process to a host. Folders that the operator has put there come first. Otherwise lost volumes
@@ -91,6 +114,7 @@ export type NamingAction = { readonly volume: string } & (
 
 /** Buttons of the role `hosts`. */
 export type HostsAction =
+  | ConnectionAction
   | { readonly action: 'domain'; readonly name: string }
   /** Stops the instances that cannot leave a drained host, until it is undrained. */
   | { readonly action: 'stop-rest'; readonly host: string };
@@ -181,6 +205,8 @@ export interface AppView {
   /** When the scheduler removes this stage with its volumes. */
   readonly expiresAt?: number;
   readonly paused: { readonly message: string; readonly since: number } | null;
+  /** Present while deployments are refused. */
+  readonly lock?: { readonly by: string; readonly reason: string; readonly since: number };
   readonly urls: readonly string[];
   readonly certificates: readonly CertificateView[];
   readonly processes: readonly ProcessView[];
@@ -310,6 +336,8 @@ export interface ReleaseView {
   readonly commit: string | null;
   readonly note: string | null;
   readonly state: 'deploying' | 'serving' | 'served' | 'failed' | 'superseded';
+  /** It depends on a stolen key. Its state is `failed`. */
+  readonly distrusted?: true;
   /** How it differs from the release that served before it. Only in the view of one app, while the timeline has it. */
   readonly changes?: readonly string[];
 }
@@ -368,7 +396,7 @@ export interface UpdateStep {
 }
 
 /** Body of POST /v1/apps/APP/plan. */
-export interface PlanRequest {
+export interface PlanRequest extends HistoryClaim {
   readonly release: Release;
   /** Size of the images that the cluster does not have. */
   readonly bytes: number;
@@ -407,6 +435,10 @@ export interface SecretsView {
   readonly unverified?: readonly string[];
   /** POST also takes `{secrets: {NAME: sealed}}`. */
   readonly takesSeveral?: true;
+  /** In Base64, for `sealSecret`. Only for those who may act on the app, and if all hosts open such values. */
+  readonly salt?: string;
+  /** With `salt`: the hashes of the values in the releases in use. */
+  readonly usedHashes?: readonly string[];
 }
 
 /** GET /v1/apps/APP/usage?seconds=60&points=1: measurements of all hosts, by process. Null means unknown. */

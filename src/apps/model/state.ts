@@ -32,6 +32,18 @@ export interface AppsState {
   readonly images?: ImagesState;
   /** Absent unless a host is away, or has just joined or returned. */
   readonly balance?: BalanceState;
+  /** By `APP TARGET`. */
+  readonly connections?: Table<ConnectionState>;
+}
+
+/** A decision about an entry of `reaches`. After a partition, the later one wins. */
+export interface ConnectionState {
+  /** `shop_` stands for all stages of shop. */
+  readonly app: string;
+  readonly target: string;
+  readonly allowed: boolean;
+  readonly by: string;
+  readonly at: number;
 }
 
 /** What a host must know, besides the apps and the names of the hosts, to decide which images it needs. */
@@ -108,6 +120,9 @@ export interface AppState {
   readonly previous?: number;
   readonly since?: number;
   readonly paused?: NonNullable<AppView['paused']>;
+  readonly lock?: NonNullable<AppView['lock']>;
+  /** The first commits of the repository from which it was last deployed, separated by spaces. */
+  readonly history?: string;
   /** Only a stage can have one. */
   readonly expiry?: Expiry;
   readonly removing?: true;
@@ -176,7 +191,17 @@ export interface KeptAction {
   /** That of the app after the action. It is also the id of an update that the action has begun. */
   readonly revision: number;
   readonly at: number;
-  readonly action: 'deploy' | 'rollback' | 'scale' | 'restart' | 'pause' | 'resume' | 'remove';
+  readonly action:
+    | 'deploy'
+    | 'rollback'
+    | 'scale'
+    | 'restart'
+    | 'pause'
+    | 'resume'
+    | 'remove'
+    | 'lock'
+    | 'unlock'
+    | 'distrust';
   readonly by?: string;
   readonly process?: string;
   readonly instances?: number;
@@ -201,6 +226,8 @@ export interface KeptRelease {
   readonly images: string;
   readonly prepare?: true;
   readonly served?: true;
+  /** It depends on a stolen key, and never runs again. */
+  readonly distrusted?: true;
   /** The release that served before it. */
   readonly follows?: number;
   readonly outcome?: UpdateView['outcome'];

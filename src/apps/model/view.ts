@@ -60,6 +60,7 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     settled: isSettled(app),
     removing: app.removing ?? false,
     paused: app.paused ?? null,
+    ...(app.lock && { lock: app.lock }),
     urls,
     certificates,
     processes: processViews(state, app, details),
@@ -83,9 +84,18 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     })),
     warnings: [
       ...appWarnings(app, { hosts: state.hosts, ...details.evidence }).map(({ text }) => text),
+      ...distrustWarnings(app),
       ...details.warnings,
     ],
   };
+}
+
+function distrustWarnings({ name, release, previous, releases, updates: [update] }: AppState): readonly string[] {
+  const wasStopped = release === undefined && update?.outcome !== 'running' && releases.some((each) => each.distrusted);
+  const back = previous === undefined ? '.' : `, or return to r${previous}: stellwerk rollback ${name}`;
+  return wasStopped
+    ? [`${name} is stopped, because its release depends on a key that was stolen. Deploy it again${back}`]
+    : [];
 }
 
 function isSettled(app: AppState): boolean {
@@ -194,8 +204,9 @@ function oneOffState({ instances, updates: [update] }: AppState, name: string): 
 }
 
 function releaseView(app: AppState, release: KeptRelease, changes: ReleaseView['changes']): ReleaseView {
-  const { number, id, by, at, commit = null, note = null } = release;
-  return { number, id, by, at, commit, note, state: releaseState(app, release), ...(changes && { changes }) };
+  const { number, id, by, at, commit = null, note = null, distrusted } = release;
+  const state = releaseState(app, release);
+  return { number, id, by, at, commit, note, state, ...(distrusted && { distrusted }), ...(changes && { changes }) };
 }
 
 function releaseState(

@@ -5,6 +5,7 @@ import autoscale from './apps/autoscale.lua';
 import avoid from './apps/avoid.lua';
 import backups from './apps/backups.lua';
 import capabilities from './apps/capabilities.lua';
+import connections from './apps/connections.lua';
 import copies from './apps/copies.lua';
 import damage from './apps/damage.lua';
 import domains from './apps/domains.lua';
@@ -13,6 +14,7 @@ import drill from './apps/drill.lua';
 import failover from './apps/failover.lua';
 import fallback from './apps/fallback.lua';
 import feedback from './apps/feedback.lua';
+import guards from './apps/guards.lua';
 import handover from './apps/handover.lua';
 import hostnames from './apps/hostnames.lua';
 import images from './apps/images.lua';
@@ -66,6 +68,7 @@ const steps = {
   avoid,
   backups,
   capabilities,
+  connections,
   copies,
   damage,
   domains,
@@ -74,6 +77,7 @@ const steps = {
   failover,
   fallback,
   feedback,
+  guards,
   handover,
   hostnames,
   images,

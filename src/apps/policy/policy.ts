@@ -15,8 +15,14 @@ export const appsPolicy: Policy = {
   keep: keepApps,
   mayInheritRights: mayBeStage,
   refusal: adminProblem,
-  actionOf: withSenderRoles,
+  actionOf: withSender,
 };
+
+/** The actions whose `by` the state keeps. */
+const namedActions: ReadonlySet<string> = new Set([
+  ...['deploy', 'rollback', 'scale', 'restart', 'pause', 'resume', 'remove'],
+  ...['lock', 'unlock', 'distrust', 'connection'],
+]);
 
 /** These roles of stellwerk/apps affect all apps. Other schedulers may use the same names for ordinary roles. */
 function adminProblem({ grant, body }: HttpRequest, schedule: unknown): string | null {
@@ -30,13 +36,18 @@ function mayRunApps(schedule: unknown): boolean {
 }
 
 /**
- * A release can claim addresses of other apps, so stellwerk/apps must know on which apps its sender may act. A limited
- * token cannot send this field itself. The agent that has checked the token adds it, and the leader keeps it.
+ * stellwerk/apps must know who sends an action, and for a release on which apps that person may act. A limited token
+ * cannot send `sender_roles` itself. The agent that has checked the token sets both fields, and the leader keeps them.
  */
-function withSenderRoles({ grant, body, passedOn }: HttpRequest, schedule: unknown): Json {
-  if (passedOn === true || !isObject(body) || !isObject(body.button)) return body as Json;
-  const claims = ['deploy', 'plan', 'rollback'].includes(String(body.button.action));
-  return claims && mayRunApps(schedule) ? { ...body, sender_roles: grant?.schedulerRoles ?? 'all' } : body;
+function withSender({ grant, principal, body, passedOn }: HttpRequest, schedule: unknown): Json {
+  if (passedOn === true || !isObject(body) || !isObject(body.button) || !mayRunApps(schedule)) return body as Json;
+  const { role, action } = body.button;
+  // The token of a host names no person. The buttons of other schedulers stay as they are.
+  const isNamed = grant !== undefined && principal !== 'token' && typeof role === 'string';
+  const isOfApps = isNamed && (!isObject(schedule) || mayBeStage(role, schedule)) && namedActions.has(String(action));
+  const button = isOfApps ? { ...body.button, by: principal } : body.button;
+  const claims = ['deploy', 'plan', 'rollback'].includes(String(action));
+  return { ...body, button, ...(claims && { sender_roles: grant?.schedulerRoles ?? 'all' }) };
 }
 
 /** The role `web_admin` of another scheduler is no stage of `web`. */

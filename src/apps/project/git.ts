@@ -67,10 +67,39 @@ export function lastCommit(folder: string): Pick<Release, 'commit' | 'note'> {
   return { commit, note: [...subject].slice(0, 100).join('') };
 }
 
+/** A shallow clone does not know them. Null: unknown. */
+export function firstCommits(folder: string): readonly string[] | null {
+  if (!isInRepository(folder) || git(folder, 'rev-parse', '--is-shallow-repository').toString().trim() !== 'false')
+    return null;
+  const output = git(folder, 'rev-list', '--max-parents=0', 'HEAD');
+  // The oldest come last, and later merges do not change them.
+  return Buffer.isBuffer(output) ? output.toString().trim().split(/\s+/).slice(-10) : null;
+}
+
 /** The number of commits that only HEAD has, and that only `commit` has. Null if this repository lacks it. */
 export function distanceTo(folder: string, commit: string): { readonly ahead: number; readonly behind: number } | null {
   const output = /^[\da-f]+$/.test(commit) && git(folder, 'rev-list', '--left-right', '--count', `HEAD...${commit}`);
   if (!Buffer.isBuffer(output)) return null;
   const [ahead = 0, behind = 0] = output.toString().split('\t').map(Number);
   return { ahead, behind };
+}
+
+export interface Checkout {
+  readonly top: string;
+  /** Relative to `top`. */
+  readonly folder: string;
+  /** The default branch of the remote, or else the current one. */
+  readonly branch: string | null;
+}
+
+/** Null: the folder is in no repository. */
+export function checkoutOf(folder: string): Checkout | null {
+  const line = (...words: readonly string[]): string | null => {
+    const output = git(folder, ...words);
+    return Buffer.isBuffer(output) ? output.toString().replace(/\r?\n$/, '') : null;
+  };
+  const top = line('rev-parse', '--show-toplevel');
+  const ref = line('symbolic-ref', 'refs/remotes/origin/HEAD') ?? line('symbolic-ref', 'HEAD');
+  const branch = ref?.replace(/^refs\/(remotes\/origin|heads)\//, '') ?? null;
+  return top === null ? null : { top, folder: line('rev-parse', '--show-prefix')?.replace(/\/$/, '') ?? '', branch };
 }

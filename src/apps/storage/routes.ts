@@ -3,7 +3,7 @@
 import { errorText } from '../../base/error-text.ts';
 import { can, levelOfHost, peerFailure } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
-import { refusalFor } from '../../http/access/token.ts';
+import { refusalFor } from '../../http/access/rights.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';

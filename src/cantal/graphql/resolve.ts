@@ -1,4 +1,5 @@
 import { GraphQLError } from 'graphql';
+import { type Grant, maySeeArguments } from '../../http/access/rights.ts';
 import type { ProcessRow } from '../../native/scanner.ts';
 import { type Budget, type CostLimit, clusterQueryCost } from '../query/cost.ts';
 import type { Dataset, SeriesJson, TipJson } from '../query/dataset.ts';
@@ -24,6 +25,7 @@ export type ClusterQueries = Pick<Remote, 'queryByHost' | 'members'>;
 
 /** The context of one execution of an operation. */
 export interface Context {
+  readonly grant?: Grant | undefined;
   readonly budget: Budget;
 }
 
@@ -145,7 +147,8 @@ function processOf(row: ProcessRow) {
     cpuTime,
     numThreads: row.threads,
     accumCpuTime: cpuTime + row.childUserTime + row.childSystemTime,
-    command: row.cmdline.split('\0', 1)[0] ?? '',
+    command: (_: unknown, { grant }: Context) =>
+      maySeeArguments(grant, cgroup) ? (row.cmdline.split('\0', 1)[0] ?? '') : name,
   };
 }
 

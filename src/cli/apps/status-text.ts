@@ -55,12 +55,13 @@ function changeLines({ release, releases }: AppView): readonly string[] {
 
 /** Everything about an app that is unusual, apart from its instances. */
 export function notesOf(app: AppView, now: number): readonly string[] {
-  const { paused, processes, updates } = app;
+  const { paused, lock, processes, updates } = app;
   const [update] = updates;
   const step = update?.steps.at(-1);
   return [
     app.removing && 'is being removed',
     paused && `paused since ${clockText(paused.since, now)}${paused.message && `: ${paused.message}`}`,
+    lock && `locked by ${lock.by} since ${clockText(lock.since, now)}: ${lock.reason}`,
     update?.outcome === 'running' &&
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
     update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,

@@ -64,6 +64,12 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../apps/commands.ts')).removeCommand();
     case 'delegate':
       return (await import('../apps/delegate.ts')).delegateCommand();
+    case 'apps':
+      return (await import('../apps/lock.ts')).appsCommand();
+    case 'connections':
+      return (await import('../apps/connections.ts')).connectionsCommand();
+    case 'ci':
+      return (await import('../apps/ci/command.ts')).ciCommand();
     case 'certificate':
       return (await import('../apps/certificate.ts')).certificateCommand();
     case 'acme':

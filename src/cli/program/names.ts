@@ -17,6 +17,9 @@ const apps = {
   volume: 'list, restore, export, import, rename and remove volumes',
   remove: 'stop an app and free its names; its volumes stay unless you add --volumes',
   delegate: 'let another app claim a path of a domain',
+  apps: 'lock and unlock the deployments of an app',
+  connections: 'list, allow and revoke connections to other apps and to private networks',
+  ci: 'deploy on each push: write a workflow for GitHub or GitLab, with limited keys',
   certificate: 'list and renew certificates; install or remove your own',
   acme: 'set DNS providers for wildcard certificates, and the account at the authority',
 } as const;

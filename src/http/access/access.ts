@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
 import { hostOf, isLoopback } from '../../base/address.ts';
 import { attempts } from './attempts.ts';
 import { type ClusterGate, clusterGate, type Proof, type SignedRequest } from './cluster-auth.ts';
+import { type Grant, outputRefusal, refusalFor, sightRefusal } from './rights.ts';
 import {
   isOver,
   isSigned,
@@ -14,7 +16,7 @@ import {
   sessionMs,
   sessionText,
 } from './session.ts';
-import { digestOf, type Grant, type KeptToken, refusalFor, tokenRing } from './token.ts';
+import { digestOf, expiryText, grantOf, type KeptToken, tokenRing } from './token.ts';
 
 /** Who may read without a token: all hosts, the users of this host, or nobody. */
 export const openReaders = ['anyone', 'local', 'nobody'] as const;
@@ -40,6 +42,9 @@ export interface Asked {
   readonly byRole?: boolean;
   /** For `act`: the role of the scheduler to which the request belongs. */
   readonly schedulerRole?: string;
+  /** These two are those of Route. */
+  readonly isOutput?: boolean;
+  readonly spansCluster?: boolean;
   /** Users of this host never need a token for it. */
   readonly localAlways?: boolean;
   readonly remoteAddress: string;
@@ -85,8 +90,8 @@ export interface AccessControl {
   /** Returns null if Host and Origin are acceptable, otherwise the reason. Must be checked before anything else. */
   originProblem(asked: Pick<Asked, 'host' | 'origin'>, changes: boolean): string | null;
   decide(asked: Asked, nowMs: number): Decision;
-  /** Whether a WebSocket may stay open that was granted with these credentials. */
-  stillGranted(asked: Asked, nowMs: number): boolean;
+  /** Whether a WebSocket may stay open that was granted with these credentials and rights. */
+  stillGranted(asked: Asked, grant: Grant | undefined, nowMs: number): boolean;
   /** Starts a session. */
   logIn(secret: string, remoteAddress: string, nowMs: number): Login;
   /** Ends the session of a Cookie header on this node. Returns whose it was; null: there was none. */
@@ -123,11 +128,12 @@ export function accessControl(options: AccessOptions): AccessControl {
   };
 
   /** Returns null if the grant is sufficient, otherwise what is missing. */
-  const missing = ({ role, schedulerRoles }: Grant, asked: Asked): string | null => {
-    if (asked.access === 'admin' && role !== 'admin') return 'this needs an administrator’s token';
+  const missing = (grant: Grant, asked: Asked): string | null => {
+    if (asked.access === 'admin' && grant.role !== 'admin') return 'this needs an administrator’s token';
+    if (asked.spansCluster === true && grant.sees !== undefined) return sightRefusal(grant);
     if (asked.access !== 'act') return null;
-    if (role === 'view') return 'this needs a token with the role act or admin';
-    return asked.byRole === true ? null : refusalFor({ role, schedulerRoles }, asked.schedulerRole);
+    if (asked.isOutput === true) return asked.byRole === true ? null : outputRefusal(grant, asked.schedulerRole);
+    return asked.byRole === true && grant.role !== 'view' ? null : refusalFor(grant, asked.schedulerRole);
   };
 
   /** Compares a secret with the tokens. */
@@ -188,9 +194,8 @@ export function accessControl(options: AccessOptions): AccessControl {
     if (holder !== null && 'kind' in holder) return holder;
     const session = holder === null ? sessionOf(asked, nowMs, isOpen) : { token: holder, renewed: null };
     if (session !== null && typeof session === 'object') {
-      const { name: principal, role, schedulerRoles } = session.token;
-      const grant = { role, schedulerRoles };
-      const problem = missing(grant, asked);
+      const [principal, grant] = [session.token.name, grantOf(session.token)];
+      const problem = expiryText(session.token, nowMs) ?? missing(grant, asked);
       if (problem !== null) return refused(403, problem, principal);
       return { kind: 'granted', principal, grant, ...(session.renewed === null ? {} : { renewed: session.renewed }) };
     }
@@ -227,12 +232,17 @@ export function accessControl(options: AccessOptions): AccessControl {
     },
 
     decide: (asked, nowMs) => decide(asked, nowMs, false),
-    stillGranted: (asked, nowMs) => decide(asked, nowMs, true).kind !== 'refused',
+    stillGranted(asked, grant, nowMs) {
+      const decision = decide(asked, nowMs, true);
+      return decision.kind === 'granted' && isDeepStrictEqual(decision.grant ?? undefined, grant);
+    },
 
     logIn(secret, remoteAddress, nowMs) {
       if (tokens.empty) return refused(403, 'this agent knows no tokens, so nobody can log in');
       const token = holderOf(secret, remoteAddress, nowMs);
       if ('kind' in token) return token;
+      const expiry = expiryText(token, nowMs);
+      if (expiry !== null) return refused(403, expiry, token.name);
       const session: Session = { name: token.name, sinceMs: nowMs, renewedMs: nowMs };
       return { kind: 'session', token, text: sessionText(sessionKey, session, token.digest) };
     },

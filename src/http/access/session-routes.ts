@@ -1,7 +1,7 @@
 import { type HttpReply, json, problem, type Route } from '../route.ts';
 import { type AccessControl, retryAfter } from './access.ts';
+import type { Grant } from './rights.ts';
 import { setCookie } from './session.ts';
-import type { Grant } from './token.ts';
 
 /** How browsers log in and out. These routes run where the sockets are, because access control is there. */
 export function sessionRoutes(access: AccessControl): readonly Route[] {
@@ -50,5 +50,6 @@ const noHeaders = { host: '', cookie: '' } as const;
 
 /** Null: nobody is logged in, and reading is allowed without a token. */
 function person(name: string | null, grant: Grant | undefined) {
-  return { name, role: grant?.role ?? null, scheduler_roles: grant?.schedulerRoles ?? null };
+  const { role = null, schedulerRoles = null, logs, sees } = grant ?? {};
+  return { name, role, scheduler_roles: schedulerRoles, ...(logs && { logs }), ...(sees && { sees }) };
 }

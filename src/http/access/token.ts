@@ -1,27 +1,5 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
-import { covers } from './covered-roles.ts';
-
-/** Each role includes the ones before it: read; request actions from the scheduler; change the agent's behaviour. */
-export const tokenRoles = ['view', 'act', 'admin'] as const;
-export type TokenRole = (typeof tokenRoles)[number];
-
-/** What a token allows. */
-export interface Grant {
-  readonly role: TokenRole;
-  /** For `act`: the roles of the scheduler whose actions are allowed; null: all roles, and all other actions. */
-  readonly schedulerRoles: readonly string[] | null;
-}
-
-/**
- * For routes with `byRole`: why a token may not act on this role of the scheduler, or null if it may. `role` is null
- * for a request that belongs to no role.
- */
-export function refusalFor(grant: Grant | undefined, role: string | null | undefined): string | null {
-  const allowed = grant?.schedulerRoles ?? null;
-  return allowed === null || allowed.some((each) => covers(each, role ?? ''))
-    ? null
-    : `this token may act on ${allowed.join(', ')} only`;
-}
+import { type Grant, tokenRoles } from './rights.ts';
 
 export interface Token extends Grant {
   /** Shown in logs as the sender. */
@@ -92,6 +70,22 @@ export interface KeptToken extends Grant {
   readonly name: string;
   /** SHA-256 of the secret in hex. */
   readonly digest: string;
+  /** It is refused from this time on, in milliseconds since the epoch. */
+  readonly expires?: number;
+}
+
+export function grantOf({ role, schedulerRoles, logs, sees }: Grant): Grant {
+  return { role, schedulerRoles, ...(logs && { logs }), ...(sees && { sees }) };
+}
+
+/** Null: it is still valid. */
+export function expiryText(
+  { name, expires }: { readonly name: string; readonly expires?: number | undefined },
+  nowMs: number,
+): string | null {
+  if (expires === undefined || nowMs < expires) return null;
+  const time = new Date(expires).toISOString().slice(0, 16).replace('T', ' ');
+  return `the access of ${name} has expired at ${time} UTC; an administrator renews it with: stellwerk allow ${name} --expires 90d`;
 }
 
 /** A plain text is a secret that allows everything. */

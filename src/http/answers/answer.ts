@@ -88,7 +88,7 @@ function askedOf(
   incoming: Incoming,
   access: Access,
   body: Uint8Array,
-  route?: Pick<Route, 'byRole' | 'localAlways'>,
+  route?: Pick<Route, 'byRole' | 'isOutput' | 'spansCluster' | 'localAlways'>,
 ): Asked {
   const { method, host, origin, remoteAddress, encrypted, authorization, cookie, proof } = incoming;
   const signed = { method, target: targetOf(incoming), host, body };
@@ -102,6 +102,8 @@ function askedOf(
     cookie,
     proof,
     byRole: route?.byRole === true,
+    isOutput: route?.isOutput === true,
+    spansCluster: route?.spansCluster === true,
     localAlways: route?.localAlways === true,
     access,
     changes: mayHaveBody(incoming),

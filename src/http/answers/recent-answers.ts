@@ -43,7 +43,9 @@ export function recentAnswers(access: AccessControl): RecentAnswers {
         decision.renewed === undefined &&
         decision.principal === found.reader.principal &&
         decision.grant?.role === found.reader.grant?.role &&
-        decision.grant?.schedulerRoles === found.reader.grant?.schedulerRoles;
+        decision.grant?.schedulerRoles === found.reader.grant?.schedulerRoles &&
+        decision.grant?.logs === found.reader.grant?.logs &&
+        decision.grant?.sees === found.reader.grant?.sees;
       if (!isSameReader) return null;
       if (found.answer.reuse?.() === true) return found.answer;
       kept.delete(target);

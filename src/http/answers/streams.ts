@@ -2,7 +2,7 @@ import { STATUS_CODES } from 'node:http';
 import { unescape as percentDecoded } from 'node:querystring';
 import type { AccessControl, Asked } from '../access/access.ts';
 import type { Audit } from '../access/audit.ts';
-import type { Grant } from '../access/token.ts';
+import type { Grant } from '../access/rights.ts';
 import type { HttpApp, ServerSocket } from '../backends/backend.ts';
 import type { Stream, StreamClient, StreamSocket } from '../route.ts';
 import { type NewestOnly, newestOnly } from './newest-only.ts';
@@ -61,6 +61,8 @@ export function serveStreams(app: HttpApp, streams: readonly Stream[], settings:
         const path = req.getUrl();
         const asked: Asked = {
           ...demandOf(stream, path, query),
+          isOutput: stream.isOutput === true,
+          spansCluster: stream.spansCluster === true,
           host,
           origin: req.getHeader('origin'),
           changes: true,
@@ -181,7 +183,8 @@ export function serveStreams(app: HttpApp, streams: readonly Stream[], settings:
     check() {
       const nowMs = Date.now();
       for (const socket of [...open]) {
-        if (!settings.access.stillGranted(socket.getUserData().asked, nowMs)) {
+        const { asked, grant } = socket.getUserData();
+        if (!settings.access.stillGranted(asked, grant, nowMs)) {
           socket.end(1008, 'the token or the session is no longer valid');
         }
       }

@@ -9,7 +9,10 @@ export function graphqlRoute(path: string, summary: string, load: () => Promise<
   return { method: 'POST', path, access: 'read', summary, handle: (request) => reply(load, request) };
 }
 
-async function reply(load: () => Promise<GraphqlService>, { body, remoteAddress }: HttpRequest): Promise<HttpReply> {
+async function reply(
+  load: () => Promise<GraphqlService>,
+  { body, remoteAddress, grant }: HttpRequest,
+): Promise<HttpReply> {
   const fatal = (message: string) => json({ errors: [{ message }] }, 400);
   // Loaded on demand, because it is half a megabyte of code that most agents never need.
   const [{ askedOf, prepare }, service] = await Promise.all([import('./operation.ts'), load()]);
@@ -21,7 +24,7 @@ async function reply(load: () => Promise<GraphqlService>, { body, remoteAddress 
     const prepared = prepare(service, asked);
     if (prepared.kind === 'bad') return json({ errors: prepared.errors }, 400);
     if (prepared.type === 'subscription') return fatal('a subscription needs a WebSocket: connect to this same path');
-    const result = await prepared.run(turn.context);
+    const result = await prepared.run({ ...turn.context, grant });
     // The variables were invalid, so nothing was executed.
     return json(result, result.data === undefined ? 400 : 200);
   } finally {

@@ -70,7 +70,7 @@ export function session(service: GraphqlService, words: Words, socket: StreamSoc
       return { data: null, errors: [error] };
     }
     try {
-      return await operation.run(turn.context);
+      return await operation.run({ ...turn.context, grant: socket.grant });
     } catch (error) {
       service.report('graphql', error);
       return { data: null, errors: [new GraphQLError('internal error')] };

@@ -20,6 +20,15 @@ function hashOf(bytes: Uint8Array): string {
 function textHash(text: string): string {
   return hashOf(new TextEncoder().encode(text));
 }
+/** With a salt, only those who know it can test a guess against the hash. */
+export function secretHashOf(secret: string, salt?: Uint8Array): string {
+  if (salt === undefined) return textHash(secret);
+  return Buffer.from(blake2b(new TextEncoder().encode(secret), { key: salt, dkLen: hashBytes })).toString('base64');
+}
+/** It follows from the private key, so a host needs nothing else to verify the hash. */
+export function saltOf({ seed }: PrivateKey, namespace: string): Uint8Array {
+  return blake2b(new TextEncoder().encode(`stellwerk salt 1:${namespace}`), { key: seed, dkLen: 32 });
+}
 export function keyHashOf(publicKey: Uint8Array): string {
   return hashOf(publicKey);
 }
@@ -39,13 +48,14 @@ export function parseWire(text: string): Wire | { readonly problem: string } {
 
 /**
  * Seals a text for a public key as `ssh-keygen` writes it. With `isRepeatable`, equal texts give equal results. That
- * reveals nothing further, because each result has a hash of its text.
+ * reveals nothing further, because each result has a hash of its text. Version 0.3.0 opens no value with a `salt`.
  */
 export function sealSecret(
   publicLine: string,
   namespace: string,
   secret: string,
   isRepeatable = false,
+  salt?: Uint8Array,
 ): { readonly wire: string } | { readonly problem: string } {
   const parsed = parsePublicKey(publicLine);
   if ('problem' in parsed) return parsed;
@@ -55,8 +65,8 @@ export function sealSecret(
   if (secret.includes('\0')) return { problem: 'the secret holds a NUL, which no environment variable can' };
   const { publicKey } = parsed;
   const text = new TextEncoder().encode(`${namespace}:${secret}`);
-  const cipher = seal(publicKey, text, isRepeatable ? blake2b(text, { key: publicKey, dkLen: 32 }) : undefined);
-  const fields = ['v2', keyHashOf(publicKey), textHash(namespace), textHash(secret)];
+  const cipher = seal(publicKey, text, isRepeatable ? blake2b(text, { key: salt ?? publicKey, dkLen: 32 }) : undefined);
+  const fields = ['v2', keyHashOf(publicKey), textHash(namespace), secretHashOf(secret, salt)];
   return { wire: [...fields, Buffer.from(cipher).toString('base64')].join(':') };
 }
 
@@ -81,7 +91,8 @@ export function decrypt(wire: Wire, key: PrivateKey): OpenedSecret | { readonly 
   if (colon === -1) return { reason: 'no namespace inside' };
   const [namespace, secret] = [text.slice(0, colon), text.slice(colon + 1)];
   if (textHash(namespace) !== wire.namespaceHash) return { reason: 'the hash of the namespace does not match' };
-  if (textHash(secret) !== wire.secretHash) return { reason: 'the hash of the secret does not match' };
+  if (![undefined, saltOf(key, namespace)].some((salt) => secretHashOf(secret, salt) === wire.secretHash))
+    return { reason: 'the hash of the secret does not match' };
   if (secret.includes('\0')) return { reason: 'the secret holds a NUL' };
   return { namespace, secret };
 }

@@ -142,6 +142,7 @@ export class Mover {
       for (const { addr } of this.#peers.all.slice(0, maxWoken)) this.#tell(addr, 'wake', {});
       return this.#wake();
     },
+    tickets: ({ share }) => ({ tickets: this.#inventory.signedTickets(share) }),
     submit: (submission) => this.#submit(submission),
     image: async ({ path }) => {
       const ticket =

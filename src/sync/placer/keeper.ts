@@ -4,7 +4,9 @@ import { isAuthentic } from '../../ssh/signature.ts';
 import type { CleanLine } from '../api.ts';
 import { namesOf, shareOf } from '../image/path.ts';
 import type { ImageRef, PlacerSettings, StoredImage } from '../protocols.ts';
+import { readAcceptance } from '../trust/acceptance.ts';
 import { readGrant } from '../trust/grant.ts';
+import type { Statement } from '../trust/statement.ts';
 import { currentTickets, type Ticket } from '../trust/ticket.ts';
 import type { Share } from './config.ts';
 import { type Decision, decide } from './decide.ts';
@@ -69,13 +71,13 @@ export class SharePlacer {
   configure(share: Share, presented: readonly unknown[]): void {
     const { clusterName } = this.#settings;
     const newest = this.store.ledger.grants;
-    const valid = presented
-      .flatMap((each) => readGrant(each) ?? [])
-      .filter(
-        ({ key, cluster, signed }) => share.masterKeys.has(key) && cluster === clusterName && isAuthentic(signed),
-      );
+    const isValid = ({ key, cluster, signed }: Statement): boolean =>
+      share.masterKeys.has(key) && cluster === clusterName && isAuthentic(signed);
+    const valid = presented.flatMap((each) => readGrant(each) ?? []).filter(isValid);
     for (const { name, time } of valid) newest.set(name, Math.max(time, newest.get(name) ?? 0));
-    this.authority = { share, clusterName, grants: valid.filter(({ name, time }) => time === newest.get(name)) };
+    const grants = valid.filter(({ name, time }) => time === newest.get(name));
+    const keepsAccepted = presented.flatMap((each) => readAcceptance(each) ?? []).some(isValid);
+    this.authority = { share, clusterName, grants, keepsAccepted };
     this.store.reconcile(this.nowMs());
   }
 

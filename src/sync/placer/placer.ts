@@ -18,7 +18,7 @@ import { Builder } from './builder.ts';
 import { loadShares, type ShareConfig } from './config.ts';
 import { codeOf, freeBytes, keepFreeOf } from './folders.ts';
 import { SharePlacer } from './keeper.ts';
-import { signersOf, signerText, ticketProblem, uploadRefusal } from './rules.ts';
+import { signersOf, signerText, ticketProblem, uploaderProblem, uploadRefusal } from './rules.ts';
 
 /** A share may be unusable for reasons outside its config, such as a missing disk. */
 const retryMs = 30_000;
@@ -134,16 +134,16 @@ export class Placer {
   }
 
   /** Returns the ticket, or why it is invalid. */
-  #verify(signed: unknown): Ticket | string {
+  #verify(signed: unknown, problemOf = ticketProblem): Ticket | string {
     const ticket = readTicket(signed);
     if (ticket === null) return 'the ticket is malformed or has no signature of a supported key';
     const keeper = this.#builders.get(shareOf(ticket.path))?.keeper;
     if (keeper === undefined) return this.#unusable(shareOf(ticket.path));
-    return ticketProblem(ticket, keeper.authority, this.#nowMs()) ?? ticket;
+    return problemOf(ticket, keeper.authority, this.#nowMs()) ?? ticket;
   }
 
   #admit(submission: Submission): Accepted | Refusal {
-    const ticket = this.#verify(submission.ticket);
+    const ticket = this.#verify(submission.ticket, uploaderProblem);
     if (typeof ticket === 'string') return { kind: 'refused', error: ticket };
     const builder = this.#builder(ticket);
     const { authority, store } = builder.keeper;

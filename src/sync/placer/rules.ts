@@ -1,6 +1,7 @@
 import { formatBytes } from '../../base/quantities.ts';
 import { isBelow } from '../../config/paths.ts';
 import { covers } from '../../http/access/covered-roles.ts';
+import { expiryText } from '../../http/access/token.ts';
 import { inRanges } from '../../lithos/config/common.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import { isAuthentic } from '../../ssh/signature.ts';
@@ -21,6 +22,8 @@ export interface Authority {
   readonly clusterName: string;
   /** Already verified. */
   readonly grants: readonly Grant[];
+  /** A ticket that another host has stored needs no right. See trust/acceptance.ts. */
+  readonly keepsAccepted?: boolean;
 }
 
 /** Names of the key file and of the people that may sign this ticket with its key. */
@@ -48,6 +51,14 @@ export function signerText(ticket: Ticket, authority: Authority): string {
   return signersOf(ticket, authority)[0] ?? fingerprintOf(ticket.key);
 }
 
+/** For an upload, the key needs its right now. */
+export function uploaderProblem(ticket: Ticket, authority: Authority, nowMs: number): string | null {
+  const expiries = authority.grants.map((grant) => expiryText(grant, nowMs));
+  const now = { ...authority, keepsAccepted: false, grants: authority.grants.filter((_, at) => expiries[at] === null) };
+  const expiry = expiries.find((text, at) => text !== null && authority.grants[at]?.holder === ticket.key);
+  return expiry && signersOf(ticket, now).length === 0 ? expiry : ticketProblem(ticket, now, nowMs);
+}
+
 export function ticketProblem(ticket: Ticket, authority: Authority, nowMs: number): string | null {
   if (!isAuthentic(ticket.signed)) return 'the signature does not match the ticket';
   if (ticket.cluster !== authority.clusterName) {
@@ -59,12 +70,12 @@ export function ticketProblem(ticket: Ticket, authority: Authority, nowMs: numbe
 /** These rules apply again before a stored ticket is used, because the config may have changed. */
 export function configProblem(ticket: Ticket, authority: Authority): string | null {
   const { name, numLevels, appendOnly, maxSize } = authority.share;
-  if (signersOf(ticket, authority).length === 0) {
-    const holder = authority.grants.find(({ holder, paths }) => holder === ticket.key && paths.length > 0);
+  if (!authority.keepsAccepted && signersOf(ticket, authority).length === 0) {
+    const holder = authority.grants.find(({ holder }) => holder === ticket.key);
     const advice =
       holder === undefined
         ? `an administrator runs "stellwerk allow NAME KEY.pub", or adds it to upload-keys of /${name}`
-        : `${holder.name} may upload only below ${holder.paths.join(', ')}; an administrator changes this with "stellwerk allow ${holder.name} KEY.pub --apps …"`;
+        : `${holder.name} may ${holder.paths.length === 0 ? 'only read' : `upload only below ${holder.paths.join(', ')}`}; an administrator changes this with "stellwerk allow ${holder.name} --apps …"`;
     return `the key ${fingerprintOf(ticket.key)} may not upload to ${ticket.path}; ${advice}`;
   }
   if (namesOf(ticket.path).length !== numLevels)

@@ -6,7 +6,7 @@ export interface Greeting {
   readonly cluster: string;
   /** The kinds of keys that all nodes can verify. */
   readonly keyTypes?: readonly string[];
-  /** For `?as=NAME` from the host itself: the fingerprint of the key with which this person logs in and signs. */
+  /** For `?as=NAME` from the host itself: the fingerprint of the key with which this person logs in and signs, if there is only one. */
   readonly signer?: string;
 }
 

@@ -83,6 +83,7 @@ function Sections({ app, overview, now }: { app: AppView; overview: Overview; no
       <section class="role-head" aria-label="State">
         <Headline app={app} problems={problems} now={now} />
         {app.urls.length > 0 && <Pause app={app} now={now} />}
+        <Lock app={app} now={now} />
         <Warnings app={app} />
       </section>
       {app.processes
@@ -109,6 +110,18 @@ function Sections({ app, overview, now }: { app: AppView; overview: Overview; no
       <Certificates certificates={app.certificates} now={now} />
       {(app.processes.length + app.jobs.length > 0 || update?.failure) && <AppLog app={app.name} />}
     </>
+  );
+}
+
+function Lock({ app: { name, lock }, now }: { app: AppView; now: number }) {
+  if (lock === undefined) return null;
+  return (
+    <div class="inline app-pause">
+      <span>
+        Deployments locked by {lock.by} <Moment ms={lock.since} now={now} />: {lock.reason}
+      </span>
+      <AppButton app={name} action={{ action: 'unlock' }} title="Unlock" subject={name} kind="primary" />
+    </div>
   );
 }
 

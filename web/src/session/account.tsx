@@ -1,4 +1,4 @@
-import { mayWords } from './person.ts';
+import { rightsText } from '../../../src/http/access/rights.ts';
 import { logOut, showForm, useSession } from './session.ts';
 
 /** Shows the logged-in user. */
@@ -14,7 +14,7 @@ export function Account() {
     );
   }
   return (
-    <p class="account" title={`${person.name} ${mayWords(person)}`}>
+    <p class="account" title={`${person.name} ${rightsText(person)}`}>
       <b>{person.name}</b> <span class="muted">{person.role}</span>{' '}
       <button type="button" class="plain" onClick={() => void logOut()}>
         Log out

@@ -1,10 +1,7 @@
-import { covers } from '../../../src/http/access/covered-roles.ts';
+import { type Grant, mayAct, rightsText } from '../../../src/http/access/rights.ts';
 
-export interface Person {
+export interface Person extends Grant {
   readonly name: string;
-  readonly role: 'view' | 'act' | 'admin';
-  /** For `act`: the roles of the scheduler that the person may act on; null: all. */
-  readonly schedulerRoles: readonly string[] | null;
 }
 
 export interface Session {
@@ -37,17 +34,7 @@ export const onlyShowing = 'Only showing: log in to act';
 /** Returns why the person may not act, or null if they may. */
 export function forbidden(person: Person | null, need: Need): string | null {
   if (person === null) return onlyShowing;
-  const { name, role, schedulerRoles } = person;
-  if (role === 'admin') return null;
-  if (need === 'admin') return `${name} ${mayWords(person)}: this needs an administrator`;
-  if (role === 'view') return `${name} ${mayWords(person)}`;
-  if (schedulerRoles === null) return null;
-  const isAllowed = schedulerRoles.some((each) => covers(each, need.schedulerRole ?? ''));
-  return isAllowed ? null : `${name} ${mayWords(person)}`;
-}
-
-export function mayWords({ role, schedulerRoles }: Person): string {
-  if (role === 'admin') return 'may do everything';
-  if (role === 'view') return 'may only read';
-  return schedulerRoles === null ? 'may read and act' : `may read, and act on ${schedulerRoles.join(', ')} only`;
+  const text = `${person.name} ${rightsText(person)}`;
+  if (need === 'admin') return person.role === 'admin' ? null : `${text}: this needs an administrator`;
+  return mayAct(person, need.schedulerRole) ? null : text;
 }

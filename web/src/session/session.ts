@@ -77,6 +77,7 @@ function personOf(value: unknown): Person | null {
   const name = asText(member(value, 'name'));
   const role = member(value, 'role');
   if (name === null || (role !== 'view' && role !== 'act' && role !== 'admin')) return null;
-  const roles = member(value, 'scheduler_roles');
-  return { name, role, schedulerRoles: Array.isArray(roles) ? asList(roles).map(String) : null };
+  const listOf = (key: string) => (Array.isArray(member(value, key)) ? asList(member(value, key)).map(String) : null);
+  const [logs, sees] = [member(value, 'logs') === 'all' ? 'all' : listOf('logs'), listOf('sees')] as const;
+  return { name, role, schedulerRoles: listOf('scheduler_roles'), ...(logs && { logs }), ...(sees && { sees }) };
 }

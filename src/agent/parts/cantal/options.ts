@@ -65,6 +65,8 @@ export interface MoreToServe {
   readonly audit?: Audit;
   /** Users whose tokens are accepted in addition to those of the token file. */
   readonly people?: People;
+  /** The deployed and the removed apps, whose values need a right. */
+  readonly appNames?: () => readonly string[];
   /** Reports changes to the data of these routes. Returns a function that unsubscribes. */
   readonly onChange?: (listener: () => void) => () => void;
   readonly frontends?: { readonly folder: string; readonly defaultName: string };

@@ -18,6 +18,7 @@ import { shareScanner } from '../../../native/export.ts';
 import { packageRoot } from '../../../native/load.ts';
 import { threadProgram } from '../../../native/thread-program.ts';
 import type { Identity } from '../../access/identity.ts';
+import { guardedRoute, guardedStream } from '../../access/reading/apply.ts';
 import { tokenHolders } from '../../access/token-holders.ts';
 import type { Stops } from '../../daemon.ts';
 import { hostPageRoutes } from '../../host-pages/routes.ts';
@@ -66,13 +67,17 @@ export async function serve(
   const holders = tokenHolders(tokenFile, tokens, more.people, warn);
   const status = (): object => ({ gossip: cluster?.encryption() ?? null, ...more.status?.() });
   const streams = [queryStream(cantal, cost), graphqlStream(graphql), ...more.streams];
+  const relay = cluster === null ? [] : [relayStream(cluster, { keys, connector: link.connector })];
+  const { appNames = () => [] } = more;
   const server: Front = await startFront({
     host,
     advertise,
     port,
     alsoLocalhost: options.bindLocalhost,
-    routes: all.map((route) => (route.path === '/status' ? withCounts(route, () => server, link, status) : route)),
-    streams: [...streams, ...(cluster === null ? [] : [relayStream(cluster, { keys, connector: link.connector })])],
+    routes: all
+      .map((route) => (route.path === '/status' ? withCounts(route, () => server, link, status) : route))
+      .map((route) => guardedRoute(route, appNames)),
+    streams: [...streams, ...relay].map((stream) => guardedStream(stream, appNames)),
     peerStreams: [...(remote === null ? [] : [remote.stream, relayedStream(streams)]), ...(more.peerStreams ?? [])],
     staticDir: join(packageRoot(), 'dist', 'web'),
     tokens: holders.now(),

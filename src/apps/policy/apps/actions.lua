@@ -1,6 +1,8 @@
 --- Applies the buttons of apps and of the role `hosts`. A handler returns its answer; an `error` has changed nothing.
+local connections = require 'stellwerk/apps/connections'
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
+local guards = require 'stellwerk/apps/guards'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
@@ -36,6 +38,7 @@ end
 
 local function kept_release(round, app, number)
   local release = releases.find(app, number)
+  if release and release.distrusted then return nil, refusal('r%d of %s depends on a key that was stolen. Deploy the project again.', number, app.name) end
   local spec = release and (releases.spec(app, number) or releases.file(round, app.name, release.id))
   if spec and not shape.problem(spec) then
     local problem = naming.problem(app, spec, number)
@@ -69,7 +72,7 @@ end
 local function repeated(app, wish)
   local last = app.updates[1]
   local release = last and not last.failure and not app.removing and releases.find(app, last.release)
-  return release and (release.id == wish or release.number == wish) and { release = last.release, update = last.id } or nil
+  return release and not release.distrusted and (release.id == wish or release.number == wish) and { release = last.release, update = last.id } or nil
 end
 
 local of_app = {}
@@ -79,6 +82,8 @@ function of_app.deploy(round, app, button, sender)
   -- The same release can take addresses that it did not take before.
   local is_known = not button.takeFrom or (releases.update(app) or {}).takes
   if is_known and repeated(app, wish) then return repeated(app, wish) end
+  local guarded = guards.refusal(round, app, button)
+  if guarded then return { error = guarded } end
   local serving = releases.find(app, app.release)
   if serving and serving.id == wish then wish = serving.number end
   local spec, refused, takes
@@ -89,9 +94,10 @@ function of_app.deploy(round, app, button, sender)
   end
   if spec then refused, takes = admit(round, app, spec, sender) end
   if refused then return refused end
-  local number = type(wish) == 'string' and releases.add(round, app, wish, spec).number or wish
+  local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
   local unused = leftovers.unused(app, spec)
   app.removed = nil
+  guards.note_history(app, button)
   leftovers.adopt(round, app, spec)
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release)
   update.takes = domains.takings(round, app, takes or {})
@@ -182,10 +188,15 @@ function of_app.remove(round, app, button)
   updates.cancel(round, app, nil)
   app.removed, app.release, app.previous, app.since, app.paused, app.old_files = nil, nil, nil, nil, nil, nil
   app.removing, app.wipe, app.scaled, app.delegated = true, button.volumes == true or nil, {}, nil
+  app.lock = nil
+  connections.forget(round, app)
   return {}
 end
 
+function of_app.connection(round, app, button) return connections.decide(round, app.name, button) end
+
 of_app.delegate = domains.delegate
+of_app.lock, of_app.unlock, of_app.distrust = guards.lock, guards.unlock, guards.distrust(updates)
 of_app.deploy, of_app.expire = stages.with_wishes(of_app.deploy), stages.expire
 of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
 of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
@@ -218,7 +229,9 @@ end
 of_app['keep-run'], of_app['end-run'] = lease(run_lease_ms), lease(0)
 
 local function on_hosts(round, button)
-  if button.action == 'domain' then
+  if button.action == 'connection' then
+    return connections.decide(round, nil, button)
+  elseif button.action == 'domain' then
     if not shape.is_domain(button.name) then return refusal('%s is not a domain name in lower case.', tostring(button.name)) end
     round.state.domain = button.name
   elseif button.action == 'stop-rest' then
@@ -245,7 +258,8 @@ local of_removed_app = { remove = true, move = true, survey = true, ['rename-vol
   ['unremove-volume'] = true, ['discard-snapshot'] = true }
 
 local kept_actions = 5
-local of_timeline = { deploy = true, rollback = true, scale = true, restart = true, pause = true, resume = true, remove = true }
+local of_timeline = { deploy = true, rollback = true, scale = true, restart = true, pause = true, resume = true, remove = true,
+  lock = true, unlock = true, distrust = true }
 
 --- Keeps who did what, until the hosts have added it to their timeline.
 ---@param app table
@@ -272,14 +286,20 @@ local function on_app(round, name, button, roles)
     if parent and (parent.roles or {})[name] then
       return action == 'plan' and button.release and refusal('%s is a role of the scheduler. Set another name in stellwerk.yaml.', name) or nil
     end
-    if action == 'plan' or action == 'deploy' or action == 'promote' then
+    if action == 'plan' or action == 'deploy' or action == 'promote' or action == 'connection' then
       local problem = name_problem(round, name)
       if problem then return { error = problem } end
     elseif not of_removed_app[action or ''] or not round.apps[name] then
       return of_app[action or ''] and refusal('There is no app %s.', name)
     end
   end
-  if action == 'plan' then return plan.of(round, app, button.release, tonumber(button.bytes or 0) or 0, sender) end
+  -- It changes nothing in the app, which need not exist.
+  if action == 'connection' then return of_app.connection(round, app, button) end
+  if action == 'plan' then
+    local planned, guarded = plan.of(round, app, button.release, tonumber(button.bytes or 0) or 0, sender), guards.refusal(round, app, button)
+    if guarded then planned.refusal, planned.retry = guarded, nil end
+    return planned
+  end
   if not of_app[action or ''] then return refusal('An app has no action %s.', tostring(action)) end
   local answer = of_app[action](round, app, button, sender)
   if not answer.error then

@@ -34,10 +34,15 @@ local capabilities = {}
 ---| 'ui'
 ---| 'app-variables'
 ---| 'backup-stops'
+---| 'connections'
 ---| 'disk'
+---| 'distrust'
 ---| 'kept-files'
 ---| 'lasting-hostnames'
+---| 'limited-people'
+---| 'locks'
 ---| 'other-ports'
+---| 'salted-secrets'
 ---| 'sightings'
 ---| 'volume-orders'
 
@@ -74,10 +79,15 @@ local levels = {
   ['ui'] = 2,
   ['app-variables'] = 3,
   ['backup-stops'] = 3,
+  ['connections'] = 3,
   ['disk'] = 3,
+  ['distrust'] = 3,
   ['kept-files'] = 3,
   ['lasting-hostnames'] = 3,
+  ['limited-people'] = 3,
+  ['locks'] = 3,
   ['other-ports'] = 3,
+  ['salted-secrets'] = 3,
   ['sightings'] = 3,
   ['volume-orders'] = 3,
 }

@@ -177,6 +177,8 @@ local function may_act(sender, name)
   return roles == 'all' or type(roles) == 'table' and func.filter(roles, covers)[1] ~= nil
 end
 
+domains.may_act = may_act
+
 ---@param owner AppState
 ---@param name string
 ---@param claim AddressClaim
@@ -256,21 +258,6 @@ local function conflict_text(claim, holder)
     address_of(claim), holder, holder)
 end
 
---- A process of that app which a program of the release reaches, or nil.
----@param spec Release
----@param name string
----@return string?
-local function reached_in(spec, name)
-  for _, programs in ipairs { spec.processes, spec.jobs, { prepare = spec.prepare, shell = spec.shell } } do
-    for _, program in pairs(programs) do
-      for _, target in ipairs(program.reaches) do
-        if target:match '^[^/]*' == name then return target end
-      end
-    end
-  end
-  return nil
-end
-
 --- Why a stage cannot have the release, or nil. No right lets it have an address of production.
 ---@param round Round
 ---@param app AppState
@@ -286,8 +273,6 @@ local function stage_problem(round, app, spec, sender)
   for _, giver in ipairs(type(sender.take_from) == 'table' and sender.take_from or {}) do
     if giver == name then return 'A stage cannot take addresses from production.' end
   end
-  local reached = not may_act(sender, name) and reached_in(spec, name)
-  if reached then return ('A stage that reaches %s needs the right to act on %s.'):format(reached, name) end
   local production = round.apps[name] or { name = name }
   local reserved = { [domains.of(round, production, {})] = true }
   for _, each in ipairs(round.apps[name] and domains.specs_of(production) or {}) do

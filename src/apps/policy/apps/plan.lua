@@ -1,4 +1,5 @@
 --- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
+local connections = require 'stellwerk/apps/connections'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
 local failover = require 'stellwerk/apps/failover'
@@ -144,10 +145,11 @@ function plan.of(round, app, spec, bytes, sender)
     result.unused = json.array(leftovers.unused(app, spec))
     -- Commands of version 0.2.0 print only the warnings.
     for _, text in ipairs(result.unused) do table.insert(result.warnings, text) end
+    local unreachable = connections.refusal(round, app, spec, sender, result.warnings)
     local planned, ambiguity = with_existing(round, app, spec, result.warnings)
     local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)
-    result.refusal = secrets.refusal(app.name, spec) or naming.problem(app, spec) or addresses.refusal or publish.conflict(round, app, spec)
+    result.refusal = secrets.refusal(app.name, spec) or naming.problem(app, spec) or addresses.refusal or unreachable or publish.conflict(round, app, spec)
       or door_problem(round, spec) or ambiguity or separation or no_place
       or failover.refusal(round, spec) or one_off_problem(round, app, spec) or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
     local old = releases.spec(app, app.release)

@@ -38,12 +38,12 @@ function releases.images(spec)
   return func.keys(set)
 end
 
-function releases.add(round, app, id, spec)
+function releases.add(round, app, id, spec, by)
   app.numbered = app.numbered + 1
   table.insert(app.releases, 1, {
     number = app.numbered,
     id = id,
-    by = spec.by,
+    by = by or spec.by,
     at = round.now,
     commit = spec.commit,
     note = spec.note,

@@ -1,5 +1,6 @@
 --- Turns the state into a schedule: a role for each app with the process configs of lithos, the router, and the reasons.
 local capabilities = require 'stellwerk/apps/capabilities'
+local connections = require 'stellwerk/apps/connections'
 local cron = require 'stellwerk/cron'
 local doors = require 'stellwerk/apps/doors'
 local explain = require 'stellwerk/explain'
@@ -49,7 +50,7 @@ local function process_config(round, app, instance)
   for variable, value in pairs(program.environTemplates and spec.variables or {}) do addresses[variable] = value end
   for variable, template in pairs(program.environTemplates or {}) do environ[variable] = template:gsub('%${([%w_]+)}', addresses) end
   -- The tree learns the names from the door table too, but that may arrive after the container has started.
-  local reaches = func.map(program.reaches, reach)
+  local reaches = func.map(connections.open(round, app, program), reach)
   for name in pairs(spec.processes) do reaches[#reaches + 1] = ('app@%s/%s'):format(app.name, name) end
   local has_door = not instance.kind and program.port ~= 'none'
   return {

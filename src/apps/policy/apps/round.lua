@@ -30,6 +30,10 @@ local function merged(parents)
       state.serial, state.domain = math.max(state.serial, found.serial), state.domain or found.domain
       state.side_door, state.images = state.side_door or found.side_door, state.images or found.images
       state.removed = state.removed or found.removed
+      for key, each in pairs(found.connections or {}) do
+        state.connections = state.connections or {}
+        if each.at > (state.connections[key] or { at = 0 }).at then state.connections[key] = each end
+      end
     end
   end
   return func.copy(state)

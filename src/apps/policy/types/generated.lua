@@ -104,6 +104,9 @@
 ---@field previous? number
 ---@field since? number
 ---@field paused? AppState.paused
+---@field lock? AppState.lock
+--- The first commits of the repository from which it was last deployed, separated by spaces.
+---@field history? string
 --- Only a stage can have one.
 ---@field expiry? Expiry
 ---@field removing? true
@@ -162,6 +165,11 @@
 --- The apps that may claim an address of this one, or a path below it.
 ---@field delegated? table<string, string[]>
 
+---@class AppState.lock
+---@field by string
+---@field reason string
+---@field since number
+
 ---@class AppState.old_files
 --- The image /apps/APP/ID with the files of the project.
 ---@field image string
@@ -196,6 +204,8 @@
 ---@field images? ImagesState
 --- Absent unless a host is away, or has just joined or returned.
 ---@field balance? BalanceState
+--- By `APP TARGET`.
+---@field connections? table<string, ConnectionState>
 
 --- Each target is the load for one instance. Without a target, the process has `max` instances if there is room.
 ---@class Autoscale
@@ -256,6 +266,15 @@
 ---@field since number
 --- By the name of the lithos process.
 ---@field instances table<string, InstanceAnswers>
+
+--- A decision about an entry of `reaches`. After a partition, the later one wins.
+---@class ConnectionState
+--- `shop_` stands for all stages of shop.
+---@field app string
+---@field target string
+---@field allowed boolean
+---@field by string
+---@field at number
 
 --- - `new`: the host has no copy of this generation yet, or a host that is to drop its copy has a newer one.
 --- - `current`: it has one, so hosts that are not chosen may drop theirs.
@@ -481,7 +500,7 @@
 --- That of the app after the action. It is also the id of an update that the action has begun.
 ---@field revision number
 ---@field at number
----@field action 'deploy'|'pause'|'remove'|'restart'|'resume'|'rollback'|'scale'
+---@field action 'deploy'|'distrust'|'lock'|'pause'|'remove'|'restart'|'resume'|'rollback'|'scale'|'unlock'
 ---@field by? string
 ---@field process? string
 ---@field instances? number
@@ -510,6 +529,8 @@
 ---@field images string
 ---@field prepare? true
 ---@field served? true
+--- It depends on a stolen key, and never runs again.
+---@field distrusted? true
 --- The release that served before it.
 ---@field follows? number
 ---@field outcome? 'done'|'failed'|'running'|'superseded'

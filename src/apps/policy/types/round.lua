@@ -53,6 +53,7 @@
 ---@field error? string
 ---@field retry? boolean The same action may succeed in a moment.
 ---@field note? string
+---@field revision? integer
 ---@field host? string
 ---@field order? string The token of the order that the action has given.
 ---@field moving? string[] The volumes that have begun to move.

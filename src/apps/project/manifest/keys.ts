@@ -184,7 +184,8 @@ export const programKeys = {
     type: values.oneOrMore(values.reach),
     default: [],
     inheritedBy: 'jobs',
-    description: 'The processes of other apps (`APP/PROCESS`) and the private IPv4 networks that it may connect to.',
+    description:
+      'The processes of other apps (`APP/PROCESS`) and the private IPv4 networks that it may connect to. A new entry [needs a right](team.md#connections).',
     example: '[billing/api, 10.0.3.0/24]',
   }),
   place: {

@@ -5,7 +5,7 @@ import { errorText } from '../../../base/error-text.ts';
 import { peerFailure } from '../../../base/host-capabilities.ts';
 import { isOwnAddress } from '../../../base/own-address.ts';
 import type { Audit } from '../../../http/access/audit.ts';
-import { refusalFor } from '../../../http/access/token.ts';
+import { refusalFor } from '../../../http/access/rights.ts';
 import { subjectOf } from '../../../http/answers/streams.ts';
 import type { PeerConnector } from '../../../http/peers/peer-connector.ts';
 import { openPeerSocket } from '../../../http/peers/peer-socket.ts';

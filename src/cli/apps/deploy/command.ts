@@ -47,6 +47,7 @@ export function deployCommand(): Command {
     .option('--no-cache', 'run all steps of a Dockerfile, also those that have not changed')
     .option('--verbose', 'print the output of all steps of a Dockerfile', false)
     .option('--take-from <app>', 'move the addresses that this release shares with that app to this one', collect)
+    .option('--allow-unrelated-histories', 'replace an app that was deployed from another git repository')
     .option(
       '--stage <name>',
       'deploy the project as this stage: an app with its own URL, secrets and volumes',

@@ -6,7 +6,7 @@ import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
 import { UsageError } from '../../../client/exits.ts';
-import { refusalFor } from '../../../http/access/token.ts';
+import { refusalFor } from '../../../http/access/rights.ts';
 import { appNamed, appsView, patiently } from '../requests.ts';
 import { titleOf, volumesOn } from '../volume/requests.ts';
 import { timeText } from '../volume/time.ts';

@@ -25,6 +25,7 @@ import { appView, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
 import { warnOfData } from './data-changes.ts';
 import { keptChanges, plannedLines } from './differences.ts';
+import { historyClaim, historyDoubts } from './history.ts';
 import { hostsForBuild } from './hosts.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, settingsLines, takeLines } from './plan-text.ts';
@@ -126,7 +127,7 @@ async function deployStored(session: Session, number: number, request: DeployReq
   }
   await confirmWarnings(plan, request, dataChanges);
   report.print({ kind: 'release', app, release: number }, [
-    `${app} r${number}   made by ${release.by}`,
+    `${app} r${number}   made by ${view?.releases.find((each) => each.number === number)?.by ?? release.by}`,
     ...takeLines(plan),
   ]);
   return start(session, release, number);
@@ -190,7 +191,10 @@ async function deployProject(
   if (site.warning !== undefined) warn(site.warning);
   const doubts = [...(compose?.doubts(release, old) ?? []), ...tagDoubts(session, context, release, old)];
   for (const doubt of doubts) warn(doubt);
-  const planned = await planOf(session, { release, bytes });
+  const claim = historyClaim(project.folder, session.options.allowUnrelatedHistories);
+  const planned = await planOf(session, { release, bytes, ...claim });
+  const undone = planned.refusal === null ? historyDoubts(app, project.folder, claim, serving) : [];
+  for (const doubt of undone) warn(doubt);
   const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
   const dataFrom = request.stage?.dataFrom ?? null;
   const copies = dataFrom === null ? null : await import('./data-from.ts');
@@ -232,7 +236,7 @@ async function deployProject(
     );
   }
 
-  await confirmWarnings(plan, request, dataChanges, doubts.length > 0);
+  await confirmWarnings(plan, request, dataChanges, doubts.length + undone.length > 0);
   const number = serving?.id === packed.id ? serving.number : plan.release;
   const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
   report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
@@ -241,7 +245,7 @@ async function deployProject(
   // Before the upload, because the hosts delete images that no release has used for ten minutes.
   const data = lacking.length === 0 ? undefined : await copies?.copyData(session, lacking, release, plan);
   await send(session, sign, packed, built.images);
-  const code = await start(session, release, packed.id, data);
+  const code = await start(session, release, packed.id, { ...claim, ...(data && { data }) });
   const hasTasks = release.prepare !== undefined || Object.values(release.processes).some(({ once }) => once);
   const serves = (name: string): boolean => {
     const process = old?.processes[name];

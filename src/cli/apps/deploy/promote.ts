@@ -1,6 +1,8 @@
 // `stellwerk promote`: a release of one app becomes a release of another, with the same images.
+
 import { inflateSync } from 'node:zlib';
 import { keptImagesOf } from '../../../apps/changes/contents.ts';
+import type { ReleaseView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { production } from '../../../apps/model/stages.ts';
 import { packRelease } from '../../../apps/project/build.ts';
@@ -56,13 +58,14 @@ export function promote(from: string, to: string, options: PromoteOptions): Prom
 }
 
 /** Only a release that has served is promoted, and only by its number while another one is on its way. */
-async function chosenRelease({ app, cluster }: Session, wanted: number | undefined): Promise<number> {
+async function chosenRelease({ app, cluster }: Session, wanted: number | undefined): Promise<ReleaseView> {
   const { release, releases, updates } = appNamed(await appsView(cluster, app), app);
   if (wanted === undefined && updates[0]?.outcome === 'running')
     throw new Error(`r${updates[0].release} of ${app} is being deployed; try again when that has ended`);
   const served = releases.filter(({ state }) => state === 'serving' || state === 'served').map(({ number }) => number);
   const number = wanted ?? release;
-  if (number !== null && served.includes(number)) return number;
+  const found = releases.find((each) => each.number === number && served.includes(number));
+  if (found !== undefined) return found;
   const others = served.length === 0 ? '' : `; these have: ${served.map((each) => `r${each}`).join(', ')}`;
   throw new Error(`${wanted === undefined ? 'no release' : `no release r${wanted}`} of ${app} has served${others}`);
 }
@@ -70,8 +73,8 @@ async function chosenRelease({ app, cluster }: Session, wanted: number | undefin
 async function promoteRelease(source: Session, target: Session, stage: string, options: PromoteOptions) {
   const { app, cluster, report } = target;
   const sign = options.plan ? null : await signerOf(target);
-  const from = await chosenRelease(source, options.release);
-  const { promotion, commit, note, by } = await storedRelease(source, from);
+  const { number: from, by } = await chosenRelease(source, options.release);
+  const { promotion, commit, note } = await storedRelease(source, from);
   if (promotion === undefined) throw new Error(`r${from} of ${source.app} was not built by stellwerk deploy --stage`);
   const view = await appView(cluster, app);
   const [old, { secrets, unverified = [] }] = await Promise.all([servingRelease(target, view), secretsOf(target)]);

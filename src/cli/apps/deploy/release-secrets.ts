@@ -5,7 +5,7 @@ import type { Project } from '../../../apps/project/locate.ts';
 import type { Manifest } from '../../../apps/project/manifest/manifest.ts';
 import { otherSecrets } from '../../../apps/project/manifest/secret-keys.ts';
 import type { Settings } from '../../../apps/project/settings.ts';
-import { sealSecret } from '../../../lithos/secrets/secret.ts';
+import { sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
 import type { Session } from './session.ts';
 
 export function chooseSecrets(
@@ -62,12 +62,14 @@ export function namedByPrograms(
 
 export function seal(
   { app, cluster }: Session,
-  { publicKey }: SecretsView,
+  { publicKey, salt, usedHashes = [] }: SecretsView,
   value: string,
   isRepeatable = false,
 ): string {
   if (publicKey === null) throw new Error(`${cluster.targets()[0]} is not set up for apps; run there: stellwerk setup`);
-  const sealed = sealSecret(publicKey, app, value, isRepeatable);
+  // Another form of an unchanged value would restart its processes.
+  const isSalted = salt !== undefined && !(isRepeatable && usedHashes.includes(secretHashOf(value)));
+  const sealed = sealSecret(publicKey, app, value, isRepeatable, isSalted ? Buffer.from(salt, 'base64') : undefined);
   if ('problem' in sealed) throw new Error(sealed.problem);
   return sealed.wire;
 }

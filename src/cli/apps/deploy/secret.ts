@@ -120,6 +120,10 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
   // A release that is based on the serving one would cancel that update.
   if (view?.updates[0]?.outcome === 'running')
     throw new Error(`r${view.updates[0].release} of ${app} is being deployed; try again when that has ended`);
+  if (view?.lock)
+    throw new Error(
+      `${app} is locked by ${view.lock.by}: ${view.lock.reason}\nTo release the lock: stellwerk apps unlock ${app}`,
+    );
   const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
   if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
     await store(session, changes, known);

@@ -1,6 +1,6 @@
 // What `deploy` and `secret` have in common.
 
-import type { AppView, SecretsView } from '../../../apps/model/api.ts';
+import type { AppView, HistoryClaim, SecretsView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { type StageWishes, stageOf } from '../../../apps/model/stages.ts';
 import { ManifestError } from '../../../apps/project/failure.ts';
@@ -22,6 +22,7 @@ export interface ReleaseOptions extends RemoteOptions {
   readonly wait: boolean;
   /** The apps whose addresses the release may take. */
   readonly takeFrom?: readonly string[];
+  readonly allowUnrelatedHistories?: boolean;
   /** These two concern only stages. */
   readonly expires?: number | 'never';
   readonly dataFrom?: string;
@@ -89,13 +90,13 @@ export async function start(
   { app, cluster, report, options }: Session,
   { processes, prepare, prepareWithinMs = 0 }: Release,
   release: string | number,
-  data?: StageWishes['data'],
+  more: HistoryClaim & Pick<StageWishes, 'data'> = {},
 ): Promise<number> {
   const limits = Object.values(processes).map(
     ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
   );
   const { takeFrom, expires } = options;
-  const wishes = { ...(takeFrom && { takeFrom }), ...(expires && { expiresAfterMs: expires }), ...(data && { data }) };
+  const wishes = { ...(takeFrom && { takeFrom }), ...(expires && { expiresAfterMs: expires }), ...more };
   const action = { action: 'deploy', release, ...wishes } as const;
   const code = await rollOut({
     client: cluster,

@@ -1,38 +1,22 @@
-import { createHash, randomBytes } from 'node:crypto';
-import { Command, Option } from 'commander';
-import { hostIdentity } from '../../../apps/setup/keys.ts';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
-import { accepted } from '../../../client/agent.ts';
-import type { Cluster } from '../../../client/cluster.ts';
-import { exits, unconfirmedExit } from '../../../client/exits.ts';
-import { localAgent } from '../../../client/target.ts';
-import { type TokenRole, tokenRoles } from '../../../http/access/token.ts';
-import { aligned } from '../../../terminal/table.ts';
-import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
-import { onCluster, type Session } from '../../remote/session.ts';
-import { signGrant } from './grant.ts';
+import { unconfirmedExit } from '../../../client/exits.ts';
+import { parseHumanDuration } from '../../../config/duration.ts';
+import { tokenRoles } from '../../../http/access/rights.ts';
+import { withRemoteOptions } from '../../remote/options.ts';
+import { sinceTime, timeForms } from '../../remote/period-options.ts';
+import { onCluster } from '../../remote/session.ts';
+import { type AllowOptions, change, list } from './people.ts';
+import { changesRights } from './wishes.ts';
 
-interface AllowOptions extends RemoteOptions {
-  readonly role?: TokenRole;
-  readonly admin?: true;
-  readonly apps?: readonly string[];
-  readonly remove: boolean;
-  readonly identity?: string;
-}
-
-const path = '/v1/people';
-const longestMs = 15_000;
 const preference = 'this-host';
 
 export function allowCommand(): Command {
   const command = withRemoteOptions(
     new Command('stellwerk allow')
       .description('Let a person use the cluster and print a new token for them; without a name, list who may use it')
-      .argument('[name]', 'name of the person, which the audit log shows')
-      .argument(
-        '[key]',
-        'file with the public SSH key (Ed25519, ECDSA or RSA) with which the person deploys and uploads images',
-      ),
+      .argument('[name]', 'name of the person, which releases, events and the audit log show')
+      .argument('[key]', 'file with public SSH keys (Ed25519, ECDSA or RSA); they replace the keys of the person'),
     { preference },
   )
     .addOption(
@@ -41,25 +25,44 @@ export function allowCommand(): Command {
         'view: read; act: also request actions from the scheduler; admin: everything (default: act, or the role that the person has)',
       ).choices(tokenRoles),
     )
-    .option('--apps <names>', 'act on these roles of the scheduler only, such as shop,blog', (text: string) =>
-      text.split(','),
-    )
+    .option('--apps <names>', 'act on these apps or roles of the scheduler only, such as shop,blog', names)
     .addOption(new Option('--admin', 'the same as --role admin').conflicts('role'))
     .option(
-      '-i, --identity <file>',
-      'private key that signs or revokes the right to upload (default: /etc/verwalter/deploy.key for root on a host, otherwise as for sync push)',
+      '--logs [apps]',
+      'read the logs of these apps without acting on them (default: all that the person sees)',
+      names,
     )
+    .option('--no-logs', 'end that right')
+    .option('--see-only [apps]', 'see only these apps, and those of --apps and --logs', names)
+    .addOption(new Option('--see-all', 'see the whole cluster again').conflicts('seeOnly'))
+    .addOption(expiresOption('refuse the token and the keys after this time, such as 90d; or never'))
+    .option('--add-key <file>', 'add the public keys of this file; the token stays')
+    .option('--remove-key <key>', 'remove the key with this fingerprint or file; the token stays')
     .option('--remove', 'the person may no longer use the cluster', false)
-    .action((name: string | undefined, keyFile: string | undefined, given: AllowOptions, self: Command) => {
+    .option('--stolen', 'also distrust what the removed keys have signed; alone, for the keys removed earlier', false)
+    .option('--since <time>', `with --stolen: only what they have signed since then (${timeForms})`, sinceTime)
+    .option('-y, --yes', 'do not ask before --stolen stops apps', false)
+    .option(
+      '-i, --identity <file>',
+      'private key for ssh. It also signs the right to upload to shares other than those of apps',
+    )
+    .action((name: string | undefined, keyFile: string | undefined, given: Given, self: Command) => {
       // With `implies`, commander would report the implied role as a conflict.
       const options: AllowOptions = given.admin ? { ...given, role: 'admin' } : given;
-      const wrong = options.remove && keyFile !== undefined ? '--remove takes no key' : misuse(name, options);
+      const wrong = misuse(name, keyFile, options);
       if (wrong !== null) self.error(`error: ${wrong}`);
-      return onCluster('allow', options, (session) => allow(session, name, keyFile, options), preference);
+      return onCluster(
+        'allow',
+        options,
+        (session) => (name === undefined ? list(session) : change(session, name, keyFile, options)),
+        preference,
+      );
     });
   return withNotes(command, {
     text: [
-      'All hosts hold the list of people. A new token for the same person replaces the former one. The token itself is not stored: give it to the person, who logs in to the web UI with it or writes it to ~/.config/stellwerk/tokens.',
+      'All hosts hold the list of people. What no option names stays as it is, including the keys. With a key, the person needs no token and uses --to ssh://deploy@HOST.',
+      'A new token for the same person replaces the former one. The token itself is not stored: give it to the person, who logs in to the web UI with it or writes it to ~/.config/stellwerk/tokens.',
+      'The releases that a removed key has signed stay valid, unless you add --stolen.',
     ],
     exitStatus: [
       ['0', 'done'],
@@ -69,105 +72,43 @@ export function allowCommand(): Command {
       ['4', unconfirmedExit],
     ],
     examples: [
-      ['stellwerk allow anna --role admin', 'Let anna administrate the cluster.'],
-      ['stellwerk allow bert --apps shop,blog', 'Let bert act on shop and blog only.'],
-      ['stellwerk allow cara cara.pub --apps shop', 'Let cara deploy shop through ssh with her key.'],
-      ['stellwerk allow bert --remove', 'Refuse the token of bert on all hosts.'],
+      ['stellwerk allow anna anna.pub --role admin', 'Let anna administrate the cluster.'],
+      ['stellwerk allow bert bert.pub --apps shop,blog --see-only', 'Let bert deploy and see shop and blog only.'],
+      ['stellwerk allow cara cara.pub --role view --logs shop', 'Let cara read, including the logs of shop.'],
+      ['stellwerk allow bert --add-key desktop.pub', 'Give bert a second key.'],
+      ['stellwerk allow bert --remove', 'Refuse the token and the keys of bert on all hosts.'],
+      ['stellwerk allow bert new.pub --stolen --since 2d', 'Replace a key that was stolen two days ago.'],
     ],
   });
 }
 
-/** The key of this host signs only for its own agent. A project cannot ask for it by naming another local port. */
-function identityFor(cluster: Cluster, { identity, to }: AllowOptions): string | undefined {
-  const isThisHost =
-    to === undefined ? cluster.targets()[0] === localAgent : /^(http:\/\/)?(127\.0\.0\.1|localhost)(:\d+)?$/.test(to);
-  return identity ?? (isThisHost ? hostIdentity(process.env) : undefined);
+type Given = AllowOptions & { readonly admin?: true };
+
+function names(text: string): readonly string[] {
+  return text.split(',');
 }
 
-function misuse(name: string | undefined, { role, apps, remove }: AllowOptions): string | null {
-  if (name === undefined && (role !== undefined || apps !== undefined || remove))
+export function expiresOption(description: string): Option {
+  return new Option('--expires <duration>', description).argParser((text) => {
+    if (text === 'never') return text;
+    const parsed = parseHumanDuration(text);
+    // A number without a unit may be meant as days.
+    if ('ms' in parsed && /[a-z]/.test(text) && parsed.ms > 0) return Math.round(parsed.ms);
+    throw new InvalidArgumentError('Expected a duration such as 12h or 90d, or never.');
+  });
+}
+
+function misuse(name: string | undefined, keyFile: string | undefined, options: AllowOptions): string | null {
+  const { role, apps, remove, stolen, since, addKey, removeKey } = options;
+  const changesKeys = (addKey ?? removeKey) !== undefined;
+  if (name === undefined && (changesRights(options) || changesKeys || remove || stolen))
     return 'the name of the person is missing';
-  if (remove && (role !== undefined || apps !== undefined)) return '--remove has no other options';
-  if (apps !== undefined && role !== undefined && role !== 'act') return '--apps limits the role act only';
+  if (remove && keyFile !== undefined) return '--remove takes no key';
+  if (remove && (changesRights(options) || changesKeys)) return '--remove has no other options than --stolen';
+  if (keyFile !== undefined && changesKeys)
+    return 'a key file replaces all keys; omit it, or --add-key and --remove-key';
+  if (since !== undefined && !stolen) return '--since needs --stolen';
+  if (apps !== undefined && role !== undefined && role !== 'act')
+    return `--apps limits the role act only${role === 'view' ? '; for a viewer, use --see-only' : ''}`;
   return null;
-}
-
-interface Person {
-  readonly name: string;
-  readonly role: TokenRole;
-  readonly schedulerRoles: readonly string[] | null;
-  readonly at: number;
-}
-
-async function allow(
-  { cluster: agent, print }: Session,
-  name: string | undefined,
-  keyFile: string | undefined,
-  options: AllowOptions,
-): Promise<number> {
-  const identity = identityFor(agent, options);
-  const { people } = accepted(await agent.get(path, longestMs)) as { readonly people: readonly Person[] };
-  if (name === undefined) {
-    print({ people }, ...peopleLines(people));
-    return exits.fine;
-  }
-  if (options.remove) {
-    const revocation = identity === undefined ? null : await signGrant(agent, name, null, identity);
-    const untold = report(
-      accepted(
-        await agent.post(path, { name, remove: true, uploadGrant: revocation?.signed }, { timeoutMs: longestMs }),
-      ),
-    );
-    if (options.json) print({ name, removed: true, untold });
-    process.stderr.write(`${name} may no longer use the cluster.\n`);
-    return exits.fine;
-  }
-  const former = people.find((each) => each.name === name);
-  const grant =
-    options.apps !== undefined
-      ? { role: 'act' as const, schedulerRoles: options.apps }
-      : options.role !== undefined
-        ? { role: options.role, schedulerRoles: null }
-        : { role: former?.role ?? ('act' as const), schedulerRoles: former?.schedulerRoles ?? null };
-  // Only its digest leaves this process, so nobody can read it in the network.
-  const token = randomBytes(20).toString('hex');
-  const digest = createHash('sha256').update(token).digest('hex');
-  const upload = keyFile === undefined ? null : await signGrant(agent, name, { ...grant, keyFile }, identity);
-  const untold = report(
-    accepted(await agent.post(path, { name, ...grant, digest, uploadGrant: upload?.signed }, { timeoutMs: longestMs })),
-  );
-  if (upload !== null) process.stderr.write(`${upload.note}\n`);
-  print({ name, ...grant, token, untold }, token);
-  const replaced = former === undefined ? '' : ' The former token is no longer valid.';
-  process.stderr.write(
-    `This is the token of ${name} (${rightsOf(grant)}). It cannot be shown again.${replaced}\n` +
-      `For the command line, ${name} writes this line to ~/.config/stellwerk/tokens: ${name} ${fileRole(grant)} TOKEN\n`,
-  );
-  return exits.fine;
-}
-
-/** Returns the hosts that do not know the change yet. */
-function report(value: unknown): readonly string[] {
-  const { untold, endsUploads } = value as { readonly untold: readonly string[]; readonly endsUploads?: true };
-  if (endsUploads) process.stderr.write('The ssh key of this person may no longer upload.\n');
-  if (untold.length > 0) process.stderr.write(`These hosts do not know it yet: ${untold.join(', ')}\n`);
-  return untold;
-}
-
-type Rights = Pick<Person, 'role' | 'schedulerRoles'>;
-
-function rightsOf({ role, schedulerRoles }: Rights): string {
-  return schedulerRoles === null ? role : `${role} on ${schedulerRoles.join(', ')}`;
-}
-
-/** As in a token file. */
-function fileRole({ role, schedulerRoles }: Rights): string {
-  return schedulerRoles === null ? role : `${role}:${schedulerRoles.join(',')}`;
-}
-
-function peopleLines(people: readonly Person[]): readonly string[] {
-  if (people.length === 0) return ['Nobody yet, besides the administrators of the hosts: stellwerk allow NAME'];
-  return aligned(
-    people.map((each) => [each.name, `since ${new Date(each.at).toISOString().slice(0, 10)}`, rightsOf(each)]),
-  );
 }

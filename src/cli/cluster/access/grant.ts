@@ -1,44 +1,39 @@
-import { readTextFile } from '../../../base/text-file.ts';
-import type { AgentClient } from '../../../client/agent.ts';
-import { accepted } from '../../../client/agent.ts';
-import type { Grant as Rights } from '../../../http/access/token.ts';
+import { type Rights, uploadPaths } from '../../../agent/access/people-api.ts';
+import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import type { Signed } from '../../../ssh/signature.ts';
-import { parseSigningKey } from '../../../ssh/signing-key.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
 import { grantText, readGrant } from '../../../sync/trust/grant.ts';
 import { type Greeting, keyTypeProblem } from '../../../sync/trust/greeting.ts';
 
-/**
- * Signs the right of a person's ssh key to upload. Placers accept it if the signing key is in master.key or in the
- * share's `grant-keys`. `upload` is null for a revocation.
- */
-export async function signGrant(
-  agent: AgentClient,
-  name: string,
-  upload: (Rights & { readonly keyFile: string }) | null,
-  identity: string | undefined,
-): Promise<{ readonly signed: Signed; readonly note: string }> {
-  const parsed = upload === null ? null : parseSigningKey(readTextFile(upload.keyFile));
-  if (parsed !== null && 'problem' in parsed) throw new Error(`${upload?.keyFile}: ${parsed.problem}`);
-  const paths = upload === null ? [] : pathsOf(upload);
-  const greeting = accepted(await agent.get('/v1/sync/ticket')) as Greeting;
-  const { cluster } = greeting;
-  const holder = parsed?.text ?? '';
-  const grant = readGrant(
-    findSigner(identity, process.env)(grantText({ cluster, name, holder, paths, time: Date.now() })),
-  );
-  if (grant === null) throw new Error(`these paths cannot be granted: ${paths.join(', ')}`);
-  const problem = (parsed && keyTypeProblem(holder, greeting)) ?? keyTypeProblem(grant.key, greeting);
-  if (problem !== null) throw new Error(problem);
-  return {
-    signed: grant.signed,
-    note: `${name} may upload below ${paths.join(', ')} in the shares that trust the key ${fingerprintOf(grant.key)}.`,
-  };
+export interface SignedGrants {
+  readonly grants: readonly Signed[];
+  /** Where they are valid. Null: they allow no upload. */
+  readonly note: string | null;
 }
 
-function pathsOf({ role, schedulerRoles }: Rights): readonly string[] {
-  if (role === 'view') throw new Error('the role view cannot upload; use --role act');
-  if (role === 'admin') return ['/'];
-  return ['/apps', '/releases'].flatMap((share) => schedulerRoles?.map((app) => `${share}/${app}`) ?? [share]);
+/**
+ * Signs the right of a person's ssh keys to upload. Placers accept it if the signing key is in master.key or in the
+ * share's `grant-keys`. Without keys, the result is a revocation.
+ */
+export async function signGrants(
+  agent: AgentClient,
+  name: string,
+  rights: Rights | null,
+  keys: readonly string[],
+  identity: string | undefined,
+): Promise<SignedGrants> {
+  const paths = rights === null || keys.length === 0 ? [] : uploadPaths(rights);
+  const greeting = accepted(await agent.get('/v1/sync/ticket')) as Greeting;
+  const common = { cluster: greeting.cluster, name, paths, time: Date.now(), expires: rights?.expires };
+  const sign = findSigner(identity, process.env);
+  const grants = (keys.length === 0 ? [''] : keys).map((holder) => {
+    const grant = readGrant(sign(grantText({ ...common, holder })));
+    if (grant === null) throw new Error(`these paths cannot be granted: ${paths.join(', ')}`);
+    const problem = (holder === '' ? null : keyTypeProblem(holder, greeting)) ?? keyTypeProblem(grant.key, greeting);
+    if (problem !== null) throw new Error(problem);
+    return grant;
+  });
+  const note = `${name} may upload below ${paths.join(', ')} in the shares that trust the key ${fingerprintOf(grants[0]?.key ?? '')}.`;
+  return { grants: grants.map(({ signed }) => signed), note: paths.length === 0 ? null : note };
 }

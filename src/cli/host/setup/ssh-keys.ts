@@ -26,7 +26,7 @@ export function receiveLine(agent: string, tokenFile: string): string {
   return `/usr/bin/stellwerk receive --to '${agent}' --key-file '${join(dirname(tokenFile), receiveKeyName)}'`;
 }
 
-/** One line of authorized_keys for each person with a key. bin/stellwerk prints the same. */
+/** One line of authorized_keys for each key of a person. bin/stellwerk prints the same. */
 export function authorizedKeys(records: readonly Pick<SharedRecord, 'key' | 'value'>[], command: string): string {
   return sshLogins(records)
     .map((login) => authorizedKey(login, command))

@@ -33,6 +33,10 @@ export function receiveCommand(): Command {
 }
 
 async function receive(name: string | null, options: ReceiveOptions): Promise<number> {
+  if (/^git[- ](receive|upload)-/.test(process.env.SSH_ORIGINAL_COMMAND ?? ''))
+    throw new Error(
+      'this host takes no git push. Run "stellwerk deploy" in the project. To deploy on each push, run "stellwerk ci github" or "stellwerk ci gitlab" there.',
+    );
   const wantsApi = options.api || process.env.SSH_ORIGINAL_COMMAND === 'stellwerk receive --api';
   const secret = wantsApi ? secretOf(name, options) : null;
   const stream = Duplex.from({ readable: process.stdin, writable: process.stdout });

@@ -1,0 +1,171 @@
+// Turns a request to add, change or remove a person into changes of the shared records.
+import { isDeepStrictEqual } from 'node:util';
+import { lackOf } from '../../base/host-capabilities.ts';
+import { isObject, type Json } from '../../base/json.ts';
+import { isValidName } from '../../http/access/token.ts';
+import { RequestFailure } from '../../http/route.ts';
+import { fingerprintOf } from '../../ssh/public-key.ts';
+import type { Signed } from '../../ssh/signature.ts';
+import { storedKey } from '../../ssh/signing-key.ts';
+import { type Grant, grantText, readGrant } from '../../sync/trust/grant.ts';
+import { keyTypeProblem, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
+import type { Changes, RecordStore } from '../records/store.ts';
+import { type ChangeAnswer, maxKeys, type Rights, uploadPaths } from './people-api.ts';
+import {
+  formerKeysKind,
+  grantRecord,
+  grantsKind,
+  grantsOf,
+  isDigest,
+  keysOf,
+  type Person,
+  readPerson,
+  readRights,
+} from './person.ts';
+
+export interface Circumstances {
+  readonly records: Pick<RecordStore, 'get' | 'all'>;
+  readonly cluster: string;
+  /** All other hosts, including lost ones. */
+  readonly members: readonly { readonly hostname: string; readonly version: string }[];
+  /** With deploy.key. */
+  readonly sign: ((text: string) => Signed) | null;
+  readonly nowMs: number;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const expected =
+  'the body is {"name": …, "role": "view", "act" or "admin", "digest": SHA-256 of the token in hex}, or {"name": …, "remove": true}';
+/** They fit into one record. */
+const maxFormerKeys = 60;
+
+/** Throws a RequestFailure. */
+export function changePerson(
+  body: unknown,
+  given: Circumstances,
+): { readonly changes: Changes; readonly answer: Omit<ChangeAnswer, 'untold'> } {
+  if (!isObject(body)) throw new RequestFailure(400, expected);
+  const { name } = body;
+  if (typeof name !== 'string' || !isValidName(name))
+    throw new RequestFailure(
+      400,
+      'a name has letters, digits, _ . @ - and at most 64 of them, and is none of the reserved names',
+    );
+  const { records, cluster, sign, nowMs } = given;
+  const isRemoval = body.remove === true;
+  if (isRemoval && records.get(`people/${name}`) === null) throw new RequestFailure(404, `nobody has the name ${name}`);
+  const former = readPerson(records.get(`people/${name}`));
+  const person = isRemoval ? null : personIn(body, former, nowMs);
+  const stored = records.all(grantsKind);
+  const [before, hadKeys] = [grantsOf(stored, name), former === null ? [] : keysOf(stored, name)];
+  const ofClient = grantsIn(body, name, before);
+  const keys = person === null ? [] : keysIn(body, ofClient, hadKeys, given);
+  if (person?.expires !== undefined || person?.sees !== undefined) requireLimits(person, former, given);
+
+  const paths = person === null ? [] : uploadPaths(person);
+  const time = ofClient[0]?.time ?? Math.max(nowMs, (before[0]?.time ?? 0) + 1);
+  // A grant without a holder revokes the earlier ones.
+  const holders = keys.length > 0 || before.length === 0 ? keys : [''];
+  const own = holders.flatMap((holder) => {
+    const text = grantText({ cluster, name, holder, paths: holder ? paths : [], time, expires: person?.expires });
+    const signed = sign?.(text);
+    if (signed && readGrant(signed) === null)
+      throw new RequestFailure(400, `these paths cannot be granted: ${paths.join(', ')}`);
+    return signed ?? [];
+  });
+  // Grants of a master key stay while they are true, unless the agent's own are missing among them.
+  const isUnchanged = ofClient.length === 0 && isDeepStrictEqual(keys, hadKeys) && hasRights(before, paths, person);
+  const keeps = isUnchanged && own.every((signed) => before.some(({ key }) => key === readGrant(signed)?.key));
+  const grants = keeps ? before.map(({ signed }) => signed) : [...own, ...ofClient.map(({ signed }) => signed)];
+  const kept = grants.length === 0 ? [] : keys;
+  if (body.keys !== undefined && kept.length < keys.length)
+    throw new RequestFailure(409, 'the shares of this host do not trust its deploy.key; name a master key with -i');
+
+  const count = Math.max(grants.length, before.length);
+  const ofGrants = Array.from({ length: count }, (_, at) => [
+    `${grantsKind}/${grantRecord(name, at)}`,
+    grants[at] ?? null,
+  ]);
+  return {
+    changes: {
+      ...Object.fromEntries(ofGrants),
+      ...formerKeys(records, name, hadKeys, kept),
+      [`people/${name}`]: person as Json,
+    },
+    answer: {
+      ...(hadKeys.length > 0 && kept.length === 0 && body.keys === undefined && { endsUploads: true }),
+      ...(sign !== null && { isSigned: true }),
+    },
+  };
+}
+
+function hasRights([grant]: readonly Grant[], paths: readonly string[], rights: Rights | null): boolean {
+  return isDeepStrictEqual(grant?.paths, paths) && grant?.expires === rights?.expires;
+}
+
+function personIn(body: Fields, former: Person | null, nowMs: number): Person {
+  const rights = readRights(body);
+  const token = body.digest === undefined ? former : { digest: body.digest, at: nowMs };
+  if (body.role === undefined || !isDigest(token?.digest)) throw new RequestFailure(400, expected);
+  if (typeof rights === 'string') throw new RequestFailure(400, rights);
+  return { ...rights, digest: token.digest, at: token.at };
+}
+
+function grantsIn(body: Fields, name: string, before: readonly Grant[]): readonly Grant[] {
+  const others = Array.isArray(body.uploadGrants) ? body.uploadGrants : [];
+  const all = body.uploadGrant === undefined ? [] : [body.uploadGrant, ...others].map(readGrant);
+  return all.map((grant) => {
+    if (grant?.name !== name || grant.time !== all[0]?.time || (body.remove === true && grant.paths.length > 0))
+      throw new RequestFailure(400, `uploadGrant is not a signed grant for this change to ${name}`);
+    // The placers would ignore it.
+    if (grant.time < (before[0]?.time ?? 0))
+      throw new RequestFailure(409, `the last change of ${name} has a later time; check the clock of your computer`);
+    return grant;
+  });
+}
+
+function keysIn(
+  body: Fields,
+  ofClient: readonly Grant[],
+  had: readonly string[],
+  { cluster, members }: Circumstances,
+): readonly string[] {
+  const signed = ofClient.flatMap(({ holder }) => holder || []);
+  const keys = body.keys ?? (ofClient.length === 0 ? had : signed);
+  if (!Array.isArray(keys) || !keys.every((key) => typeof key === 'string' && storedKey(key) !== null))
+    throw new RequestFailure(400, 'keys is a list of public keys, as GET /v1/people shows them');
+  if (keys.length > maxKeys) throw new RequestFailure(400, `a person has at most ${maxKeys} keys`);
+  if (signed.some((key) => !keys.includes(key))) throw new RequestFailure(400, 'a grant is for a key that keys lacks');
+  const keyTypes = verifiableKeyTypes(members.map(({ version }) => version));
+  for (const key of keys.filter((each) => !had.includes(each))) {
+    const problem = keyTypeProblem(key, { cluster, keyTypes });
+    if (problem !== null) throw new RequestFailure(409, problem);
+  }
+  return [...new Set<string>(keys)];
+}
+
+/** An older host would ignore a new limit. */
+function requireLimits(person: Person, former: Person | null, { members }: Circumstances): void {
+  if (person.expires === former?.expires && isDeepStrictEqual(person.sees, former?.sees)) return;
+  for (const { hostname, version } of members) {
+    const lack = lackOf(version, 'limited-people');
+    if (lack !== null) throw new RequestFailure(409, `${hostname} ${lack}`);
+  }
+}
+
+export function formerKeysOf(records: Pick<RecordStore, 'get'>, name: string): readonly string[] {
+  const value = records.get(`${formerKeysKind}/${name}`);
+  return Array.isArray(value) ? value.map(String) : [];
+}
+
+function formerKeys(
+  records: Pick<RecordStore, 'get'>,
+  name: string,
+  had: readonly string[],
+  kept: readonly string[],
+): Changes {
+  const [before, own] = [formerKeysOf(records, name), kept.map(fingerprintOf)];
+  const all = [...new Set([...had.map(fingerprintOf), ...before])].filter((key) => !own.includes(key));
+  return isDeepStrictEqual(all, before) ? {} : { [`${formerKeysKind}/${name}`]: all.slice(0, maxFormerKeys) };
+}

@@ -1,0 +1,77 @@
+// GET and POST /v1/people. Times are milliseconds since the epoch.
+import type { Grant } from '../../http/access/rights.ts';
+import type { Signed } from '../../ssh/signature.ts';
+
+export const peoplePath = '/v1/people';
+export const maxKeys = 10;
+
+export interface Rights extends Grant {
+  /** The token and the keys are refused from this time on. */
+  readonly expires?: number;
+}
+
+export interface PersonView extends Rights {
+  readonly name: string;
+  /** When the token was made. */
+  readonly at: number;
+  /** In the stored form of signing-key.ts. Version 0.3.0 omits it. */
+  readonly keys?: readonly string[];
+}
+
+export interface PeopleView {
+  readonly people: readonly PersonView[];
+  /** The agent's own signature is enough for all shares of its host. Version 0.3.0 omits it, and signs nothing. */
+  readonly signs?: boolean;
+}
+
+export interface PersonChange extends Partial<Rights> {
+  readonly name: string;
+  readonly remove?: true;
+  /** SHA-256 of a new token, in hex. Absent: the person keeps the token. */
+  readonly digest?: string;
+  /** Absent: the key of `uploadGrant`, or else those that the person has. */
+  readonly keys?: readonly string[];
+  /** For shares that do not trust deploy.key: the client's grant for the first key, and those for the others. */
+  readonly uploadGrant?: Signed | undefined;
+  readonly uploadGrants?: readonly Signed[];
+}
+
+export interface ChangeAnswer {
+  /** The hosts that learn it later. */
+  readonly untold: readonly string[];
+  /** Nobody could sign the new rights, so the person has lost the keys. */
+  readonly endsUploads?: true;
+  /** The agent has signed the right to deploy. */
+  readonly isSigned?: true;
+}
+
+/** POST /v1/people/NAME/signed takes this. With `remove`, it deletes what only these keys have signed. */
+export interface SignedQuestion {
+  /** Fingerprints. Absent: the keys that the person has had and no longer has. */
+  readonly keys?: readonly string[];
+  readonly since?: number | undefined;
+  readonly remove?: boolean;
+}
+
+export interface SignedView {
+  readonly keys: readonly string[];
+  /** The kept releases with a file or an image that no other key has signed. */
+  readonly releases: readonly SignedRelease[];
+  /** The paths of these files and images, and of those that no release uses. */
+  readonly images: readonly string[];
+  /** False: the shares do not trust deploy.key, so other hosts refuse them without the right of their key. */
+  readonly staysValid?: boolean;
+}
+
+export interface SignedRelease {
+  readonly app: string;
+  readonly number: number;
+  readonly at: number;
+  readonly isServing: boolean;
+}
+
+/** The paths to which a person with these rights may upload. */
+export function uploadPaths({ role, schedulerRoles }: Grant): readonly string[] {
+  if (role !== 'act') return role === 'admin' ? ['/'] : [];
+  return ['/apps', '/releases'].flatMap((share) => schedulerRoles?.map((app) => `${share}/${app}`) ?? [share]);
+}

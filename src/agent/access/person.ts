@@ -1,0 +1,82 @@
+// The shared records of a person.
+import { isObject, type Json } from '../../base/json.ts';
+import { tokenRoles } from '../../http/access/rights.ts';
+import { isValidSchedulerRole } from '../../http/access/token.ts';
+import { storedKey } from '../../ssh/signing-key.ts';
+import { type Grant, readGrant } from '../../sync/trust/grant.ts';
+import { isCount } from '../../sync/trust/statement.ts';
+import type { Rights } from './people-api.ts';
+
+/** `upload-grants/NAME` has the first grant of a person (src/sync/trust/grant.ts), and `upload-grants/NAME:N` the others. */
+export const grantsKind = 'upload-grants';
+/** `former-keys/NAME` lists the fingerprints of the keys that the person has lost, newest first. */
+export const formerKeysKind = 'former-keys';
+
+/** The value of a record `people/NAME`. */
+export interface Person extends Rights {
+  /** SHA-256 of the token, in hex. */
+  readonly digest: string;
+  /** When the token was made, in milliseconds since the epoch. */
+  readonly at: number;
+}
+
+export function isDigest(value: unknown): value is string {
+  return typeof value === 'string' && /^[0-9a-f]{64}$/.test(value);
+}
+
+function isAppList(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((each) => typeof each === 'string' && isValidSchedulerRole(each));
+}
+
+/** Returns the rights in a request or a record, or what is wrong with them. */
+export function readRights(fields: Readonly<Record<string, unknown>>): Rights | string {
+  const { schedulerRoles = null, logs, sees, expires } = fields;
+  const role = tokenRoles.find((each) => each === fields.role);
+  if (role === undefined) return 'role is "view", "act" or "admin"';
+  if (schedulerRoles !== null && (role !== 'act' || !isAppList(schedulerRoles) || schedulerRoles.length === 0))
+    return 'only the role act can be limited, to a list of names of roles of the scheduler';
+  if (logs !== undefined && logs !== 'all' && !isAppList(logs)) return 'logs is "all", or a list of apps';
+  if (sees !== undefined && !isAppList(sees)) return 'sees is a list of apps';
+  if (expires !== undefined && !isCount(expires, Date.UTC(9999, 0)))
+    return 'expires is a time in milliseconds since 1970';
+  const isLimited = role === 'view' || schedulerRoles !== null;
+  if (!isLimited && (logs !== undefined || sees !== undefined))
+    return 'a person who may act on all apps also sees them and reads their logs';
+  if (sees?.length === 0 && schedulerRoles === null && !(Array.isArray(logs) && logs.length > 0))
+    return 'the person would see no app';
+  return {
+    role,
+    schedulerRoles,
+    ...(logs && { logs }),
+    ...(sees && { sees }),
+    ...(expires !== undefined && { expires }),
+  };
+}
+
+/** Null: the record is missing or malformed. */
+export function readPerson(value: Json | undefined): Person | null {
+  if (!isObject(value) || !isDigest(value.digest)) return null;
+  const rights = readRights(value);
+  return typeof rights === 'string' ? null : { ...rights, digest: value.digest, at: Number(value.at) || 0 };
+}
+
+export function grantRecord(name: string, index: number): string {
+  return index === 0 ? name : `${name}:${index}`;
+}
+
+/**
+ * The grants of a person, from the records of this kind. An agent of version 0.3.0 replaces only the first record, which
+ * ends the others.
+ */
+export function grantsOf(records: ReadonlyMap<string, Json>, name: string): readonly Grant[] {
+  const grants: Grant[] = [];
+  for (;;) {
+    const grant = readGrant(records.get(grantRecord(name, grants.length)));
+    if (grant?.name !== name || grant.time !== (grants[0] ?? grant).time) return grants;
+    grants.push(grant);
+  }
+}
+
+export function keysOf(records: ReadonlyMap<string, Json>, name: string): readonly string[] {
+  return [...new Set(grantsOf(records, name).map(({ holder }) => holder))].filter((key) => storedKey(key) !== null);
+}

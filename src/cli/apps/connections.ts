@@ -1,0 +1,81 @@
+import { Command } from 'commander';
+import { type ConnectionsView, connectionsPath, targetAppOf } from '../../apps/model/connections.ts';
+import { withNotes } from '../../base/command-notes.ts';
+import { offered } from '../../client/capabilities.ts';
+import { exits } from '../../client/exits.ts';
+import { aligned } from '../../terminal/table.ts';
+import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
+import { onCluster, type Session } from '../remote/session.ts';
+import { exitStatus } from './commands.ts';
+import { sendAction } from './requests.ts';
+
+export function connectionsCommand(): Command {
+  const listing = withRemoteOptions(
+    new Command('list')
+      .description('List what apps reach, and what is allowed or revoked')
+      .argument('[app]', 'only the connections from and to this app'),
+  ).action((app: string | undefined, options: RemoteOptions) =>
+    onCluster('connections list', options, (session) => list(session, app)),
+  );
+  const command = new Command('stellwerk connections')
+    .description('List, allow and revoke the connections that apps ask for with "reaches"')
+    .addCommand(withNotes(listing, { exitStatus: exitStatus('success') }), { isDefault: true })
+    .addCommand(deciding('allow', 'Let an app reach a target, whoever deploys it'))
+    .addCommand(deciding('revoke', 'Refuse new connections of an app to a target, until it is allowed again'));
+  return withNotes(command, {
+    text: [
+      'A deployment may add a process of another app to "reaches" if the person may act on that app too, and a network if the person may act on all apps. Otherwise the connection must be allowed first.',
+      'A process needs the right to act on its app. A network needs an administrator.',
+    ],
+    examples: [
+      ['stellwerk connections allow blog shop/db', 'Let blog name shop/db in "reaches".'],
+      ['stellwerk connections allow shop_ 10.0.3.0/24', 'Let all stages of shop reach this network.'],
+    ],
+  });
+}
+
+function deciding(name: 'allow' | 'revoke', description: string): Command {
+  const command = withRemoteOptions(
+    new Command(name)
+      .description(description)
+      .argument('<app>', 'the app that connects; NAME_ stands for all stages of NAME')
+      .argument('<target>', 'APP/PROCESS or a network, as in "reaches"'),
+  ).action((app: string, target: string, options: RemoteOptions) =>
+    onCluster(`connections ${name}`, options, (session) => decide(session, app, target, name === 'allow')),
+  );
+  return withNotes(command, { exitStatus: exitStatus('done') });
+}
+
+async function connectionsOf({ cluster }: Session): Promise<ConnectionsView['connections']> {
+  return (offered(await cluster.get(connectionsPath), 'connections') as ConnectionsView).connections;
+}
+
+async function list(session: Session, only: string | undefined): Promise<number> {
+  const connections = (await connectionsOf(session)).filter(
+    ({ app, target }) => only === undefined || only === app || only === targetAppOf(target),
+  );
+  const words = { open: 'open', allowed: 'allowed, not in use', revoked: 'revoked' };
+  const rows = connections.map(({ app, target, state, by }) => [app, target, words[state], by ?? '']);
+  const none = only === undefined ? 'No app reaches another app or a network.' : `${only} has no connections.`;
+  session.print(
+    { connections },
+    ...(rows.length === 0 ? [none] : aligned([['APP', 'TARGET', 'STATE', 'BY'], ...rows])),
+  );
+  return exits.fine;
+}
+
+async function decide(session: Session, app: string, target: string, allowed: boolean): Promise<number> {
+  const known = await connectionsOf(session);
+  // A mistyped name would leave the connection open.
+  const isMeant = (name: string): boolean => name === app || (app.endsWith('_') && name.startsWith(app));
+  if (!allowed && !known.some((each) => isMeant(each.app) && each.target === target))
+    throw new Error(`${app} has no connection to ${target}. To list them:  stellwerk connections`);
+  await sendAction(session.cluster, targetAppOf(target) ?? 'hosts', { action: 'connection', app, target, allowed });
+  session.print(
+    { app, target, allowed },
+    allowed
+      ? `${app} may reach ${target}, if its "reaches" names that.`
+      : `${app} can open no new connections to ${target}. To end the open ones, restart it.`,
+  );
+  return exits.fine;
+}

@@ -1,0 +1,45 @@
+import { Command } from 'commander';
+import { withNotes } from '../../base/command-notes.ts';
+import { exits } from '../../client/exits.ts';
+import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
+import { onCluster } from '../remote/session.ts';
+import { exitStatus } from './commands.ts';
+import { sendAction } from './requests.ts';
+import { withStage } from './stage-option.ts';
+
+function subcommand(name: string, description: string): Command {
+  const command = withStage(new Command(name))
+    .description(description)
+    .argument('[app]', 'name of the app (default: that of the project folder)');
+  return withNotes(withRemoteOptions(command), { exitStatus: exitStatus('done') });
+}
+
+export function appsCommand(): Command {
+  const lock = subcommand('lock', 'Refuse the deployments of an app until it is unlocked')
+    .requiredOption('--reason <text>', 'what the refusals and the status say')
+    .action((named: string | undefined, options: RemoteOptions & { readonly reason: string }) =>
+      onCluster('apps lock', options, async ({ cluster, appOr, print }) => {
+        const [app, { reason }] = [await appOr(named), options];
+        const { note } = await sendAction(cluster, app, { action: 'lock', reason });
+        const text = `${app} is locked. To release the lock:  stellwerk apps unlock ${app}`;
+        print({ app, locked: true, reason }, text, ...(note === undefined ? [] : [note]));
+        return exits.fine;
+      }),
+    );
+  const unlock = subcommand('unlock', 'Allow the deployments of an app again').action(
+    (named: string | undefined, options: RemoteOptions) =>
+      onCluster('apps unlock', options, async ({ cluster, appOr, print }) => {
+        const app = await appOr(named);
+        const { note = '' } = await sendAction(cluster, app, { action: 'unlock' });
+        print({ app, locked: false }, `${app} takes deployments. ${note}`);
+        return exits.fine;
+      }),
+  );
+  const command = new Command('stellwerk apps').description('Lock and unlock the deployments of an app');
+  return withNotes(command.addCommand(lock).addCommand(unlock), {
+    text: [
+      'A lock holds deploy, promote and changes of secrets. Rollback, scale and restart still work, and so do the stages of the app. Everybody who may act on the app can release the lock.',
+    ],
+    examples: [['stellwerk apps lock shop --reason "migration until 15:00"', 'Hold the deployments of shop.']],
+  });
+}

@@ -1,0 +1,200 @@
+// Lists, adds, changes and removes people.
+import { createHash, randomBytes } from 'node:crypto';
+import {
+  type ChangeAnswer,
+  type PeopleView,
+  type PersonChange,
+  type PersonView,
+  peoplePath,
+  type Rights,
+} from '../../../agent/access/people-api.ts';
+import { hostIdentity } from '../../../apps/setup/keys.ts';
+import { accepted } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { exits } from '../../../client/exits.ts';
+import { localAgent } from '../../../client/target.ts';
+import { fingerprintOf } from '../../../ssh/public-key.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { plainText } from '../../../terminal/plain.ts';
+import { aligned } from '../../../terminal/table.ts';
+import type { RemoteOptions } from '../../remote/options.ts';
+import type { Session } from '../../remote/session.ts';
+import { signGrants } from './grant.ts';
+import { distrust, distrustLines, remainingLines, signedBy, stoppingApps } from './signed.ts';
+import {
+  changesRights,
+  fingerprintsIn,
+  type KeyOptions,
+  type RightsOptions,
+  wishedKeys,
+  wishedRights,
+} from './wishes.ts';
+
+export interface AllowOptions extends RemoteOptions, RightsOptions, KeyOptions {
+  readonly remove: boolean;
+  readonly stolen: boolean;
+  readonly since?: number;
+  readonly yes: boolean;
+}
+
+const longestMs = 15_000;
+
+function tell(...lines: readonly string[]): void {
+  process.stderr.write(plainText(lines));
+}
+
+export async function peopleOf(cluster: Cluster): Promise<PeopleView> {
+  return accepted(await cluster.get(peoplePath, longestMs)) as PeopleView;
+}
+
+export async function list({ cluster, print }: Session): Promise<number> {
+  const { people } = await peopleOf(cluster);
+  const rows = people.map(({ name, at, keys = [], ...rights }) => [
+    name,
+    `since ${dayOf(at)}`,
+    rightsOf(rights),
+    keys.map(fingerprintOf).join(' '),
+  ]);
+  const nobody = 'Nobody yet, besides the administrators of the hosts: stellwerk allow NAME';
+  print({ people }, ...(rows.length === 0 ? [nobody] : aligned(rows)));
+  return exits.fine;
+}
+
+/** Only its digest leaves this process, so nobody can read it in the network. */
+export function newToken(): { readonly token: string; readonly digest: string } {
+  const token = randomBytes(20).toString('hex');
+  return { token, digest: createHash('sha256').update(token).digest('hex') };
+}
+
+export async function change(
+  { cluster, print }: Session,
+  name: string,
+  keyFile: string | undefined,
+  options: AllowOptions,
+): Promise<number> {
+  const view = await peopleOf(cluster);
+  const former = view.people.find((each) => each.name === name);
+  const { remove, stolen, addKey, removeKey } = options;
+  const rights = wishedRights(former, options, Date.now());
+  const keys = remove ? [] : wishedKeys(former ?? {}, keyFile, options);
+  const lost = (former?.keys ?? []).filter((key) => !keys.includes(key)).map(fingerprintOf);
+  if (view.signs === undefined) refuseOlderAgent(rights, keys, options);
+  if (removeKey !== undefined && lost.length === 0 && !stolen)
+    throw new Error(`${name} has no such key. To list the keys:  stellwerk allow`);
+  if (addKey !== undefined && former === undefined)
+    throw new Error(`nobody has the name ${name}. To add the person:  stellwerk allow ${name} ${addKey}`);
+  warnOfSharedKeys(
+    view.people,
+    name,
+    keys.filter((key) => !former?.keys?.includes(key)),
+  );
+
+  const suspects = removeKey === undefined ? lost : fingerprintsIn(removeKey);
+  const question = { ...(suspects.length > 0 && { keys: suspects }), since: options.since };
+  if (stolen) {
+    const found = await signedBy(cluster, name, question);
+    if (found.keys.length === 0)
+      throw new Error(`${name} has lost no key. Name the stolen one with --remove-key, or add --remove`);
+    tell(...distrustLines(found));
+    if (stoppingApps(found).length > 0 && !options.yes && canAsk()) await confirm('Continue?');
+  }
+
+  // After an interruption, the same command continues with the distrust.
+  const isStored = stolen && lost.length === 0 && keyFile === undefined && !changesRights(options);
+  const keepsToken = !stolen && (addKey ?? removeKey) !== undefined;
+  const fresh = remove || keepsToken || isStored ? null : newToken();
+  let untold: readonly string[] = [];
+  if (!(isStored && (former === undefined || !remove))) {
+    const body = remove ? { name, remove } : { name, ...rights, keys, ...(fresh && { digest: fresh.digest }) };
+    const signs = (keyFile ?? addKey) !== undefined || (former?.keys ?? []).length > 0;
+    untold = await store(cluster, view, body, signs ? rights : null, options);
+  }
+
+  if (remove) tell(`${name} may no longer use the cluster.`);
+  else if (lost.length > 0) tell(`These keys of ${name} are no longer valid: ${lost.join(', ')}`);
+  if (fresh !== null) {
+    print({ name, ...rights, token: fresh.token, untold }, fresh.token);
+    tell(
+      `This is the token of ${name} (${rightsOf(rights)}). It cannot be shown again.${former ? ' The former token is no longer valid.' : ''}`,
+      `For the command line, ${name} writes this line to ~/.config/stellwerk/tokens: ${name} ${fileRole(rights)} TOKEN`,
+    );
+  }
+  const distrusted = stolen ? await distrust(cluster, name, question) : null;
+  const signed = distrusted?.view ?? (lost.length === 0 ? null : await signedBy(cluster, name, question));
+  tell(...(distrusted?.notes ?? (signed === null ? [] : remainingLines(name, signed))));
+  if (fresh === null && options.json)
+    print({ name, ...(remove ? { removed: true } : { keys }), untold, releases: signed?.releases ?? [] });
+  return exits.fine;
+}
+
+/** Sends the change, and returns the hosts that do not know it yet. `rights` is null if the person never has a key. */
+export async function store(
+  cluster: Cluster,
+  { signs }: PeopleView,
+  body: PersonChange,
+  rights: Rights | null,
+  options: Pick<AllowOptions, 'identity' | 'to'>,
+): Promise<readonly string[]> {
+  const { name, keys = [], remove } = body;
+  const identity = identityFor(cluster, options);
+  const isNeeded = signs !== true && (remove ? identity !== undefined : rights !== null);
+  const own = isNeeded ? await signGrants(cluster, name, rights, keys, identity) : null;
+  const [uploadGrant, ...uploadGrants] = own?.grants ?? [];
+  const reply = await cluster.post(peoplePath, { ...body, uploadGrant, uploadGrants }, { timeoutMs: longestMs });
+  const { untold, endsUploads, isSigned } = accepted(reply) as ChangeAnswer;
+  if (endsUploads && !remove) tell('The ssh key of this person may no longer upload.');
+  if (own?.note) tell(own.note);
+  if (keys.length > 0 && (isSigned || body.role === 'view'))
+    tell(
+      `${name} ${body.role === 'view' ? 'logs in' : 'deploys'} through ssh with ${keys.map(fingerprintOf).join(', ')}.`,
+    );
+  if (untold.length > 0) tell(`These hosts do not know it yet: ${untold.join(', ')}`);
+  return untold;
+}
+
+/** Such an agent would ignore these parts of the request. */
+function refuseOlderAgent({ role, logs, sees, expires }: Rights, keys: readonly string[], options: AllowOptions): void {
+  const isNew = [logs, sees, expires, options.addKey, options.removeKey].some((each) => each !== undefined);
+  if (isNew || options.stolen || keys.length > (role === 'view' ? 0 : 1))
+    throw new Error(
+      'the agent is too old for these options; upgrade it to 0.4.0 or newer, or ask another host with --to',
+    );
+}
+
+/** sshd takes the first line with a key, so the other person could not log in. */
+function warnOfSharedKeys(people: readonly PersonView[], name: string, added: readonly string[]): void {
+  for (const key of added) {
+    const other = people.find((each) => each.name !== name && each.keys?.includes(key));
+    if (other !== undefined)
+      tell(
+        `warning: ${other.name} has the key ${fingerprintOf(key)} too, and a login with it acts as ${other.name < name ? other.name : name}. Give each person a different key.`,
+      );
+  }
+}
+
+/** The key of this host signs only for its own agent. A project cannot ask for it by naming another local port. */
+function identityFor(cluster: Cluster, { identity, to }: Pick<AllowOptions, 'identity' | 'to'>): string | undefined {
+  const isThisHost =
+    to === undefined ? cluster.targets()[0] === localAgent : /^(http:\/\/)?(127\.0\.0\.1|localhost)(:\d+)?$/.test(to);
+  return identity ?? (isThisHost ? hostIdentity(process.env) : undefined);
+}
+
+function dayOf(ms: number): string {
+  return new Date(ms).toISOString().slice(0, 10);
+}
+
+function rightsOf({ role, schedulerRoles, logs, sees, expires }: Rights): string {
+  return [
+    schedulerRoles === null ? role : `${role} on ${schedulerRoles.join(', ')}`,
+    logs && (logs === 'all' ? 'logs' : `logs of ${logs.join(', ')}`),
+    sees && (sees.length === 0 ? 'sees no other app' : `sees ${schedulerRoles ? 'also' : 'only'} ${sees.join(', ')}`),
+    expires && `${expires > Date.now() ? 'until' : 'expired on'} ${dayOf(expires)}`,
+  ]
+    .filter(Boolean)
+    .join('; ');
+}
+
+/** As in a token file. */
+function fileRole({ role, schedulerRoles }: Rights): string {
+  return schedulerRoles === null ? role : `${role}:${schedulerRoles.join(',')}`;
+}

@@ -1,0 +1,63 @@
+// The releases that depend on a key which a person loses.
+import { peoplePath, type SignedQuestion, type SignedView } from '../../../agent/access/people-api.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { offered } from '../../../client/capabilities.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { sendAction } from '../../apps/requests.ts';
+
+const longestMs = 120_000;
+
+export async function signedBy(cluster: Cluster, name: string, question: SignedQuestion): Promise<SignedView> {
+  const path = `${peoplePath}/${encodeURIComponent(name)}/signed`;
+  return offered(await cluster.post(path, question, { timeoutMs: longestMs }), 'distrust') as SignedView;
+}
+
+function releaseLines({ releases }: SignedView): readonly string[] {
+  return [...groupBy(releases, ({ app }) => app)].map(
+    ([app, own]) =>
+      `  ${app}: ${own.map(({ number, isServing }) => `r${number}${isServing ? ' (serves)' : ''}`).join(', ')}`,
+  );
+}
+
+export function remainingLines(name: string, view: SignedView): readonly string[] {
+  if (view.releases.length === 0) return [];
+  return [
+    view.staysValid
+      ? `These releases have the signature of ${name}, and stay valid:`
+      : `These releases have the signature of ${name}. A host that joins or returns refuses them, so deploy their apps again:`,
+    ...releaseLines(view),
+    `If the key was stolen, distrust them:  stellwerk allow ${name} --stolen`,
+  ];
+}
+
+export function stoppingApps({ releases }: SignedView): readonly string[] {
+  return releases.flatMap(({ app, isServing }) => (isServing ? app : []));
+}
+
+export function distrustLines(view: SignedView): readonly string[] {
+  if (view.releases.length === 0) return [`No kept release depends on ${view.keys.join(', ')}.`];
+  const apps = stoppingApps(view);
+  return [
+    'These releases can never run again:',
+    ...releaseLines(view),
+    apps.length === 0
+      ? 'No app stops.'
+      : `These apps stop until their next deployment or rollback, and keep their volumes: ${apps.join(', ')}`,
+  ];
+}
+
+/** The images go last, because they are the only evidence for a second attempt. Returns what to do next. */
+export async function distrust(
+  cluster: Cluster,
+  name: string,
+  question: SignedQuestion,
+): Promise<{ readonly view: SignedView; readonly notes: readonly string[] }> {
+  const view = await signedBy(cluster, name, question);
+  const notes: string[] = [];
+  for (const [app, own] of groupBy(view.releases, (release) => release.app)) {
+    const { note } = await sendAction(cluster, app, { action: 'distrust', releases: own.map(({ number }) => number) });
+    if (note !== undefined) notes.push(note);
+  }
+  await signedBy(cluster, name, { ...question, remove: true });
+  return { view, notes };
+}

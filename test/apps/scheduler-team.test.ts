@@ -1,0 +1,183 @@
+import { describe, expect, it } from 'vitest';
+import { appEvents } from '../../src/agent/events/of-apps.ts';
+import { connectionsView } from '../../src/apps/model/connections.ts';
+import type { AppState } from '../../src/apps/model/state.ts';
+import { appsPolicy } from '../../src/apps/policy/policy.ts';
+import type { JsonObject } from '../../src/base/json.ts';
+import type { HttpRequest } from '../../src/http/route.ts';
+import { processOf, releaseOf } from '../support/model-cluster.ts';
+import { Shop } from './scheduled.ts';
+
+type Answer = { readonly error?: string; readonly note?: string };
+
+class Team extends Shop {
+  roles: readonly string[] | 'all' = 'all';
+  #count = 0;
+
+  static async create(level = 3): Promise<Team> {
+    const team = new Team(2);
+    for (const host of team.hosts.values()) host.more = { level };
+    await team.round({ role: 'hosts', action: 'domain', name: 'apps.test' });
+    return team;
+  }
+
+  override input(buttons: readonly object[]): JsonObject {
+    const actions = buttons.map((button, index) => [index + 1, { button, sender_roles: this.roles }]);
+    return { ...super.input(buttons), actions: Object.fromEntries(actions) };
+  }
+
+  async act(button: object): Promise<Answer> {
+    const [answer] = await this.round(button);
+    const isBusy = ({ updates, removing, instances }: AppState) =>
+      updates[0]?.outcome === 'running' || removing || Object.values(instances).some(({ leaving }) => leaving);
+    for (let rounds = 0; rounds < 20 && Object.values(this.state.apps).some(isBusy); rounds++) await this.round();
+    return answer as Answer;
+  }
+
+  button(app: string, reaches: readonly string[] = [], volumes: readonly string[] = []): JsonObject {
+    const image = `i${this.#count++}`;
+    const web = processOf(image, { reaches, volumes, update: { ...processOf(image).update, watchMs: 0 } });
+    return this.upload(releaseOf(image, { app, routes: [{ path: '/', process: 'web' }], processes: { web } }));
+  }
+
+  async send(app: string, reaches: readonly string[] = [], more: object = {}): Promise<string | undefined> {
+    return (await this.act({ ...this.button(app, reaches), ...more })).error;
+  }
+
+  decide(role: string, app: string, target: string, allowed: boolean): Promise<Answer> {
+    return this.act({ role, action: 'connection', app, target, allowed, by: 'anna' });
+  }
+
+  /** Whether a process config has this target. */
+  reaches(target: string): boolean {
+    return JSON.stringify(this.parents[0]?.nodes).includes(`${target}"`);
+  }
+}
+
+describe('reaches', () => {
+  it.each([
+    ['blog', ['blog'], 'shop/db', false],
+    ['blog', ['blog', 'shop'], 'shop/db', true],
+    ['blog', ['blog', 'shop_'], 'shop/db', false],
+    ['blog', ['blog'], '10.0.3.0/24', false],
+    ['blog', ['blog'], 'blog_staging/db', true],
+    ['blog_pr-1', ['blog_'], 'shop/db', false],
+    ['blog_pr-1', ['blog_'], '10.0.3.0/24', false],
+    ['blog', 'all', '10.0.3.0/24', true],
+  ] as const)('of %s, deployed with the right for %j, to %s: %s', async (app, roles, target, isAllowed) => {
+    const team = await Team.create();
+    team.roles = roles;
+    const refusal = await team.send(app, [target]);
+    expect(refusal?.replace(/.*: /, '')).toBe(isAllowed ? undefined : `stellwerk connections allow ${app} ${target}`);
+    expect(team.reaches(target)).toBe(isAllowed);
+  });
+
+  it('follows the consent of the target, which does not extend to stages or outlast the app', async () => {
+    const team = await Team.create();
+    await team.send('shop');
+    expect((await team.decide('blog', 'blog', 'shop/db', true)).error).toContain('The target must be');
+    expect((await team.decide('shop', 'blog', '10.0.3.0/24', true)).error).toContain('The target must be');
+    await team.decide('shop', 'blog', 'shop/db', true);
+    team.roles = ['blog'];
+    expect(await team.send('blog_pr-1', ['shop/db'])).toContain('may not reach');
+    expect(await team.send('blog', ['shop/web'])).toContain('may not reach');
+    expect(await team.send('blog', ['shop/db'])).toBeUndefined();
+    await team.decide('shop', 'blog_', 'shop/db', true);
+    expect(await team.send('blog_pr-1', ['shop/db'])).toBeUndefined();
+    await team.act({ role: 'shop', action: 'remove' });
+    expect(await team.send('blog_pr-2', ['shop/db'])).toContain('may not reach');
+  });
+
+  it('stays for every deployer until it is revoked, and then for no deployer', async () => {
+    const team = await Team.create();
+    await team.send('blog', ['10.0.3.0/24']);
+    team.roles = ['blog'];
+    expect(await team.send('blog', ['10.0.3.0/24'])).toBeUndefined();
+    expect(connectionsView(team.state).connections).toMatchObject([{ app: 'blog', state: 'open', by: null }]);
+    const instances = Object.keys(team.state.apps.blog!.instances);
+    await team.decide('hosts', 'blog', '10.0.3.0/24', false);
+    expect([team.reaches('10.0.3.0/24'), Object.keys(team.state.apps.blog!.instances)]).toEqual([false, instances]);
+    team.roles = 'all';
+    expect(await team.send('blog', ['10.0.3.0/24'])).toBeUndefined();
+    expect(team.reaches('10.0.3.0/24')).toBe(false);
+    expect(connectionsView(team.state).connections).toMatchObject([{ state: 'revoked', by: 'anna' }]);
+    await team.decide('hosts', 'blog', '10.0.3.0/24', true);
+    expect(team.reaches('10.0.3.0/24')).toBe(true);
+  });
+});
+
+it('a lock holds deployments, but no rollback and no stage', async () => {
+  const team = await Team.create();
+  await team.send('shop');
+  await team.send('shop');
+  await team.act({ role: 'shop', action: 'lock', reason: 'a migration', by: 'anna' });
+  expect(await team.send('shop')).toMatch(/^shop is locked by anna: a migration\n.*apps unlock shop$/);
+  expect((await team.act({ role: 'shop', action: 'lock', reason: 'mine', by: 'ben' })).error).toContain('by anna');
+  expect(await team.send('shop_pr-1')).toBeUndefined();
+  expect((await team.act({ role: 'shop', action: 'rollback' })).error).toBeUndefined();
+  await team.act({ role: 'shop', action: 'unlock', by: 'ben' });
+  expect(await team.send('shop')).toBeUndefined();
+  const events = appEvents(team.state.apps.shop!).filter(({ kind }) => kind.endsWith('lock'));
+  expect(events.map(({ kind, by }) => `${kind} ${by}`)).toEqual(['unlock ben', 'lock anna']);
+});
+
+it('locks and decisions about connections wait for the upgrade of all hosts', async () => {
+  const team = await Team.create(2);
+  await team.send('shop');
+  expect((await team.act({ role: 'shop', action: 'lock', reason: 'a' })).error).toContain('on all hosts');
+  expect((await team.decide('shop', 'blog', 'shop/web', false)).error).toContain('on all hosts');
+});
+
+it('refuses an unrelated history, also after a shallow clone, for a stage, and for the volumes of a removed app', async () => {
+  const team = await Team.create();
+  const send = async (more: object, app = 'shop') =>
+    (await team.act({ ...team.button(app, [], ['data']), ...more })).error;
+  await send({ history: 'a1' });
+  expect(await send({})).toBeUndefined();
+  expect(await send({ history: 'b2' })).toMatch(/another git repository \(r2 .*name.*--allow-unrelated-histories/s);
+  expect(await send({ history: 'b2' }, 'shop_pr-1')).toContain('another git repository');
+  expect(await send({ history: 'c3 a1' })).toBeUndefined();
+  await team.act({ role: 'shop', action: 'remove' });
+  expect(await send({ history: 'b2' })).toContain('another git repository');
+  expect(await send({ history: 'b2', unrelated: true })).toBeUndefined();
+  expect(await send({ history: 'a1' })).toContain('another git repository');
+});
+
+describe('distrust', () => {
+  const running = (team: Team) => [
+    ...new Set(Object.values(team.state.apps.shop!.instances).map(({ release }) => release)),
+  ];
+
+  it('stops the serving release, and offers the last trusted one', async () => {
+    const team = await Team.create();
+    for (let count = 0; count < 3; count++) await team.send('shop');
+    const { note } = await team.act({ role: 'shop', action: 'distrust', releases: [2, 3] });
+    expect([note, running(team)]).toEqual([expect.stringContaining('return to r1: stellwerk rollback shop'), []]);
+    for (const button of [
+      { action: 'rollback', to: 2 },
+      { action: 'deploy', release: 3 },
+      { action: 'run', release: 3 },
+    ])
+      expect((await team.act({ role: 'shop', ...button })).error).toContain('stolen');
+    await team.act({ role: 'shop', action: 'rollback' });
+    expect(running(team)).toEqual([1]);
+  });
+
+  it('ends an update to a distrusted release, and keeps the one that serves', async () => {
+    const team = await Team.create();
+    await team.send('shop');
+    await team.round(team.button('shop'));
+    expect((await team.act({ role: 'shop', action: 'distrust', releases: [2] })).note).toBeUndefined();
+    expect([team.state.apps.shop!.release, running(team)]).toEqual([1, [1]]);
+  });
+});
+
+it('an action names the person of the token, unless another scheduler has its role', () => {
+  const schedule = { state: { 'stellwerk/apps': {} }, roles: { own: { template: 'other' } } };
+  const by = (principal: string, role: string) => {
+    const body = { button: { role, action: 'scale', by: 'claimed' } };
+    const request = { principal, body, grant: { role: 'act', schedulerRoles: null } } as unknown as HttpRequest;
+    return (appsPolicy.actionOf(request, schedule) as typeof body).button.by;
+  };
+  expect([by('ben', 'shop'), by('token', 'shop'), by('ben', 'own')]).toEqual(['ben', 'claimed', 'claimed']);
+});

@@ -1,0 +1,303 @@
+// Several people with different rights, through a real sshd.
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { parse } from 'yaml';
+import { disclosures } from '../../../src/agent/access/reading/table.ts';
+import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { SecretsView } from '../../../src/apps/model/api.ts';
+import { ensureText } from '../../../src/apps/setup/files.ts';
+import { openLink } from '../../../src/client/link.ts';
+import type { Grant } from '../../../src/http/access/rights.ts';
+import { secretHashOf } from '../../../src/lithos/secrets/secret.ts';
+import { remoteCommands } from '../../cli/remote-samples.ts';
+import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
+import { succeed } from '../../support/running.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { isThorough } from '../../support/thorough.ts';
+import { type Index, leaksIn, marks, type Samples, tryAll } from './rights-matrix.ts';
+import { TeamCluster } from './team-cluster.ts';
+
+const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
+const quick = 'memory: 32Mi\ninstances: 1\nport: 8080\nupdate: {watch: 0s, drain: 0s}\n';
+const shop = `memory: 32Mi
+instances: 1
+update: {watch: 0s, drain: 0s}
+environ: {PLAIN: ${marks.value}, PEER: "${marks.value}@\${WEB_HOST}"}
+processes:
+  web: {port: 8080, run: [/bin/sh, -c, 'exec /bin/server $PLAIN']}
+  worker:
+    instances: 0
+    http: none
+    run: [/bin/sh, -c, 'echo $LINE $TOKEN; exit 1']
+    environ: {LINE: ${marks.output}}
+`;
+
+const people: Readonly<Record<string, { readonly words: readonly string[]; readonly grant: Grant }>> = {
+  ada: { words: ['--admin'], grant: { role: 'admin', schedulerRoles: null } },
+  otto: { words: [], grant: { role: 'act', schedulerRoles: null } },
+  ben: { words: ['--apps', 'blog'], grant: { role: 'act', schedulerRoles: ['blog'] } },
+  pia: { words: ['--apps', 'shop_'], grant: { role: 'act', schedulerRoles: ['shop_'] } },
+  cleo: { words: ['--apps', 'blog', '--see-only'], grant: { role: 'act', schedulerRoles: ['blog'], sees: [] } },
+  vera: { words: ['--role', 'view'], grant: { role: 'view', schedulerRoles: null } },
+  lou: { words: ['--role', 'view', '--logs', 'shop'], grant: { role: 'view', schedulerRoles: null, logs: ['shop'] } },
+};
+
+describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', { timeout: 400_000 }, () => {
+  let cluster: TeamCluster;
+  const tokens = new Map<string, string>();
+  const inFolder = (name: string) => ({ cwd: cluster.at(name) });
+  const allow = (...words: readonly string[]) => succeed(cluster.as('ada', 'allow', words));
+  const deploy = (key: string, folder: string, ...words: readonly string[]) =>
+    cluster.as(key, 'deploy', words, inFolder(folder));
+  const page = async (app: string, path = '/', host = 1) =>
+    (await cluster.host(host).http(`http://${app}.apps.test${path}`)).body;
+  const git = (folder: string, line: string) =>
+    execFileSync('sh', ['-ec', line.replaceAll('git commit', 'git -c user.name=a -c user.email=a@a.test commit -q')], {
+      ...inFolder(folder),
+      stdio: 'pipe',
+    });
+
+  beforeAll(async () => {
+    cluster = new TeamCluster(3);
+    await cluster.start({ agent: { 'bind-localhost': true } });
+    await cluster.startSshd();
+    for (const [name, { words }] of Object.entries(people)) {
+      const given = [name, cluster.keygen(name), ...words];
+      // Only these two are admitted from a laptop, because a login takes more time.
+      const isRemote = name === 'ben' || name === 'vera';
+      tokens.set(name, (await (isRemote ? allow(...given) : succeed(cluster.run(['allow', ...given])))).stdout.trim());
+    }
+    cluster.sample('shop', { manifest: shop });
+    cluster.sample('blog', { manifest: quick });
+    await succeed(cluster.run(['deploy'], inFolder('shop')));
+  }, 300_000);
+  afterAll(() => {
+    vi.unstubAllEnvs();
+    return cluster?.stop();
+  });
+
+  it('lets a person deploy whom an administrator has admitted from a laptop, with each of his keys', async () => {
+    git('blog', 'git init -q -b main; git add .; git commit -m first');
+    await succeed(deploy('ben', 'blog'));
+    await allow('ben', '--add-key', cluster.keygen('desktop'));
+    tokens.set('ben', (await allow('ben', '--apps', 'blog,docs')).stdout.trim());
+    cluster.sample('blog', { version: 'v2' });
+    git('blog', 'git commit -am second');
+    await succeed(deploy('desktop', 'blog'));
+    expect(await page('blog')).toContain('v2');
+    expect((await cluster.app('blog')).releases.map(({ by }) => by)).toEqual(['ben', 'ben']);
+  });
+
+  it('opens a connection only with the consent of its target, and closes it again', async () => {
+    const { door } = (await cluster.app('shop')).processes.find(({ name }) => name === 'web')!;
+    const connect = () => page('blog', `/connect?to=10.82.0.1:${door}`);
+    cluster.sample('blog', { manifest: `${quick}reaches: [shop/web]\n` });
+    expect(await deploy('ben', 'blog')).toMatchObject({ code: 1, output: expect.stringContaining('may not reach') });
+    await succeed(cluster.as('otto', 'connections allow', ['blog', 'shop/web']));
+    await succeed(deploy('ben', 'blog'));
+    await cluster.until('the connection', async () => (await connect()).includes('connected'));
+    await succeed(cluster.as('ada', 'connections revoke', ['blog', 'shop/web']));
+    await cluster.until('the refusal', async () => !(await connect()).includes('connected'));
+    expect((await cluster.as('vera', 'connections list')).output).toMatch(/^blog +shop\/web +revoked +ada$/m);
+    git('blog', 'git checkout -q .');
+  });
+
+  it('refuses another repository with the same name, and warns of a checkout that is behind', async () => {
+    cluster.sample('other/blog', { manifest: quick, version: 'other' });
+    git('other/blog', 'git init -q; git add .; git commit -m other');
+    const refused = await deploy('ben', 'other/blog');
+    expect(refused).toMatchObject({ code: 1, output: expect.stringContaining('--allow-unrelated-histories') });
+    mkdirSync(cluster.at('old'));
+    git(
+      'old',
+      'git clone -q ../blog; git -C blog reset -q --hard HEAD^; mkdir shallow; git clone -q --depth 1 "file://$PWD/blog" shallow/blog',
+    );
+    expect((await succeed(deploy('ben', 'old/blog', '--plan'))).output).toContain('lacks 1 commit of r3 by ben');
+    expect((await succeed(deploy('ben', 'old/shallow/blog', '--plan'))).output).not.toContain('warning');
+  });
+
+  it('runs the steps of the workflow for GitHub, until the app is locked', async () => {
+    const { stdout } = await succeed(cluster.as('ada', 'ci github', ['--json'], inFolder('blog')));
+    const { workflow, keys } = JSON.parse(stdout);
+    const { jobs } = parse(readFileSync(workflow, 'utf8'));
+    ensureText(cluster.at('runner/.profile'), '');
+    const step = (job: string, name: string, key: string) => {
+      const script = jobs[job].steps.find((each: { name?: string }) => each.name === name).run;
+      const env = { HOME: cluster.at('runner'), STAGE: 'pr-3', DEPLOY_KEY: readFileSync(keys[key], 'utf8').trim() };
+      return cluster.onLaptop(['bash', '--norc', '-e', '-c', script], { ...inFolder('blog'), env });
+    };
+    cluster.sample('blog', { version: 'v3' });
+    await succeed(step('preview', 'Log in', 'previews'));
+    await succeed(step('preview', 'Deploy', 'previews'));
+    expect(await page('blog--pr-3')).toContain('v3');
+    await succeed(step('preview', 'Remove', 'previews'));
+    expect((await step('production', 'Deploy', 'previews')).output).toContain('may act on blog_ only');
+    await succeed(step('production', 'Log in', 'production'));
+    await succeed(step('production', 'Deploy', 'production'));
+    expect(await page('blog')).toContain('v3');
+    await succeed(cluster.as('ben', 'apps lock', ['blog', '--reason', 'a migration']));
+    expect((await step('production', 'Deploy', 'production')).output).toContain('locked by ben: a migration');
+    await cluster.act('blog', { action: 'unlock' });
+  });
+
+  it('answers git push with a pointer to that command', async () => {
+    const env = { GIT_SSH_COMMAND: `ssh -i ${cluster.at('key-ben')}` };
+    const push = cluster.onLaptop(['git', 'push', `root@${cluster.host(1).ip}:blog`, 'main'], {
+      ...inFolder('blog'),
+      env,
+    });
+    expect((await push).output).toContain('stellwerk ci github');
+  });
+
+  describe('with a secret and a failing program in shop', () => {
+    let index: Index;
+    let samples: Samples;
+
+    beforeAll(async () => {
+      await succeed(cluster.run(['secret', 'shop', 'TOKEN'], { input: marks.secret }));
+      await cluster.scale('shop', 'worker', 1);
+      await cluster.until('the problem', async () => {
+        const { problems } = await cluster.entry.get<{ problems: readonly Problem[] }>('/v1/problems');
+        return JSON.stringify(problems).includes(marks.secret);
+      });
+      const leader = await cluster.leader();
+      index = await cluster.entry.get('/v1');
+      const { hash } = await cluster.entry.get<{ hash: string }>('/v1/schedule');
+      const { rounds } = await leader.get<{ rounds: { id: number; hash: string }[] }>('/v1/recordings?changed=1');
+      const round = rounds.at(-1)?.id;
+      const [snapshot = ''] = await cluster.entry.get<string[]>('/v1/backups');
+      const relayed = ['overview', 'schedule', `recordings/${round}`, `backup/${snapshot}`, 'explain/shop', 'top'];
+      samples = {
+        ...{
+          ':app': ['APP'],
+          ':role': ['APP'],
+          ':number': ['2'],
+          ':hash': [hash],
+          ':id': [`${round}`],
+          ':image': ['0'],
+        },
+        ...{
+          ':name': ['0'],
+          ':alias': ['none'],
+          ':digest': ['0'],
+          '*file': ['latest'],
+          ':volume': ['data'],
+          ':operation': ['none'],
+        },
+        ...{ ':host': [leader.name], '*name': ['app@APP/none.0'], '*path': ['apps/shop/none'] },
+        [`/v1/hosts/${leader.name}/*path`]: [...relayed.map((path) => `v1/${path}`), 'all_processes'],
+        '/v1/logs/*name': ['app@APP'],
+        '/v1/backup/:name': [snapshot, snapshot.replace('.json.gz', '')],
+        ...Object.fromEntries(['shop', 'blog', 'APP'].map((app) => [`/v1/apps/${app}/changes?`, ['from=1&to=2']])),
+        '/v1/diff?': [`from=${rounds[0]?.hash}&to=${hash}`],
+        [`/v1/schedule/${hash}?`]: [`since=${rounds.at(-3)?.hash}`],
+        '/v1/render_log?': ['role=APP'],
+        '/v1/apps?': ['only=APP'],
+        '/v1/events?': ['app=APP'],
+      };
+    }, 200_000);
+
+    it('gives the hash of the secret a salt', async () => {
+      const { secrets } = await cluster.entry.get<SecretsView>('/v1/apps/shop/secrets');
+      expect(secrets.TOKEN?.sealed).toMatch(/^v2:/);
+      expect(secrets.TOKEN?.sealed).not.toContain(secretHashOf(marks.secret));
+    });
+
+    it('declares what each route tells its readers', () => {
+      const readable = index.routes.filter(({ access }) => access === 'read').map(({ path }) => path);
+      expect(readable.filter((path) => !disclosures.has(path))).toEqual([]);
+      const known = ['/v1', ...readable, ...index.streams.map(({ path }) => path)];
+      expect([...disclosures.keys()].filter((path) => !known.includes(path))).toEqual([]);
+    });
+
+    it.each(Object.entries(people))('gives %s exactly the rights, at every route', async (name, { grant }) => {
+      // Only the leader has rounds.
+      const overHttp = await openLink((await cluster.leader()).addr, () => tokens.get(name) ?? null);
+      const { faults, marked } = await tryAll(overHttp, grant, index, samples);
+      expect(faults).toEqual([]);
+      if (grant.role === 'admin')
+        for (const path of [
+          '/v1/schedule',
+          '/v1/problems',
+          '/v1/scheduler_input',
+          '/v1/logs/',
+          '/v1/live',
+          '/v1/hosts/',
+          '/v1/recordings/',
+        ])
+          expect(marked.join('\n')).toContain(` ${path}`);
+      // A login uses the same checks with another token.
+      if (!isThorough && name !== 'cleo') return;
+      cluster.authorize();
+      vi.stubEnv('PATH', `${cluster.at('bin')}:${process.env.PATH}`).stubEnv('HOME', cluster.home);
+      const overSsh = await openLink(`ssh://root@${cluster.host(1).ip}`, () => null, cluster.at(`key-${name}`));
+      vi.unstubAllEnvs();
+      expect((await tryAll(overSsh, grant, index, samples).finally(overSsh.tunnel?.close)).faults).toEqual([]);
+    });
+
+    it('refuses the commands that open a stream in one sentence', async () => {
+      for (const [words, ...args] of [
+        ['exec', 'shop/web', 'id'],
+        ['logs', 'shop', '-f'],
+        ['forward', 'shop/web'],
+      ] as const)
+        expect((await cluster.as('ben', words, args)).output).toMatch(/^[^\n]*may act on blog, docs only[^\n]*\n$/);
+    });
+
+    it.each(isThorough ? ['vera', 'lou', 'pia', 'cleo'] : [])(
+      'shows %s nothing more in any command',
+      async (name) => {
+        const endless = ['ui', 'forward', 'init'];
+        for (const { name: words, args } of remoteCommands.filter((each) => !endless.includes(each.name))) {
+          const { output } = await cluster.as(name, words, args, inFolder('shop'));
+          const leaks = leaksIn(output, people[name]!.grant).filter((mark) => mark !== 'shop');
+          expect([words, ...leaks, ...(output.match(/^ +at .*/gm) ?? [])], output).toEqual([words]);
+        }
+        expect((await cluster.app('shop')).release).toBe(2);
+      },
+      900_000,
+    );
+  });
+
+  it('refuses a person whose time is over', async () => {
+    await succeed(cluster.run(['allow', 'otto', '--expires', '1ms']));
+    expect((await deploy('otto', 'blog')).output).toContain('the access of otto has expired');
+    const push = await cluster.as('otto', 'sync push', [`${cluster.at('bin')}:/apps/blog/late`]);
+    expect(push).toMatchObject({
+      code: expect.toSatisfy((code) => code !== 0),
+      output: expect.stringContaining('has expired'),
+    });
+  });
+
+  it('keeps the release of a person who has left, until the key counts as stolen', async () => {
+    await cluster.host(3).switchOff();
+    ensureText(cluster.at('docs/index.html'), 'by ada');
+    await succeed(deploy('ada', 'docs', '--no-wait'));
+    await cluster.until('the first release', async () => (await cluster.app('docs')).updates[0]?.outcome === 'done');
+    writeFileSync(cluster.at('docs/index.html'), 'by ben');
+    await succeed(deploy('ben', 'docs'));
+    expect((await allow('ben', '--remove')).output).toMatch(
+      /stay valid:\n {2}blog: r3, r2, r1\n {2}docs: r2 \(serves\)/,
+    );
+    await cluster.host(3).switchOn();
+    await cluster.until('the site on the host that has returned', async () =>
+      (await page('docs', '/', 3).catch(() => '')).includes('by ben'),
+    );
+    expect(JSON.stringify(await cluster.host(3).get('/v1/sync'))).not.toContain('refused');
+    const refused = await cluster.run([
+      'sync',
+      'push',
+      `${cluster.at('docs')}:/apps/docs/late`,
+      '-i',
+      cluster.at('key-ben'),
+    ]);
+    expect(refused.output).toContain('may not upload');
+
+    const { output } = await allow('ben', '--stolen');
+    expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
+    await cluster.until('the end of the site', async () => !(await page('docs', '/', 3)).includes('by ben'));
+    await succeed(cluster.run(['rollback', 'docs']));
+    expect([await page('docs', '/', 3), await page('blog')]).toEqual(['by ada', expect.stringContaining('v3')]);
+  });
+});
