@@ -5,7 +5,7 @@ import type { AppState } from '../../src/apps/model/state.ts';
 import { appsPolicy } from '../../src/apps/policy/policy.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import type { HttpRequest } from '../../src/http/route.ts';
-import { processOf, releaseOf } from '../support/model-cluster.ts';
+import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 
 type Answer = { readonly error?: string; readonly note?: string };
@@ -84,6 +84,10 @@ describe('reaches', () => {
     expect(await team.send('blog', ['shop/db'])).toBeUndefined();
     await team.decide('shop', 'blog_', 'shop/db', true);
     expect(await team.send('blog_pr-1', ['shop/db'])).toBeUndefined();
+    await team.decide('shop', 'blog_pr-1', 'shop/web', true);
+    await team.decide('shop', 'blog_', 'shop/web', false);
+    await team.send('blog_pr-1', ['shop/web']);
+    expect(JSON.stringify(team.parents[0]?.nodes).match(/app@shop\/web/g)).toHaveLength(2);
     await team.act({ role: 'shop', action: 'remove' });
     expect(await team.send('blog_pr-2', ['shop/db'])).toContain('may not reach');
   });
@@ -140,6 +144,8 @@ it('refuses an unrelated history, also after a shallow clone, for a stage, and f
   await team.act({ role: 'shop', action: 'remove' });
   expect(await send({ history: 'b2' })).toContain('another git repository');
   expect(await send({ history: 'b2', unrelated: true })).toBeUndefined();
+  team.behave = () => ({ fatal: true, detail: 'fails' });
+  await send({ history: 'a1', unrelated: true });
   expect(await send({ history: 'a1' })).toContain('another git repository');
 });
 
@@ -161,6 +167,28 @@ describe('distrust', () => {
       expect((await team.act({ role: 'shop', ...button })).error).toContain('stolen');
     await team.act({ role: 'shop', action: 'rollback' });
     expect(running(team)).toEqual([1]);
+  });
+
+  it('lets the holder of the app return to a release with a connection', async () => {
+    const team = await Team.create();
+    for (let count = 0; count < 2; count++) await team.send('shop', ['10.0.3.0/24']);
+    await team.act({ role: 'shop', action: 'distrust', releases: [2] });
+    team.roles = ['shop'];
+    expect((await team.act({ role: 'shop', action: 'rollback' })).error).toBeUndefined();
+  });
+
+  it('ends the containers of run, which get no connection that the app has lost', async () => {
+    const team = await Team.create();
+    const shell = { ...programOf('first'), reaches: ['10.0.3.0/24'] };
+    await team.act(team.upload(releaseOf('first', { shell })));
+    await team.send('shop');
+    team.roles = ['shop'];
+    expect((await team.act({ role: 'shop', action: 'run', release: 1 })).error).toContain('may not reach');
+    team.roles = 'all';
+    await team.act({ role: 'shop', action: 'run', release: 1 });
+    expect(running(team)).toContain(1);
+    await team.act({ role: 'shop', action: 'distrust', releases: [1] });
+    expect(running(team)).toEqual([2]);
   });
 
   it('ends an update to a distrusted release, and keeps the one that serves', async () => {

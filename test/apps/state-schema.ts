@@ -222,6 +222,7 @@ const update = record<UpdateState>({
   unsaved: optional(text),
   with_data: flag,
   token: optional(text),
+  history: optional(text),
   takes: optional(table(taking)),
 });
 

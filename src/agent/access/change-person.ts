@@ -37,8 +37,6 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const expected =
   'the body is {"name": …, "role": "view", "act" or "admin", "digest": SHA-256 of the token in hex}, or {"name": …, "remove": true}';
-/** They fit into one record. */
-const maxFormerKeys = 60;
 
 /** Throws a RequestFailure. */
 export function changePerson(
@@ -64,20 +62,19 @@ export function changePerson(
   if (person?.expires !== undefined || person?.sees !== undefined) requireLimits(person, former, given);
 
   const paths = person === null ? [] : uploadPaths(person);
-  const time = ofClient[0]?.time ?? Math.max(nowMs, (before[0]?.time ?? 0) + 1);
+  const isUnchanged = ofClient.length === 0 && isDeepStrictEqual(keys, hadKeys) && hasRights(before, paths, person);
+  // The grants of a master key stay while they are true.
+  const others = isUnchanged ? before : ofClient;
+  const time = others[0]?.time ?? Math.max(nowMs, (before[0]?.time ?? 0) + 1);
   // A grant without a holder revokes the earlier ones.
   const holders = keys.length > 0 || before.length === 0 ? keys : [''];
   const own = holders.flatMap((holder) => {
     const text = grantText({ cluster, name, holder, paths: holder ? paths : [], time, expires: person?.expires });
-    const signed = sign?.(text);
-    if (signed && readGrant(signed) === null)
-      throw new RequestFailure(400, `these paths cannot be granted: ${paths.join(', ')}`);
-    return signed ?? [];
+    const grant = sign ? readGrant(sign(text)) : undefined;
+    if (grant === null) throw new RequestFailure(400, `these paths cannot be granted: ${paths.join(', ')}`);
+    return grant ?? [];
   });
-  // Grants of a master key stay while they are true, unless the agent's own are missing among them.
-  const isUnchanged = ofClient.length === 0 && isDeepStrictEqual(keys, hadKeys) && hasRights(before, paths, person);
-  const keeps = isUnchanged && own.every((signed) => before.some(({ key }) => key === readGrant(signed)?.key));
-  const grants = keeps ? before.map(({ signed }) => signed) : [...own, ...ofClient.map(({ signed }) => signed)];
+  const grants = [...own, ...others.filter(({ key }) => key !== own[0]?.key)].map(({ signed }) => signed);
   const kept = grants.length === 0 ? [] : keys;
   if (body.keys !== undefined && kept.length < keys.length)
     throw new RequestFailure(409, 'the shares of this host do not trust its deploy.key; name a master key with -i');
@@ -165,7 +162,8 @@ function formerKeys(
   had: readonly string[],
   kept: readonly string[],
 ): Changes {
-  const [before, own] = [formerKeysOf(records, name), kept.map(fingerprintOf)];
-  const all = [...new Set([...had.map(fingerprintOf), ...before])].filter((key) => !own.includes(key));
-  return isDeepStrictEqual(all, before) ? {} : { [`${formerKeysKind}/${name}`]: all.slice(0, maxFormerKeys) };
+  const lost = had.filter((key) => !kept.includes(key)).map(fingerprintOf);
+  const before = formerKeysOf(records, name);
+  const now = lost.length > 0 ? lost : before.filter((key) => !kept.map(fingerprintOf).includes(key));
+  return isDeepStrictEqual(now, before) ? {} : { [`${formerKeysKind}/${name}`]: now };
 }

@@ -47,7 +47,7 @@ export interface ChangeAnswer {
 
 /** POST /v1/people/NAME/signed takes this. With `remove`, it deletes what only these keys have signed. */
 export interface SignedQuestion {
-  /** Fingerprints. Absent: the keys that the person has had and no longer has. */
+  /** Fingerprints. Absent: the keys that the person has lost last. */
   readonly keys?: readonly string[];
   readonly since?: number | undefined;
   readonly remove?: boolean;

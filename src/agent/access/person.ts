@@ -9,7 +9,7 @@ import type { Rights } from './people-api.ts';
 
 /** `upload-grants/NAME` has the first grant of a person (src/sync/trust/grant.ts), and `upload-grants/NAME:N` the others. */
 export const grantsKind = 'upload-grants';
-/** `former-keys/NAME` lists the fingerprints of the keys that the person has lost, newest first. */
+/** `former-keys/NAME` lists the fingerprints of the keys that the person has lost last. */
 export const formerKeysKind = 'former-keys';
 
 /** The value of a record `people/NAME`. */

@@ -35,7 +35,8 @@ export function connectionsView(state: AppsState | null): ConnectionsView {
   for (const { name, specs } of appsOf(state)) {
     const programs = Object.values(specs).flatMap((spec) => [...programsOf(spec).values(), spec.shell ?? []].flat());
     for (const target of programs.flatMap(({ reaches }) => reaches).filter((each) => targetAppOf(each) !== name)) {
-      const decided = decisions[`${name} ${target}`] ?? decisions[`${stageOf(name)?.app ?? ''}_ ${target}`];
+      const [own, shared] = [name, `${stageOf(name)?.app ?? ''}_`].map((each) => decisions[`${each} ${target}`]);
+      const decided = shared && shared.at > (own?.at ?? 0) ? shared : own;
       all.set(`${name} ${target}`, view(name, target, decided, true));
     }
   }

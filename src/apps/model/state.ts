@@ -260,6 +260,8 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
   readonly with_data?: true;
   /** Identifies the request for that rollback. */
   readonly token?: string;
+  /** It becomes that of the app when the release serves. Empty: the app gets none. */
+  readonly history?: string;
   /** These become `taken` of the app when the release begins to serve. */
   readonly takes?: Table<Taking>;
 }

@@ -1,3 +1,4 @@
+import { isIPv4 } from 'node:net';
 import { Command } from 'commander';
 import { type ConnectionsView, connectionsPath, targetAppOf } from '../../apps/model/connections.ts';
 import { withNotes } from '../../base/command-notes.ts';
@@ -41,7 +42,9 @@ function deciding(name: 'allow' | 'revoke', description: string): Command {
       .argument('<app>', 'the app that connects; NAME_ stands for all stages of NAME')
       .argument('<target>', 'APP/PROCESS or a network, as in "reaches"'),
   ).action((app: string, target: string, options: RemoteOptions) =>
-    onCluster(`connections ${name}`, options, (session) => decide(session, app, target, name === 'allow')),
+    onCluster(`connections ${name}`, options, (session) =>
+      decide(session, app, isIPv4(target) ? `${target}/32` : target, name === 'allow'),
+    ),
   );
   return withNotes(command, { exitStatus: exitStatus('done') });
 }

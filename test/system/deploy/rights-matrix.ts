@@ -85,6 +85,7 @@ export async function tryAll(link: Link, grant: Grant, { routes, streams }: Inde
     // An error may repeat the name that the request has given, and blog has asked for a connection to shop.
     const answer = text.replaceAll(status >= 400 ? 'shop' : '"target":"shop/web"', '');
     for (const mark of leaksIn(answer, grant)) faults.push(`${what} shows ${mark}: ${around(text, mark)}`);
+    if (text.includes('"patch":') && !mayAct(grant, null)) faults.push(`${what} shows a patch`);
     const sealed = /"v2:[^"]*"/.exec(text)?.[0];
     if (sealed && !mayAct(grant, 'shop')) faults.push(`${what} shows a sealed value: ${around(text, sealed)}`);
     if (status === 500 || (isAllowed !== null && isAllowed === [401, 403].includes(status)))

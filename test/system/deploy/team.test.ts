@@ -167,7 +167,15 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       const { rounds } = await leader.get<{ rounds: { id: number; hash: string }[] }>('/v1/recordings?changed=1');
       const round = rounds.at(-1)?.id;
       const [snapshot = ''] = await cluster.entry.get<string[]>('/v1/backups');
-      const relayed = ['overview', 'schedule', `recordings/${round}`, `backup/${snapshot}`, 'explain/shop', 'top'];
+      const relayed = [
+        `%73chedule/${hash}?since=${rounds.at(-4)?.hash}`,
+        'overview',
+        'schedule',
+        `recordings/${round}`,
+        `backup/${snapshot}`,
+        'explain/shop',
+        'top',
+      ];
       samples = {
         ...{
           ':app': ['APP'],

@@ -51,8 +51,7 @@ export function guardedRoute(route: Route, appNames: AppNames): Route {
 
   async function limitedReply(request: HttpRequest, grant: Grant, disclosure: Disclosure): Promise<HttpReply> {
     const query = new URLSearchParams(request.query);
-    // The parts of a patch have no shape to go by.
-    if (request.path.includes('/v1/schedule/')) query.delete('since');
+    if (disclosure.ignored !== undefined) query.delete(disclosure.ignored);
     // A handler that knows the format may serialise the answer itself.
     const { wanted: _, ...plain } = request;
     const reply = await route.handle({ ...plain, query });

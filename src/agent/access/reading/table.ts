@@ -10,6 +10,8 @@ export interface Disclosure {
   readonly confined?: 'whole' | ((answer: never, sees: own.Sees) => unknown);
   /** The answer may have values or output of apps, which hide-values.ts removes. A file is refused instead. */
   readonly hasValues?: true;
+  /** A parameter of the query that would give the answer a shape which cannot be filtered. */
+  readonly ignored?: string;
 }
 
 const prometheus = ['query', 'query_range', 'series', 'labels', 'label/:name/values', 'status/buildinfo', 'metadata'];
@@ -35,6 +37,7 @@ const groups: readonly (readonly [Disclosure, readonly string[]])[] = [
   [{ confined: own.alerts, hasValues: true }, ['/v1/alerts']],
   [{ confined: own.events, hasValues: true }, ['/v1/events']],
   [{ confined: own.schedule, hasValues: true }, ['/v1/schedule']],
+  [{ hasValues: true, ignored: 'since' }, ['/v1/schedule/:hash']],
   [{ confined: own.usage }, ['/v1/usage']],
   [{ confined: own.volumes }, ['/v1/volumes']],
   [{ confined: own.images }, ['/v1/sync/ready']],
@@ -42,7 +45,7 @@ const groups: readonly (readonly [Disclosure, readonly string[]])[] = [
   [
     { hasValues: true },
     [
-      ...['/v1/schedule/:hash', '/v1/scheduler_input', '/v1/recordings/:id', '/v1/backup/:name', '/v1/roles_data'],
+      ...['/v1/scheduler_input', '/v1/recordings/:id', '/v1/backup/:name', '/v1/roles_data'],
       ...['/v1/pending_actions', '/v1/explain/:role', '/v1/diff', '/v1/shadow', '/v1/query/*path'],
       ...['/all_processes', '/v1/top', '/v1/log/changes/*file'],
     ],

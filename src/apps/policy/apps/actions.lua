@@ -97,10 +97,9 @@ function of_app.deploy(round, app, button, sender)
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
   local unused = leftovers.unused(app, spec)
   app.removed = nil
-  guards.note_history(app, button)
   leftovers.adopt(round, app, spec)
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release)
-  update.takes = domains.takings(round, app, takes or {})
+  update.takes, update.history = domains.takings(round, app, takes or {}), guards.history_of(button)
   return { release = number, update = update.id, unused = unused[1] and unused }
 end
 
@@ -202,11 +201,13 @@ of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.ap
 of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
 of_app['unremove-volume'], of_app['discard-snapshot'] = naming.unremove, naming.discard
 
-function of_app.run(round, app, button)
+function of_app.run(round, app, button, sender)
   local number = button.release or app.release
   if not number then return refusal('No release of %s serves. Name one with --release.', app.name) end
   local spec, refused = kept_release(round, app, number)
   if refused then return refused end
+  local unreachable = connections.refusal(round, app, spec, sender, {})
+  if unreachable then return { error = unreachable } end
   if not spec.shell then return refusal('The image of r%d cannot run programs.', number) end
   variables.load_release(round, app, number, spec)
   local instance, reasons, lacks_image = jobs.start(round, app, 'run', 'run', number)

@@ -13,14 +13,15 @@ local most_decisions = 200
 ---@return string?
 local function owner_of(target) return not target:find '^[%d.]+/%d+$' and target:match '^([%l%d][%l%d_-]*)/' or nil end
 
---- The decision for this app, or else the one for all stages of its project.
+--- The later one of the decisions for this app and for all stages of its project.
 ---@param round Round
 ---@param name string
 ---@param target string
 ---@return ConnectionState?
 local function decision(round, name, target)
   local all, production = round.state.connections or {}, domains.production_of(name)
-  return all[name .. ' ' .. target] or production and all[production .. '_ ' .. target] or nil
+  local own, shared = all[name .. ' ' .. target], production and all[production .. '_ ' .. target]
+  return shared and (not own or shared.at > own.at) and shared or own
 end
 
 --- The targets of all programs of the release, as a set.
@@ -54,7 +55,9 @@ end
 ---@param warnings string[]
 ---@return string?
 function connections.refusal(round, app, spec, sender, warnings)
-  local existing, problems = targets_of(releases.spec(app, app.release)), {}
+  -- An app that `distrust` has stopped keeps those of its last trusted release.
+  local way_back = not app.release and releases.find(app, app.previous)
+  local existing, problems = targets_of(way_back and releases.file(round, app.name, way_back.id) or releases.spec(app, app.release)), {}
   for _, target in ipairs(func.keys(targets_of(spec))) do
     local owner, decided = owner_of(target), decision(round, app.name, target)
     local fix = ('%s can allow it: stellwerk connections allow %s %s'):format(
@@ -85,7 +88,7 @@ function connections.decide(round, role, button)
   if type(name) ~= 'string' or #name > 32 or not name:find '^[%l%d][%l%d_-]*$' then
     return { error = tostring(name) .. ' cannot be the name of an app.' }
   end
-  local is_valid = type(target) == 'string' and #target <= 100 and (target:find '^[%d.]+/?%d*$' or target:find '^[%l%d][%l%d_-]*/[%w_.-]+$')
+  local is_valid = type(target) == 'string' and #target <= 100 and (target:find '^[%d.]+/%d+$' or target:find '^[%l%d][%l%d_-]*/[%w_.-]+$')
   if not is_valid or owner_of(target) ~= role then
     return { error = 'The target must be APP/PROCESS, or a network such as 10.0.3.0/24.' }
   end
@@ -102,13 +105,13 @@ function connections.decide(round, role, button)
   return { revision = 0 }
 end
 
---- A later app of the same name may belong to somebody else, so the consent ends for both directions.
+--- A later app of the same name may belong to somebody else, so it inherits no consent. Callers stay revoked.
 ---@param round Round
 ---@param app AppState
 function connections.forget(round, app)
   local kept = {}
   for key, each in pairs(round.state.connections or {}) do
-    kept[key] = not (each.allowed and (each.app == app.name or owner_of(each.target) == app.name)) and each or nil
+    kept[key] = not (each.app == app.name or each.allowed and (each.app == app.name .. '_' or owner_of(each.target) == app.name)) and each or nil
   end
   round.state.connections = next(kept) and kept or nil
 end

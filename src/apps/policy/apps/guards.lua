@@ -60,12 +60,10 @@ end
 ---@return string?
 function guards.refusal(round, app, button) return lock_problem(app) or history_problem(round, app, button) end
 
---- A checkout that does not know its first commits leaves those of the app, unless it replaces the project.
----@param app AppState
+--- The field `history` of the update. A checkout that does not know its first commits leaves those of the app.
 ---@param button GuardButton
-function guards.note_history(app, button)
-  if text_of(button.history) or button.unrelated == true then app.history = text_of(button.history) end
-end
+---@return string?
+function guards.history_of(button) return text_of(button.history) or button.unrelated == true and '' or nil end
 
 ---@param round Round
 ---@param app AppState
@@ -102,9 +100,9 @@ function guards.distrust(updates)
     local numbers, update = {}, releases.update(app)
     for _, number in ipairs(type(button.releases) == 'table' and button.releases or {}) do numbers[number] = true end
     local failure = { text = 'it depends on a key that was stolen' }
-    local stops = numbers[app.release or 0] or update and (numbers[update.from or 0] or not app.release and numbers[update.release])
-    if update and (stops or numbers[update.release]) then
-      update.failure = update.failure or failure
+    local stops = numbers[app.release or update and update.release or 0]
+    if update and (stops or numbers[update.release] or numbers[update.from or 0]) then
+      update.failure = update.failure or (stops or numbers[update.release]) and failure or nil
       if stops then updates.cancel(round, app, nil) end
       if not stops then updates.begin(round, app, app.release, releases.spec(app, app.release), text_of(button.by) or 'unknown', false) end
     end

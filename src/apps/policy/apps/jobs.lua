@@ -79,7 +79,8 @@ local function follow(round, app, instance)
   end
   local result = result_of(round, app, instance) or overdue(round, app, instance)
   instance.result = result
-  if result or app.removing or instance.expires and round:reached(instance.expires) then instances.retire(round, app, instance) end
+  local is_distrusted = (releases.find(app, instance.release) or {}).distrusted
+  if result or app.removing or is_distrusted or instance.expires and round:reached(instance.expires) then instances.retire(round, app, instance) end
   if result and job then
     job.last = { start = instance.since, ['end'] = round.now, ok = result.ok, text = result.text }
     job.failures = not result.ok and (job.failures or 0) + 1 or nil

@@ -163,6 +163,7 @@ local function accept(round, app, update)
   for name, scaled in pairs(app.scaled) do
     if not processes[name] or processes[name].instances ~= scaled.manifest then app.scaled[name] = nil end
   end
+  if update.history then app.history = update.history ~= '' and update.history or nil end
   local release = releases.find(app, update.release)
   if update.careful and update.from ~= update.release then release.follows = update.from end
   -- A second rollback goes further back. It does not return to the release that the first one has left.

@@ -1053,6 +1053,8 @@
 ---@field with_data? true
 --- Identifies the request for that rollback.
 ---@field token? string
+--- It becomes that of the app when the release serves. Empty: the app gets none.
+---@field history? string
 --- These become `taken` of the app when the release begins to serve.
 ---@field takes? table<string, Taking>
 ---@field id number

@@ -75,14 +75,9 @@ export async function setUpCi(
   const expiry = typeof options.expires === 'number' && { expires: Date.now() + options.expires };
   for (const { kind, name, ...limits } of people) {
     const [key, rights] = [generateKey(), { role: 'act', ...limits, ...expiry } as const];
+    const keys = [keyText(key.publicKey)];
     // Nobody gets the token.
-    await store(
-      cluster,
-      view,
-      { name, ...rights, keys: [keyText(key.publicKey)], digest: newToken().digest },
-      rights,
-      options,
-    );
+    await store(cluster, view, { name, ...rights, keys, digest: newToken().digest }, { keys, rights }, options);
     replaceFile(files[kind], privateKeyText(key), { mode: 0o600, durable: true });
   }
   mkdirSync(dirname(file), { recursive: true });

@@ -33,7 +33,7 @@ function secretNames(app: string): Readonly<Record<keyof KeyFiles | 'values', st
 
 /** Shell lines. They read the variables STELLWERK_DEB_URL, DEPLOY_KEY, PREVIEW_SECRETS and STAGE. */
 function scripts({ app, target, host, hostKeys }: Pipeline, sudo: string) {
-  const to = `--to ${quoted(target)}`;
+  const to = quoted(target);
   return {
     install: [
       `${sudo}apt-get update`,
@@ -47,12 +47,12 @@ function scripts({ app, target, host, hostKeys }: Pipeline, sudo: string) {
       `printf '%s\\n' ${quoted(`Host ${host}`)} "  IdentityFile $HOME/.ssh/stellwerk" >> ~/.ssh/config`,
       ...hostKeys.map((line) => `echo ${quoted(line)} >> ~/.ssh/known_hosts`),
     ],
-    deploy: [`stellwerk deploy ${app} ${to}`],
+    deploy: [`stellwerk deploy ${app} --to ${to}`],
     preview: [
-      `[ -z "$PREVIEW_SECRETS" ] || printf '%s\\n' "$PREVIEW_SECRETS" | stellwerk secret ${app} --stage "$STAGE" --from - ${to}`,
-      `stellwerk deploy ${app} --stage "$STAGE" --expires ${previewLifetime} ${to}`,
+      `[ -z "$PREVIEW_SECRETS" ] || printf '%s\\n' "$PREVIEW_SECRETS" | stellwerk secret ${app} --stage "$STAGE" --from - --to ${to}`,
+      `stellwerk deploy ${app} --stage "$STAGE" --expires ${previewLifetime} --to ${to}`,
     ],
-    remove: [`stellwerk remove ${app} --stage "$STAGE" --volumes ${to}`],
+    remove: [`stellwerk remove ${app} --stage "$STAGE" --volumes --to ${to}`],
   };
 }
 

@@ -39,7 +39,7 @@ export function allowCommand(): Command {
     .option('--add-key <file>', 'add the public keys of this file; the token stays')
     .option('--remove-key <key>', 'remove the key with this fingerprint or file; the token stays')
     .option('--remove', 'the person may no longer use the cluster', false)
-    .option('--stolen', 'also distrust what the removed keys have signed; alone, for the keys removed earlier', false)
+    .option('--stolen', 'also distrust what the removed keys have signed; alone, for the keys removed last', false)
     .option('--since <time>', `with --stolen: only what they have signed since then (${timeForms})`, sinceTime)
     .option('-y, --yes', 'do not ask before --stolen stops apps', false)
     .option(

@@ -90,25 +90,30 @@ export async function change(
   );
 
   const suspects = removeKey === undefined ? lost : fingerprintsIn(removeKey);
-  const question = { ...(suspects.length > 0 && { keys: suspects }), since: options.since };
+  // Without keys, the agent takes those that were lost last, so the same command continues after an interruption.
+  const isNamed = suspects.length > 0 || (remove && former !== undefined);
+  const question = { ...(isNamed && { keys: suspects }), since: options.since };
   if (stolen) {
     const found = await signedBy(cluster, name, question);
-    if (found.keys.length === 0)
+    if (found.keys.length === 0 && former === undefined) throw new Error(`nobody has had a key under the name ${name}`);
+    if (found.keys.length === 0 && keys.length > 0 && keyFile === undefined)
       throw new Error(`${name} has lost no key. Name the stolen one with --remove-key, or add --remove`);
     tell(...distrustLines(found));
     if (stoppingApps(found).length > 0 && !options.yes && canAsk()) await confirm('Continue?');
   }
 
-  // After an interruption, the same command continues with the distrust.
-  const isStored = stolen && lost.length === 0 && keyFile === undefined && !changesRights(options);
+  const isGone = stolen && former === undefined && keyFile === undefined;
   const keepsToken = !stolen && (addKey ?? removeKey) !== undefined;
-  const fresh = remove || keepsToken || isStored ? null : newToken();
-  let untold: readonly string[] = [];
-  if (!(isStored && (former === undefined || !remove))) {
-    const body = remove ? { name, remove } : { name, ...rights, keys, ...(fresh && { digest: fresh.digest }) };
-    const signs = (keyFile ?? addKey) !== undefined || (former?.keys ?? []).length > 0;
-    untold = await store(cluster, view, body, signs ? rights : null, options);
-  }
+  const fresh = remove || keepsToken || isGone ? null : newToken();
+  const changesKeys = (keyFile ?? addKey ?? removeKey) !== undefined;
+  const body = remove
+    ? { name, remove }
+    : { name, ...rights, ...(changesKeys && { keys }), ...(fresh && { digest: fresh.digest }) };
+  // Another key than the administrator's may have signed the present grants, so only these cases sign again.
+  const signing = (keyFile ?? addKey ?? options.identity) !== undefined && keys.length > 0;
+  const untold = isGone ? [] : await store(cluster, view, body, { keys, rights: signing ? rights : null }, options);
+  if (view.signs === false && !signing && keys.length > 0 && (changesKeys || changesRights(options)))
+    tell('For the shares that do not trust deploy.key, repeat this with a master key: -i FILE');
 
   if (remove) tell(`${name} may no longer use the cluster.`);
   else if (lost.length > 0) tell(`These keys of ${name} are no longer valid: ${lost.join(', ')}`);
@@ -127,15 +132,15 @@ export async function change(
   return exits.fine;
 }
 
-/** Sends the change, and returns the hosts that do not know it yet. `rights` is null if the person never has a key. */
+/** Sends the change, and returns the hosts that do not know it yet. With `rights`, the client signs them if necessary. */
 export async function store(
   cluster: Cluster,
   { signs }: PeopleView,
   body: PersonChange,
-  rights: Rights | null,
+  { keys, rights }: { readonly keys: readonly string[]; readonly rights: Rights | null },
   options: Pick<AllowOptions, 'identity' | 'to'>,
 ): Promise<readonly string[]> {
-  const { name, keys = [], remove } = body;
+  const { name, remove } = body;
   const identity = identityFor(cluster, options);
   const isNeeded = signs !== true && (remove ? identity !== undefined : rights !== null);
   const own = isNeeded ? await signGrants(cluster, name, rights, keys, identity) : null;
@@ -144,7 +149,7 @@ export async function store(
   const { untold, endsUploads, isSigned } = accepted(reply) as ChangeAnswer;
   if (endsUploads && !remove) tell('The ssh key of this person may no longer upload.');
   if (own?.note) tell(own.note);
-  if (keys.length > 0 && (isSigned || body.role === 'view'))
+  if (keys.length > 0 && !endsUploads && (isSigned || body.role === 'view'))
     tell(
       `${name} ${body.role === 'view' ? 'logs in' : 'deploys'} through ssh with ${keys.map(fingerprintOf).join(', ')}.`,
     );

@@ -35,7 +35,8 @@ export function stoppingApps({ releases }: SignedView): readonly string[] {
 }
 
 export function distrustLines(view: SignedView): readonly string[] {
-  if (view.releases.length === 0) return [`No kept release depends on ${view.keys.join(', ')}.`];
+  if (view.releases.length === 0)
+    return view.keys.length === 0 ? [] : [`No kept release depends on ${view.keys.join(', ')}.`];
   const apps = stoppingApps(view);
   return [
     'These releases can never run again:',
