@@ -21,6 +21,7 @@ import {
   type Person,
   readPerson,
   readRights,
+  stolenRecord,
 } from './person.ts';
 
 export interface Circumstances {
@@ -126,7 +127,7 @@ function keysIn(
   body: Fields,
   ofClient: readonly Grant[],
   had: readonly string[],
-  { cluster, members }: Circumstances,
+  { cluster, members, records }: Circumstances,
 ): readonly string[] {
   const signed = ofClient.flatMap(({ holder }) => holder || []);
   const keys = body.keys ?? (ofClient.length === 0 ? had : signed);
@@ -136,6 +137,9 @@ function keysIn(
   if (signed.some((key) => !keys.includes(key))) throw new RequestFailure(400, 'a grant is for a key that keys lacks');
   const keyTypes = verifiableKeyTypes(members.map(({ version }) => version));
   for (const key of keys.filter((each) => !had.includes(each))) {
+    const victim = records.get(stolenRecord(fingerprintOf(key)));
+    if (victim !== null)
+      throw new RequestFailure(409, `the key ${fingerprintOf(key)} was stolen from ${victim}; create a new one`);
     const problem = keyTypeProblem(key, { cluster, keyTypes });
     if (problem !== null) throw new RequestFailure(409, problem);
   }

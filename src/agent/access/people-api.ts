@@ -59,6 +59,9 @@ export interface SignedView {
   readonly releases: readonly SignedRelease[];
   /** The paths of these files and images, and of those that no release uses. */
   readonly images: readonly string[];
+  /** What the person has set since that time, and what outlasts a release. */
+  readonly secrets?: readonly { readonly app: string; readonly name: string }[];
+  readonly locks?: readonly string[];
   /** False: the shares do not trust deploy.key, so other hosts refuse them without the right of their key. */
   readonly staysValid?: boolean;
 }

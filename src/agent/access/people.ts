@@ -3,11 +3,12 @@ import { isObject } from '../../base/json.ts';
 import { failable, type HttpRequest, json, RequestFailure, type Route } from '../../http/route.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { readTickets, ticketText } from '../../sync/trust/ticket.ts';
+import { secretsKind } from '../apps/secrets.ts';
 import type { RecordStore } from '../records/store.ts';
 import { type Circumstances, changePerson, formerKeysOf } from './change-person.ts';
 import { appShares, deployAuthority, type KeyFolders } from './deploy-key.ts';
 import { type PeopleView, peoplePath, type SignedView } from './people-api.ts';
-import { grantsKind, keysOf, readPerson } from './person.ts';
+import { grantsKind, keysOf, readPerson, stolenRecord } from './person.ts';
 import { signedBy } from './signed-releases.ts';
 
 export interface PeopleOptions extends KeyFolders {
@@ -51,7 +52,8 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
     const mover = sync.mover();
     const answers = await Promise.all(appShares.map((share) => mover?.call('tickets', { share })));
     const tickets = readTickets(answers.flatMap((answer) => answer?.tickets ?? []));
-    const view = signedBy(keys.map(String), since, tickets, appsOf(options.state()));
+    const apps = appsOf(options.state());
+    const view = signedBy(keys.map(String), since, tickets, apps);
     const { sign } = deployAuthority(options);
     for (const path of remove === true ? view.images : []) {
       if (sign === null)
@@ -64,7 +66,15 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
       const verdict = await mover?.call('submit', { ticket, as: null, absent: [] });
       if (verdict?.kind === 'refused') throw new RequestFailure(409, `${path} is not removed: ${verdict.error}`);
     }
-    return { ...view, staysValid: sign !== null };
+    if (remove === true && view.keys.length > 0)
+      await records.set(Object.fromEntries(view.keys.map((key) => [stolenRecord(key), name])));
+    // An app may get its secrets before its first release.
+    const secrets = [...records.all(secretsKind)].flatMap(([key, value]) => {
+      const [app = '', secret = ''] = key.split(':');
+      return isObject(value) && value.by === name && Number(value.at) >= since ? { app, name: secret } : [];
+    });
+    const locks = apps.flatMap((app) => (app.lock?.by === name ? app.name : []));
+    return { ...view, secrets, locks, staysValid: sign !== null };
   }
 
   const post = (path: string, summary: string, answer: (request: HttpRequest) => Promise<object>): Route => ({

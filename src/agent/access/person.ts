@@ -12,6 +12,11 @@ export const grantsKind = 'upload-grants';
 /** `former-keys/NAME` lists the fingerprints of the keys that the person has lost last. */
 export const formerKeysKind = 'former-keys';
 
+/** Its value is the name of the person who had the key. */
+export function stolenRecord(fingerprint: string): string {
+  return `stolen-keys/${Buffer.from(fingerprint.replace('SHA256:', ''), 'base64').toString('hex')}`;
+}
+
 /** The value of a record `people/NAME`. */
 export interface Person extends Rights {
   /** SHA-256 of the token, in hex. */
@@ -41,7 +46,7 @@ export function readRights(fields: Readonly<Record<string, unknown>>): Rights | 
     return 'expires is a time in milliseconds since 1970';
   const isLimited = role === 'view' || schedulerRoles !== null;
   if (!isLimited && (logs !== undefined || sees !== undefined))
-    return 'a person who may act on all apps also sees them and reads their logs';
+    return 'a person who may act on all apps sees them and their logs; limit the role with --role view or --apps';
   if (sees?.length === 0 && schedulerRoles === null && !(Array.isArray(logs) && logs.length > 0))
     return 'the person would see no app';
   return {

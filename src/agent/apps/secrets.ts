@@ -10,13 +10,13 @@ import { readPrivateKeys } from '../../ssh/private-key.ts';
 import type { RecordStore } from '../records/store.ts';
 
 /** Shared records `app-secrets/APP:NAME` = `{sealed, at, by}`. The next release copies them. */
-const kind = 'app-secrets';
+export const secretsKind = 'app-secrets';
 const path = '/v1/apps/:app/secrets';
 /** All secrets of an app must fit into one request together with its release. */
 const maxBytes = 40 * 1024;
 
 export function storedSecrets(records: Pick<RecordStore, 'all'>, app: string): SecretsView['secrets'] {
-  const own = [...records.all(kind)].filter(([key]) => key.startsWith(`${app}:`));
+  const own = [...records.all(secretsKind)].filter(([key]) => key.startsWith(`${app}:`));
   return Object.fromEntries(own.map(([key, value]) => [key.slice(app.length + 1), value])) as SecretsView['secrets'];
 }
 
@@ -50,7 +50,7 @@ export function secretRoutes(
       summary: 'the sealed secrets of an app, and the key that seals them',
       handle({ params: { app = '' }, grant }) {
         const unverified = records
-          .unverified(kind)
+          .unverified(secretsKind)
           .flatMap((key) => (key.startsWith(`${app}:`) ? key.slice(app.length + 1) : []));
         const secrets = storedSecrets(records, app);
         const own = grant !== undefined && mayAct(grant, app) && salting(app);
@@ -76,7 +76,7 @@ export function secretRoutes(
         if (JSON.stringify({ ...storedSecrets(records, app), ...Object.fromEntries(values) }).length > maxBytes) {
           return problem(413, `the sealed secrets of an app may have at most ${maxBytes / 1024} KiB`);
         }
-        const changes = Object.fromEntries(values.map(([name, value]) => [`${kind}/${app}:${name}`, value]));
+        const changes = Object.fromEntries(values.map(([name, value]) => [`${secretsKind}/${app}:${name}`, value]));
         return json({ untold: await records.set(changes) });
       }),
     },

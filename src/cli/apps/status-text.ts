@@ -185,9 +185,9 @@ export function idleVolumeLines(volumes: readonly IdleVolumeView[]): readonly st
 
 export function releaseLines({ releases }: AppView): readonly string[] {
   return table(
-    releases.map(({ number, state, at, by, commit, note }) => [
+    releases.map(({ number, state, at, by, commit, note, distrusted }) => [
       `r${number}`,
-      state,
+      distrusted ? 'distrusted' : state,
       timeText(at).slice(0, 16),
       by,
       `${commit?.slice(0, 7) ?? ''} ${note ?? ''}`.trim(),

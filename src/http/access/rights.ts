@@ -47,7 +47,10 @@ export function refusalFor(grant: Grant | undefined, app: string | null | undefi
 
 export function outputRefusal(grant: Grant | undefined, app: string | null | undefined): string | null {
   if (mayReadOutput(grant, app ?? null)) return null;
-  if (grant?.logs === undefined) return refusalFor(grant, app);
+  if (grant?.logs === undefined)
+    return grant?.role === 'view'
+      ? 'this needs the right to read logs (allow --logs), or a token with the role act or admin'
+      : refusalFor(grant, app);
   const apps = grant.logs === 'all' ? visibleApps(grant) : [...(grant.schedulerRoles ?? []), ...grant.logs];
   return `this token may read the logs of ${apps.join(', ')} only`;
 }

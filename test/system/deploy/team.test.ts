@@ -285,9 +285,13 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     await cluster.until('the first release', async () => (await cluster.app('docs')).updates[0]?.outcome === 'done');
     writeFileSync(cluster.at('docs/index.html'), 'by ben');
     await succeed(deploy('ben', 'docs'));
+    await succeed(cluster.as('ben', 'secret', ['blog_x', 'EVIL'], { input: 'x' }));
+    const following = cluster.as('ben', 'logs', ['blog', '-f']);
+    await cluster.until('the log', () => following.output().includes('sample'));
     expect((await allow('ben', '--remove')).output).toMatch(
       /stay valid:\n {2}blog: r3, r2, r1\n {2}docs: r2 \(serves\)/,
     );
+    expect(await following).toMatchObject({ code: 1, stderr: expect.stringContaining('no longer valid') });
     await cluster.host(3).switchOn();
     await cluster.until('the site on the host that has returned', async () =>
       (await page('docs', '/', 3).catch(() => '')).includes('by ben'),
@@ -304,6 +308,8 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
 
     const { output } = await allow('ben', '--stolen');
     expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
+    expect(output).toContain('stellwerk secret blog_x EVIL --remove');
+    expect((await cluster.run(['allow', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');
     await cluster.until('the end of the site', async () => !(await page('docs', '/', 3)).includes('by ben'));
     await succeed(cluster.run(['rollback', 'docs']));
     expect([await page('docs', '/', 3), await page('blog')]).toEqual(['by ada', expect.stringContaining('v3')]);

@@ -79,7 +79,8 @@ export function AlertsPage() {
   );
 }
 
-function Configuration({ receivers, rules }: AlertsAnswer) {
+function Configuration({ receivers, rules, isPartial }: AlertsAnswer) {
+  if (isPartial) return null;
   return (
     <>
       <List title="Receivers" none="None. Add one with: stellwerk notify add URL">

@@ -24,10 +24,10 @@ export function Releases({ app, now }: { app: AppView; now: number }) {
         { title: 'Release', cell: ({ number }) => `r${number}` },
         {
           title: 'State',
-          cell: ({ state }) => (
+          cell: ({ state, distrusted }) => (
             <>
               <Mark tone={tones[state]} />
-              {state}
+              {distrusted ? 'distrusted' : state}
             </>
           ),
         },
@@ -63,7 +63,7 @@ function Actions({ app, release }: { app: AppView; release: ReleaseView }) {
           confirm={`Roll ${app.name} back to r${number} at once? Changes to data, such as migrations, are not undone.`}
         />
       )}
-      {state !== 'serving' && state !== 'deploying' && (
+      {state !== 'serving' && state !== 'deploying' && !release.distrusted && (
         <AppButton
           app={app.name}
           action={{ action: 'deploy', release: number }}

@@ -4,10 +4,11 @@ import { formatBytes, formatDuration, formatMs, unknown } from '../common/format
 import { Mark } from '../common/mark.tsx';
 import { Link } from '../navigation/link.tsx';
 import { Menu } from '../navigation/menu.tsx';
-import { parentOf } from '../navigation/sections.ts';
+import { aboutApps, parentOf } from '../navigation/sections.ts';
 import { shownHost } from '../navigation/shown-host.ts';
 import { Search } from '../search/search.tsx';
 import { Account } from '../session/account.tsx';
+import { useSession } from '../session/session.ts';
 import { hourMs, tableIn, tipsIn } from './answer.ts';
 import { Donut } from './donut.tsx';
 import {
@@ -34,12 +35,27 @@ const rules = {
 
 /** Below this width, the side bar becomes a header (style.css). */
 const narrow = '(max-width: 1000px)';
-/** These pages leave out the id of the host and the cost of its agent. */
-const aboutApps: readonly string[] = ['/', '/apps', '/events', '/alerts'];
 const uiVersion = import.meta.env.STELLWERK_VERSION as string;
 
 /** Shown on every page: navigation, the host's name and health, and the cost of monitoring. */
 export function SideBar({ path }: { path: string }) {
+  const seesHosts = useSession().person?.sees === undefined;
+  return (
+    <div class="side">
+      <div class="inner">
+        <Link href="/" class="name">
+          Stellwerk
+        </Link>
+        <Account />
+        <Search />
+        <Menu path={path} />
+        {seesHosts && <HostFacts path={path} />}
+      </div>
+    </div>
+  );
+}
+
+function HostFacts({ path }: { path: string }) {
   const { value: status, problem, latencyMs } = useStatus();
   const { answers, timestamp } = usePresentStream(rules);
   const [open, setOpen] = useState(() => !matchMedia(narrow).matches);
@@ -57,56 +73,46 @@ export function SideBar({ path }: { path: string }) {
   const cores = tipsIn(answers, 'cores')[0]?.value ?? null;
   const memory = memoryUse((metric) => tipsIn(answers, 'memory').find(({ labels }) => labels.metric === metric)?.value);
   return (
-    <div class="side">
-      <div class="inner">
-        <Link href="/" class="name">
-          Stellwerk
-        </Link>
-        <Account />
-        <Search />
-        <Menu path={path} />
-        <details class="facts" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
-          <summary>
-            <b>{status?.hostname ?? shownHost() ?? location.host}</b>
-            <span class="short">
-              {problem !== null && <Mark tone="bad" />} CPU {percent.format(busyNow)}, mem{' '}
-              {memory === null ? unknown : percent.format(100 * memory.usedShare)}
-            </span>
-          </summary>
-          {problem !== null && <p class="trouble">{problem}</p>}
-          {status && isTechnical && <Identity status={status} />}
-          <div class="gauge">
-            <Donut
-              title={memory === null ? 'memory' : `memory: ${memory.words}`}
-              parts={
-                memory === null
-                  ? []
-                  : [
-                      { label: 'used', share: memory.usedShare },
-                      { label: 'cached', share: memory.cachedShare },
-                    ]
-              }
-            />
-            <p>
-              <b>{memory === null ? unknown : formatBytes(memory.used)}</b>
-              <span class="muted"> of {memory === null ? unknown : formatBytes(memory.total)} memory</span>
-            </p>
-          </div>
-          <p>
-            <b>{percent.format(busyNow)}</b>{' '}
-            <span class="muted">CPU{cores !== null && ` of ${percent.format(100 * cores)}`}, the hour</span>
-          </p>
-          <Strip
-            label={`CPU of the last hour, now ${percent.format(busyNow)}`}
-            times={cpu.times}
-            values={busy}
-            range={{ from: timestamp - hourMs, to: timestamp }}
-            edges={cpuEdges}
-          />
-          {status && isTechnical && <Times status={status} latencyMs={latencyMs} />}
-        </details>
+    <details class="facts" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>
+        <b>{status?.hostname ?? shownHost() ?? location.host}</b>
+        <span class="short">
+          {problem !== null && <Mark tone="bad" />} CPU {percent.format(busyNow)}, mem{' '}
+          {memory === null ? unknown : percent.format(100 * memory.usedShare)}
+        </span>
+      </summary>
+      {problem !== null && <p class="trouble">{problem}</p>}
+      {status && isTechnical && <Identity status={status} />}
+      <div class="gauge">
+        <Donut
+          title={memory === null ? 'memory' : `memory: ${memory.words}`}
+          parts={
+            memory === null
+              ? []
+              : [
+                  { label: 'used', share: memory.usedShare },
+                  { label: 'cached', share: memory.cachedShare },
+                ]
+          }
+        />
+        <p>
+          <b>{memory === null ? unknown : formatBytes(memory.used)}</b>
+          <span class="muted"> of {memory === null ? unknown : formatBytes(memory.total)} memory</span>
+        </p>
       </div>
-    </div>
+      <p>
+        <b>{percent.format(busyNow)}</b>{' '}
+        <span class="muted">CPU{cores !== null && ` of ${percent.format(100 * cores)}`}, the hour</span>
+      </p>
+      <Strip
+        label={`CPU of the last hour, now ${percent.format(busyNow)}`}
+        times={cpu.times}
+        values={busy}
+        range={{ from: timestamp - hourMs, to: timestamp }}
+        edges={cpuEdges}
+      />
+      {status && isTechnical && <Times status={status} latencyMs={latencyMs} />}
+    </details>
   );
 }
 

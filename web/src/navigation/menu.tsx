@@ -2,15 +2,19 @@ import { useAnomalies } from '../cantal/anomalies.ts';
 import { useStatus } from '../cantal/status.ts';
 import { useScheduler } from '../client/served.ts';
 import { formatCount } from '../common/format.ts';
+import { useSession } from '../session/session.ts';
 import { HostChoice } from './host-choice.tsx';
 import { Link } from './link.tsx';
-import { parentOf, type Section, sectionOf, sections } from './sections.ts';
+import { aboutApps, parentOf, type Section, sectionOf, sections } from './sections.ts';
 
 /** The sections about the cluster, then those about this host. */
 export function Menu({ path }: { path: string }) {
   const scheduler = useScheduler();
   const isLinked = typeof useStatus().value?.datacenter === 'string';
-  const offered = sections.filter(({ pages }) => isLinked || pages[0].path !== '/datacenters');
+  const seesAll = useSession().person?.sees === undefined;
+  const offered = sections.filter(({ pages: [{ path }] }) =>
+    seesAll ? isLinked || path !== '/datacenters' : aboutApps.includes(path),
+  );
   const entries = (shown: (section: Section) => boolean) =>
     offered.filter(shown).map((section) => (
       <li key={section.title}>
@@ -23,7 +27,7 @@ export function Menu({ path }: { path: string }) {
   return (
     <nav class="menu" aria-label="Pages">
       <ul>{entries(({ scope }) => scope === 'cluster' || (scope === 'scheduler' && scheduler !== false))}</ul>
-      <HostChoice path={path} />
+      {seesAll && <HostChoice path={path} />}
       <ul>{entries(({ scope }) => scope === 'host')}</ul>
     </nav>
   );

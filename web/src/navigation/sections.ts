@@ -81,6 +81,9 @@ export const sections: readonly Section[] = [
   },
 ];
 
+/** They leave out the id of the host and the cost of its agent. A person who sees only some apps is offered only these. */
+export const aboutApps: readonly string[] = ['/', '/apps', '/events', '/alerts'];
+
 /** Detail pages, which open from the list on their parent page. */
 const details: readonly (PageEntry & { readonly parent: string })[] = [
   { path: '/local/process_metrics', title: 'Process', parent: '/local/processes' },

@@ -56,7 +56,7 @@ export function events(answer: EventsAnswer, sees: Sees): EventsAnswer {
 
 export function alerts(answer: AlertsAnswer, sees: Sees): AlertsAnswer {
   const alerts = byApp(answer.alerts, sees).map(({ symptoms: _, ...alert }) => alert);
-  return { ...answer, alerts, silences: byApp(answer.silences, sees), rules: [], receivers: [] };
+  return { ...answer, alerts, silences: byApp(answer.silences, sees), rules: [], receivers: [], isPartial: true };
 }
 
 /** The problem of a host may name any app, so its symptoms take its place. */
@@ -97,4 +97,9 @@ export function overview(whole: Overview, sees: Sees): Overview {
 
 export function connections({ connections }: ConnectionsView, sees: Sees): ConnectionsView {
   return { connections: connections.filter(({ app, target }) => sees(app) || sees(targetAppOf(target))) };
+}
+
+/** The slowest request may have the name of any app. */
+export function status({ http: _, ...rest }: { readonly http?: unknown }): object {
+  return rest;
 }

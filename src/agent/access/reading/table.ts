@@ -38,6 +38,7 @@ const groups: readonly (readonly [Disclosure, readonly string[]])[] = [
   [{ confined: own.events, hasValues: true }, ['/v1/events']],
   [{ confined: own.schedule, hasValues: true }, ['/v1/schedule']],
   [{ hasValues: true, ignored: 'since' }, ['/v1/schedule/:hash']],
+  [{ confined: own.status }, ['/status']],
   [{ confined: own.usage }, ['/v1/usage']],
   [{ confined: own.volumes }, ['/v1/volumes']],
   [{ confined: own.images }, ['/v1/sync/ready']],
@@ -54,7 +55,7 @@ const groups: readonly (readonly [Disclosure, readonly string[]])[] = [
     {},
     [
       // Monitoring. GraphQL hides the arguments of processes itself, because the client chooses the shape of the answer.
-      ...['/status', '/all_sockets', '/all_metrics', '/v1/pss', '/v1/metrics', '/v1/metrics.json', '/v1/anomalies'],
+      ...['/all_sockets', '/all_metrics', '/v1/pss', '/v1/metrics', '/v1/metrics.json', '/v1/anomalies'],
       ...['/v1/metric_names', '/metrics', '/metrics/node', '/v1/top/history', '/v1/plots', '/v1/sinks', '/v1/carbon'],
       ...['/query', '/v1/stream', '/remote/query_by_host', '/v1/query_by_host', '/v1/query_cluster', '/remote_stats'],
       ...['/remote/mem_info', '/graphql', '/v1/graphql'],

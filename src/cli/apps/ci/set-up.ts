@@ -54,7 +54,9 @@ export async function setUpCi(
     ...people.flatMap(({ name }) => (view.people.some((each) => each.name === name) ? `the person ${name}` : [])),
   ];
   if (existing.length > 0 && !options.force)
-    throw new Error(`this would replace ${existing.join(' and ')}. To do that, add --force`);
+    throw new Error(
+      `this would replace ${existing.join(' and ')}. A workflow with the former keys would fail. To do that, add --force`,
+    );
 
   // A login with a shell is not that of the people.
   const isPerson = view.people.some(({ name }) => name === cluster.user);

@@ -12,7 +12,7 @@ import { hostIdentity } from '../../../apps/setup/keys.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
-import { localAgent } from '../../../client/target.ts';
+import { isSshTarget, localAgent } from '../../../client/target.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { plainText } from '../../../terminal/plain.ts';
@@ -20,7 +20,7 @@ import { aligned } from '../../../terminal/table.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { signGrants } from './grant.ts';
-import { distrust, distrustLines, remainingLines, signedBy, stoppingApps } from './signed.ts';
+import { distrust, distrustLines, leftoverLines, remainingLines, signedBy, stoppingApps } from './signed.ts';
 import {
   changesRights,
   fingerprintsIn,
@@ -93,10 +93,16 @@ export async function change(
   // Without keys, the agent takes those that were lost last, so the same command continues after an interruption.
   const isNamed = suspects.length > 0 || (remove && former !== undefined);
   const question = { ...(isNamed && { keys: suspects }), since: options.since };
-  if (stolen) {
-    const found = await signedBy(cluster, name, question);
+  const isSelf = name === cluster.user;
+  if (stolen && isSelf && (remove || !isSshTarget(cluster.targets()[0] ?? '')))
+    throw new Error(
+      'this would end your own access before the distrust; ask another administrator, or run it as root on a host',
+    );
+  // Asked first, because the change may end the access of the person who makes it.
+  const found = stolen || lost.length > 0 ? await signedBy(cluster, name, question) : null;
+  if (stolen && found !== null) {
     if (found.keys.length === 0 && former === undefined) throw new Error(`nobody has had a key under the name ${name}`);
-    if (found.keys.length === 0 && keys.length > 0 && keyFile === undefined)
+    if (found.keys.length === 0 && keys.length > 0)
       throw new Error(`${name} has lost no key. Name the stolen one with --remove-key, or add --remove`);
     tell(...distrustLines(found));
     if (stoppingApps(found).length > 0 && !options.yes && canAsk()) await confirm('Continue?');
@@ -125,8 +131,17 @@ export async function change(
     );
   }
   const distrusted = stolen ? await distrust(cluster, name, question) : null;
-  const signed = distrusted?.view ?? (lost.length === 0 ? null : await signedBy(cluster, name, question));
-  tell(...(distrusted?.notes ?? (signed === null ? [] : remainingLines(name, signed))));
+  const signed = distrusted?.view ?? found;
+  if (distrusted === null) tell(...(signed === null || isSelf ? [] : remainingLines(name, signed)));
+  else {
+    const kept = keys.filter((key) => former?.keys?.includes(key)).map(fingerprintOf);
+    tell(...distrusted.notes, ...leftoverLines(name, distrusted.view));
+    if (kept.length > 0) tell(`These keys of ${name} stay valid: ${kept.join(', ')}`);
+    if (untold.length > 0)
+      tell(`Until they return, ${untold.join(', ')} may still run these releases and accept the key.`);
+  }
+  if (isSelf && former?.role === 'admin' && (remove || rights.role !== 'admin'))
+    tell('You are no longer an administrator. Root on a host can run stellwerk allow.');
   if (fresh === null && options.json)
     print({ name, ...(remove ? { removed: true } : { keys }), untold, releases: signed?.releases ?? [] });
   return exits.fine;
@@ -192,8 +207,12 @@ function rightsOf({ role, schedulerRoles, logs, sees, expires }: Rights): string
   return [
     schedulerRoles === null ? role : `${role} on ${schedulerRoles.join(', ')}`,
     logs && (logs === 'all' ? 'logs' : `logs of ${logs.join(', ')}`),
-    sees && (sees.length === 0 ? 'sees no other app' : `sees ${schedulerRoles ? 'also' : 'only'} ${sees.join(', ')}`),
-    expires && `${expires > Date.now() ? 'until' : 'expired on'} ${dayOf(expires)}`,
+    sees &&
+      (sees.every((app) => schedulerRoles?.includes(app))
+        ? 'sees no other app'
+        : `sees ${schedulerRoles ? 'also' : 'only'} ${sees.join(', ')}`),
+    expires &&
+      `${expires > Date.now() ? 'until' : 'expired on'} ${new Date(expires).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
   ]
     .filter(Boolean)
     .join('; ');

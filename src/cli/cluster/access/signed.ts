@@ -47,6 +47,19 @@ export function distrustLines(view: SignedView): readonly string[] {
   ];
 }
 
+/** What a thief may have left that is part of no release. */
+export function leftoverLines(name: string, { secrets = [], locks = [] }: SignedView): readonly string[] {
+  return [
+    ...(secrets.length === 0
+      ? []
+      : [
+          `${name} has set these secrets, and the next deployment gets them. Set them again, or remove them:`,
+          ...secrets.map(({ app, name: secret }) => `  stellwerk secret ${app} ${secret} --remove`),
+        ]),
+    ...locks.map((app) => `${name} has locked ${app}. To release the lock:  stellwerk apps unlock ${app}`),
+  ];
+}
+
 /** The images go last, because they are the only evidence for a second attempt. Returns what to do next. */
 export async function distrust(
   cluster: Cluster,

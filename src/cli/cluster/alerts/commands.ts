@@ -104,7 +104,7 @@ function silenceText({ kind, host, app, until, by, reason }: Silence): string {
   return `${kind ?? 'all alerts'}${app === undefined ? '' : ` of ${app}`} on ${host ?? 'all hosts'} until ${timeText(until)}, by ${by}${reason === '' ? '' : `: ${reason}`}`;
 }
 
-function alertsText({ alerts, silences, receivers }: AlertsAnswer): string {
+function alertsText({ alerts, silences, receivers, isPartial }: AlertsAnswer): string {
   const section = (title: string, lines: readonly string[], none = 'none'): string =>
     [`${title}:`, ...(lines.length === 0 ? [none] : lines).map((line) => `  ${plain(line)}`)].join('\n');
   const firing = alerts.map(
@@ -117,6 +117,6 @@ function alertsText({ alerts, silences, receivers }: AlertsAnswer): string {
   return [
     section('Alerts', firing),
     section('Silences', silences.map(silenceText)),
-    section('Receivers', targets, 'none; add one: stellwerk notify add URL'),
+    section('Receivers', targets, isPartial ? 'not shown to you' : 'none; add one: stellwerk notify add URL'),
   ].join('\n\n');
 }

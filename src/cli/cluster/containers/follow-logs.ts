@@ -19,6 +19,8 @@ export interface FollowOptions {
 const againMs = 1_000;
 /** The agent sends something every 3 s. */
 const silentMs = 15_000;
+/** RFC 6455, section 7.4 */
+const policyViolation = 1008;
 
 /**
  * Follows the logs until the process ends. Connects again if the agent restarts. Rejects if the first connection fails or
@@ -76,7 +78,11 @@ function receive(socket: WebSocket, take: (answer: LogAnswer) => void): Promise<
       reply.on('end', () => refuse(refusalOf(Buffer.concat(chunks).toString(), reply)));
     });
     socket.on('error', (error) => end(errorText(error)));
-    socket.on('close', () => end('the connection has ended'));
+    socket.on('close', (code, reason) => {
+      // The token has ended. Repeated logins with a removed key make sshd block everybody at this address.
+      if (code === policyViolation) reject(new Error(String(reason)));
+      end('the connection has ended');
+    });
   });
 }
 
