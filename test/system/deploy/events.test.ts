@@ -55,12 +55,13 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
   });
 
   it('records who has scaled and rolled back, on all hosts and without values', async () => {
+    // The name that the client claims does not count.
     await shop.cluster.scale('shop', 'web', 2, 'anna');
     await expect.poll(() => textsOf('scale'), patiently).toEqual(['web is scaled to 2 instances']);
     await expectSameOnAll();
     const { stdout } = await run('events', 'shop', '--since', '1h', '--kind', 'deploy,deployed,scale');
     expect(stdout).toMatch(
-      /Deployment of r1, by .*r1 serves.*Deployment of r2.*GREETING added.*r2 serves.*by anna\n$/s,
+      /Deployment of r1, by .*r1 serves.*Deployment of r2.*GREETING added.*r2 serves.*2 instances, by root\n$/s,
     );
     expect(JSON.stringify(await eventsOn(shop.cluster.entry))).not.toContain('confidential');
   });
