@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { afterTold, ended, forbidden, type Person, type Session } from '../../web/src/session/person.ts';
+import { forbidden } from '../../web/src/session/forbidden.ts';
+import { afterTold, ended, type Person, type Session } from '../../web/src/session/person.ts';
 
 const anna: Person = { name: 'anna', role: 'act', schedulerRoles: ['web'] };
 const begin: Session = { person: null, mayRead: null, form: null };

@@ -207,7 +207,7 @@ it('sshd gets a forced command for each person with a valid grant', () => {
   ];
   const records = [
     ...recordsOf('anna'),
-    ...recordsOf('revoked', []),
+    ...recordsOf('revoked', [], ''),
     ...recordsOf('removed').slice(1),
     ...recordsOf('a" b'),
     ...recordsOf('damaged', ['/'], 'AAAA'),

@@ -60,7 +60,7 @@ commands:
     mode: wait-all-successful
     children:
       server: !Command { container: c, run: 'grep -c : /proc/net/dev; echo hello | nc -l -p 8000' }
-      client: !Command { container: c, user-id: 1, run: 'while ! nc 127.0.0.1 8000 </dev/null; do sleep 0.1; done' }
+      client: !Command { container: c, user-id: 1, run: 'while ! nc 127.0.0.1 8000 </dev/null 2>/dev/null; do sleep 0.1; done' }
   plain: !Supervise
     mode: wait-all-successful
     children:

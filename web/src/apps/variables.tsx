@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { AppView, VariablesView } from '../../../src/apps/model/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { Mark } from '../common/mark.tsx';
-import { forbidden } from '../session/person.ts';
+import { forbidden } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { Moment } from '../verwalter/roles/moment.tsx';
 import { SecretForm } from './secret-form.tsx';

@@ -3,7 +3,7 @@ import { asText, member } from '../client/json.ts';
 import { formatAge, formatCount } from '../common/format.ts';
 import { hostHref } from '../navigation/host-href.ts';
 import { Link } from '../navigation/link.tsx';
-import { forbidden } from '../session/person.ts';
+import { forbidden } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { Frame } from './frame.tsx';
 import { peerFacts } from './peer-facts.ts';

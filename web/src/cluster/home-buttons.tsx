@@ -1,4 +1,4 @@
-import { onlyShowing } from '../session/person.ts';
+import { onlyShowing } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { readHomeButtons } from '../verwalter/roles/button.ts';
 import { SchedulerButtons } from '../verwalter/roles/press-button.tsx';

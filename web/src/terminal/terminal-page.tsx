@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Frame } from '../cantal/frame.tsx';
 import type { PageProps } from '../navigation/lazy-page.tsx';
 import { Link } from '../navigation/link.tsx';
-import { forbidden } from '../session/person.ts';
+import { forbidden } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { connect, type RemoteTerminal } from './connect.ts';
 import { shown } from './screen.ts';

@@ -1,6 +1,6 @@
 import './verwalter.css';
 import { useState } from 'preact/hooks';
-import { forbidden } from '../session/person.ts';
+import { forbidden } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
 import { type Answer, ask, type DryRun } from './recordings.ts';

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { Foldable } from '../common/foldable.tsx';
-import { forbidden } from '../session/person.ts';
+import { forbidden } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
 import { type Answer, ask, type DryRun, mergePatch, type Round } from './recordings.ts';

@@ -162,7 +162,7 @@ export async function store(
   const [uploadGrant, ...uploadGrants] = own?.grants ?? [];
   const reply = await cluster.post(peoplePath, { ...body, uploadGrant, uploadGrants }, { timeoutMs: longestMs });
   const { untold, endsUploads, isSigned } = accepted(reply) as ChangeAnswer;
-  if (endsUploads && !remove) tell('The ssh key of this person may no longer upload.');
+  if (endsUploads) tell('The ssh key of this person may no longer upload.');
   if (own?.note) tell(own.note);
   if (keys.length > 0 && !endsUploads && (isSigned || body.role === 'view'))
     tell(

@@ -1,7 +1,7 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import { asText, member } from '../../client/json.ts';
-import { forbidden, type Need } from '../../session/person.ts';
+import { forbidden, type Need } from '../../session/forbidden.ts';
 import { useSession } from '../../session/session.ts';
 import type { Button, ButtonKind } from './button.ts';
 import { filled } from './button.ts';
