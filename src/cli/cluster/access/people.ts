@@ -49,14 +49,14 @@ export async function peopleOf(cluster: Cluster): Promise<PeopleView> {
 
 export async function list({ cluster, print }: Session): Promise<number> {
   const { people } = await peopleOf(cluster);
-  const rows = people.map(({ name, at, keys = [], ...rights }) => [
-    name,
-    `since ${dayOf(at)}`,
-    rightsOf(rights),
-    keys.map(fingerprintOf).join(' '),
+  const rows = aligned(people.map((each) => [each.name, `since ${dayOf(each.at)}`, rightsOf(each)]));
+  // Scripts read the rights at the end of the first line.
+  const lines = people.flatMap(({ keys = [] }, at) => [
+    rows[at] ?? '',
+    ...keys.map((key) => `  ${fingerprintOf(key)}`),
   ]);
   const nobody = 'Nobody yet, besides the administrators of the hosts: stellwerk allow NAME';
-  print({ people }, ...(rows.length === 0 ? [nobody] : aligned(rows)));
+  print({ people }, ...(lines.length === 0 ? [nobody] : lines));
   return exits.fine;
 }
 
