@@ -1,5 +1,5 @@
 // Lists, adds, changes and removes people.
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import {
   type ChangeAnswer,
   type PeopleView,
@@ -13,6 +13,7 @@ import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { isSshTarget, localAgent } from '../../../client/target.ts';
+import { digestOf } from '../../../http/access/token.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { plainText } from '../../../terminal/plain.ts';
@@ -63,7 +64,7 @@ export async function list({ cluster, print }: Session): Promise<number> {
 /** Only its digest leaves this process, so nobody can read it in the network. */
 export function newToken(): { readonly token: string; readonly digest: string } {
   const token = randomBytes(20).toString('hex');
-  return { token, digest: createHash('sha256').update(token).digest('hex') };
+  return { token, digest: digestOf(token) };
 }
 
 export async function change(
