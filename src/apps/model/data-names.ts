@@ -3,8 +3,8 @@
 const dataName =
   /(?:^|[-_.])(?:(?:pg|app|user|db)?data|db|database|storage|uploads?|media|files|attachments|backups?|downloads?|export|consume|logs?|cache|state|library|letsencrypt|wp-content)$/i;
 const dataPlace = /^\/(?:var\/lib\/[^/]+|bitnami(?:\/[^/]+)?)$/;
-const databaseFile =
-  /^(?:PG_VERSION|ibdata1|aria_log_control|WiredTiger|dump\.rdb|appendonly(?:dir|\.aof)|mnesia|\.minio\.sys|wp-includes|.*\.(?:db|sqlite3?|mdb)(?:-wal)?)$/;
+const serverFile = /^(?:PG_VERSION|ibdata1|aria_log_control|WiredTiger|appendonlydir|mnesia|\.minio\.sys|wp-includes)$/;
+const singleDatabase = /^(?:dump\.rdb|appendonly\.aof|.*\.(?:db|sqlite3?|mdb)(?:-wal)?)$/;
 
 /** Of a folder. */
 export function isDataName(name: string): boolean {
@@ -18,5 +18,10 @@ export function isDataPlace(path: string): boolean {
 
 /** A file or folder of a database. */
 export function isDatabaseFile(name: string): boolean {
-  return databaseFile.test(name);
+  return isServerFile(name) || singleDatabase.test(name);
+}
+
+/** It marks the data folder of a server, whose other files have no telling names. */
+export function isServerFile(name: string): boolean {
+  return serverFile.test(name);
 }

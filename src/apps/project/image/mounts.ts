@@ -6,7 +6,7 @@ import { errorText } from '../../../base/error-text.ts';
 import { basename, dirname, join, withSlashes } from '../../../base/local-path.ts';
 import { isBelow } from '../../../config/paths.ts';
 import { leftAlone, trackedDigest, trackedListName, trackedListText } from '../../../lithos/volumes/tracked-list.ts';
-import { isDataFile } from '../compose/convert/bound-paths.ts';
+import { isDataPath } from '../compose/convert/bound-paths.ts';
 import { gitFiles } from '../git.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import { ofImagePrefix } from '../manifest/values.ts';
@@ -74,7 +74,7 @@ function addTrackedList(
     const place = `${point}/${fromBytes(path)}`;
     const isFile = tree.items.get(toBytes(tree.resolve(point) + place.slice(point.length)))?.kind === 'file';
     // A database may have its last writes in other files.
-    const bytes = isFile && path !== trackedListName && !isDataFile(basename(place)) ? tree.read(place) : null;
+    const bytes = isFile && path !== trackedListName && !isDataPath(fromBytes(path)) ? tree.read(place) : null;
     return !isFile && isGone(join(project.folder, source, fromBytes(path)))
       ? []
       : [[path, bytes === null ? leftAlone : trackedDigest(bytes)] as const];

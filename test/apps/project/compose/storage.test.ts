@@ -112,6 +112,31 @@ describe('a bound path', () => {
     expect(notes).toContain('starts without the database of this machine');
   });
 
+  it.skipIf(noGit).each([
+    ['fixtures/test.sqlite3', undefined],
+    ['seed.db', undefined],
+    ['img/Thumbs.db', undefined],
+    ['PG_VERSION', 'git tracks the data of a server there (PG_VERSION)'],
+    ['old/mysql/ibdata1', 'git tracks the data of a server there (old/mysql/ibdata1)'],
+  ])('follows git beside a tracked %s, or says why not', async (path, reason) => {
+    write({ 'db/migrations/1.sql': '', [`db/${path}`]: '' });
+    useGit('');
+    execFileSync('git', ['add', 'db'], { cwd: folder });
+    for (const volumes of [[], ['db']]) {
+      const { keys, notes } = await convert(services({ a: 'volumes: ["./db:/db"]' }), {}, { volumes });
+      expect(keys('a').trackedMounts ?? []).toEqual(reason ? [] : ['/db']);
+      expect(notes).toContain(reason ?? 'Each release updates the files that git tracks there');
+      expect(notes).not.toMatch(/does not track|without the database/);
+    }
+  });
+
+  it.skipIf(noGit)('starts empty if git tracks nothing but a database in it', async () => {
+    write({ 'db/app.db': '', 'db/.gitkeep': '' });
+    useGit('');
+    execFileSync('git', ['add', 'db'], { cwd: folder });
+    expect(await storage('"./db:/db"')).toMatchObject({ mounts: {}, notes: expect.stringContaining('starts empty') });
+  });
+
   it('is sent with the release if it has files of the project', async () => {
     write({ 'nginx.conf': '', 'src/a.js': '', 'data/a.csv': '' });
     const { volumes, mounts, notes } = await storage(

@@ -5,7 +5,14 @@ import { groupBy } from '../../../../base/group-by.ts';
 import { basename, join, relative, withSlashes } from '../../../../base/local-path.ts';
 import { isBelow, normalPath } from '../../../../config/paths.ts';
 import { ignoredPaths } from '../../git.ts';
-import { inspectPath, isDataFile, otherPaths, trackedContent } from './bound-paths.ts';
+import {
+  inspectPath,
+  isDataFile,
+  isInDatabase,
+  otherPaths,
+  type TrackedContent,
+  trackedContent,
+} from './bound-paths.ts';
 import { type Binding, dataReason, isConfigPlace, looksLikeFile } from './data-folders.ts';
 import { hostPathKind } from './host-paths.ts';
 import type { MountUse } from './mount-uses.ts';
@@ -33,6 +40,8 @@ interface Bound extends Binding {
 
 /** These files have credentials, so they are sealed instead of copied into an image. */
 const privateFile = /^(?:\.env(?:\.(?!example|sample|dist|template).+)?|.+\.(?:env|key))$/;
+
+const untracked = 'git does not track them';
 
 /** Returns the paths on this machine that the mount of a folder above them must leave out. */
 export function convertBinds(uses: readonly MountUse[], input: BindInput): readonly string[] {
@@ -109,7 +118,7 @@ function boundOf(source: string, uses: readonly MountUse[], { existing }: BindIn
 function addData(bound: Bound, root: Bound, input: BindInput): readonly string[] {
   const { source, found, title, uses, isOfProject, hasVolume } = bound;
   const isContent = isOfProject && found.kind === 'folder' && !found.isIgnored;
-  const tracked = isContent ? trackedContent(source) : [];
+  const { paths: tracked, obstacle }: TrackedContent = isContent ? trackedContent(source) : { paths: [] };
   const isSeed = isContent && (tracked.length > 0 || !found.hasData);
   for (const use of uses) {
     if (!input.hasOwnVolume(use))
@@ -127,21 +136,22 @@ function addData(bound: Bound, root: Bound, input: BindInput): readonly string[]
   const volume = `${title} becomes the volume ${volumeNameOf(root.title)}`;
   if (tracked.length > 0)
     service.conversion.notes.push(
-      `${volume}. Each release updates the files that git tracks there, except those that a service has changed.`,
+      `${volume}. Each release updates the files that git tracks there, except ${tracked.some(isInDatabase) ? 'databases and ' : ''}those that a service has changed.`,
     );
-  else if (isSeed && hasVolume)
+  else if (isSeed ? hasVolume : obstacle !== undefined)
     service.conversion.notes.push(
-      `The files in ${title} do not reach the volume ${volumeNameOf(root.title)}, because git does not track them.`,
+      `The files in ${title} do not reach the volume ${volumeNameOf(root.title)}, because ${obstacle ?? untracked}.`,
     );
   else if (isSeed)
     service.conversion.notes.push(
-      `${volume}, which gets these files only once, because git does not track them. To send them with each release, read-only, add to ${service.name}:  x-stellwerk: {mounts: {${target}: ${relative(input.folder, source)}}}`,
+      `${volume}, which gets these files only once, because ${obstacle ?? untracked}. To send them with each release, read-only, add to ${service.name}:  x-stellwerk: {mounts: {${target}: ${relative(input.folder, source)}}}`,
     );
-  if (!hasVolume && (isSeed ? found.hasData : found.kind === 'folder' || !isOfProject))
+  const leftOut = !isSeed ? [] : found.hasData ? otherPaths(source, tracked) : ignoredPaths(source);
+  const lacksDatabase = found.hasData && (leftOut.some(isInDatabase) || !tracked.some(isInDatabase));
+  if (!hasVolume && (isSeed ? lacksDatabase : found.kind === 'folder' || !isOfProject))
     service.conversion.notes.push(
       `${volume}, which starts ${isSeed ? 'without the database of this machine' : 'empty'}. To bring its files along, see "stellwerk volume import --help".`,
     );
-  const leftOut = !isSeed ? [] : found.hasData ? otherPaths(source, tracked) : ignoredPaths(source);
   return [...leftOut.map((path) => source + path), source];
 }
 
@@ -193,10 +203,11 @@ function addContent(use: MountUse, { source, found, title, isOfProject }: Bound,
   service.set(['mounts', target], relative(input.folder, source) || '.', from, reason);
   if (isWritable) addPath(use, 'writable-mounts', 'the mount is not read-only');
   if (found.kind === 'file') return [];
-  if (isSeed && trackedContent(source).length > 0) addTracked(use);
-  else if (isSeed)
+  const tracked = isSeed ? trackedContent(source) : null;
+  if (tracked?.paths.length) addTracked(use);
+  else if (tracked !== null)
     service.conversion.notes.push(
-      `The files in ${title} reach only a new volume at ${target}. Later changes do not, because git does not track them.`,
+      `The files in ${title} reach only a new volume at ${target}. Later changes do not, because ${tracked.obstacle ?? untracked}.`,
     );
   const advice = `add to it:  x-stellwerk: {volumes: {${target}${isBelow(input.folder, source) ? '/FOLDER' : ''}: NAME}}`;
   if (!readOnly && !isSeed && !isConfigPlace(target))

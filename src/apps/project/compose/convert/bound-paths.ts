@@ -2,8 +2,8 @@
 import { accessSync, constants, lstatSync, readdirSync, statSync } from 'node:fs';
 import { fromBytes } from '../../../../base/byte-text.ts';
 import { groupBy } from '../../../../base/group-by.ts';
-import { join } from '../../../../base/local-path.ts';
-import { isDatabaseFile } from '../../../model/data-names.ts';
+import { basename, join } from '../../../../base/local-path.ts';
+import { isDatabaseFile, isServerFile } from '../../../model/data-names.ts';
 import { gitFiles, ignoredPaths } from '../../git.ts';
 
 export interface BoundPath {
@@ -22,6 +22,15 @@ export function isDataFile(name: string): boolean {
   return isDatabaseFile(name) || /\.log$|^acme\.json$/.test(name);
 }
 
+/** Whether a relative path is such a file, or belongs to a database. A foreign journal would damage an SQLite file. */
+export function isDataPath(path: string): boolean {
+  return isDataFile(basename(path)) || isInDatabase(path.replace(/-(?:shm|journal)$/, ''));
+}
+
+export function isInDatabase(path: string): boolean {
+  return path.split('/').some(isDatabaseFile);
+}
+
 function trackedIn(folder: string): readonly string[] {
   try {
     return gitFiles(folder, 'tracked').map(fromBytes);
@@ -31,12 +40,20 @@ function trackedIn(folder: string): readonly string[] {
   }
 }
 
-/** What git tracks in a folder, by relative path. Empty if that is a database, or only keeps the folder in git. */
-export function trackedContent(folder: string): readonly string[] {
+export interface TrackedContent {
+  /** Relative to the folder. Empty: a volume cannot follow it. */
+  readonly paths: readonly string[];
+  /** Why there are none, although git tracks more than placeholders. */
+  readonly obstacle?: string;
+}
+
+export function trackedContent(folder: string): TrackedContent {
   const paths = trackedIn(folder);
-  const names = paths.map((path) => path.slice(path.lastIndexOf('/') + 1));
-  const hasDatabase = paths.some((path) => path.split('/').some(isDatabaseFile));
-  return hasDatabase || names.every((name) => placeholder.test(name)) ? [] : paths;
+  const ofServer = paths.find((path) => path.split('/').some(isServerFile));
+  if (ofServer !== undefined) return { paths: [], obstacle: `git tracks the data of a server there (${ofServer})` };
+  const content = paths.filter((path) => !placeholder.test(basename(path)));
+  if (content.length === 0) return { paths: [] };
+  return content.every(isInDatabase) ? { paths: [], obstacle: 'git tracks only databases there' } : { paths };
 }
 
 /** The entries of a folder that are not among `tracked` or above them, each with a leading slash. */
