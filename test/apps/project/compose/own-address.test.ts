@@ -47,6 +47,8 @@ describe('an address with localhost', () => {
 
   it.each([
     ['BASE_URL', 'http://localhost:8004/app', `\${STELLWERK_URL:-http://localhost:8004}/app`],
+    ['PROXY_BASE_URL', 'http://localhost:8004', `\${STELLWERK_URL:-http://localhost:8004}`],
+    ['LOCALE_URL', 'http://localhost:8004', `\${STELLWERK_URL:-http://localhost:8004}`],
     ['ALLOWED_ORIGINS', 'localhost:8004', `\${STELLWERK_DOMAIN:-localhost:8004}`],
     ['SEALED_URL', `\${HOOK}`, `…\${STELLWERK_URL:-http://localhost:8004}…`],
   ])('in %s gets a warning whose line ends it', async (name, value, fixed) => {
@@ -61,6 +63,11 @@ describe('an address with localhost', () => {
     const values = 'A_URL: "http://localhost:9000", ADDRESS: "localhost:8004", INTERNAL_URL: "http://localhost:8004"';
     expect(await warnings(`environment: {${values}}`)).toEqual([]);
   });
+
+  it.each(['http_proxy', 'API_PROXY_TARGET', 'HEALTHCHECK_URL', 'localUrl', 'KAFKA_LISTENERS'])(
+    'gets none in %s, which is for requests within the container',
+    async (name) => expect(await warnings(`environment: {${name}: "http://localhost:8004"}`)).toEqual([]),
+  );
 });
 
 describe('a process that is named after its program', () => {

@@ -8,9 +8,18 @@ import type { Service } from './conversion.ts';
 const localAddress =
   /(?<scheme>\bhttps?:\/\/)?(?<![\w.-]|wss?:\/\/)(?:localhost|127\.0\.0\.1)(?::(?<port>\d+))?(?![\w.:-])/;
 /** Without a scheme, other names may say where the program listens. */
-const publicName = /URL|URI|ORIGIN|DOMAIN|HOSTS|PUBLIC/i;
-/** These are for requests within the container. */
-const innerName = /INTERNAL|LOCAL|HEALTH|LISTEN|BIND|PROXY|^ASPNETCORE_URLS$/i;
+const publicName = /URL|URI(?!TY)|ORIGIN|DOMAIN|HOSTS|PUBLIC/i;
+const innerWord =
+  /^(?:INTERNAL|LOCAL(?:HOST)?|HEALTH(?:Z|CHECK)?|LISTEN(?:ERS?|ING)?|BIND(?:INGS?)?)(?:UR[LI]S?|ADDR(?:ESS)?)?$/;
+/** Beside these, a proxy is the one in front of the app, as in PROXY_BASE_URL. */
+const outerWord = /^(?:BASE(?:URL)?|PUBLIC|EXTERNAL|REVERSE)$/;
+
+/** Whether the variable is for requests within the container. */
+function isInnerName(name: string): boolean {
+  const words = name.split(/[^A-Za-z]+|(?<=[a-z])(?=[A-Z])/).map((word) => word.toUpperCase());
+  const isProxy = words.includes('PROXY') && !words.some((word) => outerWord.test(word));
+  return isProxy || words.some((word) => innerWord.test(word)) || name.toUpperCase() === 'ASPNETCORE_URLS';
+}
 
 /** Hosts complete only the values of variables that are not sealed. */
 export function refuseUnknownValues(service: Service): void {
@@ -40,7 +49,7 @@ export function localAddressWarnings(
     const found = localAddress.exec(value ?? '');
     const { scheme, port = scheme === 'https://' ? '443' : '80' } = found?.groups ?? {};
     const isPublic = scheme === undefined ? found?.groups?.port !== undefined && publicName.test(name) : true;
-    if (found === null || !isPublic || innerName.test(name) || !published.includes(port)) return [];
+    if (found === null || !isPublic || isInnerName(name) || !published.includes(port)) return [];
     if (overlay.valueOf(service.process, 'environ')?.has(name)) return [];
     // The default keeps the file working under Docker.
     const address = `\${STELLWERK_${scheme === undefined ? 'DOMAIN' : 'URL'}:-${found[0]}}`;
