@@ -15,6 +15,11 @@ describe('written files', () => {
     ['/var/www/html/wp-content/uploads/a.png', '/var/www/html/wp-content'],
     ['/app/prod.sqlite3', '/app'],
     ['/dump.rdb', '/'],
+    ['/app/dist/data/prod.db', '/app/dist/data'],
+    ['/app/dist/prod.db', '/app/dist'],
+    ['/opt/app/build/uploads/a.png', '/opt/app/build/uploads'],
+    ['/usr/local/lib/app/data/x.db', '/usr/local/lib/app/data'],
+    ['/data/db/000003.log', '/data'],
   ])('look like data at %s', (path, folder) => {
     expect(foldersOf(path)).toEqual([folder]);
   });
@@ -28,6 +33,8 @@ describe('written files', () => {
       '/app/server.js',
     ],
     ...['/app/storage/framework/views/a.php', '/app/storage/logs/a', '/root/.cache/a.db', '/var/lib/app/app.pid'],
+    ...['/app/build/static/media/a.png', '/data/app/dist/a.js', '/data/20261231.log', '/app/node_modules/a/data/a.db'],
+    ...['/usr/lib/python3/dist-packages/a/data/a', '/usr/lib/sysimage/rpm/rpmdb.sqlite'],
   ])('do not look like data at %s', (path) => {
     expect(foldersOf(path)).toEqual([]);
   });

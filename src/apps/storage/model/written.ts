@@ -42,10 +42,16 @@ export interface WrittenFile {
 const mostFolders = 5;
 /** What programs and package managers can create again. */
 const scratchPlace =
-  /^\/(?:tmp|run|etc|dev|lib|s?bin|usr\/(?:local\/)?(?:lib|s?bin|include|etc)|usr\/share\/(?:doc|man|locale|zoneinfo)|var\/(?:tmp|run|lock|cache|log|lib\/(?:apt|dpkg|rpm|dnf|apk|nginx|apache2|php|pam|ucf|systemd|logrotate|sudo|misc)))\//;
+  /^\/(?:tmp|run|etc|dev|lib|s?bin|usr\/(?:local\/)?(?:lib\/sysimage|s?bin|include|etc)|usr\/share\/(?:doc|man|locale|zoneinfo)|var\/(?:tmp|run|lock|cache|log|lib\/(?:apt|dpkg|rpm|dnf|apk|nginx|apache2|php|pam|ucf|systemd|logrotate|sudo|misc)))\//;
 const scratchFolder =
-  /^(?:\.?(?:tmp|temp|caches?|logs?|pids|sessions|run)|__pycache__|node_modules|site-packages|vendor|dist|build|framework|\.(?:next|npm|venv|m2|gradle|pki|gnupg))$/i;
+  /^(?:\.?(?:tmp|temp|caches?|logs?|pids|sessions|run)|__pycache__|node_modules|(?:site|dist)-packages|gems|vendor|framework|\.(?:next|npm|venv|m2|gradle|pki|gnupg))$/i;
 const scratchFile = /\.(?:pid|lock|log|sock|pyc|tmp)$/;
+/** LevelDB and RocksDB have their last writes in such a file. */
+const writeAheadLog = /^0\d{5,}\.log$/;
+/** Programs may keep data beside their code. Captures the folders below the place of the code. */
+const codePlace = /^(?:\/usr\/(?:local\/)?lib|.*?\/(?:dist|build))(\/(?:.*\/)?)/i;
+/** Other names of data folders, such as `media`, are usual in build output. */
+const dataAmongCode = /\/(?:data|db|database|storage|uploads?|attachments)\//i;
 
 function isForData(folder: string): boolean {
   return isDataPlace(folder) || isDataName(posix.basename(folder));
@@ -54,10 +60,15 @@ function isForData(folder: string): boolean {
 /** The topmost folder above the file that looks like a place for data, or null. `mounts` have files of the project. */
 function dataFolderOf(path: string, mounts: readonly string[]): string | null {
   const names = path.split('/').slice(1, -1);
-  if (scratchPlace.test(path) || scratchFile.test(path) || names.some((name) => scratchFolder.test(name))) return null;
+  if (scratchPlace.test(path) || names.some((name) => scratchFolder.test(name))) return null;
+  const file = posix.basename(path);
+  const isDatabase = isDatabaseFile(file) || writeAheadLog.test(file);
+  const belowCode = codePlace.exec(path)?.[1];
+  const isCode = belowCode !== undefined && !dataAmongCode.test(belowCode);
+  if (!isDatabase && (isCode || scratchFile.test(file))) return null;
   const folders = names.map((_, index) => `/${names.slice(0, index + 1).join('/')}`);
   const named = folders.find(isForData);
-  const isData = isDatabaseFile(posix.basename(path)) || mounts.some((mount) => isBelow(path, mount));
+  const isData = isDatabase || mounts.some((mount) => isBelow(path, mount));
   return named ?? (isData ? posix.dirname(path) : null);
 }
 
