@@ -1,12 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import { appEvents } from '../../src/agent/events/of-apps.ts';
+import { appFindings } from '../../src/agent/problems/apps.ts';
+import { imageNeeds } from '../../src/apps/host/image-needs.ts';
 import { connectionsView } from '../../src/apps/model/connections.ts';
-import type { AppState } from '../../src/apps/model/state.ts';
+import type { RouterRole } from '../../src/apps/model/sites.ts';
+import { type AppState, storageOf } from '../../src/apps/model/state.ts';
 import { appsPolicy } from '../../src/apps/policy/policy.ts';
+import { routingOf } from '../../src/apps/router/routing.ts';
+import { volumesOfCluster } from '../../src/apps/storage/backup/plan.ts';
+import { summaryOf } from '../../src/apps/storage/model/summary.ts';
+import { volumesView } from '../../src/apps/storage/model/view.ts';
+import { idleVolumes } from '../../src/apps/storage/model/volume-view.ts';
 import type { JsonObject } from '../../src/base/json.ts';
+import { idleVolumeLines } from '../../src/cli/apps/status-text.ts';
 import type { HttpRequest } from '../../src/http/route.ts';
 import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
-import { Shop } from './scheduled.ts';
+import { ready, Shop } from './scheduled.ts';
 
 type Answer = { readonly error?: string; readonly note?: string };
 
@@ -197,6 +206,84 @@ describe('distrust', () => {
     await team.round(team.button('shop'));
     expect((await team.act({ role: 'shop', action: 'distrust', releases: [2] })).note).toBeUndefined();
     expect([team.state.apps.shop!.release, running(team)]).toEqual([1, [1]]);
+  });
+});
+
+describe('an app that distrust has stopped', () => {
+  const release = (image: string, app = 'shop', more: object = {}) =>
+    releaseOf(image, {
+      app,
+      routes: [{ domain: 'shop.test', path: '/', process: 'web' }],
+      processes: { web: processOf(image, { volumes: ['data'], update: { ...processOf(image).update, watchMs: 0 } }) },
+      storage: { data: { copies: 2 } },
+      ...more,
+    });
+  const routerOf = (team: Team) => (team.parents[0]!.roles as unknown as { router: RouterRole }).router;
+  const problemsOf = (team: Team) =>
+    appFindings({ apps: { host: [], router: [], state: team.state } } as never).filter(
+      ({ kind }) => kind === 'app-stopped',
+    );
+
+  async function stopped(releases = [2], more: object = {}): Promise<Team> {
+    const team = await Team.create();
+    for (const image of ['a', 'b']) await team.act(team.upload(release(image, 'shop', image === 'b' ? more : {})));
+    await team.act({ role: 'shop', action: 'distrust', releases });
+    await team.settle();
+    return team;
+  }
+
+  it.each([
+    [[2], 'stellwerk rollback shop'],
+    [[1, 2], 'stellwerk deploy'],
+  ])('is an error until a release serves, after the distrust of %j', async (releases, fix) => {
+    const team = await stopped(releases);
+    expect(problemsOf(team)).toMatchObject([{ severity: 'error', app: 'shop' }]);
+    expect(team.view.warnings).toEqual([expect.stringMatching(new RegExp(`${fix}$`))]);
+    team.behave = () => ({ fatal: true, detail: 'fails' });
+    for (const image of 'cdef') await team.deploy(release(image));
+    expect([problemsOf(team).length, routerOf(team).paused]).toEqual([1, { shop: '' }]);
+    team.behave = () => ready;
+    await team.act(releases.includes(1) ? team.upload(release('g')) : { role: 'shop', action: 'rollback' });
+    expect([problemsOf(team), team.state.apps.shop!.stopped, routerOf(team).paused]).toEqual([[], undefined, {}]);
+  });
+
+  it('keeps its volume in use, with its copies and backups', async () => {
+    const { state, view } = await stopped();
+    const idle = idleVolumes(state, new Map());
+    const [volume] = volumesView(state, new Map(), null).volumes;
+    expect(summaryOf(volume!, { ...view, idleVolumes: idle }, null).isUnused).toBe(false);
+    expect(idleVolumeLines(idle)).toEqual([]);
+    expect(storageOf(state.apps.shop!, 'data')).toEqual({ copies: 2 });
+    expect(volumesOfCluster(state)).toMatchObject([{ name: 'data', isExcluded: false }]);
+  });
+
+  it('answers 503 without the files and headers of its release, and needs none of its images', async () => {
+    const allow = ['10.0.0.0/8'];
+    const team = await stopped([2], { static: { '/s': '/s' }, router: { allow, headers: { '/': { A: 'b' } } } });
+    const { sites, paused, files } = routerOf(team);
+    expect([paused, files, team.running()]).toEqual([{ shop: '' }, {}, []]);
+    expect(routingOf(sites).servers.flatMap(({ locations }) => locations.map(({ options }) => options))).toEqual([
+      { allow },
+      { allow },
+    ]);
+    expect(Object.keys(team.state.hosts).flatMap((host) => imageNeeds(team.state, host)[0]?.urgent)).toEqual([]);
+  });
+
+  it('keeps its domains until it is removed', async () => {
+    const team = await stopped();
+    const claim = async () => (await team.act(team.upload(release('x', 'blog')))).error;
+    expect(await claim()).toContain('shop.test belongs to the app shop');
+    await team.act({ role: 'shop', action: 'remove' });
+    expect([await claim(), problemsOf(team), team.state.apps.shop!.specs]).toEqual([undefined, [], {}]);
+  });
+
+  it('keeps an address that it has taken from another app', async () => {
+    const team = await Team.create();
+    await team.act(team.upload(release('x', 'blog')));
+    for (const image of ['a', 'b']) await team.act({ ...team.upload(release(image)), takeFrom: ['blog'] });
+    await team.act({ role: 'shop', action: 'distrust', releases: [2] });
+    expect(routerOf(team).sites['shop.test']?.locations['/']?.app).toBe('shop');
+    expect((await team.act({ role: 'shop', action: 'rollback' })).error).toBeUndefined();
   });
 });
 

@@ -347,6 +347,7 @@ const app = record<AppState>({
   release: optional(number),
   previous: optional(number),
   since: optional(number),
+  stopped: optional(number),
   paused: optional(record<At<AppState, 'paused'>>({ message: text, since: number })),
   lock: optional(record<At<AppState, 'lock'>>({ by: text, reason: text, since: number })),
   history: optional(text),

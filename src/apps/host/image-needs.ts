@@ -58,10 +58,14 @@ export function imageNeeds(state: AppsState, host: string): readonly AppNeeds[] 
       paths(releases.flatMap(({ images }) => images.split(' ')));
     const { able, all } = holdersOf(app.name, candidates, Object.keys(state.images?.refusing[app.name] ?? {}));
     const isInvolved = all.includes(host) || runsOn(app, host) || state.images?.awaited[app.name]?.[host] !== undefined;
-    const sites = [...Object.values(app.specs), ...(app.old_files ? [app.old_files] : [])].filter(
+    const stopped = specOf(app, app.stopped);
+    const specs = Object.values(app.specs).filter((spec) => spec !== stopped);
+    const sites = [...specs, ...(app.old_files ? [app.old_files] : [])].filter(
       (spec) => isRouter && Object.keys(spec.static).length > 0,
     );
-    const inUse = isInvolved ? ofReleases(app.releases.filter(({ number }) => specOf(app, number))) : [];
+    const inUse = isInvolved
+      ? ofReleases(app.releases.filter(({ number }) => number !== app.stopped && specOf(app, number)))
+      : [];
     return {
       app: app.name,
       kept: ofReleases(keptReleases(app)),

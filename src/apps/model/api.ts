@@ -178,6 +178,8 @@ export interface IdleVolumeView {
    * `copy-of-lost` may be all that is left of a lost volume.
    */
   readonly kind: 'unused' | 'old-copy' | 'copy-of-lost';
+  /** Only with `unused`: a stolen key has stopped its app, whose next release needs the volume. */
+  readonly isAppStopped?: true;
   readonly bytes: number | null;
 }
 

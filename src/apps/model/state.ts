@@ -116,6 +116,8 @@ export interface AppState {
   /** Counts the containers of jobs, `prepare`, one-offs and `run`, so that each gets a new index. */
   readonly runs: number;
   readonly release?: number;
+  /** The release that `distrust` has stopped. It stays in `specs` for its addresses and volumes, until another one serves. */
+  readonly stopped?: number;
   /** The release to which `rollback` returns. */
   readonly previous?: number;
   readonly since?: number;
@@ -388,11 +390,25 @@ export function identityOf(app: AppState, volume: string): VolumeState | undefin
   return identity?.host === app.volumes[volume] ? identity : undefined;
 }
 
-/** From the release that is being deployed, or else the one that serves. Undefined: the app has neither. */
+/** The release that decides the addresses and the volumes of the app: the serving one, or the one that was stopped. */
+export function heldSpecOf(app: AppState): Release | undefined {
+  return specOf(app, app.release ?? (app.removing ? undefined : app.stopped));
+}
+
+/** No release serves because of `distrust`. `stopped` is absent if none has served yet, or after an older leader. */
+export function isStopped({ release, removing, stopped, releases }: AppState): boolean {
+  return release === undefined && !removing && (stopped !== undefined || releases.some((each) => each.distrusted));
+}
+
+/** From the release that is being deployed, or else the one that serves or was stopped. Undefined: the app has none. */
 export function storageOf(app: AppState, volume: string): VolumeStorage | undefined {
   const [update] = app.updates;
   const spec = specOf(app, update?.outcome === 'running' && !update.failure ? update.release : app.release);
-  return spec && (spec.storage?.[volume] ?? {});
+  if (spec !== undefined) return spec.storage?.[volume] ?? {};
+  const stopped = heldSpecOf(app);
+  // Without a program, nothing fails over.
+  const { failover: _, ...settings } = stopped?.storage?.[volume] ?? {};
+  return stopped && settings;
 }
 
 export function volumesOf(
@@ -411,7 +427,7 @@ export function usedVolumes({ processes, jobs }: Pick<Release, 'processes' | 'jo
 }
 
 export function isExcludedFromBackups(app: AppState, volume: string): boolean {
-  return specOf(app, app.release)?.storage?.[volume]?.backup === false;
+  return heldSpecOf(app)?.storage?.[volume]?.backup === false;
 }
 
 export function containerName(app: string, lithosProcess: string): string {

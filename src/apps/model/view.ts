@@ -1,5 +1,6 @@
 // Derives the answers of /v1/apps from the scheduler's state.
 
+import { advice, adviceText, stellwerk } from '../../base/advice.ts';
 import { lostVolumes } from '../storage/model/volume-view.ts';
 import type { Evidence } from '../storage/model/ways-out.ts';
 import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView } from './api.ts';
@@ -9,12 +10,14 @@ import type { Release } from './release.ts';
 import { scalingView } from './scaling-view.ts';
 import { mayRun } from './sighting.ts';
 import { sleepView } from './sleep-view.ts';
+import { stageOf } from './stages.ts';
 import {
   type AppState,
   type AppsState,
   containerName,
   domainOf,
   type InstanceState,
+  isStopped,
   type KeptRelease,
   specOf,
 } from './state.ts';
@@ -84,18 +87,9 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     })),
     warnings: [
       ...appWarnings(app, { hosts: state.hosts, ...details.evidence }).map(({ text }) => text),
-      ...distrustWarnings(app),
       ...details.warnings,
     ],
   };
-}
-
-function distrustWarnings({ name, release, previous, releases, updates: [update] }: AppState): readonly string[] {
-  const wasStopped = release === undefined && update?.outcome !== 'running' && releases.some((each) => each.distrusted);
-  const back = previous === undefined ? '.' : `, or return to r${previous}: stellwerk rollback ${name}`;
-  return wasStopped
-    ? [`${name} is stopped, because its release depends on a key that was stolen. Deploy it again${back}`]
-    : [];
 }
 
 function isSettled(app: AppState): boolean {
@@ -220,8 +214,8 @@ function releaseState(
 }
 
 export interface AppWarning {
-  readonly kind: 'volume-lost' | 'job-failing' | 'app-regression';
-  /** `APP/PROCESS` or `APP/JOB` */
+  readonly kind: 'volume-lost' | 'job-failing' | 'app-regression' | 'app-stopped';
+  /** `APP`, `APP/PROCESS` or `APP/JOB` */
   readonly subject: string;
   readonly text: string;
   /** The part of `text` that is true without the evidence. Absent: all of it. */
@@ -256,7 +250,23 @@ export function appWarnings(app: AppState, evidence: Evidence = {}): readonly Ap
   const risen: readonly AppWarning[] = text
     ? [{ kind: 'app-regression', subject: `${app.name}/${process}`, text }]
     : [];
-  return [...lost, ...jobs, ...risen];
+  return [...stopWarnings(app), ...lost, ...jobs, ...risen];
+}
+
+function stopWarnings(app: AppState): readonly AppWarning[] {
+  if (!isStopped(app)) return [];
+  const { name, previous } = app;
+  const fix =
+    previous === undefined
+      ? advice`No trusted release is left. Run in its project: ${stellwerk('deploy', ...stageWords(name))}`
+      : advice`Deploy it again, or return to r${String(previous)}: ${stellwerk('rollback', name)}`;
+  const text = `${name} is stopped, because its release depends on a key that was stolen. ${adviceText(fix)}`;
+  return [{ kind: 'app-stopped', subject: name, text }];
+}
+
+function stageWords(name: string): readonly string[] {
+  const stage = stageOf(name)?.stage;
+  return stage === undefined ? [] : ['--stage', stage];
 }
 
 export function reasonsText(byHost: Readonly<Record<string, string>>): string {

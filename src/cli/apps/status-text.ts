@@ -174,7 +174,8 @@ export function certificateText({ domain, source, notAfter, problem }: Certifica
 }
 
 export function idleVolumeLines(volumes: readonly IdleVolumeView[]): readonly string[] {
-  const rows = volumes.map(({ app, name, kind, host, bytes }) => [
+  const idle = volumes.filter(({ isAppStopped }) => !isAppStopped);
+  const rows = idle.map(({ app, name, kind, host, bytes }) => [
     `${app}/${name}`,
     idleVolumeLabels[kind],
     host,

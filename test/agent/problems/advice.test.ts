@@ -53,6 +53,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'schedule-lost': [{ folder: '/var/lib/verwalter/schedule', startEmptyFile: '/var/lib/verwalter/start-empty' }],
   'scheduler-error': [{ step: 'load' }],
   'scheduler-note': [{ list: 'errors' }],
+  'app-stopped': [app],
   'app-degraded': [{ ...app, ready: 0 }],
   'app-regression': [app],
   'job-failing': [app],

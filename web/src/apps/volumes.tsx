@@ -30,7 +30,7 @@ interface Row extends Pick<VolumeSummary, 'name' | 'host' | 'bytes'> {
 
 function rowsOf({ idleVolumes = [] }: AppView, volumes: readonly VolumeSummary[]): readonly Row[] {
   const folders = idleVolumes.filter(
-    (idle) => !volumes.some(({ name, host }) => name === idle.name && host === idle.host),
+    (idle) => !idle.isAppStopped && !volumes.some(({ name, host }) => name === idle.name && host === idle.host),
   );
   return [
     ...volumes.map((volume) => {

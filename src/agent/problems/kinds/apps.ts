@@ -32,6 +32,13 @@ const ofBackup = {
 } as const;
 
 export const appKinds = {
+  'app-stopped': kind<OfApp>({
+    severity: 'error',
+    page: 'app',
+    advice: ({ app }) =>
+      advice`Check its secrets first, because a deployment gets them. For its releases, see: ${stellwerk('status', app)}`,
+    manual: 'no release of an app serves, because its last one depends on a [stolen key](team.md#a-stolen-key)',
+  }),
   'app-degraded': kind<OfApp & { readonly ready: number }>({
     severity: 'warning',
     afterMs,

@@ -73,12 +73,12 @@ local function wishes(round, app, spec)
   return found
 end
 
---- The release that serves, then the one that is being deployed.
+--- The release that serves or was stopped, then the one that is being deployed.
 ---@param app AppState
 ---@return Release[]
 function domains.specs_of(app)
   ---@type UpdateState?, Release[]
-  local update, specs = releases.update(app), { releases.spec(app, app.release) }
+  local update, specs = releases.update(app), { releases.held(app) }
   if update and update.release ~= app.release then specs[#specs + 1] = releases.spec(app, update.release) end
   return specs
 end
@@ -129,7 +129,7 @@ local function holdings(round)
     for _, spec in ipairs(domains.specs_of(app)) do
       for _, claim in ipairs(domains.claims(round, app, spec)) do
         found[claim.domain] = found[claim.domain] or {}
-        table.insert(found[claim.domain], { app = name, claim = claim, serves = spec == releases.spec(app, app.release) })
+        table.insert(found[claim.domain], { app = name, claim = claim, serves = spec == releases.held(app) })
       end
     end
   end
@@ -375,13 +375,13 @@ end
 function domains.settle(round)
   round.takers = {}
   for _, app in pairs(round.apps) do
-    local serving, kept = app.taken and releases.spec(app, app.release), {}
+    local serving, kept = app.taken and releases.held(app), {}
     for _, claim in ipairs(serving and wishes(round, app, serving) or {}) do kept[address_of(claim)] = app.taken[address_of(claim)] end
     app.taken = next(kept) and kept or nil
     if app.taken then table.insert(round.takers, app) end
   end
   for _, app in pairs(round.apps) do
-    local serving, moved = round.takers[1] and releases.spec(app, app.release), {}
+    local serving, moved = round.takers[1] and releases.held(app), {}
     for _, claim in ipairs(serving and wishes(round, app, serving) or {}) do moved[address_of(claim)] = domains.taker_of(round, app, claim) end
     app.moved = next(moved) and moved or nil
   end

@@ -109,7 +109,7 @@ function guards.distrust(updates)
     for _, release in ipairs(app.releases) do
       if numbers[release.number] then release.distrusted, release.served = true, nil end
     end
-    if stops then app.release, app.since = nil, nil end
+    if stops then app.stopped, app.release, app.since = app.release or app.stopped, nil, nil end
     local way_back = func.filter(app.releases, function(each) return each.served and each.number ~= app.release end)[1]
     if stops or numbers[app.previous or 0] then app.previous, app.old_files = way_back and way_back.number, nil end
     if not stops then return {} end

@@ -23,7 +23,7 @@ local function publications(spec)
   return found
 end
 
---- The app that has each port in its serving release, or in the one that is being deployed.
+--- The app that has each port in its serving or stopped release, or in the one that is being deployed.
 ---@param round Round
 ---@param except string The name of an app.
 ---@return table<string, string>
@@ -32,7 +32,7 @@ local function owners(round, except)
   for name, app in pairs(round.apps) do
     ---@type UpdateState?
     local update = releases.update(app)
-    for _, number in pairs(name ~= except and { serving = app.release, coming = update and update.release } or {}) do
+    for _, number in pairs(name ~= except and { serving = app.release or app.stopped, coming = update and update.release } or {}) do
       for _, each in ipairs(publications(releases.spec(app, number))) do found[each.text] = name end
     end
   end

@@ -9,6 +9,9 @@ local kept_served, kept_failed = 5, 3
 
 function releases.spec(app, number) return number and app.specs['r' .. number] end
 
+--- The release that decides the addresses and the volumes of the app: the serving one, or the one that `distrust` has stopped.
+function releases.held(app) return releases.spec(app, app.release or not app.removing and app.stopped or nil) end
+
 function releases.find(app, number)
   for _, release in ipairs(app.releases) do
     if release.number == number then return release end
@@ -134,6 +137,9 @@ end
 --- Forgets the releases that neither run nor serve as a way back, and completes a removal.
 function releases.prune(round, app)
   local used, update = { [app.release or 0] = true }, releases.update(app)
+  -- An update can still fail after its release has begun to serve. An older leader drops the copy of the stopped release.
+  if app.removing or app.release and not update or not releases.spec(app, app.stopped) then app.stopped = nil end
+  used[app.stopped or 0] = true
   if update then used[update.release], used[update.from or 0] = true, true end
   if app.old_files and app.old_files.expires <= round.now then app.old_files = nil end
   for _, instance in pairs(app.instances) do used[instance.release] = true end

@@ -1,5 +1,6 @@
 --- Maps domains and paths to doors and static files. The result is the role `router`.
 local domains = require 'stellwerk/apps/domains'
+local releases = require 'stellwerk/apps/releases'
 local router = {}
 
 local all_names, domain_of, address, claims, specs_of = domains.all_names, domains.of, domains.address, domains.claims, domains.specs_of
@@ -36,11 +37,20 @@ local function location_of(app, process, spec)
   return location
 end
 
+--- What the router gets of a distrusted release. Its restrictions stay, because a pause ends before nginx has reloaded.
+local function addresses_only(spec)
+  local options = spec.router or {}
+  local guards = { basicAuth = options.basicAuth, allow = options.allow }
+  return { tls = spec.tls, limits = spec.limits, router = next(guards) and guards or nil, processes = {}, static = {} }
+end
+
 function router.role(round)
   local role = { template = 'stellwerk/router', sites = {}, paused = {}, files = {} }
   for name, app in pairs(round.apps) do
     local specs, files = specs_of(app), {}
-    for _, claim in ipairs(specs[1] and claims(round, app, specs[1]) or {}) do
+    local own, is_stopped = specs[1] and claims(round, app, specs[1]) or {}, not app.release and releases.held(app)
+    if is_stopped then specs[1] = addresses_only(specs[1]) end
+    for _, claim in ipairs(own) do
       local site = role.sites[claim.domain] or { tls = specs[1].tls, redirect = claim.redirect, locations = {} }
       role.sites[claim.domain] = site
       if claim.path and not site.redirect then
@@ -54,7 +64,7 @@ function router.role(round)
     for _, spec in ipairs(specs) do
       if next(spec.static) then files[#files + 1] = { image = spec.image, static = spec.static } end
     end
-    role.files[name], role.paused[name] = files[1] and files, app.paused and app.paused.message
+    role.files[name], role.paused[name] = files[1] and files, app.paused and app.paused.message or is_stopped and '' or nil
   end
   return role
 end

@@ -29,13 +29,13 @@ end
 ---@return boolean
 function stored.is_unmounted(host) return ((stored.keeper(host) or {}).obstacle or ''):find('^the pool of the volumes is not mounted') ~= nil end
 
---- The release that is being deployed, or else the one that serves.
+--- The release that is being deployed, or else the one that serves or was stopped.
 ---@param app AppState
 ---@return Release?
 function stored.spec(app)
   ---@type UpdateState?
   local update = releases.update(app)
-  return releases.spec(app, update and not update.failure and update.release or app.release)
+  return update and not update.failure and releases.spec(app, update.release) or releases.held(app)
 end
 
 ---@param spec Release?

@@ -100,6 +100,8 @@
 --- Counts the containers of jobs, `prepare`, one-offs and `run`, so that each gets a new index.
 ---@field runs number
 ---@field release? number
+--- The release that `distrust` has stopped. It stays in `specs` for its addresses and volumes, until another one serves.
+---@field stopped? number
 --- The release to which `rollback` returns.
 ---@field previous? number
 ---@field since? number

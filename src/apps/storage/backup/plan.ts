@@ -6,9 +6,9 @@ import {
   type AppState,
   type AppsState,
   appsOf,
+  heldSpecOf,
   identityOf,
   isExcludedFromBackups,
-  specOf,
   usedVolumes,
 } from '../../model/state.ts';
 import type { RequestKind, TaskView } from './api.ts';
@@ -39,12 +39,12 @@ const changeMs = minuteMs;
 /** A task is overdue after half a further period, but gets at least this long. */
 const minGraceMs = 15 * minuteMs;
 
-/** The volumes of the serving releases. */
+/** The volumes of the releases that serve, or that `distrust` has stopped. */
 export function volumesOfCluster(
   state: AppsState | null,
 ): readonly { readonly app: AppState; readonly name: string; readonly isExcluded: boolean }[] {
   return appsOf(state).flatMap((app) => {
-    const spec = specOf(app, app.release);
+    const spec = heldSpecOf(app);
     return (spec === undefined ? [] : usedVolumes(spec))
       .filter((name) => app.volumes[name] !== undefined)
       .map((name) => ({ app, name, isExcluded: isExcludedFromBackups(app, name) }));

@@ -27,7 +27,7 @@ export function summaryOf(volume: VolumeView, app: AppView | undefined, backups:
     ...volume,
     bytes: volume.bytes ?? mounts[0]?.bytes ?? idle?.bytes ?? null,
     users: mounts.map(({ user }) => user),
-    isUnused: host !== null && (app === undefined || idle !== undefined),
+    isUnused: host !== null && (app === undefined || (idle !== undefined && !idle.isAppStopped)),
     storage: app?.storage?.find((each) => each.name === name) ?? null,
     backup: backups?.excluded.includes(key) ? 'excluded' : (backups?.tasks[key] ?? null),
   };

@@ -5,7 +5,7 @@ import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
 import { mayRun } from '../../model/sighting.ts';
-import { type AppState, type AppsState, identityOf, specOf, volumesOf } from '../../model/state.ts';
+import { type AppState, type AppsState, identityOf, isStopped, specOf, volumesOf } from '../../model/state.ts';
 import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
 import { type Evidence, groupOf, leadVolume, waysOut } from './ways-out.ts';
@@ -112,7 +112,15 @@ export function idleVolumes(state: AppsState, notes: ReadonlyMap<string, HostNot
     if (silence !== undefined && (recovered?.from === host || id in forks)) return;
     const kind = kindOf(app, name, host);
     const bytes = notes.get(host)?.volumes[sandboxOf(appName)]?.[name] ?? null;
-    found.set(`${appName} ${name} ${host}`, { app: appName, name, host, kind, bytes });
+    const isAppStopped = app?.volumes[name] === host && isStopped(app);
+    found.set(`${appName} ${name} ${host}`, {
+      app: appName,
+      name,
+      host,
+      kind,
+      bytes,
+      ...(isAppStopped && { isAppStopped }),
+    });
   };
   // The state also knows the volumes of hosts that cannot be asked.
   for (const app of Object.values(state.apps)) {
