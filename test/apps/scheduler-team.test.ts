@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { appEvents } from '../../src/agent/events/of-apps.ts';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import { imageNeeds } from '../../src/apps/host/image-needs.ts';
-import { connectionsView } from '../../src/apps/model/connections.ts';
+import { connectionsView, connectionWarnings } from '../../src/apps/model/connections.ts';
 import type { RouterRole } from '../../src/apps/model/sites.ts';
 import { type AppState, storageOf } from '../../src/apps/model/state.ts';
 import { appsPolicy } from '../../src/apps/policy/policy.ts';
@@ -116,6 +116,89 @@ describe('reaches', () => {
     expect(connectionsView(team.state).connections).toMatchObject([{ state: 'revoked', by: 'anna' }]);
     await team.decide('hosts', 'blog', '10.0.3.0/24', true);
     expect(team.reaches('10.0.3.0/24')).toBe(true);
+  });
+});
+
+describe('a connection whose target is removed', () => {
+  const fix = 'stellwerk connections allow blog shop/web';
+
+  async function removed(source = 'blog', target = 'shop', level = 3): Promise<Team> {
+    const team = await Team.create(level);
+    await team.send(target);
+    await team.send(source, [`${target}/web`]);
+    await team.act({ role: target, action: 'remove' });
+    return team;
+  }
+
+  const isOpen = (team: Team, source = 'blog', target = 'shop') =>
+    JSON.stringify(
+      Object.values(team.parents[0]!.nodes as Record<string, { roles: JsonObject }>).map(({ roles }) => roles[source]),
+    ).includes(`app@${target}/web`);
+  const warningsOf = async (team: Team, app: string, reaches: readonly string[] = []) => {
+    const release = releaseOf('plan', { app, processes: { web: processOf('plan', { reaches }) } });
+    return ((await team.round({ role: app, action: 'plan', release }))[0] as { warnings: string[] }).warnings;
+  };
+
+  it.each([
+    ['blog', 'shop', ['shop'], false],
+    ['blog', 'shop', ['shop', 'blog'], true],
+    ['blog', 'shop', 'all', true],
+    ['shop_pr-1', 'shop', ['shop'], true],
+    ['shop', 'shop_staging', ['shop_'], false],
+    ['shop_pr-1', 'shop_pr-2', ['shop_'], true],
+  ] as const)('from %s to %s, which is deployed again with the right for %j: %s', async (from, to, roles, opens) => {
+    const team = await removed(from, to);
+    team.roles = roles;
+    expect(await team.send(to)).toBeUndefined();
+    expect(isOpen(team, from, to)).toBe(opens);
+  });
+
+  it('stays closed for the holder of the source, and everybody learns how to open it', async () => {
+    const team = await removed();
+    team.roles = ['shop'];
+    expect(await warningsOf(team, 'shop')).toEqual([expect.stringContaining(fix)]);
+    await team.send('shop');
+    team.roles = ['blog'];
+    expect(await warningsOf(team, 'blog', ['shop/web'])).toEqual([expect.stringContaining(fix)]);
+    expect([await team.send('blog', ['shop/web']), isOpen(team)]).toEqual([undefined, false]);
+    expect(connectionsView(team.state).connections).toMatchObject([{ state: 'ended' }]);
+    expect(connectionWarnings(team.state, 'blog')).toEqual([expect.stringContaining(fix)]);
+    await team.decide('shop', 'blog', 'shop/web', true);
+    expect([isOpen(team), connectionWarnings(team.state, 'blog')]).toEqual([true, []]);
+  });
+
+  it('opens with a deployment of the source by someone with both rights, once the target exists', async () => {
+    const team = await removed();
+    await team.send('blog', ['shop/web']);
+    team.roles = ['shop'];
+    await team.send('shop');
+    team.roles = 'all';
+    await team.send('shop');
+    expect(isOpen(team)).toBe(false);
+    await team.send('blog', ['shop/web']);
+    expect([isOpen(team), team.state.connections]).toEqual([true, undefined]);
+  });
+
+  it('is no permission to add the entry again', async () => {
+    const team = await removed();
+    team.roles = ['blog'];
+    await team.send('blog');
+    expect(connectionsView(team.state).connections).toEqual([]);
+    expect(await team.send('blog', ['shop/web'])).toContain('may not reach');
+  });
+
+  it('stays revoked for a stage', async () => {
+    const team = await Team.create();
+    await team.send('shop');
+    await team.send('blog_pr-1', ['shop/web']);
+    await team.decide('shop', 'blog_', 'shop/web', false);
+    await team.act({ role: 'shop', action: 'remove' });
+    await team.send('shop');
+    expect(isOpen(team, 'blog_pr-1')).toBe(false);
+  });
+
+  it('stays open while an older host would refuse to allow it again', async () => {
+    expect(isOpen(await removed('blog', 'shop', 2))).toBe(true);
   });
 });
 

@@ -453,7 +453,7 @@ export const validateAppsState = validator(
     wake: optional(number),
     side_door: optional(number),
     connections: optional(
-      table(record<ConnectionState>({ app: text, target: text, allowed: boolean, by: text, at: number })),
+      table(record<ConnectionState>({ app: text, target: text, allowed: boolean, ended: flag, by: text, at: number })),
     ),
     balance: optional(balance),
     images: optional(

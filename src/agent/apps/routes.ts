@@ -1,7 +1,7 @@
 import { type HostNotes, killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
 import { type Reach, reachWarnings } from '../../apps/host/reach-view.ts';
 import type { AllUsageView, AppsView, AppView } from '../../apps/model/api.ts';
-import { connectionsPath, connectionsView } from '../../apps/model/connections.ts';
+import { connectionsPath, connectionsView, connectionWarnings } from '../../apps/model/connections.ts';
 import { drillText } from '../../apps/model/drill.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
@@ -84,6 +84,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
         ...transferWarnings(storage),
         ...damageWarnings(app),
         ...killWarnings(app.name, notes.values()),
+        ...connectionWarnings(state, app.name),
         ...refusalWarnings(state, app.name, notes.values()),
       ],
     });

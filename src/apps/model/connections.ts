@@ -1,4 +1,5 @@
 // GET /v1/connections: the entries of `reaches` that lead out of their app.
+import { advice, adviceText, stellwerk } from '../../base/advice.ts';
 import { programsOf } from '../changes/contents.ts';
 import { stageOf } from './stages.ts';
 import { type AppsState, appsOf, type ConnectionState } from './state.ts';
@@ -13,9 +14,9 @@ export interface ConnectionView {
   /** `shop_` stands for all stages of shop. */
   readonly app: string;
   readonly target: string;
-  /** `allowed`: no release in use names it. */
-  readonly state: 'open' | 'allowed' | 'revoked';
-  /** Who has allowed or revoked it, and when. Null: a deployment has opened it. */
+  /** `allowed`: no release in use names it. `ended`: its target was removed. */
+  readonly state: 'open' | 'allowed' | 'revoked' | 'ended';
+  /** Who has allowed or revoked it, and when. Null: a deployment has opened it, or it has ended. */
   readonly by: string | null;
   readonly at: number | null;
 }
@@ -28,10 +29,12 @@ export function targetAppOf(target: string): string | null {
 export function connectionsView(state: AppsState | null): ConnectionsView {
   const decisions = state?.connections ?? {};
   const view = (app: string, target: string, decided: ConnectionState | undefined, isUsed: boolean): ConnectionView => {
+    if (decided?.ended) return { app, target, state: 'ended', by: null, at: null };
     const { allowed = true, by = null, at = null } = decided ?? {};
     return { app, target, state: !allowed ? 'revoked' : isUsed ? 'open' : 'allowed', by, at };
   };
-  const all = new Map(Object.entries(decisions).map(([key, each]) => [key, view(each.app, each.target, each, false)]));
+  const made = Object.entries(decisions).filter(([, { ended }]) => !ended);
+  const all = new Map(made.map(([key, each]) => [key, view(each.app, each.target, each, false)]));
   for (const { name, specs } of appsOf(state)) {
     const programs = Object.values(specs).flatMap((spec) => [...programsOf(spec).values(), spec.shell ?? []].flat());
     for (const target of programs.flatMap(({ reaches }) => reaches).filter((each) => targetAppOf(each) !== name)) {
@@ -41,4 +44,16 @@ export function connectionsView(state: AppsState | null): ConnectionsView {
     }
   }
   return { connections: [...all].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each) };
+}
+
+/** The ended connections of an app whose target exists again. */
+export function connectionWarnings(state: AppsState, app: string): readonly string[] {
+  if (!Object.values(state.connections ?? {}).some((each) => each.ended && each.app === app)) return [];
+  return connectionsView(state).connections.flatMap(({ app: caller, target, state: now }) => {
+    const owner = targetAppOf(target) ?? '';
+    if (caller !== app || now !== 'ended' || state.apps[owner]?.release === undefined) return [];
+    return adviceText(
+      advice`${app} cannot reach ${target}, because ${owner} was removed and deployed again. Someone who may act on ${owner} can allow it: ${stellwerk('connections', 'allow', app, target)}`,
+    );
+  });
 }

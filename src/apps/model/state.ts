@@ -42,6 +42,8 @@ export interface ConnectionState {
   readonly app: string;
   readonly target: string;
   readonly allowed: boolean;
+  /** Nobody has revoked it, but its target was removed. Unlike a revocation, a deployment can open it again. */
+  readonly ended?: true;
   readonly by: string;
   readonly at: number;
 }

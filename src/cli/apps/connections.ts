@@ -57,7 +57,7 @@ async function list(session: Session, only: string | undefined): Promise<number>
   const connections = (await connectionsOf(session)).filter(
     ({ app, target }) => only === undefined || only === app || only === targetAppOf(target),
   );
-  const words = { open: 'open', allowed: 'allowed, not in use', revoked: 'revoked' };
+  const words = { open: 'open', allowed: 'allowed, not in use', revoked: 'revoked', ended: 'ended, target removed' };
   const rows = connections.map(({ app, target, state, by }) => [app, target, words[state], by ?? '']);
   const none = only === undefined ? 'No app reaches another app or a network.' : `${only} has no connections.`;
   session.print(

@@ -97,6 +97,7 @@ function of_app.deploy(round, app, button, sender)
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
   local unused = leftovers.unused(app, spec)
   app.removed = nil
+  connections.resume(round, app, spec, sender)
   leftovers.adopt(round, app, spec)
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release)
   update.takes, update.history = domains.takings(round, app, takes or {}), guards.history_of(button)

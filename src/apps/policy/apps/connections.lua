@@ -37,7 +37,56 @@ local function targets_of(spec)
   return set
 end
 
---- The targets of the program that nobody has revoked.
+--- The entries of the app's releases that lead to the other app. A rollback can bring back those of earlier ones.
+---@param round Round
+---@param app AppState
+---@param owner string
+---@return table<string, true>
+local function targets_in(round, app, owner)
+  local found = {}
+  for _, release in ipairs(app.releases) do
+    local spec = releases.spec(app, release.number) or release.served and releases.file(round, app.name, release.id) or nil
+    for target in pairs(targets_of(spec)) do found[target] = owner_of(target) == owner or nil end
+  end
+  return found
+end
+
+---@param sender Sender
+---@param name string
+---@return boolean
+local function has_right(sender, name) return not sender.roles or domains.may_act(sender, name) end
+
+---@param name string
+---@param target string
+---@return string
+local function fix_for(name, target)
+  local owner = owner_of(target)
+  return ('%s can allow it: stellwerk connections allow %s %s'):format(owner and 'Someone who may act on ' .. owner or 'An administrator', name, target)
+end
+
+--- Whether a deployment of the caller opens its ended connection. Not while the name of the target is free for anybody.
+---@param round Round
+---@param target string
+---@param sender Sender
+---@return boolean
+local function may_resume(round, target, sender)
+  local owner = round.apps[owner_of(target) or '']
+  return owner ~= nil and not owner.removed and not owner.removing and has_right(sender, owner.name)
+end
+
+--- The ended connections to an app that is about to get its first release, by their keys.
+---@param round Round
+---@param app AppState
+---@return table<string, ConnectionState>
+local function former_callers(round, app)
+  local found = {}
+  for key, each in pairs(not app.release and not app.stopped and round.state.connections or {}) do
+    found[key] = each.ended and owner_of(each.target) == app.name and decision(round, each.app, each.target) == each and each or nil
+  end
+  return found
+end
+
+--- The targets of the program that nobody has revoked, and that have not ended.
 ---@param round Round
 ---@param app AppState
 ---@param program Program
@@ -60,16 +109,39 @@ function connections.refusal(round, app, spec, sender, warnings)
   local existing, problems = targets_of(way_back and releases.file(round, app.name, way_back.id) or releases.spec(app, app.release)), {}
   for _, target in ipairs(func.keys(targets_of(spec))) do
     local owner, decided = owner_of(target), decision(round, app.name, target)
-    local fix = ('%s can allow it: stellwerk connections allow %s %s'):format(
-      owner and 'Someone who may act on ' .. owner or 'An administrator', app.name, target)
-    local has_right = not sender.roles or sender.roles == 'all' or owner == app.name or owner and domains.may_act(sender, owner)
-    if decided and not decided.allowed then
+    local fix, has_ended = fix_for(app.name, target), decided and decided.ended
+    local may_add = not sender.roles or sender.roles == 'all' or owner == app.name or owner and has_right(sender, owner)
+    if decided and not decided.allowed and not has_ended then
       warnings[#warnings + 1] = ('%s cannot reach %s, because %s has revoked that. %s'):format(app.name, target, decided.by, fix)
-    elseif not (decided or existing[target] or has_right) then
+    elseif not (decided and decided.allowed or existing[target] or may_add) then
       problems[#problems + 1] = ('%s may not reach %s (reaches). %s'):format(app.name, target, fix)
+    elseif has_ended and not may_resume(round, target, sender) then
+      warnings[#warnings + 1] = ('%s cannot reach %s, because %s was removed. %s'):format(app.name, target, owner, fix)
+    end
+  end
+  for _, each in ipairs(func.values(former_callers(round, app))) do
+    local caller = round.apps[each.app]
+    if caller and spec.processes[each.target:match '/(.*)'] and targets_of(releases.spec(caller, caller.release))[each.target] then
+      warnings[#warnings + 1] = has_right(sender, each.app) and ('%s can reach %s again, as before %s was removed.'):format(each.app, each.target, app.name)
+        or ('%s cannot reach %s, because %s was removed. To allow it again: stellwerk connections allow %s %s')
+          :format(each.app, each.target, app.name, each.app, each.target)
     end
   end
   return problems[1] and table.concat(problems, '\n')
+end
+
+--- Opens the ended connections from and to the app for which the sender may act on both sides. Call it for an accepted release.
+---@param round Round
+---@param app AppState
+---@param spec Release
+---@param sender Sender
+function connections.resume(round, app, spec, sender)
+  local callers, targets, kept = former_callers(round, app), targets_of(spec), {}
+  for key, each in pairs(round.state.connections or {}) do
+    local is_own = each.ended and each.app == app.name and targets[each.target] and decision(round, each.app, each.target) == each
+    kept[key] = not (is_own and may_resume(round, each.target, sender) or callers[key] and has_right(sender, each.app)) and each or nil
+  end
+  round.state.connections = next(kept) and kept or nil
 end
 
 ---@class ConnectionButton
@@ -96,7 +168,8 @@ function connections.decide(round, role, button)
   -- An older leader would forget the decision.
   if not capabilities.have_all(round.state.hosts, 'connections') then return { error = 'This needs version 0.4.0 on all hosts. Upgrade them first.' } end
   local all, key = round.state.connections or {}, name .. ' ' .. target
-  if not all[key] and #func.filter(func.values(all), function(each) return owner_of(each.target) == role end) >= most_decisions then
+  local decided = func.filter(func.values(all), function(each) return owner_of(each.target) == role and not each.ended end)
+  if not all[key] and #decided >= most_decisions then
     return { error = ('%s can have at most %d such decisions.'):format(role or 'Networks', most_decisions) }
   end
   local by = type(button.by) == 'string' and #button.by <= 100 and button.by or 'unknown'
@@ -105,13 +178,26 @@ function connections.decide(round, role, button)
   return { revision = 0 }
 end
 
---- A later app of the same name may belong to somebody else, so it inherits no consent. Callers stay revoked.
+--- A later app of the same name may belong to somebody else, so it inherits no consent: the connections to the app end.
+--- Callers stay revoked.
 ---@param round Round
 ---@param app AppState
 function connections.forget(round, app)
-  local kept = {}
-  for key, each in pairs(round.state.connections or {}) do
-    kept[key] = not (each.app == app.name or each.allowed and (each.app == app.name .. '_' or owner_of(each.target) == app.name)) and each or nil
+  local before, kept = round.state.connections or {}, {}
+  for key, each in pairs(before) do
+    local caller = round.apps[each.app]
+    local is_obsolete = each.ended and not (caller and targets_in(round, caller, owner_of(each.target) or '')[each.target])
+    kept[key] = not (is_obsolete or each.app == app.name or each.allowed and (each.app == app.name .. '_' or owner_of(each.target) == app.name))
+      and each or nil
+  end
+  -- Beside an older host, nobody could allow them again.
+  for name, caller in pairs(capabilities.have_all(round.state.hosts, 'connections') and round.apps or {}) do
+    for target in pairs(name ~= app.name and not caller.removing and targets_in(round, caller, app.name) or {}) do
+      local key, decided = name .. ' ' .. target, decision(round, name, target)
+      if not decided or decided.allowed then
+        kept[key] = { app = name, target = target, allowed = false, ended = true, by = 'unknown', at = math.max(round.now, (decided or { at = 0 }).at + 1) }
+      end
+    end
   end
   round.state.connections = next(kept) and kept or nil
 end

@@ -275,6 +275,8 @@
 ---@field app string
 ---@field target string
 ---@field allowed boolean
+--- Nobody has revoked it, but its target was removed. Unlike a revocation, a deployment can open it again.
+---@field ended? true
 ---@field by string
 ---@field at number
 
