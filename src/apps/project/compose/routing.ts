@@ -20,9 +20,7 @@ export function routingOf(conversion: Conversion, overlay: Overlay, preferred: r
   const { services } = conversion;
   const httpOf = ({ process }: Service): number | undefined => overlay.valueOf(process, 'http')?.length;
   const named = services.filter(httpOf);
-  const open = services.filter(
-    (each) => httpOf(each) === undefined && !(overlay.valueOf(each.process, 'once') ?? isOneOff(each)),
-  );
+  const open = services.filter((each) => httpOf(each) === undefined && !isOneOff(each, overlay));
   const candidates = webCandidates(open);
   // A new service must not take the address from the one that has it.
   const serving = open.filter(

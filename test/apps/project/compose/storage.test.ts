@@ -152,6 +152,13 @@ describe('a bound path', () => {
     expect(notes).toContain('./src is sent with each release. What a writes there reaches no other container');
   });
 
+  it('is read-only in a service that the user has made a one-off', async () => {
+    write({ 'src/a.js': '' });
+    const volumes = 'volumes: ["./src:/src"]';
+    const { keys } = await convert(services({ a: volumes, b: `${volumes}, x-stellwerk: {once: true}` }));
+    expect([keys('a').writableMounts, keys('b').writableMounts ?? []]).toEqual([['/src'], []]);
+  });
+
   it('stays a volume when it gets content later', async () => {
     write({ 'config/app.ini': '' });
     expect((await storage('"./config:/c"')).volumes).toEqual({});

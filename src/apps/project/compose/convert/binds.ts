@@ -5,6 +5,7 @@ import { groupBy } from '../../../../base/group-by.ts';
 import { basename, join, relative, withSlashes } from '../../../../base/local-path.ts';
 import { isBelow, normalPath } from '../../../../config/paths.ts';
 import { ignoredPaths } from '../../git.ts';
+import type { Overlay } from '../overlay.ts';
 import {
   inspectPath,
   isDataFile,
@@ -27,6 +28,7 @@ export interface BindInput {
   /** The volumes that the app has from earlier deployments. */
   readonly existing: readonly string[];
   readonly volumes: Volumes;
+  readonly overlay: Overlay;
   /** Whether the user's settings put a volume at the mount point. */
   hasOwnVolume(use: MountUse): boolean;
 }
@@ -170,8 +172,10 @@ function addPrivateFile({ service, from }: MountUse, source: string, target: str
 }
 
 /** What a one-off writes would be lost at once. A database keeps running if the mounts of its config stay as they are. */
-function mayWrite({ service, target, readOnly }: MountUse): boolean {
-  return !readOnly && !isOneOff(service) && !service.model.read_only && !/^\/docker-entrypoint|\/etc\//.test(target);
+function mayWrite({ service, target, readOnly }: MountUse, overlay: Overlay): boolean {
+  return (
+    !readOnly && !isOneOff(service, overlay) && !service.model.read_only && !/^\/docker-entrypoint|\/etc\//.test(target)
+  );
 }
 
 function addContent(use: MountUse, { source, found, title, isOfProject }: Bound, input: BindInput): readonly string[] {
@@ -198,7 +202,7 @@ function addContent(use: MountUse, { source, found, title, isOfProject }: Bound,
     return [];
   }
   const isSeed = input.hasOwnVolume(use);
-  const isWritable = !isSeed && mayWrite(use);
+  const isWritable = !isSeed && mayWrite(use, input.overlay);
   const reason = isSeed ? 'the first content of the volume' : `sent with the release${isWritable ? '' : ', read-only'}`;
   service.set(['mounts', target], relative(input.folder, source) || '.', from, reason);
   if (isWritable) addPath(use, 'writable-mounts', 'the mount is not read-only');

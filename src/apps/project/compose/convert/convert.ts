@@ -52,7 +52,8 @@ function convertService(service: Service, { folder, overlay, routed }: ConvertIn
   convertLimits(service, overlay.valueOf(service.process, 'memory') !== null);
   convertLifetime(service);
   convertOrder(service);
-  if (!isOneOff(service)) service.set('keep-files', true, [], 'Docker keeps the written files of a container');
+  const isOnce = isOneOff(service, overlay);
+  if (!isOnce) service.set('keep-files', true, [], 'Docker keeps the written files of a container');
   // Images often cannot start in the strict mode, so a cluster without the image mode must refuse them.
   service.set('read-only', false, [], 'the image mode');
   const isOwnCode = hasHttp || (service.keys.build !== undefined && !isInternal(service.model));
@@ -64,7 +65,7 @@ function convertService(service: Service, { folder, overlay, routed }: ConvertIn
     isOwnCode ? `${named}, and those that no service names` : named,
   );
   service.set('http', hasHttp ? '/' : 'none', [], hasHttp ? 'the web service' : 'private');
-  if (overlay.valueOf(service.process, 'once') ?? isOneOff(service)) {
+  if (isOnce) {
     service.set('once', true, [], 'a service waits for its end');
     return;
   }

@@ -1,6 +1,7 @@
 // Converts the keys that say when a service is ready, and what it waits for.
 import { readHealthcheck } from '../../program/healthcheck.ts';
 import { durationMs } from '../load/units.ts';
+import type { Overlay } from '../overlay.ts';
 import type { Service } from './conversion.ts';
 import { isInternal, serverPort } from './known-images.ts';
 import { boundedDuration } from './limits.ts';
@@ -15,7 +16,9 @@ function dependants(service: Service): readonly Service[] {
   return service.conversion.services.filter(({ model }) => model.depends_on?.[service.name]);
 }
 
-export function isOneOff(service: Service): boolean {
+export function isOneOff(service: Service, overlay: Overlay): boolean {
+  const given = overlay.valueOf(service.process, 'once');
+  if (given !== null) return given;
   if ((service.model.deploy?.replicas ?? service.model.scale) === 0) return false;
   return (
     service.model.deploy?.mode?.endsWith('-job') === true ||

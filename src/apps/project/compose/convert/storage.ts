@@ -46,7 +46,7 @@ export function convertStorage(
   const binds = uses.filter(isBind);
   const given = services.flatMap(({ process }) => volumeNames(overlay.valueOf(process, 'volumes')));
   const unclaimed = existing.filter((name) => !volumes.has(name) && !given.includes(name));
-  return convertBinds(binds, { folder, existing: unclaimed, volumes, hasOwnVolume });
+  return convertBinds(binds, { folder, existing: unclaimed, volumes, overlay, hasOwnVolume });
 }
 
 /** A mount with its own content refers to no file of this machine. */
