@@ -36,6 +36,26 @@ export function privateAccess(
   };
 }
 
+/**
+ * Private files keep their modes in the volumes that follow the project. Call it before the volumes get their owner. Other
+ * first content stays as version 0.3.0 has packed it, because another image would restart the process.
+ */
+export function keepTrackedPrivate(input: ProgramDraft, ids: Ids): void {
+  const { declared, tree } = input;
+  const points = (declared.keys.trackedMounts ?? []).map((point) => toBytes(tree.resolve(point)));
+  if (points.length === 0) return;
+  const accessOf = privateAccess(input, ids);
+  for (const [path, item] of tree.items) {
+    if (item.kind !== 'file' || item.attributes !== undefined || typeof item.content !== 'string') continue;
+    const access = points.some((point) => isBelow(path, point)) ? accessOf(Buffer.from(item.content, 'latin1')) : null;
+    if (access !== null)
+      tree.items.set(path, {
+        ...item,
+        attributes: { uid: access.user, gid: access.group, mode: access.mode, mtime: 0 },
+      });
+  }
+}
+
 /** Private files keep their modes, and the program's user owns the mounts in `writable`. */
 export function ownMounts(input: ProgramDraft, ids: Ids, writable: readonly string[]): void {
   const { declared, tree } = input;

@@ -16,7 +16,7 @@ import { type Candidate, Settings } from '../settings.ts';
 import { pulledOf } from '../sources/tags.ts';
 import { adjustments, cpuShares, memoryOf } from './adjustments.ts';
 import { architectureOf } from './architecture.ts';
-import { ownMounts } from './bound-files.ts';
+import { keepTrackedPrivate, ownMounts } from './bound-files.ts';
 import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
@@ -181,6 +181,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
       place.workdir,
     );
   tree.makeFolder(place.workdir);
+  keepTrackedPrivate(input, user);
   const volumes = volumesOf(input, user, memory.limit);
   ownMounts(input, user, keys.writableMounts ?? []);
   const home = homeOf(input, environ, user, volumes);

@@ -30,3 +30,13 @@ it.skipIf(noGit)('a release never updates a tracked database, nor the files that
   const list = [...readTrackedList(Buffer.from(scan.read!(chunks)).toString())!];
   expect(list.filter(([, digest]) => digest !== leftAlone).map(([path]) => path)).toEqual(['1.sql']);
 });
+
+it.skipIf(noGit)('a private file keeps its mode in a volume that follows the project', async () => {
+  write({ 'db/key': 'x', 'db/1.sql': 'y' });
+  chmodSync(join(folder, 'db/key'), 0o600);
+  const { entries } = await imageWithTracked();
+  expect(['/db/key', '/db/1.sql'].map((path) => entries.find((each) => each.path === path))).toMatchObject([
+    { mode: 0o600, uid: 70, mtime: 0 },
+    { mode: 0o644, uid: 70, mtime: 0 },
+  ]);
+});
