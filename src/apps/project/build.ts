@@ -172,6 +172,10 @@ async function addPrograms(
   const taskInputs = [...jobInputs.map(([input]) => input), prepareInput, shellInput].flatMap((each) => each ?? []);
   const mounts = [...processInputs, ...taskInputs].flatMap((each) => volumeMounts(each, processInputs.includes(each)));
   const processes = processInputs.map((input) => [input, addProcess(input, mounts)] as const);
+  warnOfUnkeptFiles(
+    context,
+    processes.flatMap(([{ declared }, { keepsFiles }]) => (keepsFiles ? declared.name : [])),
+  );
   const jobs = jobInputs.map(([input, times]) => {
     const at = startTimesOf(input, times);
     return [input, { ...addJob(input, mounts), at }] as const;
@@ -196,6 +200,14 @@ async function addPrograms(
     },
     files: mainDraft.files,
   });
+}
+
+/** The scheduler keeps no written files while any host has an earlier version. */
+function warnOfUnkeptFiles({ earlierHosts = [], warn }: BuildContext, keeping: readonly string[]): void {
+  if (earlierHosts.length > 0 && keeping.length > 0)
+    warn(
+      `New instances of ${keeping.join(', ')} lose their written files at each restart until Stellwerk is upgraded on ${earlierHosts.join(', ')}.`,
+    );
 }
 
 /** A registry needs several round trips for each tag, so ask for the tags together. `sourceOf` keeps the results. */

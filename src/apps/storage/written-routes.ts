@@ -1,11 +1,12 @@
 // Looks at the files that the instances of an app have written outside their volumes, on request.
 
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Readable } from 'node:stream';
 import { errorText } from '../../base/error-text.ts';
 import { peerFailure } from '../../base/host-capabilities.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { canHoldOverlay } from '../../lithos/written/disk.ts';
 import { keptFoldersOf, leafOf, upperOf } from '../../lithos/written/places.ts';
 import { parseInstance, sandboxOf } from '../model/names.ts';
 import { type AppState, appsOf, containerName, specOf } from '../model/state.ts';
@@ -59,7 +60,7 @@ async function filesIn(folder: string): Promise<readonly WrittenFile[]> {
     });
 }
 
-type HostAnswer = Required<Pick<WrittenView, 'instances' | 'discarded'>>;
+type HostAnswer = Required<Pick<WrittenView, 'instances' | 'discarded'>> & Pick<WrittenView, 'cannotKeep'>;
 
 export function writtenRoutes({ cluster: peers, http, state, tree, sync }: StorageContext): readonly Route[] {
   const appNamed = (name: unknown): AppState | undefined => appsOf(state()).find((app) => app.name === name);
@@ -88,13 +89,18 @@ export function writtenRoutes({ cluster: peers, http, state, tree, sync }: Stora
     const present = containers.map(({ name, written }) =>
       written && serving.includes(name) ? dataIn(app, name, written.folder, written.isKept) : [],
     );
-    const root = withDiscarded ? writtenRootIn(sync) : null;
-    const former = (root === null ? [] : keptFoldersOf(root, sandboxOf(app.name)))
+    const root = writtenRootIn(sync);
+    const former = (root === null || !withDiscarded ? [] : keptFoldersOf(root, sandboxOf(app.name)))
       .map((folder) => ({ leaf: leafOf(basename(folder)) ?? '', folder: upperOf(folder) }))
       .filter(({ folder }) => !containers.some(({ written }) => written?.folder === folder))
       .slice(0, mostDiscarded)
       .map(async ({ leaf, folder }) => (await dataIn(app, leaf, folder, true)).map((each) => ({ ...each, folder })));
-    return { instances: (await Promise.all(present)).flat(), discarded: (await Promise.all(former)).flat() };
+    const [instances, discarded] = [(await Promise.all(present)).flat(), (await Promise.all(former)).flat()];
+    const shouldKeep = servingOf(app).some(
+      ([instance, { files }]) => files && containers.some(({ name }) => name === containerName(app.name, instance)),
+    );
+    const isInMemory = shouldKeep && root !== null && existsSync(root) && !canHoldOverlay(root);
+    return { instances, discarded, ...(isInMemory && { cannotKeep: [peers.self.hostname] }) };
   }
 
   async function ask(host: string, app: AppState, withDiscarded: boolean): Promise<HostAnswer | string> {
@@ -121,9 +127,11 @@ export function writtenRoutes({ cluster: peers, http, state, tree, sync }: Stora
       hosts.sort().map(async (host) => [host, await ask(host, app, withDiscarded)] as const),
     );
     const found = answers.flatMap(([, answer]) => (typeof answer === 'string' ? [] : answer));
+    const cannotKeep = found.flatMap((answer) => answer.cannotKeep ?? []);
     const view: WrittenView = {
       instances: found.flatMap(({ instances }) => instances),
       ...(withDiscarded && { discarded: found.flatMap(({ discarded }) => discarded) }),
+      ...(cannotKeep.length > 0 && { cannotKeep }),
       silent: Object.fromEntries(
         answers.flatMap(([host, answer]) => (typeof answer === 'string' ? [[host, answer]] : [])),
       ),

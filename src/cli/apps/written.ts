@@ -21,8 +21,15 @@ function keepingText(app: string, { name, folders }: WrittenData): string {
   return `To keep it, save it with "${save}", ${place}, and see "stellwerk volume import --help".`;
 }
 
-export function writtenNotes(app: string, { instances, discarded = [] }: WrittenView): readonly string[] {
+export function writtenNotes(
+  app: string,
+  { instances, discarded = [], cannotKeep = [] }: WrittenView,
+): readonly string[] {
   return [
+    ...cannotKeep.map(
+      (host) =>
+        `On ${host}, instances lose their written files at each start, although they should keep them. That needs ext4, XFS, btrfs or F2FS for /var/lib/stellwerk/written.`,
+    ),
     ...instances.flatMap((each) => [
       `${writtenText(each)}. It has no backup, and is lost when the instance ${each.isKept ? 'is replaced or moves' : 'starts again'}.`,
       `  ${keepingText(app, each)}`,

@@ -159,13 +159,18 @@ export function writtenFiles(options: WrittenOptions): WrittenFiles {
   }
 
   return {
-    admit({ written }) {
+    admit({ name, written }) {
       if (written === undefined) return [];
       const { root, stem, kept } = written;
       const folder = kept ?? `${stem}@run-${randomBytes(6).toString('hex')}`;
       try {
         mkdirSync(root, { recursive: true, mode: 0o700 });
-        if (!canHoldOverlay(root) || (kept === undefined && isShort(roomOf(root)))) return [];
+        if (!canHoldOverlay(root)) {
+          if (kept !== undefined)
+            warn(`${name}: keep-files has no effect on the file system of ${root}; the container writes to memory`);
+          return [];
+        }
+        if (kept === undefined && isShort(roomOf(root))) return [];
         mkdirSync(folder, { recursive: true, mode: 0o700 });
       } catch (error) {
         // Without the files that it has kept, the program would look as if it had lost its data.

@@ -37,6 +37,15 @@ describe('an image in the image mode', () => {
     expect(bytes).toBeLessThan(2_500);
   });
 
+  it('warns that keep-files has no effect beside a host of version 0.3.0', async () => {
+    const warnings = async (manifest: string, earlierHosts: readonly string[]) =>
+      (await built(manifest, {}, { earlierHosts })).warnings.filter((text) => text.includes('written files'));
+    expect(await warnings('keep-files: true', ['web2'])).toEqual([
+      'New instances of web lose their written files at each restart until Stellwerk is upgraded on web2.',
+    ]);
+    expect([await warnings('keep-files: true', []), await warnings('', ['web2'])]).toEqual([[], []]);
+  });
+
   it('is closed to the users of the host, and leaves /config to its program', async () => {
     const { at, web } = await built();
     expect(at('/')).toMatchObject({ mode: 0o700, uid: 0 });

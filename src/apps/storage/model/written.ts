@@ -9,6 +9,8 @@ export interface WrittenView {
   readonly instances: readonly WrittenData[];
   /** With `?discarded`: what former instances have left on their hosts. `folder` is on the host. */
   readonly discarded?: readonly (WrittenData & { readonly folder: string })[];
+  /** The hosts whose file system cannot hold the files that their instances should keep. */
+  readonly cannotKeep?: readonly string[];
   /** Why the instances of a host are not listed, by its name. */
   readonly silent: Readonly<Record<string, string>>;
 }
