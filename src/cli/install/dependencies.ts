@@ -1,4 +1,5 @@
 // The packages of the distribution that a host needs beside Stellwerk.
+import { adviceText, command } from '../../base/advice.ts';
 import type { Facts, PackageFormat } from './facts.ts';
 
 export interface Dependency {
@@ -33,6 +34,13 @@ const entries: readonly Entry[] = [
 ];
 
 export const dependencyPrograms: readonly string[] = entries.map(({ program }) => program);
+
+/** The command that installs the package of a program. Null: the host has it, or has no known package manager. */
+export function installCommand({ format, programs }: Facts, program: string): string | null {
+  const found = entries.find((each) => each.program === program);
+  if (format === null || found === undefined || programs.includes(program)) return null;
+  return adviceText(format === 'deb' ? command('apt-get', 'install', found.deb) : command('dnf', 'install', found.rpm));
+}
 
 /** `router` is the option of the command, if it was given. */
 export function missingDependencies(facts: Facts, router: boolean | undefined): readonly Dependency[] {

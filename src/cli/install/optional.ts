@@ -1,18 +1,26 @@
 // Lists the features that upgraded hosts have not enabled. Their `doctor` decides, so both commands give the same advice.
 import { groupBy } from '../../base/group-by.ts';
 import type { Finding } from '../host/doctor/finding.ts';
+import { installCommand } from './dependencies.ts';
 import type { Host } from './login.ts';
 
 export async function optionalLines(hosts: readonly Host[]): Promise<readonly string[]> {
-  const ask = async ({ hostname, shell }: Host): Promise<readonly [string, readonly Finding[]]> => [
-    hostname,
+  const ask = async (host: Host): Promise<readonly [string, readonly Finding[]]> => [
+    host.hostname,
     // Version 0.3.0 lacks the option, and the upgrade is complete without the answer.
-    await shell
+    await host.shell
       .must('exec 2> /dev/null; stellwerk doctor --optional --json')
-      .then(JSON.parse)
+      .then((text) => [...JSON.parse(text), ...dnsFindings(host)])
       .catch(() => []),
   ];
   return notEnabledLines(new Map(await Promise.all(hosts.map(ask))));
+}
+
+/** An upgrade installs no further packages, and a host without dnsmasq reports no problem. */
+function dnsFindings(host: Host): readonly Finding[] {
+  const fix = installCommand(host, 'dnsmasq');
+  const detail = 'dnsmasq is not installed, so programs that ask only DNS, such as nginx, do not find other processes';
+  return fix === null ? [] : [{ feature: 'dns', available: false, detail, fix }];
 }
 
 /** `findings` is by host. */

@@ -2,7 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { switchedOff } from '../../../src/cli/host/doctor/optional.ts';
-import { notEnabledLines } from '../../../src/cli/install/optional.ts';
+import type { Host } from '../../../src/cli/install/login.ts';
+import { notEnabledLines, optionalLines } from '../../../src/cli/install/optional.ts';
 import { scratchFolder } from '../../support/scratch.ts';
 
 function findingsFor(choices: object, sandbox: string) {
@@ -41,4 +42,16 @@ it('upgrade names each command once, with its hosts', () => {
     '    fix: install',
   ]);
   expect(notEnabledLines(new Map([['web4', []]]))).toEqual([]);
+});
+
+it('upgrade names a missing dnsmasq with the command of each host, unless the version has no use for it', async () => {
+  const host = (hostname: string, format: string, programs: readonly string[], answer = '[]') =>
+    ({ hostname, format, programs, shell: { must: async () => answer } }) as unknown as Host;
+  const hosts = [host('a', 'deb', []), host('b', 'rpm', []), host('c', 'deb', ['dnsmasq']), host('old', 'deb', [], '')];
+  expect((await optionalLines(hosts)).slice(1)).toEqual([
+    expect.stringContaining('dns on a: dnsmasq is not installed'),
+    '    fix: apt-get install dnsmasq-base',
+    expect.stringContaining('dns on b: '),
+    '    fix: dnf install dnsmasq',
+  ]);
 });
