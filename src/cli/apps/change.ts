@@ -6,7 +6,7 @@ import { mayRun } from '../../apps/model/sighting.ts';
 import { placesOf } from '../../apps/storage/model/writers.ts';
 import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
-import { canAsk, confirm } from '../../terminal/ask.ts';
+import { canAsk } from '../../terminal/ask.ts';
 import { plainText } from '../../terminal/plain.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
@@ -15,8 +15,8 @@ import { confirmLoss, listedVolumes, removalLoss } from './data-loss.ts';
 import { KillWatch } from './kill-watch.ts';
 import { knownState } from './lost-volumes.ts';
 import { appNamed, appsView, appView, overviewOf, sendAction, usageOf } from './requests.ts';
+import { confirmRestart } from './restart-losses.ts';
 import { placeText, shortfallLines } from './status-text.ts';
-import { lossWarnings, writtenOf } from './written.ts';
 
 export async function scale(
   session: Session,
@@ -56,10 +56,12 @@ export async function restart(
   const app = before.name;
   if (processes.length === 0) throw new Error(`${app} has no processes`);
   const old = processes.flatMap(({ instances }) => instances);
-  const { instances } = await writtenOf(session.cluster, app);
-  const lost = instances.filter((each) => each.process === (name ?? each.process) && (fresh || !each.isKept));
-  process.stderr.write(plainText(lossWarnings(app, lost, 'The restart').map((text) => `warning: ${text}`)));
-  if (lost.length > 0 && !yes && canAsk()) await confirm('Restart anyway?');
+  await confirmRestart(
+    session.cluster,
+    app,
+    (each) => each.process === (name ?? each.process) && (fresh || !each.isKept),
+    yes,
+  );
   const { revision } = await sendAction(session.cluster, app, {
     action: 'restart',
     ...(name === undefined ? {} : { process: name }),

@@ -1,15 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RestartBegun } from '../../../agent/containers/restart-routes.ts';
-import { isMeant, parseLogName } from '../../../agent/logs/name.ts';
+import { appInstanceOf, isMeant, parseLogName } from '../../../agent/logs/name.ts';
+import { appOfSandbox } from '../../../apps/model/names.ts';
+import type { WrittenData } from '../../../apps/storage/model/written.ts';
 import { type AgentClient, errorOf } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { overviewOf } from '../../apps/requests.ts';
+import { confirmRestart } from '../../apps/restart-losses.ts';
 import type { Session } from '../../remote/session.ts';
 import { restartProgress, type Seen, type Watched, wasKilled } from './restart-progress.ts';
 
 export interface RestartOptions {
   readonly host?: string;
   readonly allAtOnce: boolean;
+  readonly yes: boolean;
 }
 
 interface Target {
@@ -46,6 +50,9 @@ export async function restart(
   const targets = found
     .filter(({ reachable }) => reachable)
     .sort((a, b) => a.each.process.localeCompare(b.each.process) || a.each.instance - b.each.instance);
+  const app = appOfSandbox(pattern.sandbox);
+  const isLost = (written: WrittenData): boolean => !written.isKept && targets.some((each) => isOf(each, written));
+  if (app !== null) await confirmRestart(client, app, isLost, options.yes);
   const silent = found.filter(({ reachable }) => !reachable);
   for (const target of silent) say(target, 'not restarted: its host does not answer');
 
@@ -53,6 +60,11 @@ export async function restart(
     ? await Promise.all(targets.map((target) => restartOne(client, target)))
     : await inTurn(client, targets);
   return silent.length === 0 && restarted.every(Boolean) ? exits.fine : exits.notFine;
+}
+
+function isOf({ name, host }: Target, written: WrittenData): boolean {
+  const own = appInstanceOf(name);
+  return own !== null && host === written.host && `${own.process}.${own.instance}` === written.name;
 }
 
 /** Stops at the first that does not come back, so that the others keep the service available. */

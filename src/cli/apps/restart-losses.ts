@@ -1,0 +1,17 @@
+import type { WrittenData } from '../../apps/storage/model/written.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { canAsk, confirm } from '../../terminal/ask.ts';
+import { plainText } from '../../terminal/plain.ts';
+import { lossWarnings, writtenOf } from './written.ts';
+
+/** Warns of the data that a restart discards. Rejects if the user then declines. */
+export async function confirmRestart(
+  cluster: Pick<Cluster, 'get'>,
+  app: string,
+  isLost: (written: WrittenData) => boolean,
+  yes: boolean,
+): Promise<void> {
+  const lost = (await writtenOf(cluster, app)).instances.filter(isLost);
+  process.stderr.write(plainText(lossWarnings(app, lost, 'The restart').map((text) => `warning: ${text}`)));
+  if (lost.length > 0 && !yes && canAsk()) await confirm('Restart anyway?');
+}
