@@ -3,9 +3,11 @@ import type { Tree } from './tree.ts';
 
 export const maxFileBytes = 4 * 1024 * 1024;
 
-/** The largest real projects have a few thousand values. */
+/** The largest real projects have a few thousand. */
+export const maxValues = 200_000;
+
 const limits = {
-  values: { most: 200_000, counts: 'values with its aliases, includes and extends' },
+  values: { most: maxValues, counts: 'values with its aliases, includes and extends' },
   characters: { most: 16_000_000, counts: 'characters with its aliases, includes and variables' },
   includes: { most: 500, counts: 'includes' },
 } as const;

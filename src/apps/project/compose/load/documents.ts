@@ -1,9 +1,10 @@
 import { type Alias, type Document, isAlias, isMap, isScalar, isSeq, type Node, visit, type YAMLMap } from 'yaml';
 import { decodeYaml } from '../../../../config/yaml-bytes.ts';
 import { maxNesting, tooDeepText } from '../../../../config/yaml-document.ts';
+import { maxValues } from './budget.ts';
 import type { Report } from './report.ts';
 import { plainScalar } from './scalars.ts';
-import { parseSyntax, type Syntax } from './syntax.ts';
+import { excessAt, parseSyntax, type Syntax } from './syntax.ts';
 import { itemsOf, list, type Mapping, mapping, type Origin, type Scalar, scalar, type Tree } from './tree.ts';
 
 /** Reads the YAML documents of a Compose file, with aliases and merge keys resolved. Returns null if it is unreadable. */
@@ -12,6 +13,9 @@ export function readDocuments(file: string, bytes: Uint8Array, report: Report): 
   if (typeof text !== 'string') {
     return report.problem({ origin: { file, key: '', ...text.position } }, text.message) ?? null;
   }
+  const excess = excessAt(text, maxValues);
+  if (excess !== null && !report.affords({ origin: { file, key: '', ...excess } }, { values: maxValues + 1 }))
+    return null;
   const syntax = parseSyntax(text);
   if (syntax.error !== null) {
     const origin = { file, key: '', ...syntax.positionAt(syntax.error.offset) };

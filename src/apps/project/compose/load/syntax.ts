@@ -1,4 +1,4 @@
-import { Composer, type Document, LineCounter, visit, type YAMLError } from 'yaml';
+import { Composer, CST, type Document, Lexer, LineCounter, visit, type YAMLError } from 'yaml';
 import type { Position } from '../../../../config/problem.ts';
 import { maxNesting, parseTokens } from '../../../../config/yaml-document.ts';
 import { wrongSpace } from '../../../../config/yaml-source.ts';
@@ -11,6 +11,14 @@ export interface Syntax {
 
 /** Each repair parses the file again. */
 const maxRepairs = 100;
+const valueStarts: ReadonlySet<CST.TokenType> = new Set([
+  'scalar',
+  'single-quoted-scalar',
+  'double-quoted-scalar',
+  'alias',
+  'flow-map-start',
+  'flow-seq-start',
+]);
 const quoted = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'`;
 
 /**
@@ -47,6 +55,29 @@ export function parseSyntax(original: string): Syntax {
       },
     };
   }
+}
+
+/**
+ * Returns where a text has certainly more than `most` values, or null. It stops there, and only splits the text, whereas
+ * parsing a large file takes many seconds.
+ */
+export function excessAt(text: string, most: number): Position | null {
+  if (text.length <= 2 * most) return null;
+  let [offset, values, items, isContent] = [0, 0, 0, false];
+  for (const lexeme of new Lexer().lex(text)) {
+    // The content of a plain or block scalar follows its mark, and could look like any token.
+    const type: CST.TokenType | null = isContent ? null : CST.tokenType(lexeme);
+    isContent = type === 'scalar';
+    if (type !== null && valueStarts.has(type)) values++;
+    // An item may be empty, or be a value that is counted too.
+    if (type === 'seq-item-ind') items++;
+    if (Math.max(values, items) > most) {
+      const lines = text.slice(0, offset).split('\n');
+      return { line: lines.length, column: (lines.at(-1)?.length ?? 0) + 1 };
+    }
+    if (type !== 'scalar' && type !== 'doc-mode' && type !== 'flow-error-end') offset += lexeme.length;
+  }
+  return null;
 }
 
 function matters({ message }: YAMLError): boolean {

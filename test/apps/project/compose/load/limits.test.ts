@@ -67,6 +67,13 @@ describe('a project that multiplies itself', () => {
     expect(problemsOf(content)).toEqual([expect.stringMatching(problem)]);
   });
 
+  it('is refused before a file with too many values is parsed', () => {
+    // The parser would report the missing bracket.
+    expect(problemsOf({ 'compose.yaml': `${web}x-a: [${'a,'.repeat(200_000)}` })).toEqual([
+      expect.stringMatching(/^compose\.yaml:2:\d+: .*at most 200000 values/),
+    ]);
+  });
+
   it('gets a problem for a file without an end', () => {
     expect(problemsOf({ 'compose.yaml': web }, { envFiles: ['/dev/zero'] })).toEqual([
       expect.stringContaining('is too large; expected at most 4194304 bytes'),
