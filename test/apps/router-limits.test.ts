@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { routerFullFindings } from '../../src/agent/problems/connections.ts';
@@ -6,6 +6,7 @@ import { openFiles, routerLimits } from '../../src/apps/router/capacity.ts';
 import { workerWatch } from '../../src/apps/router/lost-workers.ts';
 import { featureReader, nginxProblem } from '../../src/apps/router/nginx.ts';
 import { holdersIn } from '../../src/apps/router/overload.ts';
+import { compileTemplates } from '../../src/verwalter/render/handlebars.ts';
 import { scratchFolder } from '../support/scratch.ts';
 
 const limitsOf = (processors: number, gib: number, doors = 1, sourcePorts = 28_232) =>
@@ -85,6 +86,25 @@ it.each([
   const program = join(folder.dir, 'nginx');
   writeFileSync(program, `#!/bin/sh\necho 'nginx version: nginx/${version}' >&2\n`, { mode: 0o755 });
   expect(featureReader(program)().keeps_by_default).toBe(keeps);
+});
+
+it.each([
+  [{}, []],
+  [{ keeps_by_default: true }, ['keepalive 0;']],
+])('keeps connections to one upstream of a door only, with the features %j', (features, ofOthers) => {
+  const read = (name: string) =>
+    readFileSync(join(import.meta.dirname, '../../templates/stellwerk/router', name), 'utf8');
+  const names = ['upstreams.hbs', 'door.hbs', 'unkept.hbs'];
+  const templates = compileTemplates(Object.fromEntries(names.map((name) => [name, read(name)])));
+  const text = templates.render('upstreams.hbs', {
+    door: 20_000,
+    machine: { router: { ...features, addresses: {}, limits: {} } },
+  });
+  const upstreams = [...text.matchAll(/upstream (\w+)-20000 \{([^}]*)\}/g)];
+  expect(upstreams.map(([, name, body = '']) => [name, body.match(/keepalive \d+;/g) ?? []])).toEqual([
+    ['kept', ['keepalive 128;']],
+    ...['fresh', 'stream', 'tries', 'reserve'].map((name) => [name, ofOthers]),
+  ]);
 });
 
 it('blames the app that has the connections, and not the one that is refused', () => {

@@ -114,7 +114,11 @@ describe('a restart of instances that keep their files', { timeout: 60_000 }, ()
   });
 
   it('replaces them while a host has an older version, whose leader would drop the key', async () => {
-    const { instances } = await shopOf([ownLevel, ownLevel - 1]);
+    const { shop, instances } = await shopOf([ownLevel, ownLevel - 1]);
+    const before = Object.keys(instances());
+    await shop.press('restart');
+    await shop.settle();
+    expect(Object.keys(instances()).filter((name) => before.includes(name))).toEqual([]);
     expect(Object.values(instances()).map(({ files }) => files)).toEqual([undefined, undefined, undefined]);
   });
 });

@@ -301,3 +301,14 @@ describe('reports of the hosts', () => {
     ]);
   });
 });
+
+it('a name server that does not run is a warning about its app', () => {
+  const nameServerFailures = { 'app@shop': 'dnsmasq has ended' };
+  const tree = { kind: 'answers', version: '0.2.0', containers: [], problems: [], nameServerFailures } as const;
+  expect(nodeFindings({ ...node, tree })).toMatchObject([
+    {
+      ...{ kind: 'name-server-down', severity: 'warning', sandbox: 'app@shop' },
+      message: 'The names of shop are only in /etc/hosts, and not in DNS: dnsmasq has ended',
+    },
+  ]);
+});

@@ -262,7 +262,7 @@ async function deployProject(
 }
 
 /** Notes the moved tags that the user has asked for, and returns a warning for each other one. */
-function tagDoubts(
+export function tagDoubts(
   { report }: Session,
   { project, pull }: BuildContext,
   release: Release,
