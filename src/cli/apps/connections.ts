@@ -4,11 +4,13 @@ import { type ConnectionsView, connectionsPath, targetAppOf } from '../../apps/m
 import { withNotes } from '../../base/command-notes.ts';
 import { offered } from '../../client/capabilities.ts';
 import { exits } from '../../client/exits.ts';
+import { suggestion } from '../../config/suggest.ts';
 import { aligned } from '../../terminal/table.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { exitStatus } from './commands.ts';
-import { sendAction } from './requests.ts';
+import { allApps, sendAction } from './requests.ts';
+import { warn } from './volume/requests.ts';
 
 export function connectionsCommand(): Command {
   const listing = withRemoteOptions(
@@ -67,13 +69,43 @@ async function list(session: Session, only: string | undefined): Promise<number>
   return exits.fine;
 }
 
+interface KnownApp {
+  readonly name: string;
+  readonly release: number | null;
+  readonly processes: readonly { readonly name: string }[];
+}
+
+/**
+ * Throws for a process that a serving app lacks. An unknown app is only a warning, which is returned: it may need the
+ * permission for its first deployment, or be hidden from this person.
+ */
+export function checkNames(apps: readonly KnownApp[], app: string, target: string): readonly string[] {
+  const owner = apps.find(({ name }) => name === targetAppOf(target));
+  if (owner !== undefined && owner.release !== null) {
+    const [process, known] = [target.slice(owner.name.length + 1), owner.processes.map(({ name }) => name)];
+    if (!known.includes(process))
+      throw new Error(
+        `${owner.name} has no process "${process}"${suggestion(process, known)}\nIt has: ${known.join(', ') || 'none'}`,
+      );
+  }
+  const names = apps.map(({ name }) => name);
+  return [app.replace(/_$/, ''), targetAppOf(target)].flatMap((name) =>
+    name === null || names.includes(name)
+      ? []
+      : `"${name}" is not among the apps that you see (${names.join(', ') || 'none'})${suggestion(name, names)}`,
+  );
+}
+
 async function decide(session: Session, app: string, target: string, allowed: boolean): Promise<number> {
   const known = await connectionsOf(session);
   // A mistyped name would leave the connection open.
   const isMeant = (name: string): boolean => name === app || (app.endsWith('_') && name.startsWith(app));
-  if (!allowed && !known.some((each) => isMeant(each.app) && each.target === target))
+  const isKnown = known.some((each) => isMeant(each.app) && each.target === target);
+  if (!allowed && !isKnown)
     throw new Error(`${app} has no connection to ${target}. To list them:  stellwerk connections`);
+  const warnings = isKnown ? [] : checkNames(await allApps(session.cluster), app, target);
   await sendAction(session.cluster, targetAppOf(target) ?? 'hosts', { action: 'connection', app, target, allowed });
+  for (const text of warnings) warn(text);
   session.print(
     { app, target, allowed },
     allowed
