@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { Duplex } from 'node:stream';
 import { UsageError } from './exits.ts';
 
@@ -18,6 +18,16 @@ export function sshDestination(target: string): readonly string[] {
     port,
   } = /^ssh:\/\/(?<user>\w[^@]*@)?\[(?<ip>[\da-f:.]+)\](?::(?<port>\d+))?\/?$/i.exec(target)?.groups ?? {};
   return ip === undefined ? [target] : [...(port === undefined ? [] : ['-p', port]), `${user}${ip}`];
+}
+
+/** What ssh would use for the target, according to its configuration. Empty if ssh fails. */
+export function sshSettings(target: string, env = process.env): string {
+  return spawnSync('ssh', ['-G', ...sshDestination(target)], { env, encoding: 'utf8' }).stdout ?? '';
+}
+
+/** Reads the result of `sshSettings`, whose keys are in lower case. */
+export function settingValues(settings: string, key: string): readonly string[] {
+  return [...settings.matchAll(new RegExp(`^${key} (.*)$`, 'gm'))].map(([, value = '']) => value);
 }
 
 /** Runs `stellwerk receive` on the host. Returns its standard input and output; destroying the stream ends ssh. */

@@ -132,6 +132,9 @@ export interface StreamClient {
   leave(): void;
 }
 
+/** The code with which a stream is refused. RFC 6455, section 7.4 */
+export const policyViolation = 1008;
+
 /** For streams with their own protocol. */
 export interface StreamSocket {
   /** The negotiated subprotocol; null: none. */

@@ -5,7 +5,7 @@ import { newestOnly } from '../../http/answers/newest-only.ts';
 import { subjectOf } from '../../http/answers/streams.ts';
 import { openPeerSocket, type PeerSocketOptions } from '../../http/peers/peer-socket.ts';
 import type { PeerOutlet, PeerStream } from '../../http/peers/peer-streams.ts';
-import type { Stream, StreamClient } from '../../http/route.ts';
+import { policyViolation, type Stream, type StreamClient } from '../../http/route.ts';
 import { relayedStreams, relayPrefix } from './paths.ts';
 import { type Hosts, targetOf } from './target.ts';
 
@@ -13,7 +13,7 @@ const peerPath = '/v1/peer/page_stream';
 const maxMessageBytes = 16 * 1024 * 1024;
 const backlogLimitBytes = 2 * 1024 * 1024;
 /** RFC 6455, section 7.4 */
-const [policyViolation, badGateway] = [1008, 1011];
+const badGateway = 1011;
 
 /** The side of the host at which the browser has logged in. */
 export function relayStream(hosts: Hosts, link: Pick<PeerSocketOptions, 'keys' | 'connector'>): Stream {

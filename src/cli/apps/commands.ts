@@ -15,8 +15,9 @@ import { topLines } from './status-text.ts';
 import { detailLines, detailSeconds } from './top-details.ts';
 import type { RollbackOptions } from './volume/rollback.ts';
 
-function forApp(name: string, description: string): Command {
-  return withStage(new Command(`stellwerk ${name}`))
+/** A subcommand has no prefix. */
+export function forApp(name: string, description: string, prefix = 'stellwerk '): Command {
+  return withStage(new Command(prefix + name))
     .description(description)
     .argument('[app]', 'name of the app (default: that of the project folder)');
 }

@@ -3,15 +3,11 @@ import { withNotes } from '../../base/command-notes.ts';
 import { exits } from '../../client/exits.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster } from '../remote/session.ts';
-import { exitStatus } from './commands.ts';
+import { exitStatus, forApp } from './commands.ts';
 import { sendAction } from './requests.ts';
-import { withStage } from './stage-option.ts';
 
 function subcommand(name: string, description: string): Command {
-  const command = withStage(new Command(name))
-    .description(description)
-    .argument('[app]', 'name of the app (default: that of the project folder)');
-  return withNotes(withRemoteOptions(command), { exitStatus: exitStatus('done') });
+  return withNotes(withRemoteOptions(forApp(name, description, '')), { exitStatus: exitStatus('done') });
 }
 
 export function appsCommand(): Command {

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { readTextFile } from '../../base/text-file.ts';
-import { sshDestination, sshOptions } from '../../client/ssh.ts';
+import { settingValues, sshDestination, sshOptions, sshSettings } from '../../client/ssh.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import { parseSigningKey } from '../../ssh/signing-key.ts';
 import { inTemporaryFolder, type KeySource } from './openssh.ts';
@@ -18,7 +18,7 @@ const probeMs = 60_000;
  * names none and ssh has several keys, a second login shows which of them the host accepts.
  */
 export function loginKeys(target: string, expected: string | undefined, env: NodeJS.ProcessEnv): readonly LoginKey[] {
-  const { files, agent } = settingsOf(output('ssh', ['-G', ...sshDestination(target)], env), sshHome(), env);
+  const { files, agent } = settingsOf(sshSettings(target, env), sshHome(), env);
   // Keys of the agent come first, because they need no passphrase.
   const known = [...agentKeys({ ...env, SSH_AUTH_SOCK: agent }), ...files.flatMap((file) => keyOfFile(file, env))];
   const withPrint = (wanted: string | undefined) =>
@@ -37,7 +37,7 @@ export function settingsOf(
   env: NodeJS.ProcessEnv,
 ): { readonly files: readonly string[]; readonly agent: string | undefined } {
   const values = (key: string): readonly string[] =>
-    [...text.matchAll(new RegExp(`^${key} (.*)$`, 'gm'))].map(([, value = '']) =>
+    settingValues(text, key).map((value) =>
       value.replace(/^(?:~|%d)(?=[/\\])/, () => home).replace(/\$\{(\w+)\}/g, (_, name: string) => env[name] ?? ''),
     );
   const [named = 'SSH_AUTH_SOCK'] = values('identityagent');

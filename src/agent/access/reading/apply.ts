@@ -2,7 +2,15 @@
 import { stagePattern } from '../../../http/access/covered-roles.ts';
 import { type Grant, mayAct, maySee, sightRefusal } from '../../../http/access/rights.ts';
 import { subjectOf } from '../../../http/answers/streams.ts';
-import { type HttpReply, type HttpRequest, json, problem, type Route, type Stream } from '../../../http/route.ts';
+import {
+  type HttpReply,
+  type HttpRequest,
+  json,
+  policyViolation,
+  problem,
+  type Route,
+  type Stream,
+} from '../../../http/route.ts';
 import { router } from '../../../http/router.ts';
 import { relayPrefix } from '../../host-pages/paths.ts';
 import { hideValues, type Reader } from './hide-values.ts';
@@ -12,8 +20,6 @@ import { type Disclosure, disclosures } from './table.ts';
 export type AppNames = () => readonly string[];
 
 const needsAll = 'this may contain values of apps, and needs the right to act on all of them';
-/** RFC 6455, section 7.4 */
-const policyViolation = 1008;
 
 const declared = router(
   [...disclosures.keys()]

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { homedir } from 'node:os';
 import { joinAddr } from '../../../base/address.ts';
-import { sshDestination } from '../../../client/ssh.ts';
+import { settingValues, sshSettings } from '../../../client/ssh.ts';
 
 export interface PinnedHost {
   readonly target: string;
@@ -19,8 +19,8 @@ function output(program: string, ...words: readonly string[]): string {
 
 /** It takes the keys that the user has accepted, because a scan would trust the network. `user` replaces that of the target. */
 export function pinnedHost(target: string, user: string | null): PinnedHost {
-  const settings = output('ssh', '-G', ...sshDestination(target));
-  const setting = (key: string): string | undefined => new RegExp(`^${key} (.*?)\\r?$`, 'm').exec(settings)?.[1];
+  const settings = sshSettings(target);
+  const setting = (key: string): string | undefined => settingValues(settings, key)[0];
   const [host = '', port = '22'] = [setting('hostname'), setting('port')];
   const name = port === '22' ? host : `[${host}]:${port}`;
   const files = ['userknownhostsfile', 'globalknownhostsfile'].flatMap((key) => setting(key)?.split(' ') ?? []);

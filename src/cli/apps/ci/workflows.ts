@@ -1,5 +1,7 @@
 // The workflows that `stellwerk ci` writes, and what the user must enter at the forge.
+
 import { stringify } from 'yaml';
+import { quoted } from '../../install/shell.ts';
 
 export type Forge = 'github' | 'gitlab';
 
@@ -20,10 +22,6 @@ export interface Pipeline {
 export type KeyFiles = Readonly<Record<'production' | 'previews', string>>;
 
 const previewLifetime = '7d';
-
-function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}
 
 /** A repository may have several apps. */
 function secretNames(app: string): Readonly<Record<keyof KeyFiles | 'values', string>> {

@@ -6,6 +6,7 @@ import { errorText } from '../../../base/error-text.ts';
 import { lackIn } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
+import { policyViolation } from '../../../http/route.ts';
 
 export interface FollowOptions {
   readonly cluster: Cluster;
@@ -19,8 +20,6 @@ export interface FollowOptions {
 const againMs = 1_000;
 /** The agent sends something every 3 s. */
 const silentMs = 15_000;
-/** RFC 6455, section 7.4 */
-const policyViolation = 1008;
 
 /**
  * Follows the logs until the process ends. Connects again if the agent restarts. Rejects if the first connection fails or
