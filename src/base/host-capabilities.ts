@@ -43,6 +43,7 @@ export const capabilities = {
   disk: { level: 3, what: 'the report of its disk' },
   distrust: { level: 3, what: 'the distrust of stolen keys' },
   'kept-files': { level: 3, what: 'written files on the disk' },
+  'key-changes': { level: 3, what: 'the replacement of keys' },
   'lasting-hostnames': { level: 3, what: 'host names that outlast a release' },
   'limited-people': { level: 3, what: 'the expiry and the limited view of a person' },
   locks: { level: 3, what: 'locks for deployments' },

@@ -110,11 +110,16 @@ export function generateKey(): PrivateKey & { readonly line: string } {
   return { publicKey, seed, comment: '', line: `${publicKeyLine(publicKey)}\n` };
 }
 
-/** Of the first key in the text. `file` is for the error message. */
-export function publicLineOf(privateText: string, file: string): string {
+/** At least one. `file` is for the error message. */
+export function keysOfText(privateText: string, file: string): readonly PrivateKey[] {
   const parsed = parsePrivateKeys(privateText);
   if ('problem' in parsed) throw new Error(`${file}: ${parsed.problem}`);
-  return publicKeyLine(parsed.keys[0]!.publicKey);
+  return parsed.keys;
+}
+
+/** Of the first key in the text. */
+export function publicLineOf(privateText: string, file: string): string {
+  return publicKeyLine(keysOfText(privateText, file)[0]!.publicKey);
 }
 
 /** PROTOCOL.key of OpenSSH, without a passphrase. A host need not have ssh-keygen. */

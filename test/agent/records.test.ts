@@ -111,6 +111,22 @@ describe('shared records', () => {
     await untilPasses(() => expect(all[1]?.all('people').size).toBe(300));
   });
 
+  test('a new form of the values reaches all hosts, and loses against a change made meanwhile', async () => {
+    const { all, away } = nodes(3);
+    await all[0]?.set({ 'people/anna': 'a', 'people/ben': 'b', 'people/carl': null });
+    await untilPasses(() => expect(Date.now()).toBeGreaterThan(Number(all[0]?.version('people')) + 1));
+    let concurrent: Promise<unknown> | undefined;
+    await all[0]?.rewrite((_key, value) => {
+      concurrent ??= all[1]?.setWithoutMajority({ 'people/ben': 'changed' });
+      return String(value).toUpperCase();
+    });
+    await concurrent;
+    for (const node of all) expect(Object.fromEntries(node.all('people'))).toEqual({ anna: 'A', ben: 'changed' });
+    away.add(2);
+    await expect(all[0]?.rewrite(() => 'x')).rejects.toThrow('do not reach h2');
+    expect(all[0]?.get('people/anna')).toBe('A');
+  });
+
   test('a later change wins even if the clock was set back', () => {
     const first = newRecord([key], new Map(), 'people/anna', 1, 2000);
     const second = newRecord([key], new Map([[first.key, first]]), 'people/anna', 2, 1000);

@@ -4,7 +4,7 @@ import { allOf, programLine } from '../../src/cli/program/command-lines.ts';
 /** Commands that take no cluster, with all their subcommands. Every other command must behave as a remote command. */
 const localCommands = [
   ...['setup', 'doctor', 'backup', 'restore', 'agent', 'cantal-agent', 'receive', 'quickstart', 'completion'],
-  ...['pool', 'upgrade', 'hosts reboot'],
+  ...['pool', 'upgrade', 'hosts reboot', 'keys replace'],
   ...['init', 'vagga', 'lithos', 'sync check', 'sync place', 'cantal once', 'cantal values', 'cantal graphite-bridge'],
   ...['backups recover', 'backups expire', 'backups export-image'],
   ...['check', 'defaults', 'schedule', 'render', 'replay', 'simulate'].map((name) => `verwalter ${name}`),

@@ -21,7 +21,8 @@ export const blockTimeoutMs = 240_000;
 
 export function blocksOf(file: string): readonly Block[] {
   const page = readFileSync(join(repository, file), 'utf8');
-  const pattern = /^```sh run ([\w ]+?)(?: if (\w+))?(?: > (\w+))?(?: < (\w+))?( until| partly)?\n([\s\S]*?)^```$/gm;
+  const pattern =
+    /^ *```sh run ([\w ]+?)(?: if (\w+))?(?: > (\w+))?(?: < (\w+))?( until| partly)?\n([\s\S]*?)^ *```$/gm;
   return [...page.matchAll(pattern)].map(
     ({ index, 1: hosts = '', 2: onlyIf, 3: into, 4: from, 5: ending, 6: script }) => ({
       line: page.slice(0, index).split('\n').length,

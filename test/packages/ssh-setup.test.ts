@@ -1,11 +1,16 @@
-// The tutorial's test covers one host with a login as root. This file has the rest of `setup HOST…`, `upgrade` and `hosts reboot`.
+// The tutorial's test covers one host with a login as root. This file has the rest of `setup HOST…`, `upgrade`, `hosts reboot` and
+// `keys replace`.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { faultsOf } from '../../src/cli/install/health.ts';
 import { readStatus } from '../../src/cli/install/status.ts';
+import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { untilPasses } from '../support/until.ts';
 import { type Booted, cannotBoot } from './booted.ts';
 import { expectPoolAndTunnel } from './installed.ts';
+import { blocksOf } from './manual.ts';
 import { ownVersion } from './place.ts';
 import { commandTimeoutMs, moveNginxToRepository, type SshHosts, sshHosts, sudoPassword } from './ssh-hosts.ts';
 
@@ -27,9 +32,21 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       return said.output;
     }
 
+    /** Runs the blocks of SECURITY.md for this case in anna's project. Returns the last output. */
+    async function follow(name: string, start = 0, end?: number): Promise<string> {
+      const blocks = blocksOf('SECURITY.md').filter(({ onlyIf }) => onlyIf === name);
+      expect(blocks.length).toBeGreaterThan(start);
+      let output = '';
+      for (const { script, waits } of blocks.slice(start, end)) {
+        const run = async () => void (output = await ends(0, `set -e; cd site\n${script}`));
+        await (waits ? untilPasses(run, { limitMs: commandTimeoutMs, spares: true }) : run());
+      }
+      return output;
+    }
+
     /** Warnings do not count, because a busy machine or its disk can cause them. */
-    async function expectNoErrors(): Promise<void> {
-      for (const [index, host] of lab.hosts.entries()) {
+    async function expectNoErrors(count = 3): Promise<void> {
+      for (const [index, host] of lab.hosts.slice(0, count).entries()) {
         const { output } = await host.run('stellwerk status --json');
         const faults = faultsOf(`web${index + 1}`, readStatus(output) ?? output);
         expect(faults.flatMap(({ isWarning, text }) => (isWarning ? [] : text)).join('\n')).toBe('');
@@ -168,7 +185,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       it('stops a reboot at a failing command, and completes it when it is repeated', async () => {
         // The broken version has stopped a tree, and an installation starts no stopped service.
         await Promise.all(lab.hosts.map((host) => host.must('systemctl start lithos-tree')));
-        await untilPasses(expectNoErrors, { limitMs: commandTimeoutMs, spares: true });
+        await untilPasses(() => expectNoErrors(), { limitMs: commandTimeoutMs, spares: true });
         const reboot = `stellwerk hosts reboot --run 'echo patching; test -e /run/fine' --watch 1s ops@web3`;
         const stopped = await ends(4, reboot, `${sudoPassword}\n`);
         expect(stopped).toMatch(/web3: +patching.*ended with status 1.*web3 stays drained/s);
@@ -178,6 +195,55 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         expect(output).toContain('Rebooted: web3. Not named: web1, web2.');
         expect(await web(3).must('stellwerk status --json || true')).toContain('"drained":{}');
         expect(await web(3).must('stellwerk alerts --json')).toContain('"silences":[]');
+      });
+
+      it('follows SECURITY.md after a stolen laptop', async () => {
+        const as = (key: string) =>
+          `ssh -i ${key} -o IdentitiesOnly=yes -F /dev/null -o BatchMode=yes deploy@web1 < /dev/null`;
+        const keys = `for name in ben new; do ssh-keygen -q -t ed25519 -N '' -f ../$name; done; ln -s ../new.pub .`;
+        await ends(0, `set -e; cd site; ${keys}; stellwerk allow ben ../ben.pub --apps site; cd; ${as('ben')}`);
+        await follow('laptop');
+        expect(await ends(255, as('ben'))).toContain('Permission denied');
+        await ends(0, `rm site/new.pub; ${as('new')}`);
+      });
+
+      it('follows SECURITY.md after a compromised host, through an interruption', async () => {
+        writeSample(join(web(1).root, 'srv/shop'), { manifest: 'memory: 32Mi\nupdate: { watch: 0s, drain: 0s }' });
+        const inShop = (script: string) =>
+          web(1).must(`set -e; cd /srv/shop; ${script}`, { timeoutMs: commandTimeoutMs });
+        const files = ['cluster.key', 'secrets.key', 'deploy.key', 'receive.key', 'tokens', '../lithos/tunnel.key'];
+        const read = (number: number) =>
+          files.map((name) => readFileSync(join(web(number).root, 'etc/verwalter', name), 'utf8'));
+        const former = read(1);
+        await web(3).stop();
+        await follow('host', 0, 3);
+        await inShop(
+          'echo first | stellwerk secret shop WORD; stellwerk deploy; cp /etc/verwalter/deploy.key /root/stolen',
+        );
+        const containers = () => Promise.all([1, 2].map((number) => web(number).must('pgrep -x server || true')));
+        const before = await containers();
+
+        const replace = 'stellwerk keys replace --watch 0s root@web1 root@web2';
+        await ends(0, `${replace} > log & until grep -q accepts log; do kill -0 $! || exit; sleep 0.1; done; kill $!`);
+        expect(await web(1).must('stellwerk invite 2> /dev/null | stellwerk setup --join web2 2>&1 || true')).toContain(
+          'the keys of the cluster are being replaced',
+        );
+        const output = await follow('host', 3);
+        expect(output).toMatch(/^Continuing the change.*still opens the running releases of: shop\./s);
+        expect(await containers()).toEqual(before);
+        const [own, other] = [read(1), read(2)];
+        expect(own.slice(0, 3)).toEqual(other.slice(0, 3));
+        expect(files.filter((_, at) => own[at]?.includes(former[at]!))).toEqual(['secrets.key']);
+        expect(own[1]?.endsWith(former[1]!)).toBe(true);
+
+        await expect(inShop('echo VERSION=v2 > settings; stellwerk deploy -i /root/stolen')).rejects.toThrow(
+          'may not upload',
+        );
+        const word = 'stellwerk exec shop -- /bin/env | grep WORD';
+        expect(await inShop(`stellwerk deploy > /dev/null; ${word}`)).toContain('WORD=first');
+        expect(await inShop(`stellwerk rollback > /dev/null; ${word}`)).toContain('WORD=first');
+        await ends(0, 'cd site; echo later > index.html; stellwerk deploy');
+        await untilPasses(() => expectNoErrors(2), { limitMs: commandTimeoutMs, spares: true });
       });
     });
   },

@@ -20,14 +20,14 @@ export interface DeployAuthority {
   readonly isEnough: boolean;
 }
 
-/** Undefined: this host is not set up for apps, or the agent may not read the key. */
-export function deployKey(configDir: string): PrivateKey | undefined {
+/** The first one signs. Empty: this host is not set up for apps, or the agent may not read the file. */
+export function deployKeys(configDir: string): readonly PrivateKey[] {
   const read = readPrivateKeys(keyFileOf(configDir, 'deploy'));
-  return 'keys' in read ? read.keys[0] : undefined;
+  return 'keys' in read ? read.keys : [];
 }
 
 export function deployAuthority(folders: KeyFolders): DeployAuthority {
-  const key = deployKey(folders.configDir);
+  const [key] = deployKeys(folders.configDir);
   if (key === undefined) return { sign: null, isEnough: false };
   const shares = loadShares(folders);
   const trusting = shares.filter(({ share }) => share?.masterKeys.has(keyText(key.publicKey))).map(({ name }) => name);

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit from 'p-limit';
+import { barsJoining, readKeyChange } from '../../apps/setup/key-change.ts';
 import { errorText } from '../../base/error-text.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import { isOwnAddress } from '../../base/own-address.ts';
@@ -137,6 +138,12 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     }
     const late = clockProblem(request.date, nowMs(), peers.self.hostname);
     if (late !== null) return problem(409, late);
+    if (barsJoining(readKeyChange(options.configDir))) {
+      return problem(
+        409,
+        'the keys of the cluster are being replaced. Complete that first: stellwerk keys replace HOST…',
+      );
+    }
     const { hostname, machineId } = request;
     if (records.get(`${removedKind}/${machineId}`) !== null) {
       return problem(

@@ -2,6 +2,7 @@ import { appsStateOf } from '../../apps/model/state.ts';
 import { mayWriteOn } from '../../apps/storage/model/writers.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
+import { convertRoute } from '../access/convert-keys.ts';
 import { peopleRoutes } from '../access/people.ts';
 import type { Apps } from '../apps/start.ts';
 import { invitationRoutes } from '../invitations/routes.ts';
@@ -60,6 +61,7 @@ export function serveMembers(
         state,
         nowMs,
       }),
+      convertRoute({ configDir, records, state, reloadSync: () => sync.reload() }),
       ...drainRoutes({ records, peers: cluster, scheduled, nowMs }),
       ...removalRoutes({ records, cluster, lastWork, scheduled, isTestable, signsOf, nowMs }),
     ],

@@ -5,7 +5,7 @@ import { syncMetrics, syncRoutes, syncStream } from '../../sync/routes.ts';
 import { Sync } from '../../sync/shell.ts';
 import { acceptanceText } from '../../sync/trust/acceptance.ts';
 import { type Greeting, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
-import { deployKey } from '../access/deploy-key.ts';
+import { deployKeys } from '../access/deploy-key.ts';
 import { grantsKind, grantsOf, keysOf } from '../access/person.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from './node.ts';
@@ -31,8 +31,8 @@ export function startSync({ options, hostname, keys, cluster, records }: AgentNo
     grants() {
       const stored = records.all(grantsKind);
       const grants = [...stored.keys()].flatMap((name) => grantsOf(stored, name).map(({ signed }) => signed));
-      const key = deployKey(options.configDir);
-      return key === undefined ? grants : [...grants, signText(acceptanceText(options.clusterName), key)];
+      const acceptance = acceptanceText(options.clusterName);
+      return [...grants, ...deployKeys(options.configDir).map((key) => signText(acceptance, key))];
     },
     log: warn,
   });

@@ -55,6 +55,11 @@ export function newRecord(
   return signed(keys, { key, value, at });
 }
 
+/** The version directly after this one. Each change that somebody makes meanwhile is newer. */
+export function successorOf(keys: readonly Uint8Array[], { key, at }: SharedRecord, value: Json): SharedRecord {
+  return signed(keys, { key, value, at: at + 1 });
+}
+
 /** Time of the newest record of this kind, including removed ones; 0 if there is none. */
 export function newestOf(records: SharedRecords, kind: string): number {
   let newest = 0;

@@ -1,14 +1,22 @@
 import { join } from 'node:path';
 import pLimit from 'p-limit';
 import { recordsFileName, unverifiedFileName } from '../../apps/model/records-files.ts';
-import { hashText } from '../../base/canonical-json.ts';
+import { canonicalJson, hashText } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import type { Member, Peers } from '../../verwalter/ports.ts';
 import { openRecordFiles } from './file.ts';
 import { answersUntil, minorityFailure, type Shortfall, unconfirmedFailure } from './majority.ts';
-import { newerThan, newestOf, newRecord, readRecords, type SharedRecord } from './merge.ts';
+import {
+  newerThan,
+  newestOf,
+  newRecord,
+  readRecords,
+  type SharedRecord,
+  type SharedRecords,
+  successorOf,
+} from './merge.ts';
 
 /** Values by key; null removes one. */
 export type Changes = Readonly<Record<string, Json>>;
@@ -27,6 +35,11 @@ export interface RecordStore {
   set(changes: Changes): Promise<readonly string[]>;
   /** Like `set`, but this node's disk is enough. For changes that are needed to regain a majority, or cannot be repeated. */
   setWithoutMajority(changes: Changes): Promise<readonly string[]>;
+  /**
+   * Gives the values another form with the same meaning. It never overwrites a concurrent change. Resolves once all nodes
+   * have all records, and rejects with a RequestFailure otherwise.
+   */
+  rewrite(formOf: (key: string, value: Json) => Json): Promise<void>;
   /** Increases with each change or removal of a record of this kind; 0 if there never was one. */
   version(kind: string): number;
   /** Exchanges all records with the agent at this address. Rejects on failure, for example with a 0.1.0 agent. */
@@ -132,16 +145,11 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   }
 
   /** An own change takes effect only after it is on the disk. Otherwise it would spread although the request fails. */
-  function store(changes: Changes): Promise<readonly SharedRecord[]> {
+  function store(make: (present: SharedRecords) => readonly SharedRecord[]): Promise<readonly SharedRecord[]> {
     return inTurn(async () => {
-      const next = new Map(records);
       try {
-        const made = Object.entries(changes).map(([key, value]) => {
-          const record = newRecord(keys, next, key, value, nowMs());
-          next.set(key, record);
-          return record;
-        });
-        await files?.write([...next.values()]);
+        const made = make(records);
+        await files?.write([...new Map([...records, ...made.map((record) => [record.key, record] as const)]).values()]);
         take(made);
         return made;
       } catch (error) {
@@ -165,7 +173,14 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
 
   /** Stores the changes and sends them. `reached` get them even if gossip still considers them dead. */
   async function spread(changes: Changes, reached: readonly Member[]): Promise<Spread> {
-    const made = await store(changes);
+    const made = await store((present) => {
+      const next = new Map(present);
+      return Object.entries(changes).map(([key, value]) => {
+        const record = newRecord(keys, next, key, value, nowMs());
+        next.set(key, record);
+        return record;
+      });
+    });
     const members = peers.members();
     const asked = members.filter(({ id, liveness }) => liveness !== 'dead' || reached.some((each) => each.id === id));
     const told = await answersUntil(asked.length, asked, ({ addr }) => send(addr, made));
@@ -183,6 +198,24 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     const { count, missing } = await spread(changes, reached);
     if (count < needed) throw unconfirmedFailure({ count, needed, missing });
     return missing;
+  }
+
+  async function compareWithAll(): Promise<void> {
+    const members = peers.members();
+    const reached = await answersUntil(members.length, members, ({ addr }) => compareWith(addr));
+    const silent = namesOf(members.filter((member) => !reached.includes(member)));
+    if (silent.length > 0) throw new RequestFailure(503, `the shared records do not reach ${silent.join(', ')}`);
+  }
+
+  async function rewrite(formOf: (key: string, value: Json) => Json): Promise<void> {
+    await compareWithAll();
+    await store((present) =>
+      [...present.values()].flatMap((record) => {
+        const value = record.value === null ? null : formOf(record.key, record.value);
+        return canonicalJson(value) === canonicalJson(record.value) ? [] : successorOf(keys, record, value);
+      }),
+    );
+    await compareWithAll();
   }
 
   const alive = () => peers.members().filter(({ liveness }) => liveness === 'alive');
@@ -223,6 +256,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
     },
     set,
+    rewrite,
     setWithoutMajority: async (changes) => (await spread(changes, [])).missing,
     version: (kind) => newestOf(records, kind),
     exchange: compareWith,

@@ -1,4 +1,4 @@
-// Seals the credentials that the cluster itself needs, with the key for the secrets of apps. That key is never rotated.
+// Seals the credentials that the cluster itself needs, with the key for the secrets of apps.
 import { openSecret, sealSecret } from '../../lithos/secrets/secret.ts';
 import { readPrivateKeys } from '../../ssh/private-key.ts';
 

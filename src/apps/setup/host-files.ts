@@ -4,7 +4,8 @@ import { parseDocument, stringify } from 'yaml';
 import { readTextFile } from '../../base/text-file.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { loadMaster, type MasterConfig } from '../../lithos/config/master.ts';
-import { publicLineOf } from '../../ssh/private-key.ts';
+import { keysOfText, type PrivateKey, publicLineOf } from '../../ssh/private-key.ts';
+import { publicKeyLine } from '../../ssh/public-key.ts';
 import { readMetadata } from '../../verwalter/configuration/metadata.ts';
 import { appIdCount, appSandboxText } from '../model/app-sandbox.ts';
 import { type HostSettings, hostSettingsOf } from '../model/host-settings.ts';
@@ -54,7 +55,7 @@ export function writeHostFiles(setup: HostSetup): boolean {
   const { configDir, syncDir, dataDir, keys, agent, router, tunnel, acme, grants = usualGrants, given = {} } = setup;
   const master = masterOf(setup.lithosMaster);
   const [secretsKeyFile, deployKeyFile] = [keyFileOf(configDir, 'secrets'), keyFileOf(configDir, 'deploy')];
-  const deployKey = publicLineOf(keys.deploy, deployKeyFile);
+  const deployKeys = keysOfText(keys.deploy, deployKeyFile);
   const settings: HostSettings = {
     images: join(dataDir, 'apps'),
     volumes: join(dataDir, 'volumes'),
@@ -73,7 +74,7 @@ export function writeHostFiles(setup: HostSetup): boolean {
   const texts = { wanted: patternOf(settings), before: before && patternOf(before) };
   const changes = [
     writeAppKeys(configDir, keys),
-    ensureText(join(syncDir, 'keys', 'stellwerk-hosts.key'), `${deployKey}\n`),
+    trustDeployKeys(syncDir, deployKeys),
     writeShare('apps', images, state, setup),
     writeShare('releases', join(configDir, 'runtime', 'releases'), state, setup),
     // Before the sandbox, so that a host that offers the image mode accepts its images.
@@ -83,7 +84,17 @@ export function writeHostFiles(setup: HostSetup): boolean {
   installRouter({ master, settings, imageDir: join(dataDir, 'router'), agent });
   // This file comes last, because it tells the scheduler that the host is ready.
   const text = `# To change these settings, run "stellwerk setup" with other options.\n${stringify(settings, { lineWidth: 0 })}`;
-  return ensureText(join(configDir, 'machine', 'apps.yaml'), text) || changes.includes(true);
+  return ensureText(hostSettingsFile(configDir), text) || changes.includes(true);
+}
+
+export function hostSettingsFile(configDir: string): string {
+  return join(configDir, 'machine', 'apps.yaml');
+}
+
+/** deploy.key has two keys while it is replaced. Returns whether anything changed. */
+export function trustDeployKeys(syncDir: string, keys: readonly PrivateKey[]): boolean {
+  const lines = keys.map(({ publicKey }) => `${publicKeyLine(publicKey)}\n`);
+  return ensureText(join(syncDir, 'keys', 'stellwerk-hosts.key'), lines.join(''));
 }
 
 /** Images of the image mode keep their owners. */

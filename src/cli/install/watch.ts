@@ -28,7 +28,7 @@ export async function firstStatus(hosts: readonly Host[]): Promise<ClusterStatus
 }
 
 export interface Start {
-  readonly what: 'upgrade' | 'reboot';
+  readonly what: 'upgrade' | 'reboot' | 'change of keys';
   readonly acceptsErrors: boolean;
   /** An earlier command has stopped in the middle of a host, which may explain the errors. */
   readonly isUnfinished: boolean;

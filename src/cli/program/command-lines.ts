@@ -92,6 +92,8 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../install/upgrade-command.ts')).upgradeCommand();
     case 'hosts':
       return (await import('../install/hosts-command.ts')).hostsCommand();
+    case 'keys':
+      return (await import('../install/keys/command.ts')).keysCommand();
     case 'invite':
       return (await import('../cluster/access/invite.ts')).inviteCommand();
     case 'allow':

@@ -37,6 +37,7 @@ const cluster = {
   forget: 'remove a host from the cluster',
   upgrade: 'install a newer version through ssh, one host after the other',
   hosts: 'reboot the hosts through ssh, one after the other',
+  keys: 'replace the keys of the cluster and the password of its backups, through ssh',
   invite: 'print an invitation for new hosts',
   allow: 'let people use the cluster; list and remove them',
   backups: 'back up volumes and state to a restic repository; restore them',

@@ -9,6 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { readKeys } from '../../../src/agent/access/identity.ts';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
+import { sealCredentials } from '../../../src/apps/model/credentials.ts';
 import type { Access } from '../../../src/apps/storage/backup/access.ts';
 import type { BackupsView } from '../../../src/apps/storage/backup/api.ts';
 import { newestOf } from '../../../src/apps/storage/backup/catalog.ts';
@@ -18,10 +19,13 @@ import { checkBackup } from '../../../src/apps/storage/backup/state/read.ts';
 import { restoreBackup } from '../../../src/apps/storage/backup/state/restore.ts';
 import { noServices } from '../../../src/apps/storage/backup/state/services.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
+import { isObject } from '../../../src/base/json.ts';
+import { post } from '../../../src/cli/apps/backups/change.ts';
 import { stateOf } from '../../../src/cli/apps/backups/restore.ts';
 import { chooseState } from '../../../src/cli/host/backup/choose-state.ts';
 import { markAsDrill } from '../../../src/cli/host/backup/detach.ts';
 import { awaitApps, restoreData, useRepository } from '../../../src/cli/host/backup/recover-apps.ts';
+import { accepted } from '../../../src/client/agent.ts';
 import { connectCluster } from '../../../src/client/cluster.ts';
 import { findSigner } from '../../../src/sync/push/signer.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
@@ -86,6 +90,19 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     stopServer = async () => server.kill('SIGKILL') && once(server, 'exit');
     await cluster.until('the S3 server', () => fetch(`http://${ip}:8333/`));
     return `s3:http://${ip}:8333/backups`;
+  }
+
+  /** The requests of `keys replace`, which needs systemd. */
+  async function changePassword(password: string): Promise<unknown> {
+    const client = await connectCluster({ to: host.addr, tokenFile: host.path('config/tokens') }, []);
+    const sealed = sealCredentials('backups', password, (await view()).publicKey ?? '');
+    const ask = (name: string, body: object) =>
+      cluster.until('an unlocked repository', async () => {
+        const reply = await post(client, name, body);
+        return isObject(reply.value) && reply.value.isLocked ? null : reply;
+      });
+    accepted(await ask('password', { sealed }));
+    return accepted(await ask('retire-passwords', {}));
   }
 
   beforeAll(async () => {
@@ -181,6 +198,15 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     });
   });
 
+  if (kind === 'a folder' || isThorough)
+    it('stay readable with a new password, and only with that', async () => {
+      const before = await inRepository(listBackups);
+      expect(await changePassword('a new one')).toEqual({ kept: [], others: [], sharedWith: [] });
+      await expect(inRepository(listBackups)).rejects.toThrow('wrong password');
+      access = { ...access, password: 'a new one' };
+      expect((await inRepository(listBackups)).backups).toEqual(before.backups);
+    });
+
   if (kind === 'a folder' && rclone !== null)
     it('go to an append-only server, and another machine deletes the expired ones', async () => {
       const [folder, addr] = [join(cluster.home, 'served'), `${cluster.network.prefix}.254:8334`];
@@ -203,6 +229,8 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       await cluster.until('the test restore', async () => (await view()).tasks.verify?.last);
       expect(Object.keys((await view()).tasks)).toEqual(['notes/data', 'state', 'verify']);
       expect(await backups('prune')).toMatchObject({ code: 1, output: expect.stringContaining('backups expire') });
+      // The following lines still use the former password.
+      expect(await changePassword('another one')).toEqual({ kept: [expect.any(String)], others: [], sharedWith: [] });
 
       const options = { workDir: join(cluster.home, 'restic'), stalledMs: 60_000 };
       await withRestic({ ...access, repository: folder }, options, async (restic) => {

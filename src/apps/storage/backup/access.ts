@@ -64,6 +64,11 @@ export function checkedAccess(value: unknown): Access {
   return access;
 }
 
+/** For a new password. restic trims the one that it reads from a file, but not the one in its environment. */
+export function passwordProblem(password: string): string | null {
+  return /^\S(?:.*\S)?$/.test(password) ? null : 'expected a password of one line, without spaces at its ends';
+}
+
 export function sealAccess(access: Access, publicKey: string): string {
   return sealCredentials('backups', JSON.stringify(access), publicKey);
 }

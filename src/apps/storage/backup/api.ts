@@ -132,6 +132,16 @@ export interface SetupAnswer {
   readonly mayDelete?: boolean;
 }
 
+/** The answer to POST /v1/cluster-backups/retire-passwords. restic names a password by the id of its key. */
+export interface Retirement {
+  /** The former passwords of this cluster that still open the repository. */
+  readonly kept: readonly string[];
+  /** Passwords that this cluster has not replaced. */
+  readonly others: readonly string[];
+  /** The other clusters that have written to the repository since this one uses it. */
+  readonly sharedWith: readonly string[];
+}
+
 /** POST /v1/cluster-backups/fetch makes a snapshot of a backup on `host`. The caller repeats it until `snapshot` is set. */
 export interface FetchRequest {
   readonly backup: string;

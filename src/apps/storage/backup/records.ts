@@ -15,6 +15,8 @@ export type Target = {
   /** The cluster deletes nothing there. */
   readonly isAppendOnly?: true;
   readonly origin?: Origin;
+  /** restic's ids of the passwords that were replaced, and are not removed yet. */
+  readonly formerKeys?: readonly string[];
 };
 
 export type Result = {

@@ -6,9 +6,11 @@ import { type BackupsView, backupsPath, type FetchRequest, requestKinds, type Se
 import { backupNamed, viewOf } from './catalog.ts';
 import { type BackupContext, inRepository, patienceMs } from './context.ts';
 import { fetcher } from './fetches.ts';
+import { retirePasswords, usePassword } from './password.ts';
 import { planTasks, volumesOfCluster } from './plan.ts';
 import { changedPolicy, policyKey, readShared, requestKey, type Target, targetKey } from './records.ts';
 import { forget, listBackups } from './repository.ts';
+import { ResticError } from './restic.ts';
 import { snapshotsToForget } from './retention.ts';
 import { probe, probePath, readFrom, setUp } from './setup.ts';
 
@@ -71,6 +73,16 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
         return view();
       },
     ),
+    admin('password', '{sealed} → adds a password to the repository, and uses it', async ({ sealed }) => {
+      if (typeof sealed !== 'string') throw new RequestFailure(400, 'sealed: the password is missing');
+      refuseChange(false);
+      await usePassword(context, sealed);
+      return view();
+    }),
+    admin('retire-passwords', 'removes the former passwords of this cluster from the repository', () => {
+      refuseChange(false);
+      return retirePasswords(context);
+    }),
     admin('policy', '{everyMs, keepLast, …} → changes the schedule and the retention of backups', async (body) => {
       await records.set({ [policyKey]: changedPolicy(readShared(records).policy, body) });
       return view();
@@ -139,7 +151,9 @@ function route(
       try {
         return json(await answer(isObject(body) ? body : {}));
       } catch (error) {
-        return error instanceof RequestFailure ? error.reply : problem(422, errorText(error));
+        if (error instanceof RequestFailure) return error.reply;
+        const isLocked = error instanceof ResticError && error.kind === 'locked';
+        return isLocked ? new RequestFailure(422, error.message, { isLocked }).reply : problem(422, errorText(error));
       }
     },
   };

@@ -5,6 +5,8 @@ import type { AgentOptions } from '../../../agent/options/agent.ts';
 import { applyOptionsFile } from '../../../agent/options/file.ts';
 import { joinAddr } from '../../../base/address.ts';
 import { readTextFile } from '../../../base/text-file.ts';
+import { type AgentClient, agentClient } from '../../../client/agent.ts';
+import { secretFor } from '../../../client/tokens.ts';
 import { isWildcard } from './addresses.ts';
 
 const environmentFile = '/etc/default/stellwerk-agent';
@@ -51,6 +53,11 @@ export function readAgentConfig(environment = environmentFile): AgentConfig {
 /** Where programs of this host reach the agent. */
 export function localAddr({ host, port, bindLocalhost }: AgentOptions): string {
   return joinAddr(bindLocalhost || isWildcard(host) ? '127.0.0.1' : host, port);
+}
+
+/** With the token that the file has now. */
+export function localAgent(options: AgentOptions): AgentClient {
+  return agentClient(`http://${localAddr(options)}`, secretFor(options));
 }
 
 /** The words of STELLWERK_AGENT_OPTIONS, which systemd splits at white space. */

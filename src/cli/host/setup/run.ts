@@ -11,13 +11,12 @@ import { readHostSettings } from '../../../apps/setup/host-files.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { shortHostname } from '../../../base/short-hostname.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { type AgentClient, accepted, agentClient } from '../../../client/agent.ts';
+import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
-import { secretFor } from '../../../client/tokens.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
 import { appFindings, treeFaults } from '../doctor/apps.ts';
 import { candidates, isWildcard } from './addresses.ts';
-import { type AgentConfig, localAddr, readAgentConfig } from './agent-config.ts';
+import { type AgentConfig, localAgent, readAgentConfig } from './agent-config.ts';
 import type { PeerOffer } from './app-keys.ts';
 import { mergeChoices, setDomain, setUpApps } from './apps.ts';
 import { askInvitation } from './ask.ts';
@@ -66,7 +65,7 @@ export async function runSetup({ address: addressText, join: host, domain, ...re
   const chosen = placement.advertise ?? placement.host;
   const isNew = await write(config, keyFile, keys === null, placement, joined?.welcome ?? null);
   const { options } = readAgentConfig();
-  const agent = agentClient(`http://${localAddr(options)}`, secretFor(options));
+  const agent = localAgent(options);
   const state = await waitForCluster(agent, options, joined !== null);
   const changes = [
     isNew,

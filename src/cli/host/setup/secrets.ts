@@ -20,6 +20,10 @@ export function newKey(): string {
   return randomBytes(32).toString('hex');
 }
 
+export function newToken(): string {
+  return randomBytes(20).toString('hex');
+}
+
 export function writeKeys(file: string, keys: readonly string[], group: number): void {
   writeSecret(file, keys.map((key) => `${key}\n`).join(''), group);
 }
@@ -34,7 +38,7 @@ export function ensureAdminToken(file: string, name: string, group: number): boo
   if (tokens.length > 0) refuse(secretProblems({ tokenFile: file }, [], tokens));
   if (tokens.some(({ role }) => role === 'admin')) return false;
   const before = text === '' || text.endsWith('\n') ? text : `${text}\n`;
-  writeSecret(file, `${before}${name} admin ${randomBytes(20).toString('hex')}\n`, group);
+  writeSecret(file, `${before}${name} admin ${newToken()}\n`, group);
   return true;
 }
 
@@ -46,7 +50,7 @@ export function letAgentRead(file: string, group: number): void {
   chmodSync(file, mode);
 }
 
-function writeSecret(file: string, text: string, group: number): void {
+export function writeSecret(file: string, text: string, group: number): void {
   replaceFile(file, text, { mode: 0o600, durable: true });
   letAgentRead(file, group);
 }

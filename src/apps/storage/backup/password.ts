@@ -1,0 +1,91 @@
+// Replaces the password of the repository in two steps, so that each host always knows one that opens it.
+import { openCredentials } from '../../model/credentials.ts';
+import { type Access, openAccess, passwordProblem, sealAccess } from './access.ts';
+import type { Retirement } from './api.ts';
+import { type BackupContext, inRepository, patienceMs, resticOptions } from './context.ts';
+import { readShared, type Target, targetKey } from './records.ts';
+import { listBackups, repositoryId } from './repository.ts';
+import { type Restic, ResticError, reading, withRestic } from './restic.ts';
+
+/** restic has one key file for each password. */
+async function keysOf(restic: Restic): Promise<readonly { readonly id: string; readonly current: boolean }[]> {
+  return JSON.parse(await restic.run(['key', 'list', reading, '--json', '--quiet']));
+}
+
+/** Adds the password to the repository, and makes it that of the cluster. It can be repeated. */
+export async function usePassword(context: BackupContext, sealedPassword: string): Promise<void> {
+  const password = openCredentials('backups', sealedPassword, context.secretsKeyFile);
+  const problem = passwordProblem(password);
+  if (problem !== null) throw new Error(problem);
+  await inRepository(context, patienceMs.request, async (restic, target) => {
+    const access = openAccess(target.sealed ?? '', context.secretsKeyFile);
+    if (access.password === password) return;
+    if ((await repositoryId(restic)) !== target.repositoryId)
+      throw new Error(`${target.repository} is not the configured repository`);
+    const former = (await keysOf(restic)).filter(({ current }) => current).map(({ id }) => id);
+    const next = { ...access, password };
+    if (!(await opens(context, next))) {
+      await restic.run(['key', 'add'], lineOf(password));
+      if (!(await opens(context, next)))
+        throw new Error('restic has added a password that does not open the repository');
+    }
+    await update(context, target, {
+      ...target,
+      sealed: sealAccess(next, context.settings()?.secrets_key ?? ''),
+      formerKeys: [...(target.formerKeys ?? []), ...former],
+    });
+  });
+}
+
+async function* lineOf(text: string): AsyncGenerator<Buffer> {
+  yield Buffer.from(`${text}\n`);
+}
+
+function opens(context: BackupContext, access: Access): Promise<boolean> {
+  return withRestic(access, resticOptions(context, patienceMs.request), repositoryId).then(
+    () => true,
+    (error: unknown) => {
+      if (error instanceof ResticError && error.kind === 'password') return false;
+      throw error;
+    },
+  );
+}
+
+/** Removes the passwords that `usePassword` has replaced, unless that is impossible or would lock another cluster out. */
+export function retirePasswords(context: BackupContext): Promise<Retirement> {
+  return inRepository(context, patienceMs.request, async (restic, target) => {
+    const { formerKeys = [], ...rest } = target;
+    const isFormer = (id: string): boolean => formerKeys.includes(id);
+    const spare = async (): Promise<readonly string[]> =>
+      (await keysOf(restic)).flatMap(({ id, current }) => (current ? [] : id));
+    const others = (await listBackups(restic)).backups.filter(
+      ({ cluster, atMs }) => cluster !== target.cluster && atMs > target.sinceMs,
+    );
+    const sharedWith = [...new Set(others.map(({ cluster }) => cluster))];
+    if (sharedWith.length === 0 && !target.isAppendOnly) {
+      for (const id of (await spare()).filter(isFormer)) await remove(restic, id);
+    }
+    const left = await spare();
+    if (formerKeys.length > 0) await update(context, target, rest);
+    return { kept: left.filter(isFormer), others: left.filter((id) => !isFormer(id)), sharedWith };
+  });
+}
+
+/** A refusal of the server leaves the key in the list, where the caller finds it. */
+async function remove(restic: Restic, id: string): Promise<void> {
+  try {
+    await restic.run(['key', 'remove', id]);
+  } catch (error) {
+    if (error instanceof ResticError && error.kind === 'undeletable') return;
+    // This removes only the locks of programs that have ended.
+    if (error instanceof ResticError && error.kind === 'locked') await restic.run(['unlock']);
+    throw error;
+  }
+}
+
+/** restic takes seconds, in which an administrator may choose another repository. */
+async function update({ records }: BackupContext, before: Target, after: Target): Promise<void> {
+  if (readShared(records).target?.sealed !== before.sealed)
+    throw new Error('the settings of the backups were changed meanwhile');
+  await records.set({ [targetKey]: after });
+}

@@ -1,0 +1,38 @@
+// What `stellwerk keys replace` asks of `stellwerk _keys` on each host. Both are JSON, so no key appears on a command line.
+import type { Conversion } from '../../../agent/access/convert-keys.ts';
+import type { KeyChange, KeyName, Phase } from '../../../apps/setup/key-change.ts';
+import type { Retirement } from '../../../apps/storage/backup/api.ts';
+
+export interface HostKeys {
+  /** The keys that this host has. */
+  readonly names: readonly KeyName[];
+  /** Why a key cannot be replaced on this host. */
+  readonly obstacles: Readonly<Partial<Record<KeyName, string>>>;
+  readonly change: KeyChange | null;
+}
+
+export interface StepRequest {
+  readonly owner: string;
+  readonly name: KeyName;
+  readonly phase: Phase;
+  /** Absent for the keys that each host creates itself. */
+  readonly key?: string | undefined;
+}
+
+export interface StepResult {
+  readonly conversion?: Conversion;
+  readonly retirement?: Retirement;
+  /** The names of the tokens that an administrator has written into the file. They stay. */
+  readonly ownTokens?: readonly string[];
+  /** The step is not done, and succeeds when this ends. */
+  readonly waitsFor?: string;
+}
+
+/** Request and answer of each call. */
+export interface KeyCalls {
+  inspect: [Record<string, never>, HostKeys];
+  /** Creates the change, or takes it over. */
+  begin: [Pick<KeyChange, 'owner' | 'began' | 'names'>, KeyChange];
+  step: [StepRequest, StepResult];
+  finish: [Pick<KeyChange, 'owner'>, Record<string, never>];
+}

@@ -1,0 +1,81 @@
+// `stellwerk _keys CALL`: the part of `stellwerk keys replace` that runs as root on a host.
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import type { AgentOptions } from '../../../agent/options/agent.ts';
+import { ensureText } from '../../../apps/setup/files.ts';
+import { type KeyChange, type KeyName, keyChangeFile, readKeyChange } from '../../../apps/setup/key-change.ts';
+import { keyFileOf, keyNames } from '../../../apps/setup/keys.ts';
+import { type BackupsView, backupsPath } from '../../../apps/storage/backup/api.ts';
+import { errorText } from '../../../base/error-text.ts';
+import { accepted } from '../../../client/agent.ts';
+import { tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
+import { localAgent, readAgentConfig } from '../setup/agent-config.ts';
+import type { HostKeys, KeyCalls } from './api.ts';
+import { deployKeyObstacle } from './key-files.ts';
+import { takeStep } from './steps.ts';
+
+type Handlers = {
+  readonly [C in keyof KeyCalls]: (request: KeyCalls[C][0], options: AgentOptions) => Promise<KeyCalls[C][1]>;
+};
+
+const handlers: Handlers = {
+  inspect: (_, options) => inspect(options),
+  async begin(given, { configDir }) {
+    return save(configDir, { keys: {}, done: [], ...readKeyChange(configDir), ...given });
+  },
+  async step(request, options) {
+    const { owner, name, phase, key } = request;
+    const before = ownChange(options.configDir, owner);
+    // Before the key is used, so that a repeated command finds it.
+    const change = save(options.configDir, { ...before, keys: { ...before.keys, [name]: key } });
+    const result = await takeStep(request, options);
+    if (result.waitsFor === undefined)
+      save(options.configDir, { ...change, done: [...change.done, `${name} ${phase}`] });
+    return result;
+  },
+  async finish({ owner }, { configDir }) {
+    ownChange(configDir, owner);
+    rmSync(keyChangeFile(configDir));
+    return {};
+  },
+};
+
+export async function answerKeyCall(call = ''): Promise<void> {
+  try {
+    if (!Object.hasOwn(handlers, call)) throw new Error('this command is a part of: stellwerk keys replace');
+    process.umask(0o022);
+    const answer = await handlers[call as keyof KeyCalls](
+      JSON.parse(readFileSync(0, 'utf8')),
+      readAgentConfig().options,
+    );
+    process.stdout.write(`${JSON.stringify(answer)}\n`);
+  } catch (error) {
+    process.stderr.write(`${errorText(error)}\n`);
+    process.exitCode = 1;
+  }
+}
+
+async function inspect(options: AgentOptions): Promise<HostKeys> {
+  const { configDir, clusterKeyFile, tokenFile, lithosMaster } = options;
+  if (clusterKeyFile === undefined || tokenFile === undefined)
+    throw new Error('stellwerk-agent has no cluster key or no tokens here, so "stellwerk setup" has not set it up');
+  const ofApps = keyNames.filter((name) => existsSync(keyFileOf(configDir, name)));
+  const { repository, drill } = accepted(await localAgent(options).get(backupsPath)) as BackupsView;
+  const names: readonly KeyName[] = [
+    ...(['cluster', 'tokens', ...ofApps] as const),
+    ...(existsSync(tunnelKeyFile(lithosMaster)) ? (['tunnel'] as const) : []),
+    ...(repository !== null && drill === undefined && ofApps.includes('secrets') ? (['backups'] as const) : []),
+  ];
+  const deploy = ofApps.includes('deploy') ? deployKeyObstacle(options) : null;
+  return { names, obstacles: deploy === null ? {} : { deploy }, change: readKeyChange(configDir) };
+}
+
+function ownChange(configDir: string, owner: string): KeyChange {
+  const change = readKeyChange(configDir);
+  if (change?.owner !== owner) throw new Error('another "stellwerk keys replace" has taken over');
+  return change;
+}
+
+function save(configDir: string, change: KeyChange): KeyChange {
+  ensureText(keyChangeFile(configDir), `${JSON.stringify(change)}\n`, 0o600);
+  return change;
+}

@@ -1,0 +1,110 @@
+// One step of a change of keys on this host. Each step can be repeated.
+import { chownSync, existsSync, renameSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Conversion, convertPath } from '../../../agent/access/convert-keys.ts';
+import { readKeys } from '../../../agent/access/identity.ts';
+import type { AgentOptions } from '../../../agent/options/agent.ts';
+import { sealCredentials } from '../../../apps/model/credentials.ts';
+import { ensureText } from '../../../apps/setup/files.ts';
+import type { Phase } from '../../../apps/setup/key-change.ts';
+import { type BackupsView, backupsPath, type Retirement } from '../../../apps/storage/backup/api.ts';
+import { isObject } from '../../../base/json.ts';
+import { readTextFile } from '../../../base/text-file.ts';
+import { accepted } from '../../../client/agent.ts';
+import { readTokens, receiveKeyName } from '../../../http/access/token.ts';
+import { tunnelInterface } from '../../../lithos/tunnel/api.ts';
+import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
+import { post } from '../../apps/backups/change.ts';
+import { treeAt } from '../doctor/apps.ts';
+import { localAgent } from '../setup/agent-config.ts';
+import { run } from '../setup/programs.ts';
+import { newKey, newToken, writeKeys, writeSecret } from '../setup/secrets.ts';
+import { agentOwner, isCurrent, reloadAgent, restart } from '../setup/service.ts';
+import type { StepRequest, StepResult } from './api.ts';
+import { changeDeployKey, changeSecretsKey, keysAfter } from './key-files.ts';
+
+const limitMs = 60_000;
+
+export async function takeStep({ name, phase, key = '' }: StepRequest, options: AgentOptions): Promise<StepResult> {
+  if (phase === 'convert') {
+    const reply = await localAgent(options).post(convertPath, {}, { timeoutMs: limitMs });
+    return { conversion: accepted(reply) as Conversion };
+  }
+  if (name === 'backups') return changePassword(options, phase, key);
+  if (name === 'tokens') return { ownTokens: await replaceTokens(options) };
+  if (name === 'tunnel') await replaceTunnelKey(options);
+  else if (name === 'cluster') changeClusterKey(options.clusterKeyFile ?? '', phase, key);
+  else (name === 'secrets' ? changeSecretsKey : changeDeployKey)(options, phase, key);
+  if (name === 'secrets' || name === 'deploy') reloadAgent();
+  return {};
+}
+
+function changeClusterKey(file: string, phase: Phase, next: string): void {
+  const before = readKeys(file).map((key) => key.toString('hex'));
+  const after = keysAfter(phase, before, next);
+  const isChanged = after.join() !== before.join();
+  if (isChanged) writeKeys(file, after, agentOwner().gid);
+  if (isChanged || !isCurrent([file])) restart();
+}
+
+/** Returns the names of the tokens that `setup` has not written. Other programs use them, so they stay. */
+async function replaceTokens(options: AgentOptions): Promise<readonly string[]> {
+  const file = options.tokenFile ?? '';
+  const before = readTextFile(file);
+  const tokens = readTokens(before, file);
+  const ofSetup = tokens.filter(({ name, role }) => role === 'admin' && name.startsWith('root@'));
+  const after = ofSetup.reduce((text, { secret }) => text.replace(secret, newToken()), before);
+  if (after !== before) writeSecret(file, after, agentOwner().gid);
+  const keyFile = join(dirname(file), receiveKeyName);
+  if (existsSync(keyFile)) replaceReceiveKey(keyFile);
+  reloadAgent();
+  await until(
+    'the agent does not accept the new token',
+    async () => (await localAgent(options).get('/v1/people')).status === 200,
+  );
+  return tokens.filter((token) => !ofSetup.includes(token)).map(({ name }) => name);
+}
+
+/** The file gets its owner before its name, so that an interruption locks nobody out. */
+function replaceReceiveKey(file: string): void {
+  const { uid, gid } = statSync(file);
+  const next = `${file}.next`;
+  ensureText(next, `${newKey()}\n`, 0o440);
+  chownSync(next, uid, gid);
+  renameSync(next, file);
+}
+
+/** Ends when each other host has answered a handshake with the new key, so that the connections of only one host stall at a time. */
+async function replaceTunnelKey({ lithosMaster }: AgentOptions): Promise<void> {
+  const handshakes = (): readonly number[] =>
+    [...run('wg', 'show', tunnelInterface, 'latest-handshakes').output.matchAll(/\t(\d+)$/gm)].map(([, at]) =>
+      Number(at),
+    );
+  ensureText(tunnelKeyFile(lithosMaster), `${newTunnelKey()}\n`, 0o600);
+  await treeAt(lithosMaster).reload();
+  const before = Math.max(...handshakes());
+  reloadAgent();
+  await until('the other hosts do not accept the new key of the tunnel', async () =>
+    handshakes().every((at) => at > before),
+  );
+}
+
+async function changePassword(options: AgentOptions, phase: Phase, password: string): Promise<StepResult> {
+  const agent = localAgent(options);
+  const { publicKey } = accepted(await agent.get(backupsPath)) as BackupsView;
+  const reply = await (phase === 'use'
+    ? post(agent, 'password', { sealed: sealCredentials('backups', password, publicKey ?? '') })
+    : post(agent, 'retire-passwords', {}));
+  if (isObject(reply.value) && reply.value.isLocked === true) return { waitsFor: 'the repository is in use' };
+  const answer = accepted(reply);
+  return phase === 'use' ? {} : { retirement: answer as Retirement };
+}
+
+async function until(failure: string, isDone: () => Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + limitMs;
+  while (!(await isDone())) {
+    if (performance.now() > deadlineMs) throw new Error(failure);
+    await sleep(100);
+  }
+}

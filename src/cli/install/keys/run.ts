@@ -1,0 +1,191 @@
+// `stellwerk keys replace HOST…`: takes all hosts through the steps of src/apps/setup/key-change.ts.
+import { randomBytes, randomUUID } from 'node:crypto';
+import { type KeyChange, type KeyName, type Phase, phasesOf } from '../../../apps/setup/key-change.ts';
+import { passwordProblem } from '../../../apps/storage/backup/access.ts';
+import { errorText } from '../../../base/error-text.ts';
+import { readTextFile } from '../../../base/text-file.ts';
+import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { generateKey, privateKeyText } from '../../../ssh/private-key.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+import type { KeyCalls, StepRequest, StepResult } from '../../host/keys/api.ts';
+import { newKey } from '../../host/setup/secrets.ts';
+import { type Fault, newFaults } from '../health.ts';
+import { exclusively } from '../installer.ts';
+import { type Host, withHosts } from '../login.ts';
+import { hostProblems, Refusal, refuseIfAny } from '../refusals.ts';
+import { print, sayer } from '../report.ts';
+import { jsonIn } from '../status.ts';
+import { acceptedFaults, clock, faultsOn, firstStatus, untilHealthy } from '../watch.ts';
+import { closingLines, listOf, memberProblems, planChange, titles } from './plan.ts';
+
+export interface ReplaceOptions {
+  readonly only?: readonly KeyName[];
+  readonly passwordFile?: string;
+  readonly force: boolean;
+  /** In ms, like the next. */
+  readonly watch: number;
+  readonly deadline: number;
+}
+
+interface Member {
+  readonly host: Host;
+  /** The keys that it has. */
+  readonly names: readonly KeyName[];
+  /** As an earlier command has left it. */
+  readonly change: KeyChange;
+}
+
+interface Run {
+  readonly members: readonly Member[];
+  readonly known: readonly Fault[];
+  readonly options: ReplaceOptions;
+}
+
+const wayOn = 'The cluster works in this state. Run the same command to continue.';
+const phaseTexts: Readonly<Record<Phase, string>> = {
+  accept: 'accepts the new one',
+  use: 'uses the new one',
+  convert: 'has the converted records',
+  drop: 'refuses the former one',
+};
+
+export function runReplace(targets: readonly string[], options: ReplaceOptions): Promise<number> {
+  const password = options.passwordFile === undefined ? undefined : readPassword(options.passwordFile);
+  return withHosts(targets, (hosts) => replace(hosts, options, password));
+}
+
+async function replace(hosts: readonly Host[], options: ReplaceOptions, password: string | undefined): Promise<number> {
+  refuseIfAny(hostProblems(hosts));
+  refuseIfAny(memberProblems(hosts, await firstStatus(hosts)));
+  const known = await acceptedFaults(() => faultsOn(hosts), {
+    what: 'change of keys',
+    acceptsErrors: options.force,
+    isUnfinished: false,
+    deadlineMs: options.deadline,
+  });
+  const seen = await Promise.all(hosts.map(inspect));
+  const { names, began, isContinued } = planChange(seen, options.only, Date.now());
+  const hasPassword = password !== undefined || seen.some(({ change }) => change?.keys.backups !== undefined);
+  if (names.includes('backups') && !hasPassword && !canAsk())
+    throw new UsageError('no terminal can show the new password of the backups; name one with --password-file');
+  if (password !== undefined && !names.includes('backups'))
+    throw new UsageError('--password-file: this change does not include the password of the backups');
+  const since = `${new Date(began).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+  if (isContinued) print(`Continuing the change that began at ${since}.`);
+
+  const owner = randomUUID();
+  const results: StepResult[] = [];
+  const replaced: KeyName[] = [];
+  try {
+    const members: Member[] = [];
+    for (const { host, names: own } of seen)
+      members.push({ host, names: own, change: await call(host, 'begin', { owner, began, names }) });
+    // A host may have joined just before the change barred that.
+    const [problem] = memberProblems(hosts, await firstStatus(hosts));
+    if (problem !== undefined) throw new Error(problem);
+    for (const name of names) {
+      print(`Replacing ${titles[name]}.`);
+      const earlier = members.find(({ change }) => change.keys[name] !== undefined)?.change.keys[name];
+      const key = name === 'backups' ? (password ?? earlier ?? (await offerPassword())) : (earlier ?? newValue(name));
+      if (key === null) continue;
+      for (const phase of phasesOf(name))
+        results.push(...(await takePhase({ members, known, options }, { owner, name, phase, key })));
+      replaced.push(name);
+    }
+    for (const host of hosts) await call(host, 'finish', { owner });
+  } catch (error) {
+    throw new PartlyDone(`${errorText(error)}\n${wayOn}`);
+  }
+  if (replaced.length > 0) print(`Replaced: ${listOf(replaced)}.`, ...closingLines(replaced, results));
+  if (isContinued) print(`If an intruder may have read the hosts' files since ${since}, run the command once more.`);
+  if (replaced.length < names.length)
+    throw new (replaced.length > 0 ? PartlyDone : Error)('the backups keep their password');
+  return results.some(({ retirement }) => retirement?.kept.length) ? exits.partly : exits.fine;
+}
+
+function readPassword(file: string): string {
+  const [password = ''] = readTextFile(file).split(/\r?\n/, 1);
+  const problem = passwordProblem(password);
+  if (problem !== null) throw new UsageError(`${file}: ${problem}`);
+  return password;
+}
+
+async function inspect(host: Host): Promise<KeyCalls['inspect'][1] & { readonly host: Host; readonly target: string }> {
+  const keys = await call(host, 'inspect', {}).catch((error: unknown) => {
+    throw new Refusal([errorText(error)]);
+  });
+  return { ...keys, host, target: host.target };
+}
+
+/** Undefined: each host creates its own. */
+function newValue(name: KeyName): string | undefined {
+  if (name === 'cluster') return newKey();
+  return name === 'secrets' || name === 'deploy' ? privateKeyText(generateKey()) : undefined;
+}
+
+/** Null: the user has declined. Without the password, nobody can read the backups after the loss of the hosts. */
+function offerPassword(): Promise<string | null> {
+  const password = randomBytes(24).toString('base64url');
+  process.stderr.write(`The new password is:  ${password}\nIt is not shown again.\n`);
+  return confirm('Have you stored it outside the cluster?').then(
+    () => password,
+    () => null,
+  );
+}
+
+async function takePhase(run: Run, request: StepRequest): Promise<readonly StepResult[]> {
+  const { name, phase } = request;
+  const hosts = run.members.map(({ host }) => host);
+  const status = name === 'cluster' ? await firstStatus(hosts) : null;
+  const results: StepResult[] = [];
+  for (const { host } of turnsOf(run.members, request, status?.leader ?? null)) {
+    const say = sayer(host, hosts);
+    const result = await takeStep(host, request, run.options.deadline, say);
+    results.push(result);
+    if (name === 'cluster' || name === 'tunnel') {
+      // A connection can fail in one direction, so one other host is asked too.
+      const asked = [host, ...hosts.filter((each) => each !== host).slice(0, 1)];
+      const look = async (): Promise<readonly Fault[]> => newFaults(await faultsOn(asked), run.known);
+      await untilHealthy(look, { watchMs: run.options.watch, deadlineMs: run.options.deadline }, say).catch((error) => {
+        throw new Error(`stopped at ${host.hostname}: ${errorText(error)}`);
+      });
+    }
+    if (name !== 'backups') say(phaseTexts[phase]);
+  }
+  return results;
+}
+
+/** The leader comes last, which saves elections. Steps whose results the closing lines need are repeated. */
+function turnsOf(members: readonly Member[], { name, phase }: StepRequest, leader: string | null): readonly Member[] {
+  const having = members.filter(({ names }) => names.includes(name));
+  if (name === 'backups') return having.slice(0, 1);
+  const leads = ({ host }: Member): number => Number(host.hostname === leader);
+  return having
+    .filter(({ change }) => phase === 'convert' || !change.done.includes(`${name} ${phase}`))
+    .toSorted((a, b) => leads(a) - leads(b));
+}
+
+async function takeStep(
+  host: Host,
+  request: StepRequest,
+  deadlineMs: number,
+  say: (text: string) => void,
+): Promise<StepResult> {
+  const startMs = clock.now();
+  for (let tries = 1; ; tries++) {
+    const result = await call(host, 'step', request);
+    if (result.waitsFor === undefined) return result;
+    if (clock.now() - startMs > deadlineMs) throw new Error(`stopped at ${host.hostname}: ${result.waitsFor}`);
+    if (tries === 1) say(`waiting: ${result.waitsFor}`);
+    await clock.pause();
+  }
+}
+
+async function call<C extends keyof KeyCalls>(host: Host, name: C, request: KeyCalls[C][0]): Promise<KeyCalls[C][1]> {
+  try {
+    const output = await host.shell.must(exclusively(`stellwerk _keys ${name}`), { input: JSON.stringify(request) });
+    return jsonIn(output) as unknown as KeyCalls[C][1];
+  } catch (error) {
+    throw new Error(`${host.hostname}: ${errorText(error)}`);
+  }
+}
