@@ -38,7 +38,9 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       expect(blocks.length).toBeGreaterThan(start);
       let output = '';
       for (const { script, waits } of blocks.slice(start, end)) {
-        const run = async () => void (output = await ends(0, `set -e; cd site\n${script}`));
+        const run = async () => {
+          output = await ends(0, `set -e; cd site\n${script}`);
+        };
         await (waits ? untilPasses(run, { limitMs: commandTimeoutMs, spares: true }) : run());
       }
       return output;

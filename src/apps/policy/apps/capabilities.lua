@@ -38,6 +38,7 @@ local capabilities = {}
 ---| 'disk'
 ---| 'distrust'
 ---| 'kept-files'
+---| 'key-changes'
 ---| 'lasting-hostnames'
 ---| 'limited-people'
 ---| 'locks'
@@ -83,6 +84,7 @@ local levels = {
   ['disk'] = 3,
   ['distrust'] = 3,
   ['kept-files'] = 3,
+  ['key-changes'] = 3,
   ['lasting-hostnames'] = 3,
   ['limited-people'] = 3,
   ['locks'] = 3,
