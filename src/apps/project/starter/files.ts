@@ -1,6 +1,6 @@
 // The view of a project folder on which the starters decide.
 import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { readTextFile } from '../../../base/text-file.ts';
 import { ManifestError } from '../failure.ts';
 
@@ -31,6 +31,22 @@ export function filesIn(folder: string): Files {
 
 export function existing(files: Files, paths: readonly string[]): readonly string[] {
   return paths.filter((path) => files.has(path));
+}
+
+/** Limits a search in a large project. */
+const maxSources = 2_000;
+
+/** The source files below a folder whose paths match, without packages and tests. The upper folders come first. */
+export function sourcesIn(files: Files, folder: string, pattern: RegExp): readonly string[] {
+  const found: string[] = [];
+  const paths = files.list(folder).map((name) => posix.join(folder, name));
+  for (let index = 0; index < Math.min(paths.length, 10 * maxSources) && found.length < maxSources; index++) {
+    const path = paths[index] ?? '';
+    if (/(?:^|\/)(?:\.[^/]*|vendor|node_modules|tests?)$/.test(path)) continue;
+    paths.push(...files.list(path).map((name) => `${path}/${name}`));
+    if (pattern.test(path)) found.push(path);
+  }
+  return found;
 }
 
 /** The text without the lines that begin with `#`. */

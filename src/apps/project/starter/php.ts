@@ -1,6 +1,6 @@
 // PHP under Apache, with or without Composer.
 import { posix } from 'node:path';
-import { codeOf, existing, type Files, jsonOf } from './files.ts';
+import { codeOf, existing, type Files, jsonOf, sourcesIn } from './files.ts';
 import { nodePackages } from './node-packages.ts';
 import type { Procfile } from './procfile.ts';
 import { aptInstall, cachedRun, cmd, type Lines, present, type Recipe } from './recipe.ts';
@@ -15,6 +15,7 @@ const extensions: Readonly<Record<string, string | false>> = {
   calendar: false,
   exif: false,
   gd: 'libfreetype-dev libjpeg-dev libpng-dev libwebp-dev',
+  gettext: false,
   gmp: 'libgmp-dev',
   intl: 'libicu-dev',
   mysqli: false,
@@ -31,6 +32,8 @@ const extensions: Readonly<Record<string, string | false>> = {
 /** Few projects declare these extensions, but their code shows them. */
 const signs: Readonly<Record<string, RegExp>> = {
   gd: /\bimagecreate/,
+  // A helper of Laravel.
+  intl: /\bNumber::(?:format|currency|percentage|spell|ordinal|fileSize|forHumans|abbreviate)\(/,
   mysqli: /\bmysqli(?:_|\s*\()/,
   pdo_mysql: /["']mysql:(?:host|dbname|unix_socket)=/,
   pdo_pgsql: /["']pgsql:(?:host|dbname)=/,
@@ -38,8 +41,24 @@ const signs: Readonly<Record<string, RegExp>> = {
   zip: /\bZipArchive\b/,
 };
 
-/** Limits the search for signs in a large project. */
-const maxSources = 2_000;
+/** Functions and classes of further extensions. Projects also define some of these names themselves. */
+const symbols = Object.entries({
+  bcmath: 'bc(?:add|sub|mul|div|mod|pow|powmod|sqrt|comp|scale|round|floor|ceil)',
+  calendar: 'cal_days_in_month|easter_da(?:te|ys)|gregoriantojd',
+  exif: 'exif_(?:read_data|imagetype|thumbnail)',
+  gettext: '_|d?c?n?gettext|(?:bind)?textdomain',
+  gmp: String.raw`gmp_\w+`,
+  intl:
+    '(?:Number|Message|IntlDate)Formatter|Collator|Transliterator|Intl(?:Calendar|TimeZone|Char)|' +
+    String.raw`(?:numfmt|datefmt|collator|transliterator|normalizer|grapheme|idn_to)_\w+`,
+  soap: 'Soap(?:Client|Server)',
+  sockets: 'socket_create',
+  xsl: 'XSLTProcessor',
+}).map(([name, pattern]) => ({
+  name,
+  use: new RegExp(String.raw`(?<![\w$]|->|::|function )(?:${pattern})(?:\s*\(|::)`),
+  definition: new RegExp(String.raw`^(?:<\?php)?[ \t]*(?:function|(?:final |abstract )?class) +(?:${pattern})\b`, 'm'),
+}));
 
 interface Package {
   readonly require?: Readonly<Record<string, string>>;
@@ -118,20 +137,20 @@ export function php(files: Files, procfile: Procfile): Recipe | null {
   };
 }
 
-/** Reads the upper folders first. Composer's files describe those in vendor. */
+/** Composer's files describe the code in vendor. */
 function extensionsInCode(files: Files): ReadonlySet<string> {
   const found = new Set<string>();
-  const paths = [...files.list('.')];
-  for (let index = 0, read = 0; index < Math.min(paths.length, 10 * maxSources) && read < maxSources; index++) {
-    const path = paths[index] ?? '';
-    if (/(?:^|\/)(?:\.[^/]*|vendor|node_modules|tests?)$/.test(path)) continue;
-    paths.push(...files.list(path).map((name) => `${path}/${name}`));
-    if (!path.endsWith('.php')) continue;
+  const replaced = new Set<string>();
+  for (const path of sourcesIn(files, '.', /\.php$/)) {
     const text = files.text(path);
     for (const [name, sign] of Object.entries(signs)) if (sign.test(text)) found.add(name);
-    read += 1;
+    for (const { name, use, definition } of symbols) {
+      if (use.test(text)) found.add(name);
+      if (definition.test(text)) replaced.add(name);
+    }
   }
-  return found;
+  // With the extension, PHP would refuse the project's own definition.
+  return new Set([...found].filter((name) => !replaced.has(name)));
 }
 
 function apache(root: string, hasFrontController: boolean): Lines {

@@ -112,6 +112,26 @@ describe('PHP', () => {
     expect(dockerfile).toMatch(/libjpeg-dev.*ext-configure gd .*--with-jpeg.*ext-install gd mysqli\n/s);
   });
 
+  it.each([
+    ['intl', "new \\NumberFormatter('de', 1);"],
+    ['intl', 'Number::currency(1);'],
+    ['bcmath', "bcadd('1', '2');"],
+    ['exif', 'exif_imagetype($file);'],
+    ['gettext', "echo _('Hello');"],
+    ['gettext', "bindtextdomain('shop', 'locale');"],
+    ['soap', 'new SoapClient($wsdl);'],
+  ])('installs %s for %s', (name, code) => {
+    expect(starter({ 'index.php': `<?php ${code}` }).lines).toContain(`RUN docker-php-ext-install ${name}`);
+  });
+
+  it.each([
+    { 'index.php': "<?php $node->gettext(); Text::_('a'); __('a'); $_('a');" },
+    { 'index.php': "<?php gettext('a');", 'lib/texts.php': '<?php\nfunction _($text) {}' },
+    { 'index.php': '<?php new Collator();', 'lib/sort.php': '<?php\nfinal class Collator {}' },
+  ])('installs no extension for the own names of %j', (project) => {
+    expect(starter(project).dockerfile).not.toContain('ext-install');
+  });
+
   it('gives Laravel a key, a volume and its assets', () => {
     const { keys, dockerfile } = starter({
       artisan: '',
