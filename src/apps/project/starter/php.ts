@@ -1,5 +1,6 @@
 // PHP under Apache, with or without Composer.
 import { posix } from 'node:path';
+import { manifestFile } from '../manifest/manifest.ts';
 import { codeOf, existing, type Files, jsonOf, sourcesIn } from './files.ts';
 import { nodePackages } from './node-packages.ts';
 import type { Procfile } from './procfile.ts';
@@ -79,7 +80,7 @@ export function php(files: Files, procfile: Procfile): Recipe | null {
   const root = posix.resolve('/app', folder);
   const json = jsonOf<ComposerJson>(files, 'composer.json');
   const locked = jsonOf<{ packages: readonly Package[] }>(files, 'composer.lock').packages ?? [];
-  const app = files.has('artisan') ? laravel(files) : undefined;
+  const app = files.has('artisan') ? laravel(files, procfile) : undefined;
   const isSymfony = json.require?.['symfony/framework-bundle'] !== undefined;
   const used = extensionsInCode(files);
   const needed = Object.keys(extensions).filter(
@@ -196,7 +197,29 @@ interface Laravel {
   readonly recipe: Pick<Recipe, 'prepare' | 'secrets' | 'volumes' | 'notes'>;
 }
 
-function laravel(files: Files): Laravel {
+/** A derived worker would run all jobs that an existing app has queued, such as old mails. So this is only a note. */
+function queueNote(files: Files, procfile: Procfile): string | false {
+  const manifest = codeOf(files, manifestFile);
+  const commands = [manifest, ...procfile.processes.values()].join('\n');
+  if (/\bqueue:(?:work|listen)\b|\bartisan\W+horizon\b/.test(commands)) return false;
+  const connection =
+    /\bQUEUE_CONNECTION["']?: *["']?(\w+)/.exec(manifest)?.[1] ??
+    /["']default["'] *=> *(?:env\([^,)]*, *)?["'](\w+)/.exec(files.text('config/queue.php'))?.[1] ??
+    'database';
+  if (['sync', 'null', 'deferred', 'background'].includes(connection)) return false;
+  const queues = /\bShouldQueue|(?<![\w>:])dispatch\(|(?:->|\bMail::)(?:queue|later)\(|\bQueue::(?:push|later)/;
+  const user = ['app', 'routes']
+    .flatMap((folder) => sourcesIn(files, folder, /\.php$/))
+    .find((path) => queues.test(files.text(path)));
+  // The stop signal of the image is SIGWINCH, which only Apache obeys.
+  const worker = '{run: php artisan queue:work, stop-signal: SIGTERM, volumes: {/app/storage/app: storage}}';
+  return (
+    user !== undefined &&
+    `${user} queues jobs, but no process runs them. Add "processes: {worker: ${worker}}" to ${manifestFile}.`
+  );
+}
+
+function laravel(files: Files, procfile: Procfile): Laravel {
   const connection = codeOf(files, '.env.example').match(/^DB_CONNECTION=(\w+)/m)?.[1] ?? 'sqlite';
   const database = '/app/storage/app/database.sqlite';
   const hasSqlite = connection === 'sqlite';
@@ -225,6 +248,7 @@ function laravel(files: Files): Laravel {
         'Laravel needs a key: "echo base64:$(openssl rand -base64 32) | stellwerk secret APP_KEY".',
         `The volume storage keeps uploads${hasSqlite ? ' and the SQLite database' : ''}. It starts empty.`,
         !hasSqlite && 'Set DB_HOST, DB_DATABASE, DB_USERNAME and DB_PASSWORD with "stellwerk secret".',
+        queueNote(files, procfile),
       ],
     },
   };

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { withDefaults } from '../../../../src/apps/project/manifest/defaults.ts';
+import { readManifest } from '../../../../src/apps/project/manifest/read.ts';
 import { seriesIn } from '../../../../src/apps/project/starter/versions.ts';
 import { starter } from './project.ts';
 
@@ -141,6 +143,30 @@ describe('PHP', () => {
     });
     expect(keys).toMatchObject({ secrets: ['APP_KEY'], volumes: { '/app/storage/app': 'storage' } });
     expect(dockerfile).toMatch(/DB_DATABASE=\/app\/storage\/app\/[\s\S]*npm run build/);
+  });
+});
+
+describe('Laravel', () => {
+  const app = { artisan: '', 'public/index.php': '', 'composer.json': {} };
+  const queuing = { ...app, 'routes/web.php': '<?php dispatch(function () {});' };
+
+  it('starts no worker, but names a line that adds one beside the web process', () => {
+    const { said, keys, manifest } = starter(queuing);
+    expect(keys.processes).toBeUndefined();
+    const line = /routes\/web.php queues jobs.*"(processes: .*?)"/.exec(said)?.[1] ?? '';
+    const derived = withDefaults(readManifest(Buffer.from(line)), manifest, 'Laravel');
+    for (const { processes } of [derived, readManifest(Buffer.from(manifest + line))])
+      expect(processes.map(({ name, keys }) => `${name} ${keys.volumes?.size}`)).toEqual(['web 1', 'worker 1']);
+    expect(starter({ ...queuing, 'stellwerk.yaml': line }).said).not.toContain('queues jobs');
+  });
+
+  it.each([
+    { 'routes/web.php': "<?php $this->dispatch('saved');" },
+    { Procfile: 'web: apache2-foreground\nworker: php artisan horizon' },
+    { 'stellwerk.yaml': 'environ: {QUEUE_CONNECTION: sync}' },
+    { 'config/queue.php': "'default' => env('QUEUE_CONNECTION', 'sync')," },
+  ])('misses no worker with %j', (files) => {
+    expect(starter({ ...queuing, ...files }).said).not.toContain('queues jobs');
   });
 });
 
