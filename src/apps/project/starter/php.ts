@@ -249,6 +249,11 @@ function laravel(files: Files, procfile: Procfile): Laravel {
         `The volume storage keeps uploads${hasSqlite ? ' and the SQLite database' : ''}. It starts empty.`,
         !hasSqlite && 'Set DB_HOST, DB_DATABASE, DB_USERNAME and DB_PASSWORD with "stellwerk secret".',
         queueNote(files, procfile),
+        // Not a derived key: version 0.3.0 lacks the variable, and the first address may not be the public one.
+        !/\bAPP_URL\b/.test(codeOf(files, manifestFile)) &&
+          'Without APP_URL, links to stored files and links from jobs lead to http://localhost. ' +
+            `Add the line "APP_URL: \${STELLWERK_URL}" below "environ:" in ${manifestFile}. ` +
+            'If a host runs version 0.3.0, write the address itself.',
       ],
     },
   };

@@ -150,6 +150,14 @@ describe('Laravel', () => {
   const app = { artisan: '', 'public/index.php': '', 'composer.json': {} };
   const queuing = { ...app, 'routes/web.php': '<?php dispatch(function () {});' };
 
+  it('names APP_URL until the manifest has it as a variable or secret', () => {
+    const { said, keys, dockerfile } = starter(app);
+    expect(said).toMatch(/APP_URL: \$\{STELLWERK_URL\}/);
+    expect(JSON.stringify(keys) + dockerfile).not.toContain('APP_URL');
+    for (const own of ['environ: {APP_URL: "https://shop.test"}', 'secrets: [APP_KEY, APP_URL]'])
+      expect(starter({ ...app, 'stellwerk.yaml': own }).said).not.toContain('APP_URL');
+  });
+
   it('starts no worker, but names a line that adds one beside the web process', () => {
     const { said, keys, manifest } = starter(queuing);
     expect(keys.processes).toBeUndefined();
