@@ -112,11 +112,9 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
       hasPublicVariables &&
         'The build does not read .env files. Set NEXT_PUBLIC_ variables with ENV in the Dockerfile.',
       ...storageNotes({
-        sqlite:
-          dependsOn(packages, 'sqlite3', 'better-sqlite3', '@libsql/client') ||
-          files.text('prisma/schema.prisma').includes('"sqlite"'),
+        sqlite: dependsOn(packages, 'sqlite3', 'better-sqlite3', '@libsql/client') || prisma?.provider === 'sqlite',
         uploads: dependsOn(packages, 'multer', 'formidable', 'express-fileupload'),
-        postgres: dependsOn(packages, 'pg', 'postgres'),
+        postgres: dependsOn(packages, 'pg', 'postgres') || prisma?.provider === 'postgresql',
       }),
     ],
   };

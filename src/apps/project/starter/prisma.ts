@@ -1,5 +1,5 @@
 // What a Node.js project with Prisma needs in addition.
-import type { Files } from './files.ts';
+import { type Files, sourcesIn } from './files.ts';
 import { configOf, dependsOn, type NodePackages } from './node-packages.ts';
 import { aptInstall, type Lines } from './recipe.ts';
 
@@ -11,6 +11,8 @@ export interface Prisma {
   readonly generate: Lines;
   /** The command of Prisma is usually a package for development. */
   readonly hasMigrations: boolean;
+  /** The kind of its database, such as `postgresql`. */
+  readonly provider: string | undefined;
   readonly notes: Lines;
 }
 
@@ -21,6 +23,10 @@ export function prismaOf(files: Files, packages: NodePackages, used: string): Pr
   const hasCommand = dependsOn(packages, 'prisma');
   const isGenerated = `${postinstall} ${prebuild} ${build}`.includes('prisma generate');
   const hasMigrations = hasCommand && files.has('prisma/migrations');
+  const schema = ['schema.prisma', ...sourcesIn(files, 'prisma', /\.prisma$/)].map((path) => files.text(path));
+  const provider = /^\s*datasource\s[^}]*?\bprovider\s*=\s*"(\w+)"/m
+    .exec(schema.join('\n').replace(/^\s*\/\/.*/gm, ''))?.[1]
+    ?.replace(/^postgres$/, 'postgresql');
   return {
     // Its engines load OpenSSL, and do not use the certificates that Node.js contains.
     libraries: [aptInstall(['ca-certificates openssl'])],
@@ -34,7 +40,11 @@ export function prismaOf(files: Files, packages: NodePackages, used: string): Pr
         'RUN node_modules/.bin/prisma generate',
     ],
     hasMigrations,
+    provider,
     notes: [
+      // These two have notes that do not depend on Prisma.
+      ![undefined, 'sqlite', 'postgresql'].includes(provider) &&
+        `Prisma needs a database for the provider ${provider}. Give the app its address as a secret.`,
       // Not a derived key, because it would change the database of an app that is migrated in another way.
       hasMigrations &&
         !/prisma (?:migrate|db push)/.test(`${used} ${build}`) &&

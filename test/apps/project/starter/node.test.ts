@@ -123,6 +123,21 @@ describe('a Node.js server', () => {
     expect(starter({ ...project, 'stellwerk.yaml': 'prepare: prisma migrate deploy' }).said).not.toContain('Prisma');
   });
 
+  it.each(['prisma/schema.prisma', 'prisma/schema/main.prisma', 'schema.prisma'])(
+    'names the database that the provider in %s needs',
+    (path) => {
+      const said = (provider: string): string =>
+        starter({
+          'package.json': { ...server, dependencies: { '@prisma/client': '7' } },
+          [path]: `// provider = "postgresql"\ndatasource db {\n  provider = "${provider}"\n}`,
+        }).said;
+      expect(said('postgresql')).toContain('driver for PostgreSQL');
+      expect(said('sqlite')).toContain('an SQLite database');
+      expect(said('sqlite')).not.toContain('PostgreSQL');
+      expect(said('mysql')).toContain('Prisma needs a database for the provider mysql');
+    },
+  );
+
   it('installs OpenSSL for Prisma in both stages', () => {
     const { dockerfile } = starter({ 'package.json': { scripts: { start: 'node a' }, dependencies: { prisma: '6' } } });
     expect(dockerfile.match(/^FROM .*\nRUN apt-get .* ca-certificates openssl/gm)).toHaveLength(2);
