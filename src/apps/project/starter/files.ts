@@ -49,6 +49,14 @@ export function sourcesIn(files: Files, folder: string, pattern: RegExp): readon
   return found;
 }
 
+/** The matching lines of a file, each as `PATH:LINE`. */
+export function placesOf(files: Files, path: string, pattern: RegExp): readonly string[] {
+  return files
+    .text(path)
+    .split('\n')
+    .flatMap((line, index) => (pattern.test(line) ? [`${path}:${index + 1}`] : []));
+}
+
 /** The text without the lines that begin with `#`. */
 export function codeOf(files: Files, path: string): string {
   return files.text(path).replace(/^[ \t]*#.*\n?/gm, '');

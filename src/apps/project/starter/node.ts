@@ -1,6 +1,6 @@
 // Node.js servers. site.ts has the projects that only build static files.
 import { manifestFile } from '../manifest/manifest.ts';
-import { codeOf, existing, type Files } from './files.ts';
+import { codeOf, existing, type Files, placesOf, sourcesIn } from './files.ts';
 import { configOf, dependsOn, type NodePackages, nodePackages } from './node-packages.ts';
 import { prismaOf } from './prisma.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
@@ -109,6 +109,7 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
     notes: [
       ...packages.notes,
       ...(prisma?.notes ?? []),
+      isNext && requestOriginNote(files),
       hasPublicVariables &&
         'The build does not read .env files. Set NEXT_PUBLIC_ variables with ENV in the Dockerfile.',
       ...storageNotes({
@@ -133,4 +134,19 @@ function standaloneLines(files: Files, isMovedUp: boolean, hasOnlyServer: boolea
   // Next.js has copied only the packages that its server loads.
   const packages = hasOnlyServer ? ` && rm -r node_modules && mv ${standalone}/node_modules .` : '';
   return [`RUN mv ${standalone}/server.js ${movedServer}${packages} && rm -r ${standalone}`];
+}
+
+/** Next.js ignores the Host header for `request.url`. It corrects the redirects of middleware, but not those of routes. */
+function requestOriginNote(files: Files): string | false {
+  const usesOrigin =
+    /new URL\(.+, *\w+\.(?:url|nextUrl)\)|\bnextUrl\.(?:origin|clone)\b|\borigin\b.*= *(?:new URL\(\w+\.url\)|\w+\.nextUrl)/;
+  const places = ['app', 'src/app']
+    .flatMap((folder) => sourcesIn(files, folder, /\/route\.[jt]sx?$/))
+    .flatMap((path) => placesOf(files, path, usesOrigin));
+  const named = places.slice(0, 3).join(', ') + (places.length > 3 ? ` and ${places.length - 3} more` : '');
+  return (
+    places.length > 0 &&
+    `In route handlers, the URL of the request has the server's own address instead of the domain (${named}). ` +
+      'Redirect with redirect("/path") from next/navigation, or build URLs on process.env.STELLWERK_URL.'
+  );
 }

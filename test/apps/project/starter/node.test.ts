@@ -138,6 +138,17 @@ describe('a Node.js server', () => {
     },
   );
 
+  it('names the route handlers of Next.js that take their origin from the request', () => {
+    const { said } = starter({
+      'package.json': { dependencies: { next: '16' } },
+      'app/go/route.ts': '// A redirect.\nreturn NextResponse.redirect(new URL("/isr", r.url));',
+      'src/app/login/route.js': 'const { origin } = new URL(request.url);',
+      'app/search/route.ts': 'const { searchParams } = new URL(request.url); new URL("a", import.meta.url);',
+      'middleware.ts': 'NextResponse.redirect(new URL("/login", request.url));',
+    });
+    expect(said).toContain('(app/go/route.ts:2, src/app/login/route.js:1)');
+  });
+
   it('installs OpenSSL for Prisma in both stages', () => {
     const { dockerfile } = starter({ 'package.json': { scripts: { start: 'node a' }, dependencies: { prisma: '6' } } });
     expect(dockerfile.match(/^FROM .*\nRUN apt-get .* ca-certificates openssl/gm)).toHaveLength(2);
