@@ -17,6 +17,7 @@ import { type Setting, Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
 import { movedTags } from '../../../apps/project/sources/tags.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
+import { filesIn } from '../../../apps/project/starter/files.ts';
 import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
@@ -27,6 +28,7 @@ import { warnOfData } from './data-changes.ts';
 import { keptChanges, plannedLines } from './differences.ts';
 import { historyClaim, historyDoubts } from './history.ts';
 import { hostsForBuild } from './hosts.ts';
+import { httpsWarnings } from './https-warnings.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, settingsLines, takeLines } from './plan-text.ts';
 import { chooseSecrets, seal } from './release-secrets.ts';
@@ -135,13 +137,14 @@ async function deployStored(session: Session, number: number, request: DeployReq
 
 /** With `base`, the project is a stage of that one. */
 async function deployProject(
-  { session, project, compose }: OpenedProject,
+  { session: connected, project, compose }: OpenedProject,
   settings: Settings,
   request: DeployRequest,
   { builder, force, verbose, pull }: ProjectSource,
   base?: Project,
 ): Promise<number> {
   const { isPlan } = request;
+  const session: Session = { ...connected, warningsFor: (view) => httpsWarnings(filesIn(project.folder), view) };
   const { app, cluster, report } = session;
   const connectedMs = performance.now();
   const wakePlacers = (): void => void (isPlan || cluster.get('/v1/sync/ticket').catch(() => {}));

@@ -8,7 +8,7 @@ import { KillWatch } from '../kill-watch.ts';
 import { type ActionResult, appView, patiently, Refusal, sendAction } from '../requests.ts';
 import { changeLines, keptChanges } from './differences.ts';
 import type { Report } from './report.ts';
-import { UpdatePrinter } from './update-printer.ts';
+import { UpdatePrinter, type WarningsFor } from './update-printer.ts';
 
 export interface RollOut {
   readonly client: Pick<Cluster, 'get' | 'post' | 'user'>;
@@ -18,6 +18,7 @@ export interface RollOut {
   readonly wait: boolean;
   /** The longest time that the release's own settings allow for a step. */
   readonly stepMs?: number;
+  readonly warningsFor?: WarningsFor | undefined;
 }
 
 /** What the leader has answered. `id` is known if the action names a release by its id. */
@@ -119,7 +120,7 @@ async function follow(wish: RollOut, expected: Expected): Promise<number | null>
       await printer.steps(view, update);
       if (update.outcome !== 'running') {
         for (const text of await kills.warnings(client)) report.warn(text);
-        return printer.result(view, update);
+        return printer.result(view, update, wish.warningsFor);
       }
     } else if (last.isConfirmed) return null;
     if (nowMs - last.changedMs > stalledMs + stepMs) {

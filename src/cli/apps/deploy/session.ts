@@ -17,6 +17,7 @@ import { appView, patiently } from '../requests.ts';
 import { hintAtData } from '../volume/rollback.ts';
 import { rollOut } from './follow.ts';
 import { Report } from './report.ts';
+import type { WarningsFor } from './update-printer.ts';
 
 export interface ReleaseOptions extends RemoteOptions {
   readonly wait: boolean;
@@ -33,6 +34,7 @@ export interface Session {
   readonly cluster: Cluster;
   readonly report: Report;
   readonly options: ReleaseOptions;
+  readonly warningsFor?: WarningsFor;
 }
 
 /** `listed` is the cluster of the project, if options have selected other files than the usual ones. */
@@ -87,7 +89,7 @@ export async function servingRelease(session: Session, view?: AppView | null): P
 
 /** Deploys a release that the cluster has, by its id or number. Returns the exit code. */
 export async function start(
-  { app, cluster, report, options }: Session,
+  { app, cluster, report, options, warningsFor }: Session,
   { processes, prepare, prepareWithinMs = 0 }: Release,
   release: string | number,
   more: HistoryClaim & Pick<StageWishes, 'data'> = {},
@@ -104,6 +106,7 @@ export async function start(
     action,
     report,
     wait: options.wait,
+    warningsFor,
     stepMs: Math.max(prepareWithinMs, ...limits),
   });
   if (code === exits.notFine && prepare !== undefined) await hintAtData(cluster, app, report);

@@ -63,7 +63,7 @@ function lacking({ processes }: AppView): AppView['processes'] {
   return processes.filter(({ ready, wanted }) => ready < wanted);
 }
 
-function result({ app, report }: Session, view: AppView, uploaded: readonly string[]): number {
+function result({ app, report, warningsFor }: Session, view: AppView, uploaded: readonly string[]): number {
   const { release, urls } = view;
   const headline =
     uploaded.length === 0 ? `Nothing has changed since ${app} r${release}` : `${app} r${release} has its images again`;
@@ -71,6 +71,7 @@ function result({ app, report }: Session, view: AppView, uploaded: readonly stri
     ({ name, ready, wanted }) => `${name}: only ${ready} of ${wanted} ready. See:  stellwerk status ${app}`,
   );
   if (lines.length > 0) for (const warning of view.warnings) report.warn(warning);
+  for (const text of warningsFor?.(view) ?? []) report.warn(text);
   for (const text of view.unprotected ?? []) report.note(text);
   report.print({ kind: 'result', app, release, outcome: 'unchanged', urls, uploaded }, [
     `${headline}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`,

@@ -12,6 +12,9 @@ import { patiently } from '../requests.ts';
 import { checkAnswerLines, unplacedLines } from '../status-text.ts';
 import { type Report, seconds } from './report.ts';
 
+/** What the project's files say against the app as it serves. */
+export type WarningsFor = (view: AppView) => readonly string[];
+
 interface Container {
   readonly container: string;
   readonly host?: string;
@@ -74,13 +77,18 @@ export class UpdatePrinter {
   }
 
   /** Returns the exit code. */
-  async result(view: AppView, { release, outcome, failure, successor }: UpdateView): Promise<number> {
+  async result(
+    view: AppView,
+    { release, outcome, failure, successor }: UpdateView,
+    warningsFor?: WarningsFor,
+  ): Promise<number> {
     const app = this.#app;
     const end = (...lines: readonly string[]): void =>
       this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
     if (outcome === 'done') {
       const missing = missingInstances(view);
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
+      for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
       for (const text of view.unprotected ?? []) this.#report.note(text);
       end(`Serves after ${seconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
