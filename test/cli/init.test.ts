@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { projectAt } from '../../src/apps/project/locate.ts';
+import { initCommand } from '../../src/cli/apps/init.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { folder, useProjectFolder, write } from '../apps/project/project-folder.ts';
 
@@ -32,6 +33,16 @@ it('prints the keys that an existing manifest needs from now on', () => {
   write({ ...app, Procfile: 'release: migrate', 'stellwerk.yaml': 'name: shop' });
   expect(init().stdout).toContain('your stellwerk.yaml lacks:\n\nprepare: migrate\n');
   expect(read('stellwerk.yaml')).toBe('name: shop');
+});
+
+it('prints the notes on standard error with --print', async () => {
+  write(app);
+  const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => void vi.restoreAllMocks());
+  await initCommand().parseAsync([folder, '--print'], { from: 'user' });
+  expect(stderr.mock.calls.join()).toMatch(/^note: There is no lock file/);
+  expect(stdout.mock.calls.join()).not.toContain('lock file');
 });
 
 it('converts only the Procfile of a project with its own Containerfile', () => {

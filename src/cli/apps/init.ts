@@ -10,6 +10,7 @@ import { type Starter, starterOf } from '../../apps/project/starter/starter.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { join, resolve } from '../../base/local-path.ts';
 import { attempt, exits, UsageError } from '../../client/exits.ts';
+import { plainText } from '../../terminal/plain.ts';
 
 type NewFile = readonly [name: string, text: string];
 
@@ -69,7 +70,10 @@ async function init(folder: string, prints: boolean): Promise<readonly string[]>
     return [`Kept ${own}, which exists.`, write(folder, [manifestFile, manifest]), '', nextStep];
   }
   if (starter === null) throw new Error(files.has('index.html') ? needsNoBuild : notRecognised);
-  if (prints) return filesOf(starter).map(([name, text]) => `==> ${name} <==\n${text}`);
+  if (prints) {
+    process.stderr.write(plainText(starter.notes.map((note) => `note: ${note}`)));
+    return filesOf(starter).map(([name, text]) => `==> ${name} <==\n${text}`);
+  }
   // With a Dockerfile in the folder, deploy no longer adds these keys, among which are the volumes.
   const lacksKeys = files.has(manifestFile) && !files.text(manifestFile).includes(starter.manifest);
   return [
