@@ -17,7 +17,30 @@ export interface Unpacked {
 /** Part of the cache keys of an `Unpacked`. It increases with each change of that type. */
 export const unpackedFormat = 2;
 
+/** One layer can take minutes, and output without a terminal shows progress only when it is reported. */
 export async function unpack(
+  opened: OpenImage,
+  found: Image,
+  root: string,
+  tell: BuildContext['tell'],
+  name = 'image',
+): Promise<Unpacked> {
+  const startMs = performance.now();
+  let detail = '';
+  const show = (): void =>
+    tell(`[${name}] download and unpack, ${Math.floor((performance.now() - startMs) / 1000)} s${detail}`);
+  const timer = setInterval(show, 1_000);
+  try {
+    return await unpackInto(opened, found, root, (text) => {
+      detail = `: ${text}`;
+      show();
+    });
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+async function unpackInto(
   opened: OpenImage,
   found: Image,
   root: string,

@@ -147,7 +147,9 @@ function unpacked(context: BuildContext, image: string): Promise<Pulled> {
   // Opening an archive reads all of it, so the file is the key.
   if (stats?.isFile()) {
     const key = `archive ${unpackedFormat} ${image} ${architectures} ${path} ${stats.ino} ${stats.size} ${stats.ctimeMs}`;
-    return inTurn(() => cache.once(key, tell, (root) => open((opened, found) => unpack(opened, found, root, tell))));
+    return inTurn(() =>
+      cache.once(key, tell, (root) => open((opened, found) => unpack(opened, found, root, tell, image))),
+    );
   }
   return openOrLastUsed(context, image, open);
 }
@@ -161,7 +163,7 @@ async function openOrLastUsed(context: BuildContext, image: string, open: Open):
     return await open(async (opened, found) => {
       isResolved = true;
       const result = await inTurn(() =>
-        cache.once(`oci ${unpackedFormat} ${found.id}`, tell, (root) => unpack(opened, found, root, tell)),
+        cache.once(`oci ${unpackedFormat} ${found.id}`, tell, (root) => unpack(opened, found, root, tell, image)),
       );
       if (isRemote(opened.reference))
         cache.write(key, { id: found.id, digest: found.digest, atMs: Date.now() } satisfies LastUse);
