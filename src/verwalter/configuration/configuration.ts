@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import type { Library } from '../scheduler/library.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import { readSources, type SchedulerSources } from '../scheduler/sources.ts';
@@ -30,8 +31,8 @@ export interface ConfigurationOptions {
   readonly onFiles: () => void;
 }
 
-/** On a busy host, even a correct scheduler can exceed its time limit. */
-const retryMs = 10_000;
+/** On a busy host, even a correct scheduler can exceed its time limit. Each attempt adds to the load. */
+const retry: Backoff = { firstMs: 10_000, maxMs: 120_000 };
 /** Matches the error of a load and that of a dry run. */
 const timeLimitText = /\btime limit of \d+ ms exceeded/;
 
@@ -41,6 +42,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
   let sources: SchedulerSources | null = null;
   let triedSources = '';
   let retryAtMs = Number.POSITIVE_INFINITY;
+  let timeouts = { hash: '', count: 0 };
   let runtime: Metadata = { data: {}, problems: [] };
   let machine: Metadata = { data: {}, problems: [] };
   const goodRuntime: GoodValues = new Map();
@@ -58,10 +60,15 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
       if (stopped) return;
       const refusal = run.ok ? await refusalOf(read) : run.message;
       if (stopped || triedSources !== read.hash) return;
-      if (refusal !== null) {
-        setError('scheduler_load', refusal);
-        if (timeLimitText.test(refusal)) retryAtMs = performance.now() + retryMs;
-      } else {
+      const earlier = timeouts.hash === read.hash ? timeouts.count : 0;
+      timeouts = { hash: read.hash, count: timeLimitText.test(refusal ?? '') ? earlier + 1 : 0 };
+      if (timeouts.count > 0) {
+        const pauseMs = backoffMs(retry, timeouts.count);
+        retryAtMs = performance.now() + pauseMs;
+        // Only a changed text is logged, so the pause also shows that the attempts go on.
+        setError('scheduler_load', `${refusal}; it is tried again after ${pauseMs / 1000} s`);
+      } else if (refusal !== null) setError('scheduler_load', refusal);
+      else {
         sources = read;
         setError('scheduler_load', null);
         options.onChange('scheduler');
