@@ -22,6 +22,7 @@ import { mergeChoices, setDomain, setUpApps } from './apps.ts';
 import { askInvitation } from './ask.ts';
 import { callBackProblem, type Joined, joinedBy } from './join-path.ts';
 import { type ClusterState, nextSteps, portsText } from './next-steps.ts';
+import { noLeaderText } from './no-leader.ts';
 import { withOptions } from './options-text.ts';
 import { checkedAddress, findPlacement } from './own-place.ts';
 import { type Placement, placementText } from './placement.ts';
@@ -214,12 +215,17 @@ async function waitForCluster(
     const state = await stateOf(agent).catch((error: Error) => error);
     const isComplete = !(state instanceof Error) && state.leader !== null && (!hasJoined || state.hosts.length > 1);
     if (isComplete) return state;
-    if (Date.now() > deadline) throw new Error(whyNot(state, options, hasJoined));
+    if (Date.now() > deadline) throw new Error(await whyNot(agent, state, options, hasJoined));
     await sleep(againMs);
   }
 }
 
-function whyNot(state: ClusterState | Error, { port, tokenFile }: AgentConfig['options'], hasJoined: boolean): string {
+async function whyNot(
+  agent: AgentClient,
+  state: ClusterState | Error,
+  { port, tokenFile }: AgentConfig['options'],
+  hasJoined: boolean,
+): Promise<string> {
   const again = 'then run the same command again; it needs no invitation any more';
   if (state instanceof Error) {
     return `the agent runs, but does not answer: ${state.message}\nLook at: journalctl --unit stellwerk-agent --lines 50`;
@@ -227,7 +233,7 @@ function whyNot(state: ClusterState | Error, { port, tokenFile }: AgentConfig['o
   if (state.hosts.length === 1 && hasJoined) {
     return `this host has the cluster key, but hears nothing from the other hosts. Let ${portsText(port)} through the firewalls in both directions, ${again}`;
   }
-  return `no host leads. These are alive: ${state.hosts.join(', ')}. A leader needs a scheduler without errors, and more than half of all hosts. See: verwalter status --token-file ${tokenFile}`;
+  return noLeaderText(agent, state.hosts, tokenFile);
 }
 
 type Member = Readonly<Record<'id' | 'hostname' | 'addr' | 'liveness', string>>;

@@ -1,0 +1,21 @@
+import { type AgentClient, accepted } from '../../../client/agent.ts';
+
+/** The command has already failed, so it does not wait long for the details. */
+const answerMs = 10_000;
+
+/** Explains why none of the living `hosts` leads. */
+export async function noLeaderText(
+  agent: Pick<AgentClient, 'get'>,
+  hosts: readonly string[],
+  tokenFile: string | undefined | null,
+): Promise<string> {
+  const error = await agent
+    .get('/v1/status', answerMs)
+    .then((reply) => (accepted(reply) as { readonly errors?: Readonly<Record<string, string>> }).errors?.scheduler_load)
+    .catch(() => undefined);
+  const quote = error === undefined ? ' ' : `\nThe scheduler of this host does not load: ${error}\n`;
+  return (
+    `no host leads. These are alive: ${hosts.join(', ')}. A leader needs a scheduler without errors, and more than half of all hosts.` +
+    `${quote}See: verwalter status --token-file ${tokenFile}`
+  );
+}
