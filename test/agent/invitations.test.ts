@@ -1,4 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { admit, clockProblem, freeName, type InvitationRecord, validMs } from '../../src/agent/invitations/admit.ts';
 import { answerJoin, askToJoin, knowsSecret, readJoinRequest } from '../../src/agent/invitations/exchange.ts';
 import { type InvitationOptions, invitationRoutes } from '../../src/agent/invitations/routes.ts';
@@ -9,6 +11,7 @@ import {
   parseInvitation,
   secretOf,
 } from '../../src/agent/invitations/text.ts';
+import { keyChangeFile } from '../../src/apps/setup/key-change.ts';
 import type { Json } from '../../src/base/json.ts';
 import { PeerError } from '../../src/http/peers/peer-http.ts';
 import type { HttpReply, Route } from '../../src/http/route.ts';
@@ -143,7 +146,7 @@ describe('who may join', () => {
 });
 
 /** Nodes whose requests to each other are function calls. Values reach the others `delayMs` later. */
-function cluster(leader: number | null, names = ['web1', 'web2', 'web3']) {
+function cluster(leader: number | null, names = ['web1', 'web2', 'web3'], configDir = '/nonexistent') {
   const away = new Set<number>();
   let nowMs = now;
   const stores = names.map(() => new Map<string, Json>());
@@ -195,7 +198,7 @@ function cluster(leader: number | null, names = ['web1', 'web2', 'web3']) {
       http: { ...http, getJson: () => Promise.reject(new Error('no answer')) },
       place: () => ({ addresses: [members[own]!.addr], isBehindNat: false }),
       options: { port: 8380 },
-      configDir: '/nonexistent',
+      configDir,
       nowMs: () => nowMs,
       againMs: 1,
     });
@@ -228,6 +231,14 @@ function cluster(leader: number | null, names = ['web1', 'web2', 'web3']) {
 const jsonOf = (reply: HttpReply): unknown => ('json' in reply ? JSON.parse(JSON.stringify(reply.json)) : null);
 
 describe('the routes', () => {
+  it('give no keys to anybody while these are being replaced', async () => {
+    const configDir = mkdtempSync(`${tmpdir()}/key-change-`);
+    onTestFinished(() => rmSync(configDir, { recursive: true }));
+    writeFileSync(keyChangeFile(configDir), JSON.stringify({ names: ['cluster'], keys: {}, done: ['cluster accept'] }));
+    const { invite, join } = cluster(1, undefined, configDir);
+    expect(await join(2, await invite(), 'a')).toEqual([409, { error: expect.stringContaining('keys replace') }]);
+  });
+
   it('let one host join through any host, which then knows the key and the others', async () => {
     const { invite, join } = cluster(1);
     const text = await invite();

@@ -203,6 +203,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         const as = (key: string) =>
           `ssh -i ${key} -o IdentitiesOnly=yes -F /dev/null -o BatchMode=yes deploy@web1 < /dev/null`;
         const keys = `for name in ben new; do ssh-keygen -q -t ed25519 -N '' -f ../$name; done; ln -s ../new.pub .`;
+        await ends(0, 'echo "cluster: ssh://deploy@web1" > site/stellwerk.yaml');
         await ends(0, `set -e; cd site; ${keys}; stellwerk allow ben ../ben.pub --apps site; cd; ${as('ben')}`);
         await follow('laptop');
         expect(await ends(255, as('ben'))).toContain('Permission denied');
@@ -227,9 +228,6 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
 
         const replace = 'stellwerk keys replace --watch 0s root@web1 root@web2';
         await ends(0, `${replace} > log & until grep -q accepts log; do kill -0 $! || exit; sleep 0.1; done; kill $!`);
-        expect(await web(1).must('stellwerk invite 2> /dev/null | stellwerk setup --join web2 2>&1 || true')).toContain(
-          'the keys of the cluster are being replaced',
-        );
         const output = await follow('host', 3);
         expect(output).toMatch(/^Continuing the change.*still opens the running releases of: shop\./s);
         expect(await containers()).toEqual(before);
@@ -246,6 +244,23 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         expect(await inShop(`stellwerk rollback > /dev/null; ${word}`)).toContain('WORD=first');
         await ends(0, 'cd site; echo later > index.html; stellwerk deploy');
         await untilPasses(() => expectNoErrors(2), { limitMs: commandTimeoutMs, spares: true });
+      });
+
+      it('replaces the password of the backups only with one that somebody knows', async () => {
+        await web(1).must('install -d -o stellwerk /mnt/backups');
+        // Only web1 has restic, so the cluster has errors.
+        await ends(4, 'cd site; RESTIC_PASSWORD=former stellwerk backups setup /mnt/backups');
+        const replace = 'stellwerk keys replace --only backups --force root@web1 root@web2';
+        expect(await ends(2, replace)).toContain('--password-file');
+        expect(await ends(0, `echo next > password; ${replace} --password-file password`)).toContain(
+          'Replaced: the password',
+        );
+        const open = (password: string) =>
+          web(1).run(`RESTIC_PASSWORD=${password} restic -r /mnt/backups --no-lock cat config`);
+        expect([(await open('next')).code, (await open('former')).output]).toEqual([
+          0,
+          expect.stringContaining('wrong password'),
+        ]);
       });
     });
   },

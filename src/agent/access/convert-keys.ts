@@ -10,7 +10,7 @@ import { keyText, publicKeyLine } from '../../ssh/public-key.ts';
 import { isAuthentic, signText } from '../../ssh/signature.ts';
 import { readGrant } from '../../sync/trust/grant.ts';
 import type { RecordStore } from '../records/store.ts';
-import { grantsKind } from './person.ts';
+import { grantsKind, keysOf, readPerson } from './person.ts';
 
 export const convertPath = '/v1/keys/convert';
 
@@ -23,7 +23,7 @@ export interface Conversion {
 
 export interface ConvertOptions {
   readonly configDir: string;
-  readonly records: Pick<RecordStore, 'rewrite'>;
+  readonly records: Pick<RecordStore, 'rewrite' | 'all'>;
   readonly state: () => AppsState | null;
   /** Makes the placer use the present key files. */
   readonly reloadSync: () => void;
@@ -35,7 +35,7 @@ export function convertRoute({ configDir, records, state, reloadSync }: ConvertO
     const deploy = keysIn(keyFileOf(configDir, 'deploy'));
     const unreadable: string[] = [];
     await records.rewrite((key, value) => {
-      if (key.startsWith(`${grantsKind}/`)) return signedAgain(value, deploy);
+      if (key.startsWith(`${grantsKind}/`)) return isAccountedFor(value, records) ? signedAgain(value, deploy) : value;
       if (secrets.length === 0 || !isObject(value) || typeof value.sealed !== 'string') return value;
       const sealed = sealedAgain(value.sealed, secrets);
       if (sealed === null) unreadable.push(key);
@@ -73,6 +73,14 @@ export function sealedAgain(text: string, [first, ...former]: readonly PrivateKe
   const { namespace, secret } = opened;
   const sealed = sealSecret(publicKeyLine(first.publicKey), namespace, secret, false, saltOf(first, namespace));
   return 'wire' in sealed ? sealed.wire : null;
+}
+
+/** Whether `stellwerk allow` shows the key of this grant. An intruder may have stored others, which must end with the former key. */
+export function isAccountedFor(value: Json, records: Pick<RecordStore, 'all'>): boolean {
+  const grant = readGrant(value);
+  if (grant === null || grant.holder === '') return true;
+  const person = readPerson(records.all('people').get(grant.name));
+  return person !== null && keysOf(records.all(grantsKind), grant.name).includes(grant.holder);
 }
 
 /** Leaves the grants of master keys alone, and those that only claim a former key. */

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { sealedAgain, signedAgain } from '../../../src/agent/access/convert-keys.ts';
+import { isAccountedFor, sealedAgain, signedAgain } from '../../../src/agent/access/convert-keys.ts';
+import { newRecord } from '../../../src/agent/records/merge.ts';
+import { storedText } from '../../../src/agent/records/stored.ts';
 import { barsJoining, phasesOf, replaceableKeys } from '../../../src/apps/setup/key-change.ts';
-import { keysAfter } from '../../../src/cli/host/keys/key-files.ts';
+import { neighboursOf } from '../../../src/apps/storage/backup/password.ts';
+import { keysAfter, recordsOutlast } from '../../../src/cli/host/keys/key-files.ts';
 import { closingLines, memberProblems, planChange } from '../../../src/cli/install/keys/plan.ts';
 import { openSecret, sealSecret } from '../../../src/lithos/secrets/secret.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
@@ -11,7 +14,7 @@ import { grantText, readGrant } from '../../../src/sync/trust/grant.ts';
 import { clusterAt, fresh, member } from './hosts.ts';
 
 const change = { owner: 'a', began: 5, names: ['cluster', 'backups'], keys: {}, done: [] } as const;
-const host = { target: 'root@web1', names: replaceableKeys, obstacles: {}, change: null };
+const host = { target: 'root@web1', names: replaceableKeys, obstacles: {}, change: null, ownTokens: [] };
 
 describe('the phases of a key', () => {
   it.each(['cluster', 'secrets', 'deploy'] as const)('let each host accept the %s key that any other uses', (name) => {
@@ -28,6 +31,13 @@ describe('the phases of a key', () => {
   it('undo no later phase when they are repeated', () => {
     expect(keysAfter('accept', ['new', 'old'], 'new')).toEqual(['new', 'old']);
     for (const phase of ['accept', 'use', 'drop'] as const) expect(keysAfter(phase, ['new'], 'new')).toEqual(['new']);
+  });
+
+  it('drop a cluster key only if the stored records do not need it', () => {
+    const [former, next] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
+    const record = newRecord([former], new Map(), 'people/anna', 1, 5);
+    expect(recordsOutlast(storedText([former], [record], []), [next, former], next)).toBe(false);
+    expect(recordsOutlast(storedText([former, next], [record], [{ damaged: 1 }]), [next, former], next)).toBe(true);
   });
 
   it('bar new hosts only until the shared keys are replaced', () => {
@@ -57,6 +67,20 @@ describe('the conversion of records', () => {
     const grant = readGrant(signedAgain({ ...signText(text, former) }, [first, former]));
     expect(grant).toMatchObject({ key: keyText(first.publicKey), signed: { text } });
     expect(isAuthentic(grant!.signed)).toBe(true);
+  });
+
+  it('signs only grants that the list of people shows', () => {
+    const grant = {
+      ...signText(
+        grantText({ cluster: 'c', name: 'ben', holder: keyText(foreign.publicKey), paths: [], time: 7 }),
+        former,
+      ),
+    };
+    const records = (people: object) => ({
+      all: (kind: string) => new Map(Object.entries(kind === 'people' ? people : { ben: grant })),
+    });
+    expect(isAccountedFor(grant, records({ ben: { role: 'view', digest: '0'.repeat(64) } }))).toBe(true);
+    expect(isAccountedFor(grant, records({}))).toBe(false);
   });
 
   it('signs neither the grant of another key nor a forged one', () => {
@@ -92,7 +116,25 @@ describe('keys replace', () => {
   });
 
   it('ends a change whose backups were switched off', () => {
-    expect(planChange([{ ...host, names: ['cluster'], change }], change.names, 9).names).toEqual(['cluster']);
+    const hosts = [{ ...host, names: ['cluster'] as const, change }];
+    expect(planChange(hosts, change.names, 9).names).toEqual(['cluster']);
+    expect(closingLines(['cluster'], [], hosts)).toContainEqual(expect.stringContaining('Backups are off'));
+  });
+
+  it('does not call the present password replaced', () => {
+    expect(closingLines(['backups'], [{ isUnchanged: true }], [host])).toEqual([
+      'The backups had this password already.',
+    ]);
+  });
+
+  it('leaves the former password to other clusters that may be alive', () => {
+    const day = 86_400_000;
+    const backups = Object.entries({ own: 99, near: 80, gone: 10, lost: 89 }).map(([cluster, at]) => ({
+      cluster,
+      atMs: at * day,
+    }));
+    const origin = { cluster: 'lost', backup: 'a', atMs: 89 * day };
+    expect(neighboursOf({ cluster: 'own', origin, sinceMs: 90 * day }, backups, 100 * day)).toEqual(['near']);
   });
 
   it('refuses only for the obstacles of the chosen keys', () => {
@@ -103,7 +145,7 @@ describe('keys replace', () => {
 
   it('says that a former password remains, and how to remove it', () => {
     const retirement = { kept: ['3f9c01ab'], others: [], sharedWith: ['a1b2'] };
-    expect(closingLines(['backups'], [{ retirement }]).join('\n')).toMatch(
+    expect(closingLines(['backups'], [{ retirement }], [host]).join('\n')).toMatch(
       /still opens.*other clusters may need it: a1b2.*\n {2}restic -r REPOSITORY key remove 3f9c01ab$/,
     );
   });

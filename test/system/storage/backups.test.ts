@@ -230,7 +230,8 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       expect(Object.keys((await view()).tasks)).toEqual(['notes/data', 'state', 'verify']);
       expect(await backups('prune')).toMatchObject({ code: 1, output: expect.stringContaining('backups expire') });
       // The following lines still use the former password.
-      expect(await changePassword('another one')).toEqual({ kept: [expect.any(String)], others: [], sharedWith: [] });
+      for (const _time of ['first', 'repeated'])
+        expect(await changePassword('another one')).toEqual({ kept: [expect.any(String)], others: [], sharedWith: [] });
 
       const options = { workDir: join(cluster.home, 'restic'), stalledMs: 60_000 };
       await withRestic({ ...access, repository: folder }, options, async (restic) => {

@@ -138,7 +138,7 @@ export interface Retirement {
   readonly kept: readonly string[];
   /** Passwords that this cluster has not replaced. */
   readonly others: readonly string[];
-  /** The other clusters that have written to the repository since this one uses it. */
+  /** The other clusters that may still use the repository. */
   readonly sharedWith: readonly string[];
 }
 

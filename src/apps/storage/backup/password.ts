@@ -2,6 +2,7 @@
 import { openCredentials } from '../../model/credentials.ts';
 import { type Access, openAccess, passwordProblem, sealAccess } from './access.ts';
 import type { Retirement } from './api.ts';
+import type { Backup } from './catalog.ts';
 import { type BackupContext, inRepository, patienceMs, resticOptions } from './context.ts';
 import { readShared, type Target, targetKey } from './records.ts';
 import { listBackups, repositoryId } from './repository.ts';
@@ -12,14 +13,14 @@ async function keysOf(restic: Restic): Promise<readonly { readonly id: string; r
   return JSON.parse(await restic.run(['key', 'list', reading, '--json', '--quiet']));
 }
 
-/** Adds the password to the repository, and makes it that of the cluster. It can be repeated. */
-export async function usePassword(context: BackupContext, sealedPassword: string): Promise<void> {
+/** Adds the password to the repository, and makes it that of the cluster. Returns false if it was that already. */
+export async function usePassword(context: BackupContext, sealedPassword: string): Promise<boolean> {
   const password = openCredentials('backups', sealedPassword, context.secretsKeyFile);
   const problem = passwordProblem(password);
   if (problem !== null) throw new Error(problem);
-  await inRepository(context, patienceMs.request, async (restic, target) => {
+  return inRepository(context, patienceMs.request, async (restic, target) => {
     const access = openAccess(target.sealed ?? '', context.secretsKeyFile);
-    if (access.password === password) return;
+    if (access.password === password) return false;
     if ((await repositoryId(restic)) !== target.repositoryId)
       throw new Error(`${target.repository} is not the configured repository`);
     const former = (await keysOf(restic)).filter(({ current }) => current).map(({ id }) => id);
@@ -34,6 +35,7 @@ export async function usePassword(context: BackupContext, sealedPassword: string
       sealed: sealAccess(next, context.settings()?.secrets_key ?? ''),
       formerKeys: [...(target.formerKeys ?? []), ...former],
     });
+    return true;
   });
 }
 
@@ -54,21 +56,34 @@ function opens(context: BackupContext, access: Access): Promise<boolean> {
 /** Removes the passwords that `usePassword` has replaced, unless that is impossible or would lock another cluster out. */
 export function retirePasswords(context: BackupContext): Promise<Retirement> {
   return inRepository(context, patienceMs.request, async (restic, target) => {
-    const { formerKeys = [], ...rest } = target;
+    const { formerKeys = [] } = target;
     const isFormer = (id: string): boolean => formerKeys.includes(id);
     const spare = async (): Promise<readonly string[]> =>
       (await keysOf(restic)).flatMap(({ id, current }) => (current ? [] : id));
-    const others = (await listBackups(restic)).backups.filter(
-      ({ cluster, atMs }) => cluster !== target.cluster && atMs > target.sinceMs,
-    );
-    const sharedWith = [...new Set(others.map(({ cluster }) => cluster))];
+    const sharedWith = neighboursOf(target, (await listBackups(restic)).backups, Date.now());
     if (sharedWith.length === 0 && !target.isAppendOnly) {
       for (const id of (await spare()).filter(isFormer)) await remove(restic, id);
     }
     const left = await spare();
-    if (formerKeys.length > 0) await update(context, target, rest);
-    return { kept: left.filter(isFormer), others: left.filter((id) => !isFormer(id)), sharedWith };
+    const kept = left.filter(isFormer);
+    if (kept.length < formerKeys.length) await update(context, target, { ...target, formerKeys: kept });
+    return { kept, others: left.filter((id) => !isFormer(id)), sharedWith };
   });
+}
+
+/** Longer than a month, which is a long period of backups. */
+const livingMs = 35 * 86_400_000;
+
+/** The other clusters that may still use the repository. The one from which this one was recovered is lost. */
+export function neighboursOf(
+  { cluster, origin, sinceMs }: Pick<Target, 'cluster' | 'origin' | 'sinceMs'>,
+  backups: readonly Pick<Backup, 'cluster' | 'atMs'>[],
+  nowMs: number,
+): readonly string[] {
+  const living = backups.filter(
+    (each) => each.atMs > nowMs - livingMs && (each.cluster !== origin?.cluster || each.atMs > sinceMs),
+  );
+  return [...new Set(living.map((each) => each.cluster))].filter((id) => id !== cluster);
 }
 
 /** A refusal of the server leaves the key in the list, where the caller finds it. */

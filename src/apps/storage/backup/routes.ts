@@ -76,8 +76,7 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
     admin('password', '{sealed} → adds a password to the repository, and uses it', async ({ sealed }) => {
       if (typeof sealed !== 'string') throw new RequestFailure(400, 'sealed: the password is missing');
       refuseChange(false);
-      await usePassword(context, sealed);
-      return view();
+      return { isChanged: await usePassword(context, sealed) };
     }),
     admin('retire-passwords', 'removes the former passwords of this cluster from the repository', () => {
       refuseChange(false);

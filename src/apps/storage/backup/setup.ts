@@ -69,6 +69,7 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
         sinceMs,
         ...mode,
         ...(isOrigin(origin) && { origin }),
+        ...(before?.repositoryId === id && before.formerKeys && { formerKeys: before.formerKeys }),
       };
       const unable = await askOthers(context, target);
       await records.set({ [targetKey]: target, [policyKey]: changed });

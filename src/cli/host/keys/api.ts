@@ -9,6 +9,8 @@ export interface HostKeys {
   /** Why a key cannot be replaced on this host. */
   readonly obstacles: Readonly<Partial<Record<KeyName, string>>>;
   readonly change: KeyChange | null;
+  /** The names of the tokens that an administrator has written into the file. They stay. */
+  readonly ownTokens: readonly string[];
 }
 
 export interface StepRequest {
@@ -22,8 +24,8 @@ export interface StepRequest {
 export interface StepResult {
   readonly conversion?: Conversion;
   readonly retirement?: Retirement;
-  /** The names of the tokens that an administrator has written into the file. They stay. */
-  readonly ownTokens?: readonly string[];
+  /** The backups had this password already. */
+  readonly isUnchanged?: boolean;
   /** The step is not done, and succeeds when this ends. */
   readonly waitsFor?: string;
 }

@@ -6,12 +6,14 @@ import { type KeyChange, type KeyName, keyChangeFile, readKeyChange } from '../.
 import { keyFileOf, keyNames } from '../../../apps/setup/keys.ts';
 import { type BackupsView, backupsPath } from '../../../apps/storage/backup/api.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { readTextFile } from '../../../base/text-file.ts';
 import { accepted } from '../../../client/agent.ts';
+import { readTokens } from '../../../http/access/token.ts';
 import { tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { localAgent, readAgentConfig } from '../setup/agent-config.ts';
 import type { HostKeys, KeyCalls } from './api.ts';
 import { deployKeyObstacle } from './key-files.ts';
-import { takeStep } from './steps.ts';
+import { isOfSetup, takeStep } from './steps.ts';
 
 type Handlers = {
   readonly [C in keyof KeyCalls]: (request: KeyCalls[C][0], options: AgentOptions) => Promise<KeyCalls[C][1]>;
@@ -25,8 +27,9 @@ const handlers: Handlers = {
   async step(request, options) {
     const { owner, name, phase, key } = request;
     const before = ownChange(options.configDir, owner);
-    // Before the key is used, so that a repeated command finds it.
-    const change = save(options.configDir, { ...before, keys: { ...before.keys, [name]: key } });
+    // A repeated command must find a key that is in use. A password it asks for again, because a person must know it.
+    const keys = name === 'backups' ? before.keys : { ...before.keys, [name]: key };
+    const change = save(options.configDir, { ...before, keys });
     const result = await takeStep(request, options);
     if (result.waitsFor === undefined)
       save(options.configDir, { ...change, done: [...change.done, `${name} ${phase}`] });
@@ -66,7 +69,10 @@ async function inspect(options: AgentOptions): Promise<HostKeys> {
     ...(repository !== null && drill === undefined && ofApps.includes('secrets') ? (['backups'] as const) : []),
   ];
   const deploy = ofApps.includes('deploy') ? deployKeyObstacle(options) : null;
-  return { names, obstacles: deploy === null ? {} : { deploy }, change: readKeyChange(configDir) };
+  const ownTokens = readTokens(readTextFile(tokenFile), tokenFile).flatMap((token) =>
+    isOfSetup(token) ? [] : token.name,
+  );
+  return { names, obstacles: deploy === null ? {} : { deploy }, change: readKeyChange(configDir), ownTokens };
 }
 
 function ownChange(configDir: string, owner: string): KeyChange {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import type { KeyFolders } from '../../../agent/access/deploy-key.ts';
+import { entriesOfText, sortOut } from '../../../agent/records/stored.ts';
 import { ensureText } from '../../../apps/setup/files.ts';
 import { hostSettingsFile, trustDeployKeys } from '../../../apps/setup/host-files.ts';
 import type { Phase } from '../../../apps/setup/key-change.ts';
@@ -15,6 +16,12 @@ import { loadShares } from '../../../sync/placer/config.ts';
 export function keysAfter(phase: Phase, keys: readonly string[], next: string): readonly string[] {
   if (phase === 'accept') return keys.includes(next) ? keys : [...keys, next];
   return phase === 'drop' ? [next] : [next, ...keys.filter((key) => key !== next)];
+}
+
+/** Whether the stored records that `keys` verify stay valid with `next` alone. On a full disk, the agent cannot sign them again. */
+export function recordsOutlast(text: string, keys: readonly Uint8Array[], next: Uint8Array): boolean {
+  const entries = entriesOfText(text);
+  return sortOut([next], entries).unverified.length <= sortOut(keys, entries).unverified.length;
 }
 
 function textAfter(phase: Phase, file: string, next: string): string {

@@ -6,13 +6,14 @@ import { type Conversion, convertPath } from '../../../agent/access/convert-keys
 import { readKeys } from '../../../agent/access/identity.ts';
 import type { AgentOptions } from '../../../agent/options/agent.ts';
 import { sealCredentials } from '../../../apps/model/credentials.ts';
+import { recordsFileName } from '../../../apps/model/records-files.ts';
 import { ensureText } from '../../../apps/setup/files.ts';
 import type { Phase } from '../../../apps/setup/key-change.ts';
 import { type BackupsView, backupsPath, type Retirement } from '../../../apps/storage/backup/api.ts';
 import { isObject } from '../../../base/json.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { accepted } from '../../../client/agent.ts';
-import { readTokens, receiveKeyName } from '../../../http/access/token.ts';
+import { readTokens, receiveKeyName, type Token } from '../../../http/access/token.ts';
 import { tunnelInterface } from '../../../lithos/tunnel/api.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { post } from '../../apps/backups/change.ts';
@@ -20,9 +21,9 @@ import { treeAt } from '../doctor/apps.ts';
 import { localAgent } from '../setup/agent-config.ts';
 import { run } from '../setup/programs.ts';
 import { newKey, newToken, writeKeys, writeSecret } from '../setup/secrets.ts';
-import { agentOwner, isCurrent, reloadAgent, restart } from '../setup/service.ts';
+import { agentOwner, isCurrent, reloadAgent, restartAgent } from '../setup/service.ts';
 import type { StepRequest, StepResult } from './api.ts';
-import { changeDeployKey, changeSecretsKey, keysAfter } from './key-files.ts';
+import { changeDeployKey, changeSecretsKey, keysAfter, recordsOutlast } from './key-files.ts';
 
 const limitMs = 60_000;
 
@@ -32,28 +33,37 @@ export async function takeStep({ name, phase, key = '' }: StepRequest, options: 
     return { conversion: accepted(reply) as Conversion };
   }
   if (name === 'backups') return changePassword(options, phase, key);
-  if (name === 'tokens') return { ownTokens: await replaceTokens(options) };
-  if (name === 'tunnel') await replaceTunnelKey(options);
-  else if (name === 'cluster') changeClusterKey(options.clusterKeyFile ?? '', phase, key);
+  if (name === 'tokens') await replaceTokens(options);
+  else if (name === 'tunnel') await replaceTunnelKey(options);
+  else if (name === 'cluster') changeClusterKey(options, phase, key);
   else (name === 'secrets' ? changeSecretsKey : changeDeployKey)(options, phase, key);
   if (name === 'secrets' || name === 'deploy') reloadAgent();
   return {};
 }
 
-function changeClusterKey(file: string, phase: Phase, next: string): void {
-  const before = readKeys(file).map((key) => key.toString('hex'));
+function changeClusterKey({ clusterKeyFile: file = '', storageDir }: AgentOptions, phase: Phase, next: string): void {
+  const keys = readKeys(file);
+  const before = keys.map((key) => key.toString('hex'));
+  const records = join(storageDir, recordsFileName);
+  if (phase === 'drop' && existsSync(records) && !recordsOutlast(readTextFile(records), keys, Buffer.from(next, 'hex')))
+    throw new Error(
+      `the agent has not signed ${records} with the new key yet. "stellwerk status" says why it cannot write there`,
+    );
   const after = keysAfter(phase, before, next);
   const isChanged = after.join() !== before.join();
   if (isChanged) writeKeys(file, after, agentOwner().gid);
-  if (isChanged || !isCurrent([file])) restart();
+  if (isChanged || !isCurrent([file])) restartAgent();
 }
 
-/** Returns the names of the tokens that `setup` has not written. Other programs use them, so they stay. */
-async function replaceTokens(options: AgentOptions): Promise<readonly string[]> {
+/** Other programs use the other tokens, so those stay. */
+export function isOfSetup({ name, role }: Token): boolean {
+  return role === 'admin' && name.startsWith('root@');
+}
+
+async function replaceTokens(options: AgentOptions): Promise<void> {
   const file = options.tokenFile ?? '';
   const before = readTextFile(file);
-  const tokens = readTokens(before, file);
-  const ofSetup = tokens.filter(({ name, role }) => role === 'admin' && name.startsWith('root@'));
+  const ofSetup = readTokens(before, file).filter(isOfSetup);
   const after = ofSetup.reduce((text, { secret }) => text.replace(secret, newToken()), before);
   if (after !== before) writeSecret(file, after, agentOwner().gid);
   const keyFile = join(dirname(file), receiveKeyName);
@@ -63,7 +73,6 @@ async function replaceTokens(options: AgentOptions): Promise<readonly string[]> 
     'the agent does not accept the new token',
     async () => (await localAgent(options).get('/v1/people')).status === 200,
   );
-  return tokens.filter((token) => !ofSetup.includes(token)).map(({ name }) => name);
 }
 
 /** The file gets its owner before its name, so that an interruption locks nobody out. */
@@ -98,7 +107,9 @@ async function changePassword(options: AgentOptions, phase: Phase, password: str
     : post(agent, 'retire-passwords', {}));
   if (isObject(reply.value) && reply.value.isLocked === true) return { waitsFor: 'the repository is in use' };
   const answer = accepted(reply);
-  return phase === 'use' ? {} : { retirement: answer as Retirement };
+  return phase === 'use'
+    ? { isUnchanged: isObject(answer) && answer.isChanged === false }
+    : { retirement: answer as Retirement };
 }
 
 async function until(failure: string, isDone: () => Promise<boolean>): Promise<void> {

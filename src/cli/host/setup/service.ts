@@ -104,6 +104,11 @@ export function reloadAgent(): void {
   must('systemctl', 'reload', unit);
 }
 
+/** systemd completes the restart even if the caller is killed. */
+export function restartAgent(): void {
+  must('systemctl', 'restart', unit);
+}
+
 /** Whether the agent runs and has started after the last change of these files. */
 export function isCurrent(files: readonly string[]): boolean {
   if (!run('systemctl', 'is-active', '--quiet', unit).ok) return false;

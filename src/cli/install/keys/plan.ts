@@ -57,19 +57,31 @@ export function planChange(
   return { names, began: unfinished[0]?.began ?? nowMs, isContinued: unfinished.length > 0 };
 }
 
-export function listOf(names: readonly KeyName[]): string {
+function listOf(names: readonly KeyName[]): string {
   return names.map((name) => titles[name]).join('; ');
 }
 
-/** What the administrator must still know or do. */
-export function closingLines(names: readonly KeyName[], results: readonly StepResult[]): readonly string[] {
+/** What was replaced, and what the administrator must still know or do. */
+export function closingLines(
+  names: readonly KeyName[],
+  results: readonly StepResult[],
+  hosts: readonly HostKeys[],
+): readonly string[] {
   const all = (of: (result: StepResult) => readonly string[] | undefined): string =>
     [...new Set(results.flatMap((result) => of(result) ?? []))].join(', ');
   const apps = names.includes('secrets') ? all(({ conversion }) => conversion?.apps) : '';
   const unreadable = all(({ conversion }) => conversion?.unreadable);
-  const tokens = all(({ ownTokens }) => ownTokens);
+  const tokens = names.includes('tokens') ? [...new Set(hosts.flatMap(({ ownTokens }) => ownTokens))].join(', ') : '';
+  const isSame = results.some(({ isUnchanged }) => isUnchanged);
+  const changed = names.filter((name) => name !== 'backups' || !isSame);
+  const isGivenUp =
+    hosts.some(({ change }) => change?.names.includes('backups')) &&
+    !hosts.some((host) => host.names.includes('backups'));
   const retirement = results.find((result) => result.retirement)?.retirement;
   return [
+    changed.length > 0 ? `Replaced: ${listOf(changed)}.` : '',
+    isSame ? 'The backups had this password already.' : '',
+    isGivenUp ? 'Backups are off, so the former password may still open their repository.' : '',
     apps &&
       `The former secrets.key still opens the running releases of: ${apps}. Their next deployment uses the new key, and restarts the processes that have secrets.`,
     unreadable && `No key opens these stored values, so set them again: ${unreadable}.`,

@@ -16,7 +16,7 @@ import { hostProblems, Refusal, refuseIfAny } from '../refusals.ts';
 import { print, sayer } from '../report.ts';
 import { jsonIn } from '../status.ts';
 import { acceptedFaults, clock, faultsOn, firstStatus, untilHealthy } from '../watch.ts';
-import { closingLines, listOf, memberProblems, planChange, titles } from './plan.ts';
+import { closingLines, memberProblems, planChange, titles } from './plan.ts';
 
 export interface ReplaceOptions {
   readonly only?: readonly KeyName[];
@@ -65,10 +65,9 @@ async function replace(hosts: readonly Host[], options: ReplaceOptions, password
   });
   const seen = await Promise.all(hosts.map(inspect));
   const { names, began, isContinued } = planChange(seen, options.only, Date.now());
-  const hasPassword = password !== undefined || seen.some(({ change }) => change?.keys.backups !== undefined);
-  if (names.includes('backups') && !hasPassword && !canAsk())
+  if (names.includes('backups') && password === undefined && !canAsk())
     throw new UsageError('no terminal can show the new password of the backups; name one with --password-file');
-  if (password !== undefined && !names.includes('backups'))
+  if (password !== undefined && !names.includes('backups') && !isContinued)
     throw new UsageError('--password-file: this change does not include the password of the backups');
   const since = `${new Date(began).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
   if (isContinued) print(`Continuing the change that began at ${since}.`);
@@ -86,7 +85,7 @@ async function replace(hosts: readonly Host[], options: ReplaceOptions, password
     for (const name of names) {
       print(`Replacing ${titles[name]}.`);
       const earlier = members.find(({ change }) => change.keys[name] !== undefined)?.change.keys[name];
-      const key = name === 'backups' ? (password ?? earlier ?? (await offerPassword())) : (earlier ?? newValue(name));
+      const key = name === 'backups' ? (password ?? (await offerPassword())) : (earlier ?? newValue(name));
       if (key === null) continue;
       for (const phase of phasesOf(name))
         results.push(...(await takePhase({ members, known, options }, { owner, name, phase, key })));
@@ -96,7 +95,8 @@ async function replace(hosts: readonly Host[], options: ReplaceOptions, password
   } catch (error) {
     throw new PartlyDone(`${errorText(error)}\n${wayOn}`);
   }
-  if (replaced.length > 0) print(`Replaced: ${listOf(replaced)}.`, ...closingLines(replaced, results));
+  const lines = closingLines(replaced, results, seen);
+  if (lines.length > 0) print(...lines);
   if (isContinued) print(`If an intruder may have read the hosts' files since ${since}, run the command once more.`);
   if (replaced.length < names.length)
     throw new (replaced.length > 0 ? PartlyDone : Error)('the backups keep their password');

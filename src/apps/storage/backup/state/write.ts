@@ -8,8 +8,9 @@ import { createGzip } from 'node:zlib';
 import { type Pack, pack } from 'tar-stream';
 import { syncFolder } from '../../../../base/replace-file.ts';
 import { rootOf, snapshotsName, unmountedName } from '../../../../lithos/volumes/pool.ts';
+import { keyChangeFile } from '../../../setup/key-change.ts';
 import { encrypting } from './cipher.ts';
-import { type Names, namesOf } from './host.ts';
+import { agentConfigFile, type Names, namesOf } from './host.ts';
 import { type Entry, isBelow, type Manifest, manifestName, type SavedVolumes } from './manifest.ts';
 import { isHistory, isNeverSaved, isStateFolder } from './state-folder.ts';
 import { isLeftByRestore } from './swap.ts';
@@ -95,6 +96,8 @@ async function add(archive: Pack, entries: Entry[], path: string, context: Conte
     const isState = !isBelow(path, dir) && !isBelow(path, realDir) && isStateFolder(place);
     for (const name of (await readdir(place)).sort()) {
       if (isLeftByRestore(name)) continue;
+      // A restored host would continue that change with keys from the time of the backup.
+      if (`${path}/${name}` === keyChangeFile(dirname(agentConfigFile))) continue;
       if ([dir, realDir].some((root) => belongsToKeeper(root, `${path}/${name}`))) continue;
       if (isState && (isNeverSaved(name) || (!context.withHistory && isHistory(name)))) continue;
       await add(archive, entries, `${path}/${name}`, context).catch((error: NodeJS.ErrnoException) => {
