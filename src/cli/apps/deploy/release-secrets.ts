@@ -26,8 +26,12 @@ export function chooseSecrets(
   );
   const origins = new Map([...namedByPrograms(manifest, stage), ...shared.map((name) => [name, origin] as const)]);
   const unused = set.filter((name) => !origins.has(name));
-  if (unused.length > 0)
-    report.warn(`Not listed in secrets (${origin}), and therefore left out: ${unused.join(', ')}.`);
+  if (unused.length > 0) {
+    const line = `secrets: [${[...shared, ...unused].join(', ')}]`;
+    report.warn(
+      `Not listed in secrets (${origin}), and therefore left out: ${unused.join(', ')}. To pass them on, write in stellwerk.yaml:  ${line}`,
+    );
+  }
   const missing = [...origins]
     .filter(([name]) => !set.includes(name))
     .map(([name, place]) => `the secret ${name} (${place}) is not set. Set it:  stellwerk secret ${app} ${name}`);
