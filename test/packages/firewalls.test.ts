@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { isThorough } from '../support/thorough.ts';
 import { type Booted, type BootOptions, boot, cannotBoot, debianRoot } from './booted.ts';
 import { expectPoolAndTunnel, unpackedPackage } from './installed.ts';
 import { connectMachines } from './network.ts';
@@ -20,7 +21,7 @@ processes:
   db: { http: none, environ: { PORT: "8080" }, publish: ["2432:8080"] }
 `;
 
-const firewalls = [
+const [ufw, firewalld, docker] = [
   {
     name: 'ufw',
     enable: 'ufw allow 22/tcp; ufw --force enable',
@@ -40,7 +41,16 @@ const firewalls = [
     reload: 'systemctl restart docker',
     rules: 'iptables -S FORWARD | sort; ls /etc/systemd/system',
   },
-];
+] as const;
+
+/** Each case boots two hosts. Docker's rules are independent of ufw's, and many servers have both. */
+const cases = [[ufw, docker], [firewalld], ...(isThorough ? [[ufw], [docker]] : [])].map((all) => ({
+  names: all.map(({ name }) => name),
+  name: all.map(({ name }) => name).join('+'),
+  enable: all.map(({ enable }) => enable).join('; '),
+  reload: all.map(({ reload }) => reload).join('; '),
+  rules: all.map(({ rules }) => rules),
+}));
 
 describe.skipIf(skipped(reason === null, 'real firewalls', reason ?? ''))(
   'a firewall that appears on an installed host',
@@ -75,7 +85,7 @@ describe.skipIf(skipped(reason === null, 'real firewalls', reason ?? ''))(
       await on(host, 'cp /root/shop/config/web.yaml /root/shop/config/db.yaml; dpkg -i /tmp/stellwerk.deb');
     }
 
-    it.each(firewalls)('$name is reported, and setup corrects it until a purge', async ({ name, ...firewall }) => {
+    it.each(cases)('$name is reported, and setup corrects it until a purge', async ({ name, ...firewall }) => {
       const [disk, layer] = [join(folder, `${name}-disk`), join(folder, `${name}-layer`)];
       onTestFinished(() => rmSync(disk, { recursive: true, force: true }));
       let [web1, web2] = await Promise.all([
@@ -97,8 +107,10 @@ describe.skipIf(skipped(reason === null, 'real firewalls', reason ?? ''))(
       await on(web1, 'stellwerk setup --domain apps.test --acme off --no-firewall');
       await on(web1, 'cd /root/shop; stellwerk deploy');
       await on(web1, firewall.enable);
-      const before = await on(web1, firewall.rules);
-      await web1.until(`stellwerk status | grep -A 2 "web1: .*blocked by ${name}" | grep "stellwerk setup"`);
+      const rules = () => Promise.all(firewall.rules.map((script) => on(web1, script)));
+      const before = await rules();
+      for (const each of firewall.names)
+        await web1.until(`stellwerk status | grep -A 2 "web1: .*blocked by .*${each}" | grep "stellwerk setup"`);
       expect(await on(web1, 'stellwerk setup')).toContain('fix: stellwerk setup --firewall');
       expect((await web1.run('stellwerk doctor')).code).toBe(1);
 
@@ -120,10 +132,10 @@ describe.skipIf(skipped(reason === null, 'real firewalls', reason ?? ''))(
         powered: (machine) => network.connect(machine, 1),
       });
       await works();
-      expect(await on(web1, firewall.rules)).not.toBe(before);
+      for (const [index, now] of (await rules()).entries()) expect(now).not.toBe(before[index]);
 
       await on(web1, 'dpkg --purge stellwerk');
-      expect(await on(web1, firewall.rules)).not.toMatch(/stellwerk|lithos|20000/);
+      expect((await rules()).join('')).not.toMatch(/stellwerk|lithos|20000/);
       expect(
         await on(web1, 'ufw show added; grep -r stellwerk /etc/firewalld --include "*.xml" || true'),
       ).not.toContain('stellwerk');

@@ -2,10 +2,10 @@
 # root.sh SUITE KIND: prints the folder of a Debian root in .stellwerk/roots, for the architecture of this host. KIND is
 # `minimal`, `server`, which has systemd, `firewalls`, a server with inactive ufw, firewalld and Docker, or `docker`, a
 # server on which Docker runs. The first call after a change of this script creates the root; other calls wait for it.
-# Tests must not change it.
+# Tests must not change it. STELLWERK_TEST_ROOTS names another folder for the roots.
 set -eu
 suite=$1 kind=$2 inactive=''
-roots=$(cd "$(dirname "$0")/../.." && pwd)/.stellwerk/roots
+roots=${STELLWERK_TEST_ROOTS:-$(cd "$(dirname "$0")/../.." && pwd)/.stellwerk/roots}
 root=$roots/$suite-$kind
 new=$root.new
 
