@@ -6,7 +6,8 @@ import { isMember, Refusal } from './refusals.ts';
 import { print, type Say } from './report.ts';
 import type { ClusterStatus } from './status.ts';
 
-export const clock: Clock = { now: () => performance.now(), pause: () => sleep(1_000) };
+/** Each look starts Node.js on two hosts, which need their processors for the restart. */
+export const clock: Clock = { now: () => performance.now(), pause: () => sleep(2_000) };
 /** Lets an agent come back that an interrupted command has just restarted. */
 const settleMs = 20_000;
 /** Shorter faults are usual while a host starts, so they are not mentioned. */
