@@ -44,8 +44,8 @@ const [ufw, firewalld, docker] = [
 ] as const;
 
 /** Each case boots two hosts. Docker's rules are independent of ufw's, and many servers have both. */
-const cases = [[ufw, docker], [firewalld], ...(isThorough ? [[ufw], [docker]] : [])].map((all) => ({
-  names: all.map(({ name }) => name),
+const cases = [[docker, ufw], [firewalld], ...(isThorough ? [[ufw], [docker]] : [])].map((all) => ({
+  all,
   name: all.map(({ name }) => name).join('+'),
   enable: all.map(({ enable }) => enable).join('; '),
   reload: all.map(({ reload }) => reload).join('; '),
@@ -106,11 +106,12 @@ describe.skipIf(skipped(reason === null, 'real firewalls', reason ?? ''))(
 
       await on(web1, 'stellwerk setup --domain apps.test --acme off --no-firewall');
       await on(web1, 'cd /root/shop; stellwerk deploy');
-      await on(web1, firewall.enable);
+      for (const each of firewall.all) {
+        await on(web1, each.enable);
+        await web1.until(`stellwerk status | grep -A 2 "web1: .*blocked by .*${each.name}" | grep "stellwerk setup"`);
+      }
       const rules = () => Promise.all(firewall.rules.map((script) => on(web1, script)));
       const before = await rules();
-      for (const each of firewall.names)
-        await web1.until(`stellwerk status | grep -A 2 "web1: .*blocked by .*${each}" | grep "stellwerk setup"`);
       expect(await on(web1, 'stellwerk setup')).toContain('fix: stellwerk setup --firewall');
       expect((await web1.run('stellwerk doctor')).code).toBe(1);
 
