@@ -55,7 +55,7 @@ export function readKeyChange(configDir: string): KeyChange | null {
   const value = parseJson(readTextFile(file));
   if (isObject(value) && Array.isArray(value.names) && Array.isArray(value.done) && isObject(value.keys))
     return value as unknown as KeyChange;
-  throw new Error(`${file} is damaged. Delete it, and run "stellwerk keys replace" again`);
+  throw new Error(`${file} is damaged. Delete it, and run "stellwerk keys replace HOST…" again`);
 }
 
 /** A host that joins now would miss a step, and the holder of the former cluster key would get the new keys. */

@@ -44,7 +44,7 @@ const handlers: Handlers = {
 
 export async function answerKeyCall(call = ''): Promise<void> {
   try {
-    if (!Object.hasOwn(handlers, call)) throw new Error('this command is a part of: stellwerk keys replace');
+    if (!Object.hasOwn(handlers, call)) throw new Error('this command is a part of: stellwerk keys replace HOST…');
     process.umask(0o022);
     const answer = await handlers[call as keyof KeyCalls](
       JSON.parse(readFileSync(0, 'utf8')),
@@ -77,7 +77,7 @@ async function inspect(options: AgentOptions): Promise<HostKeys> {
 
 function ownChange(configDir: string, owner: string): KeyChange {
   const change = readKeyChange(configDir);
-  if (change?.owner !== owner) throw new Error('another "stellwerk keys replace" has taken over');
+  if (change?.owner !== owner) throw new Error('another command has taken the change over');
   return change;
 }
 
