@@ -234,9 +234,11 @@ describe('the routes', () => {
   it('give no keys to anybody while these are being replaced', async () => {
     const configDir = mkdtempSync(`${tmpdir()}/key-change-`);
     onTestFinished(() => rmSync(configDir, { recursive: true }));
+    const { ask, invite, join } = cluster(1, undefined, configDir);
+    const text = await invite();
     writeFileSync(keyChangeFile(configDir), JSON.stringify({ names: ['cluster'], keys: {}, done: ['cluster accept'] }));
-    const { invite, join } = cluster(1, undefined, configDir);
-    expect(await join(2, await invite(), 'a')).toEqual([409, { error: expect.stringContaining('keys replace') }]);
+    expect(await join(2, text, 'a')).toEqual([409, { error: expect.stringContaining('keys replace') }]);
+    expect((await ask(0, '/v1/invite', {})).status).toBe(409);
   });
 
   it('let one host join through any host, which then knows the key and the others', async () => {

@@ -228,6 +228,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
 
         const replace = 'stellwerk keys replace --watch 0s root@web1 root@web2';
         await ends(0, `${replace} > log & until grep -q accepts log; do kill -0 $! || exit; sleep 0.1; done; kill $!`);
+        await web(1).until('stellwerk status | grep "A change of keys is unfinished"');
         const output = await follow('host', 3);
         expect(output).toMatch(/^Continuing the change.*still opens the running releases of: shop\./s);
         expect(await containers()).toEqual(before);

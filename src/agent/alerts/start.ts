@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { drillOf } from '../../apps/model/drill.ts';
+import { keyChangeFile } from '../../apps/setup/key-change.ts';
 import { isObject } from '../../base/json.ts';
 import { keptFilesIn } from '../../base/stored-file.ts';
 import { version } from '../../base/version.ts';
@@ -83,7 +84,11 @@ export function startAlerting(
     cantal,
     cluster,
     receivers: part.receivers,
-    stored: () => ({ records: records.facts(), keptFiles: kept.filter(({ path }) => existsSync(path)) }),
+    stored: () => ({
+      records: records.facts(),
+      keptFiles: kept.filter(({ path }) => existsSync(path)),
+      changesKeys: secretsKeyFile !== undefined && existsSync(keyChangeFile(dirname(secretsKeyFile))),
+    }),
     rules,
     alertFailures: failures,
     silences,

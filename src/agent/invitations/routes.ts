@@ -50,6 +50,7 @@ const maxBytes = 16 * 1024;
 const leaderTries = 8;
 /** Enough addresses to discover the rest of the cluster. */
 const maxJoin = 5;
+const changingKeys = 'the keys of the cluster are being replaced. Complete that first: stellwerk keys replace HOST…';
 
 /**
  * The leader decides who may join, so that an invitation for one host admits only one. Without a leader, the host that
@@ -102,6 +103,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     if (!isOwnAddress(remoteAddress)) {
       return problem(403, 'invitations are not sent over the network: run this on a host of the cluster');
     }
+    if (barsJoining(readKeyChange(options.configDir))) return problem(409, changingKeys);
     const hosts = isObject(body) ? (body.hosts ?? 1) : 1;
     if (typeof hosts !== 'number' || !Number.isInteger(hosts) || hosts < 1 || hosts > maxHosts) {
       return problem(400, `hosts is a whole number from 1 to ${maxHosts}`);
@@ -138,12 +140,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     }
     const late = clockProblem(request.date, nowMs(), peers.self.hostname);
     if (late !== null) return problem(409, late);
-    if (barsJoining(readKeyChange(options.configDir))) {
-      return problem(
-        409,
-        'the keys of the cluster are being replaced. Complete that first: stellwerk keys replace HOST…',
-      );
-    }
+    if (barsJoining(readKeyChange(options.configDir))) return problem(409, changingKeys);
     const { hostname, machineId } = request;
     if (records.get(`${removedKind}/${machineId}`) !== null) {
       return problem(

@@ -35,6 +35,7 @@ export interface NodeFacts {
   readonly backups?: Pick<BackupsView, 'tasks' | 'drill'> | null | undefined;
   readonly records?: RecordFacts | undefined;
   readonly keptFiles?: readonly KeptFile[] | undefined;
+  readonly changesKeys?: boolean | undefined;
   /** Only the node that keeps the links lists other sites. */
   readonly datacenters?: Pick<DatacentersView, 'sites' | 'problems'> | undefined;
   readonly alerts: {

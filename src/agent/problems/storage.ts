@@ -6,12 +6,18 @@ import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
-/** Stored data that the agent keeps but cannot use, and records that it cannot store. */
+/** Stored data that the agent keeps but cannot use, records that it cannot store, and keys that are half replaced. */
 export function storageFindings({
   records,
   keptFiles = [],
-}: Pick<NodeFacts, 'records' | 'keptFiles'>): readonly Finding[] {
-  return [...(records === undefined ? [] : recordFindings(records)), ...keptFiles.map(keptFinding)];
+  changesKeys = false,
+}: Pick<NodeFacts, 'records' | 'keptFiles' | 'changesKeys'>): readonly Finding[] {
+  const message = 'A change of keys is unfinished, so former keys may still be accepted';
+  return [
+    ...(records === undefined ? [] : recordFindings(records)),
+    ...keptFiles.map(keptFinding),
+    ...(changesKeys ? [{ ...declared('keys-changing'), message }] : []),
+  ];
 }
 
 function recordFindings({ unverified, unstored }: RecordFacts): readonly Finding[] {

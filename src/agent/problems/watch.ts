@@ -34,7 +34,7 @@ export interface WatchOptions {
   readonly sync?: () => NodeFacts['sync'];
   readonly apps?: () => AppsFacts;
   readonly backups?: () => NodeFacts['backups'];
-  readonly stored?: () => Pick<NodeFacts, 'records' | 'keptFiles'>;
+  readonly stored?: () => Pick<NodeFacts, 'records' | 'keptFiles' | 'changesKeys'>;
   readonly datacenters?: () => NodeFacts['datacenters'];
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
   readonly alertFailures: () => ReadonlyMap<string, string>;

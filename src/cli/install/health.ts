@@ -33,7 +33,7 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
       .map(({ name, ready, wanted }) => error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`)),
     // Older agents do not group problems, and a group can change while its members stay.
     ...ungrouped(problems)
-      .filter((problem) => !isKind(problem, 'version-difference'))
+      .filter((problem) => !isKind(problem, 'version-difference') && !isKind(problem, 'keys-changing'))
       .map(({ kind, severity, message, host, sandbox, role }) => ({
         key: [kind, severity, host, sandbox, role].join(' '),
         text: `${host === null ? '' : `${host}: `}${message} (${kind})`,

@@ -66,7 +66,9 @@ export async function shellOf(program: string, words: readonly string[]): Promis
   });
   child.once('close', (code, signal) => {
     const status = `${program} has ended with ${signal ?? `status ${code}`}`;
-    end ??= (said) => (code === 255 || said === '' ? new AgentUnreachable(status) : new Error(said));
+    // The forced command of the user deploy ends without a word.
+    const hint = code === 0 ? ', and gave no shell. Log in as root, or as a user who may use sudo' : '';
+    end ??= (said) => (code === 255 || said === '' ? new AgentUnreachable(status + hint) : new Error(said));
     wake();
   });
 

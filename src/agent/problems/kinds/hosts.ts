@@ -69,6 +69,14 @@ export const hostKinds = {
       `Add the former key as the second line of the cluster key file, and restart the agent. To give the records up, delete ${file}`,
     manual: 'no [cluster key](operations.md#change-the-key-of-the-cluster) of the host verifies some shared records',
   }),
+  'keys-changing': kind({
+    severity: 'warning',
+    page: 'host',
+    // A change that runs ends within these ten minutes.
+    notifyAfterRounds: 120,
+    advice: advice`Unless it is still running, complete it with all hosts: ${stellwerk('keys', 'replace', 'HOST')}`,
+    manual: 'a [change of keys](keys.md#interruptions) has begun and not ended',
+  }),
   'file-damaged': kind<{ readonly originalName: string; readonly keptPath: string }>({
     severity: 'warning',
     except: {

@@ -1,5 +1,6 @@
 // `stellwerk keys replace HOST…`: takes all hosts through the steps of src/apps/setup/key-change.ts.
 import { randomBytes, randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { type KeyChange, type KeyName, type Phase, phasesOf } from '../../../apps/setup/key-change.ts';
 import { passwordProblem } from '../../../apps/storage/backup/access.ts';
 import { errorText } from '../../../base/error-text.ts';
@@ -41,7 +42,7 @@ interface Run {
   readonly options: ReplaceOptions;
 }
 
-const wayOn = 'The cluster works in this state. Run the same command to continue.';
+const wayOn = 'Run the same command to continue.';
 const phaseTexts: Readonly<Record<Phase, string>> = {
   accept: 'accepts the new one',
   use: 'uses the new one',
@@ -104,6 +105,7 @@ async function replace(hosts: readonly Host[], options: ReplaceOptions, password
 }
 
 function readPassword(file: string): string {
+  if (!existsSync(file)) throw new UsageError(`--password-file: there is no file ${file}`);
   const [password = ''] = readTextFile(file).split(/\r?\n/, 1);
   const problem = passwordProblem(password);
   if (problem !== null) throw new UsageError(`${file}: ${problem}`);
