@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { checkNames } from '../../src/cli/apps/connections.ts';
+import { warnOfEndedConnections } from '../../src/cli/apps/deploy/unchanged.ts';
+import { answering } from './answering.ts';
 
 const apps = [
   { name: 'blog', release: 1, processes: [{ name: 'web' }] },
@@ -28,4 +30,16 @@ describe('connections allow', () => {
   ])('accepts %s %s', (app, target) => {
     expect(checkNames(apps, app, target)).toEqual([]);
   });
+});
+
+it('an unchanged deployment warns of the ended connections that its plan omits', async () => {
+  const connections = [
+    { app: 'shop', target: 'api/web', state: 'ended' },
+    { app: 'shop', target: 'gone/web', state: 'ended' },
+    { app: 'shop', target: 'wiki/web', state: 'open' },
+    { app: 'blog', target: 'api/db', state: 'ended' },
+  ];
+  const session = answering({ '/v1/connections': { connections } });
+  await warnOfEndedConnections(session, { warnings: ['gone was removed: stellwerk connections allow shop gone/web'] });
+  expect(session.warnings()).toEqual([expect.stringMatching(/stellwerk connections allow shop api\/web$/)]);
 });

@@ -52,8 +52,13 @@ export function connectionWarnings(state: AppsState, app: string): readonly stri
   return connectionsView(state).connections.flatMap(({ app: caller, target, state: now }) => {
     const owner = targetAppOf(target) ?? '';
     if (caller !== app || now !== 'ended' || state.apps[owner]?.release === undefined) return [];
-    return adviceText(
-      advice`${app} cannot reach ${target}, because ${owner} was removed and deployed again. Someone who may act on ${owner} can allow it: ${stellwerk('connections', 'allow', app, target)}`,
-    );
+    return endedText(app, target);
   });
+}
+
+export function endedText(app: string, target: string): string {
+  const owner = targetAppOf(target) ?? '';
+  return adviceText(
+    advice`${app} cannot reach ${target}, because ${owner} was removed and deployed again. Someone who may act on ${owner} can allow it: ${stellwerk('connections', 'allow', app, target)}`,
+  );
 }

@@ -43,7 +43,7 @@ import {
   start,
   storedRelease,
 } from './session.ts';
-import { deployUnchanged } from './unchanged.ts';
+import { deployUnchanged, warnOfEndedConnections } from './unchanged.ts';
 
 export type DeployOptions = ReleaseOptions & RequestOptions;
 
@@ -209,6 +209,13 @@ async function deployProject(
     seeded,
     replaces: plan.replaces,
   });
+  const isUnchanged =
+    view !== null &&
+    serving?.id === packed.id &&
+    view.updates[0]?.outcome !== 'running' &&
+    !plan.takes &&
+    lacking.length === 0;
+  if (isUnchanged) await warnOfEndedConnections(session, plan);
   if (sign === null) {
     for (const { app: source, name } of lacking)
       report.note(`The volume "${name}" would start with the data of ${source}.`);
@@ -223,13 +230,7 @@ async function deployProject(
     );
   }
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
-  if (
-    view !== null &&
-    serving?.id === packed.id &&
-    view.updates[0]?.outcome !== 'running' &&
-    !plan.takes &&
-    lacking.length === 0
-  ) {
+  if (isUnchanged) {
     await stages?.renewExpiry(session, view);
     return deployUnchanged(
       session,

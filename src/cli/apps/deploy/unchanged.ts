@@ -1,6 +1,7 @@
 // `deploy` of the release that already serves.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AppView } from '../../../apps/model/api.ts';
+import type { AppView, PlanAnswer } from '../../../apps/model/api.ts';
+import { type ConnectionsView, connectionsPath, endedText } from '../../../apps/model/connections.ts';
 import { imagePath, missingImages, releasePath } from '../../../apps/model/missing-images.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
@@ -37,6 +38,19 @@ export async function deployUnchanged(session: Session, sign: Signers, built: Bu
     `r${view.release} is starting. Follow it:  stellwerk status ${app} --watch`,
   ]);
   return exits.fine;
+}
+
+/** The plan omits the ended connections that a deployment would open, but an unchanged one sends no action. */
+export async function warnOfEndedConnections(
+  { app, cluster, report }: Pick<Session, 'app' | 'cluster' | 'report'>,
+  { warnings }: Pick<PlanAnswer, 'warnings'>,
+): Promise<void> {
+  const reply = await cluster.get(connectionsPath).catch(() => null);
+  const connections = reply?.status === 200 ? (reply.value as ConnectionsView).connections : [];
+  for (const { app: caller, target, state } of connections) {
+    const isTold = warnings.some((text) => text.endsWith(`connections allow ${app} ${target}`));
+    if (caller === app && state === 'ended' && !isTold) report.warn(endedText(app, target));
+  }
 }
 
 /** The scheduler starts the instances without an update, so there are no steps to follow. Returns the last view. */
