@@ -26,6 +26,7 @@ import { appView, patiently } from '../requests.ts';
 import { buildText, historyText } from './changes.ts';
 import { warnOfData } from './data-changes.ts';
 import { keptChanges, plannedLines } from './differences.ts';
+import { warnOfFormerSecrets } from './former-secrets.ts';
 import { historyClaim, historyDoubts } from './history.ts';
 import { hostsForBuild } from './hosts.ts';
 import { httpsWarnings } from './https-warnings.ts';
@@ -122,6 +123,7 @@ async function deployStored(session: Session, number: number, request: DeployReq
   const view = await appView(session.cluster, app, '');
   const old = await servingRelease(session, view).catch(() => null);
   const dataChanges = await warnOfData(session, view, old, { release, replaces: plan.replaces });
+  await warnOfFormerSecrets(session, number);
   if (request.isPlan) {
     const from = view?.release;
     const changes = from && (await keptChanges(session.cluster, app, from, number));

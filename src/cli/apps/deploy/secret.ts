@@ -18,7 +18,15 @@ import { possibleLosses } from '../written.ts';
 import { seal } from './release-secrets.ts';
 import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
-import { onRelease, type ReleaseOptions, type Session, secretsOf, start, storedRelease } from './session.ts';
+import {
+  onRelease,
+  type ReleaseOptions,
+  type Session,
+  secretsOf,
+  servingRelease,
+  start,
+  storedRelease,
+} from './session.ts';
 
 export interface SecretOptions extends ReleaseOptions, StageOptions {
   readonly remove: boolean;
@@ -63,7 +71,9 @@ export function secret(first: string | undefined, second: string | undefined, op
         );
       changes = new Map([...several].map(([each, value]) => [each, seal(session, known, value)]));
     } else if (options.remove) {
-      if (!names.includes(name)) throw new Error(`${app} has no secret ${name}${suggestion(name, names)}`);
+      // A rollback brings back a secret that is no longer stored.
+      if (!names.includes(name) && !Object.hasOwn((await servingRelease(session))?.secrets ?? {}, name))
+        throw new Error(`${app} has no secret ${name}${suggestion(name, names)}`);
       changes = new Map([[name, null]]);
     } else changes = new Map([[name, seal(session, known, await readValue(name))]]);
 
@@ -128,9 +138,13 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
   if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
     await store(session, changes, known);
     const [verb, pronoun] = names.length > 1 ? ['are', 'them'] : ['is', 'it'];
+    const isFirst = view === null || view.removing || view.releases.length === 0;
+    const receiver = isFirst
+      ? `The first release of ${app}`
+      : `No release of ${app} serves. The next deployment from its project`;
     const text = isRemoval
       ? `${names[0]} of ${app} is removed.`
-      : `${names.join(', ')} ${verb} set. The first release of ${app} gets ${pronoun}.`;
+      : `${names.join(', ')} ${verb} set. ${receiver} gets ${pronoun}.`;
     report.print({ kind: 'result', app, release: null, outcome: 'stored' }, [text]);
     return exits.fine;
   }

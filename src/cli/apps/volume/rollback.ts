@@ -6,6 +6,7 @@ import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { rollOut } from '../deploy/follow.ts';
+import { warnOfFormerSecrets } from '../deploy/former-secrets.ts';
 import { Report } from '../deploy/report.ts';
 import { appView } from '../requests.ts';
 import { possibleLosses } from '../written.ts';
@@ -48,11 +49,16 @@ export async function rollBack(
 ): Promise<number> {
   const [report, careful] = [new Report(json), !yes && canAsk()];
   const wish = { client: session.cluster, app, report, wait: true };
+  // Afterwards, because the scheduler chooses the release.
+  const warnOfSecrets = async (code: number): Promise<void> => {
+    if (code !== exits.notFine) await warnOfFormerSecrets({ app, cluster: session.cluster, report });
+  };
   const losses = await possibleLosses(session.cluster, app, 'the rollback');
   for (const text of losses) report.warn(text);
   if (!withData) {
     if (careful && losses.length > 0) await confirm('Roll back anyway?');
     const code = await rollOut({ ...wish, action: { action: 'rollback', careful, ...(to !== undefined && { to }) } });
+    await warnOfSecrets(code);
     if (code === exits.fine) await hintAtData(session.cluster, app, report);
     return code;
   }
@@ -67,6 +73,7 @@ export async function rollBack(
     ...wish,
     action: { action: 'rollback', careful, to: release, withData, token: randomUUID() },
   });
+  await warnOfSecrets(code);
   const undo = await undoCommand(session, before, app, volumes);
   if (undo !== null) report.print({ kind: 'undo', app, undo }, [`To get the later data back:  ${undo}`]);
   return code;

@@ -1,0 +1,67 @@
+import { afterEach, expect, it, vi } from 'vitest';
+import { warnOfFormerSecrets } from '../../src/cli/apps/deploy/former-secrets.ts';
+import { secret } from '../../src/cli/apps/deploy/secret.ts';
+import { rollBack } from '../../src/cli/apps/volume/rollback.ts';
+import { connect } from '../../src/cli/remote/session.ts';
+import { answering } from './answering.ts';
+
+vi.mock('../../src/cli/remote/session.ts');
+vi.mock('../../src/cli/apps/deploy/follow.ts', () => ({ rollOut: async () => 0 }));
+vi.mock('../../src/cli/apps/written.ts', () => ({ possibleLosses: async () => [] }));
+vi.mock('../../src/cli/apps/deploy/secret-input.ts', () => ({ readValue: async () => 'value' }));
+vi.mock('../../src/cli/apps/deploy/release-secrets.ts', () => ({ seal: () => 'sealed' }));
+vi.mock('../../src/cli/apps/deploy/send.ts', () => ({ signerOf: async () => [], send: async () => {} }));
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  process.exitCode = undefined;
+});
+
+const sealed = (key: string, value: string): string => `v2:${key.repeat(8)}:nnnnnnnn:${value.repeat(8)}:AAAA`;
+
+function shop(secrets: object, release: number | null = 5) {
+  const session = answering({
+    '/v1/apps/shop': { release, releases: [{ number: 5, at: 100 }], updates: [] },
+    '/v1/apps/shop/releases/5': { processes: {}, secrets: { API_KEY: sealed('k', 'a') } },
+    '/v1/apps/shop/secrets': { secrets },
+  });
+  vi.mocked(connect).mockResolvedValue({ ...session.cluster, close: () => {} });
+  return session;
+}
+
+function capture(stream: NodeJS.WriteStream): () => string {
+  const write = vi.spyOn(stream, 'write').mockReturnValue(true);
+  return () => write.mock.calls.join();
+}
+
+it('a rollback warns of a former value', async () => {
+  const said = capture(process.stderr);
+  await rollBack(shop({ API_KEY: { sealed: sealed('k', 'b'), at: 200 } }) as never, 'shop', 5, { yes: true } as never);
+  expect(said()).toMatch(/warning: r5 has a former value.*stellwerk secret shop API_KEY\n/);
+});
+
+it.each([
+  ['the same value, set again', sealed('k', 'a'), 200, 0],
+  ['a value that an earlier rollback has left behind', sealed('k', 'b'), 50, 1],
+  ['the same value under a new key', sealed('l', 'b'), 50, 0],
+  ['a later value under a new key', sealed('l', 'b'), 200, 1],
+])('judges %s', async (_, sealed, at, count) => {
+  const session = shop({ API_KEY: { sealed, at } });
+  await warnOfFormerSecrets(session);
+  expect(session.warnings()).toHaveLength(count);
+});
+
+it('a removed secret that has returned can be removed again', async () => {
+  const [session, said] = [shop({}), capture(process.stdout)];
+  await warnOfFormerSecrets(session);
+  expect(session.warnings()).toEqual([expect.stringMatching(/stellwerk secret shop API_KEY --remove$/)]);
+  await secret('shop', 'API_KEY', { remove: true } as never);
+  expect([said(), process.exitCode]).toEqual([expect.stringContaining('r5 with secret API_KEY removed'), 0]);
+});
+
+it('a secret of a stopped app is not for its first release', async () => {
+  const said = capture(process.stdout);
+  shop({}, null);
+  await secret('shop', 'API_KEY', { remove: false } as never);
+  expect(said()).toContain('No release of shop serves. The next deployment');
+});
