@@ -27,7 +27,7 @@ import { backupsView } from '../../../src/apps/storage/backup/routes.ts';
 import { runNext } from '../../../src/apps/storage/backup/runner.ts';
 import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
 import { chooseBackups, lastSaved } from '../../../src/cli/apps/backups/choose.ts';
-import { chooseState } from '../../../src/cli/host/backup/choose-state.ts';
+import { chooseState, olderStateLines } from '../../../src/cli/host/backup/choose-state.ts';
 import { wishesOf } from '../../../src/cli/host/backup/recover.ts';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
@@ -181,6 +181,13 @@ describe('a recovery', () => {
     expect(taken(stateAt(10), all)).toBe(second!.id);
     expect(taken(stateAt(3), all)).toBe(first!.id);
     expect(taken(stateAt(3), all.slice(0, -1))).toBe(third!.id);
+  });
+
+  it('warns that an earlier state gives access back, unless only another cluster has a later one', () => {
+    const [later, state] = [stateAt(8), stateAt(2)];
+    expect(olderStateLines([later, state], state).join()).toMatch(/not the newest.*--stolen.*keys replace/);
+    expect(olderStateLines([later, state], later)).toEqual([]);
+    expect(olderStateLines([{ ...later, cluster: 'next' }, state], state)).toEqual([]);
   });
 
   it('takes nothing from after the time that was asked for', () => {

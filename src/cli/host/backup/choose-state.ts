@@ -36,6 +36,20 @@ export function chooseState(backups: readonly Backup[], { backup, cluster, at }:
   throw new Error(`the oldest backup of the state is of ${utcText(states.at(-1)?.atMs ?? 0)}`);
 }
 
+/** A state knows nothing of later changes, so it gives access back to those who have lost it since. */
+export function olderStateLines(backups: readonly Backup[], state: Backup): readonly string[] {
+  if (!statesOf(backups, state.cluster).some(({ atMs }) => atMs > state.atMs)) return [];
+  return [
+    `warning: this is not the newest state. People, keys, rights and secrets are those of ${utcText(state.atMs)}.`,
+    'A key that was removed since then is admitted again, and releases that were distrusted since then may run.',
+    'After the recovery, repeat each later change of rights and secrets, and each of these commands:',
+    '  stellwerk allow NAME --remove',
+    '  stellwerk allow NAME --remove --stolen',
+    '  stellwerk allow NAME NEW_KEY --stolen',
+    '  stellwerk keys replace root@HOST',
+  ];
+}
+
 export function stateLines(states: readonly Backup[]): readonly string[] {
   return aligned(
     states.map((state) => {

@@ -37,7 +37,7 @@ import { localAddr, readAgentConfig } from '../setup/agent-config.ts';
 import { runSetup } from '../setup/run.ts';
 import { agentOwner, ensureService } from '../setup/service.ts';
 import { writtenOptions } from '../setup/written-options.ts';
-import { chooseState, type StateWishes, stateLines, statesOf } from './choose-state.ts';
+import { chooseState, olderStateLines, type StateWishes, stateLines, statesOf } from './choose-state.ts';
 import { detachFromLostHosts, markAsDrill } from './detach.ts';
 import { awaitApps, reportLostReleases, restoreData, useRepository } from './recover-apps.ts';
 
@@ -133,6 +133,7 @@ async function perform(first: Recovery['step'], found: Found, { address, deadlin
       durable: true,
     });
   say(`Recovering the cluster ${state.cluster} from the backup ${shortId(state.id)} of ${utcText(state.atMs)}.`);
+  process.stderr.write(plainText(olderStateLines(backups, state)));
   if (isDrill) say(drillText);
   if (first === 'state') {
     await refuseSurvivors(state);
