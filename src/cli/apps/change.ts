@@ -87,11 +87,13 @@ export async function setPause({ cluster, print }: Session, app: string, message
       .map(({ hostname }) => hostname);
   };
   const late = await poll(renderMs, lateHosts, (hosts) => hosts.length === 0);
+  const resumed =
+    (await appView(cluster, app))?.release === null
+      ? `${app} is no longer paused, but no release serves. See:  stellwerk status ${app}`
+      : `${app} gets requests again.`;
   print(
     { app, paused, late },
-    paused
-      ? `${app} is paused: requests get status 503. To end it:  stellwerk resume ${app}`
-      : `${app} gets requests again.`,
+    paused ? `${app} is paused: requests get status 503. To end it:  stellwerk resume ${app}` : resumed,
     ...(late.length === 0 ? [] : [`Not applied yet on ${late.join(', ')}. See:  stellwerk status --all`]),
   );
   return late.length === 0 ? exits.fine : exits.partly;

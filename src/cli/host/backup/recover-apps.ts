@@ -168,7 +168,7 @@ async function emptySnapshot(keeper: Keeper, volume: string, { id, atMs }: Backu
   return (await keeper.import(volume, { meta: { ...meta, content: { fresh: true } } }, endOfArchive)).id;
 }
 
-/** Returns whether all apps serve. */
+/** Returns whether all apps serve that have a release. */
 export async function awaitApps(cluster: Cluster, withinMs: number, say: (line: string) => void): Promise<boolean> {
   const look = async () => {
     const [apps, { nodes, schedule }] = [await allApps(cluster), await overviewOf(cluster)];
@@ -192,16 +192,12 @@ export async function awaitApps(cluster: Cluster, withinMs: number, say: (line: 
     progress.show(`waiting for ${awaited.map(({ name }) => name).join(', ') || 'the router'}`);
     return awaited.length === 0 && isRendered;
   }).finally(progress.clear);
-  for (const { name, urls, lacking, warnings, paused } of apps) {
+  for (const { name, release, urls, lacking, warnings, paused } of apps) {
     const missing = lacking.map((each) => each.name).join(', ');
-    if (lacking.length === 0)
+    const fault = release === null ? 'has no release that serves' : `lacks instances of ${missing}`;
+    if (release !== null && lacking.length === 0)
       say(`${name} ${paused ? 'is paused' : 'serves'}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`);
-    else
-      say(
-        [`${name} lacks instances of ${missing}. See:  stellwerk status ${name}`, ...warnings]
-          .join('\n')
-          .replaceAll('\n', '\n  '),
-      );
+    else say([`${name} ${fault}. See:  stellwerk status ${name}`, ...warnings].join('\n').replaceAll('\n', '\n  '));
   }
   if (!isRendered) say('This host has not applied the schedule. See:  stellwerk status');
   return isRendered && apps.every(({ lacking }) => lacking.length === 0);
