@@ -340,6 +340,21 @@ describe('an app that distrust has stopped', () => {
     expect(volumesOfCluster(state)).toMatchObject([{ name: 'data', isExcluded: false }]);
   });
 
+  it('reports its lost volume, with a way that continues it', async () => {
+    const team = await stopped();
+    const home = team.state.apps.shop!.volumes.data!;
+    const other = [...team.hosts.keys()].find((host) => host !== home);
+    Object.assign(team, { leader: other });
+    team.host(home).isDead = true;
+    await team.settle();
+    expect(team.view.warnings[1]).toMatch(
+      new RegExp(`^shop waits for ${home}.*stellwerk move shop/data ${other}`, 's'),
+    );
+    const answer = await team.act({ role: 'shop', action: 'move', process: 'data', host: other });
+    expect(answer.error).toBeUndefined();
+    expect([team.state.apps.shop!.volumes.data, team.view.warnings.length]).toEqual([other, 1]);
+  });
+
   it('answers 503 without the files and headers of its release, and needs none of its images', async () => {
     const allow = ['10.0.0.0/8'];
     const team = await stopped([2], { static: { '/s': '/s' }, router: { allow, headers: { '/': { A: 'b' } } } });

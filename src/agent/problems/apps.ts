@@ -1,4 +1,4 @@
-import { type AppState, type AppsState, appsOf, identityOf, volumesOf } from '../../apps/model/state.ts';
+import { type AppState, type AppsState, appsOf, identityOf, isStopped, volumesOf } from '../../apps/model/state.ts';
 import { appWarnings, reasonsText } from '../../apps/model/view.ts';
 import { storageWarnings } from '../../apps/storage/model/copy-view.ts';
 import type { NodeFacts } from './facts.ts';
@@ -82,7 +82,9 @@ function ofApp(app: AppState, hosts: AppsState['hosts'] | undefined): readonly F
 function lostHostsOf(app: AppState, name: string): readonly string[] {
   const { release = app.release ?? 0 } = app.processes[name] ?? {};
   const unplaced = (app.processes[name] ?? app.jobs[name])?.unplaced ?? {};
-  const volumes = volumesOf(app, { process: name, release }).flatMap((volume) => identityOf(app, volume) ?? []);
+  // A stopped app has no processes, so its problems name the volume.
+  const names = isStopped(app) && !app.processes[name] ? [name] : volumesOf(app, { process: name, release });
+  const volumes = names.flatMap((volume) => identityOf(app, volume) ?? []);
   const hosts = [
     ...volumes.flatMap(({ away, host }) => (away ? host : [])),
     ...Object.values(app.instances).flatMap(({ process, lost, host }) => (process === name && lost ? host : [])),

@@ -215,7 +215,7 @@ function releaseState(
 
 export interface AppWarning {
   readonly kind: 'volume-lost' | 'job-failing' | 'app-regression' | 'app-stopped';
-  /** `APP`, `APP/PROCESS` or `APP/JOB` */
+  /** `APP`, `APP/PROCESS`, `APP/JOB`, or `APP/VOLUME` for a stopped app */
   readonly subject: string;
   readonly text: string;
   /** The part of `text` that is true without the evidence. Absent: all of it. */

@@ -5,13 +5,22 @@ import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
 import { mayRun } from '../../model/sighting.ts';
-import { type AppState, type AppsState, identityOf, isStopped, specOf, volumesOf } from '../../model/state.ts';
+import {
+  type AppState,
+  type AppsState,
+  heldSpecOf,
+  identityOf,
+  isStopped,
+  specOf,
+  volumesOf,
+} from '../../model/state.ts';
 import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
 import { type Evidence, groupOf, leadVolume, waysOut } from './ways-out.ts';
 import { waysAdvice } from './ways-text.ts';
 
 export interface LostVolume {
+  /** For a stopped app, the name of the volume, which `move` also takes. */
   readonly process: string;
   readonly volume: string;
   /** What has happened, and the way that loses nothing. It needs no evidence but the hosts. */
@@ -22,9 +31,9 @@ export interface LostVolume {
 
 type Texts = Pick<LostVolume, 'summary' | 'text'>;
 
-/** For each process, one of the volumes that it waits for. */
+/** For each process, one of the volumes that it waits for. For a stopped app, each volume, because they move singly. */
 export function lostVolumes(app: AppState, evidence: Evidence = {}): readonly LostVolume[] {
-  return Object.entries(app.processes).flatMap(([process, { release }]) => {
+  const awaited = Object.entries(app.processes).flatMap(([process, { release }]) => {
     const found = volumesOf(app, { process, release }).flatMap((volume) => {
       const texts = lossTexts(app, process, volume, evidence);
       return texts === null ? [] : [{ process, volume, ...texts }];
@@ -35,10 +44,23 @@ export function lostVolumes(app: AppState, evidence: Evidence = {}): readonly Lo
     );
     return found.filter(({ volume }) => volume === lead);
   });
+  const held = volumesOfStopped(app).flatMap((volume) => {
+    const texts = lossTexts(app, null, volume, evidence);
+    return texts === null ? [] : [{ process: volume, volume, ...texts }];
+  });
+  return [...awaited, ...held];
 }
 
-function lossTexts(app: AppState, process: string, volume: string, evidence: Evidence): Texts | null {
-  const subject = `${app.name}/${process}`;
+/** Without those of the processes that a deployment is starting. */
+function volumesOfStopped(app: AppState): readonly string[] {
+  const { processes = {}, jobs = {} } = (isStopped(app) && heldSpecOf(app)) || {};
+  const held = [...Object.values(processes), ...Object.values(jobs)].flatMap(({ volumes = [] }) => volumes);
+  const used = Object.entries(app.processes).flatMap(([process, { release }]) => volumesOf(app, { process, release }));
+  return [...new Set(held)].filter((volume) => !used.includes(volume));
+}
+
+function lossTexts(app: AppState, process: string | null, volume: string, evidence: Evidence): Texts | null {
+  const subject = process === null ? app.name : `${app.name}/${process}`;
   const [host, identity] = [app.volumes[volume] ?? '', identityOf(app, volume)];
   const users = Object.values(app.instances).filter(
     (each) => each.host === host && volumesOf(app, each).includes(volume),
@@ -48,7 +70,10 @@ function lossTexts(app: AppState, process: string, volume: string, evidence: Evi
     // The commands also concern the volumes of other programs that must leave with this one.
     const lead = (isAway && leadVolume(app, groupOf(app, volume))) || volume;
     // `move` knows a process by the serving release, and an update may be giving the volume to another one.
-    const isServing = app.release !== undefined && volumesOf(app, { process, release: app.release }).includes(volume);
+    const isServing =
+      process !== null &&
+      app.release !== undefined &&
+      volumesOf(app, { process, release: app.release }).includes(volume);
     const loss = { app, volume: lead, subject: isServing ? subject : `${app.name}/${lead}`, isAway };
     const ways = waysAdvice(waysOut(loss, evidence)).map(adviceText);
     const others = adviceText(advice`For the other ways and what they lose, see: ${stellwerk('status', app.name)}`);
