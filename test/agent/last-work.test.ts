@@ -40,8 +40,27 @@ test('the instances of apps count although the last report is older', () => {
   const instances = { 'db-r1-0': { host: 'node4', was_ready: true }, 'web-r1-0': { host: 'node5', was_ready: true } };
   const lastWork = lastWorkOf({
     lastAnswers: new Map([['4', { report: { containers: [] } as unknown as NodeReport }]]),
-    scheduleData: () => ({ state: { 'stellwerk/apps': { apps: { shop: { name: 'shop', instances } }, hosts: {} } } }),
+    scheduleData: () => ({
+      state: { 'stellwerk/apps': { apps: { shop: { name: 'shop', instances, volumes: {} } }, hosts: {} } },
+    }),
     lithosMaster: join(dir, 'master.yaml'),
   });
   expect(lastWork({ id: '4', hostname: 'node4' }).containers).toEqual(['app@shop/db-r1-0.0']);
+});
+
+test('an app has a folder only on the hosts of its volumes', () => {
+  const volumesByApp = { api: {}, blog: { data: 'node5' }, wiki: { data: 'node4' } };
+  const instances = { 'web-r1-0': { host: 'node4', was_ready: true } };
+  const apps = Object.entries(volumesByApp).map(([name, volumes]) => [name, { name, instances, volumes }] as const);
+  for (const [name] of apps)
+    writeFileSync(
+      join(dir, 'sandboxes', `app@${name}.yaml`),
+      `image-dir: /srv/images\nallow-users: [1000]\nallow-groups: [1000]\nwritable-paths: { /volumes: /srv/${name} }\n`,
+    );
+  const lastWork = lastWorkOf({
+    lastAnswers: new Map(),
+    scheduleData: () => ({ state: { 'stellwerk/apps': { apps: Object.fromEntries(apps), hosts: {} } } }),
+    lithosMaster: join(dir, 'master.yaml'),
+  });
+  expect(lastWork({ id: '4', hostname: 'node4' }).folders).toEqual(['/srv/wiki']);
 });

@@ -51,19 +51,20 @@ export function lastWorkOf({ lastAnswers, scheduleData, lithosMaster }: LastWork
   return ({ id, hostname }: { readonly id: string; readonly hostname: string }): LastWork => {
     const data = scheduleData();
     const reported = lastAnswers.get(id)?.report?.containers;
+    const apps = appsOf(appsStateOf(isObject(data) ? (data as JsonObject) : undefined));
     // The report may be a minute older than the loss, or from before a deployment.
-    const placed = appsOf(appsStateOf(isObject(data) ? (data as JsonObject) : undefined)).flatMap(
-      ({ name: app, instances }) =>
-        Object.entries(instances).flatMap(([name, { host, was_ready, finished }]) =>
-          host === hostname && was_ready && !finished
-            ? { name: containerName(app, name), sandbox: sandboxOf(app) }
-            : [],
-        ),
+    const placed = apps.flatMap(({ name: app, instances }) =>
+      Object.entries(instances).flatMap(([name, { host, was_ready, finished }]) =>
+        host === hostname && was_ready && !finished ? { name: containerName(app, name), sandbox: sandboxOf(app) } : [],
+      ),
     );
     const containers = reported === undefined && placed.length === 0 ? null : [...(reported ?? []), ...placed];
     const sandboxes = new Set(containers?.map(({ sandbox }) => sandbox));
     // Each host writes the files of its router itself.
     sandboxes.delete(routerSandbox);
+    // The sandbox of each app has a folder for volumes, even if the app has none.
+    for (const { name, volumes } of apps)
+      if (!Object.values(volumes).includes(hostname)) sandboxes.delete(sandboxOf(name));
     const diverged = lastingProblems(lastAnswers.get(id)?.report ?? null).map(({ message }) => message);
     return {
       ...(diverged.length > 0 && { diverged }),
