@@ -45,6 +45,17 @@ it('prints the notes on standard error with --print', async () => {
   expect(stdout.mock.calls.join()).not.toContain('lock file');
 });
 
+it('does not ask for a Dockerfile that exists', async () => {
+  write({ Dockerfile: 'FROM scratch' });
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    process.exitCode = undefined;
+  });
+  await initCommand().parseAsync([folder, '--print'], { from: 'user' });
+  expect(stderr.mock.calls.join()).toContain('Its own Dockerfile is enough');
+});
+
 it('converts only the Procfile of a project with its own Containerfile', () => {
   write({ ...app, Containerfile: 'FROM scratch', Procfile: 'release: migrate' });
   expect(init().status).toBe(0);

@@ -69,6 +69,10 @@ async function init(folder: string, prints: boolean): Promise<readonly string[]>
     const manifest = withHeader(procfileManifest(folder) ?? '');
     return [`Kept ${own}, which exists.`, write(folder, [manifestFile, manifest]), '', nextStep];
   }
+  if (starter === null && own !== undefined)
+    throw new Error(
+      `there is nothing to print, because no language is recognised in this folder. Its own ${own} is enough to deploy it`,
+    );
   if (starter === null) throw new Error(files.has('index.html') ? needsNoBuild : notRecognised);
   if (prints) {
     process.stderr.write(plainText(starter.notes.map((note) => `note: ${note}`)));

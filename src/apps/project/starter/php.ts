@@ -252,7 +252,9 @@ function laravel(files: Files, procfile: Procfile): Laravel {
         // Not a derived key: version 0.3.0 lacks the variable, and the first address may not be the public one.
         !/\bAPP_URL\b/.test(codeOf(files, manifestFile)) &&
           'Without APP_URL, links to stored files and links from jobs lead to http://localhost. ' +
-            `Add the line "APP_URL: \${STELLWERK_URL}" below "environ:" in ${manifestFile}. ` +
+            (/^environ:/m.test(files.text(manifestFile))
+              ? `Add "APP_URL: \${STELLWERK_URL}" to "environ:" in ${manifestFile}. `
+              : `Add the line "environ:" to ${manifestFile}, and below it, indented, "APP_URL: \${STELLWERK_URL}". `) +
             'If a host runs version 0.3.0, write the address itself.',
       ],
     },

@@ -82,8 +82,9 @@ function manifestValues(recipe: Recipe, procfile: Procfile): ManifestValues {
 }
 
 function generalNotes(files: Files, recipe: Recipe): Lines {
-  const [envFile] = recipe.site ? [] : existing(files, ['.env.production', '.env', '.env.local']);
+  const found = recipe.site ? [] : existing(files, ['.env.production', '.env', '.env.local']);
   const copiesEnv = files.has('.dockerignore') && !files.text('.dockerignore').includes('.env');
+  const envFile = found.find((path) => copiesEnv || !isOnlyForBuild(files.text(path)));
   return [
     recipe.postgres &&
       'PostgreSQL runs as the process db. Set the secret POSTGRES_PASSWORD to a new password, and DATABASE_URL to ' +
@@ -94,4 +95,10 @@ function generalNotes(files: Files, recipe: Recipe): Lines {
         ? `Your .dockerignore does not exclude ${envFile}. Add it there to keep its values out of the image.`
         : `${envFile} is not copied into the image. Set the values for production with "stellwerk secret".`),
   ];
+}
+
+/** Next.js reads these variables during the build, which gets no secrets. They have a note of their own. */
+function isOnlyForBuild(envText: string): boolean {
+  const assignments = envText.split('\n').filter((line) => /^\s*[^#\s].*=/.test(line));
+  return assignments.length > 0 && assignments.every((line) => line.startsWith('NEXT_PUBLIC_'));
 }

@@ -150,6 +150,11 @@ describe('Laravel', () => {
   const app = { artisan: '', 'public/index.php': '', 'composer.json': {} };
   const queuing = { ...app, 'routes/web.php': '<?php dispatch(function () {});' };
 
+  it('asks for the key environ only if the manifest lacks it', () => {
+    expect(starter(app).said).toContain('Add the line "environ:"');
+    expect(starter({ ...app, 'stellwerk.yaml': 'environ:\n  A: b' }).said).toContain('to "environ:"');
+  });
+
   it('names APP_URL until the manifest has it as a variable or secret', () => {
     const { said, keys, dockerfile } = starter(app);
     expect(said).toMatch(/APP_URL: \$\{STELLWERK_URL\}/);

@@ -68,6 +68,13 @@ describe('a Node.js server', () => {
     expect(starter(migrating).dockerfile).not.toContain('prune');
   });
 
+  it('advises no secrets for variables that only the build reads', () => {
+    const app = { 'package.json': server, '.env.production': '# A=1\nNEXT_PUBLIC_API=https://api.test\n' };
+    expect(starter(app).said).toContain('with ENV in the Dockerfile');
+    expect(starter(app).said).not.toContain('stellwerk secret');
+    expect(starter({ ...app, '.env': 'NEXT_PUBLIC_A=1\nB=2' }).said).toMatch(/\.env is not copied.*stellwerk secret/);
+  });
+
   it('keeps logins and .env out of the image, and says so', () => {
     const npmrc = '//registry.example/:_authToken=abc';
     const { ignored, dockerfile, said } = starter({ 'package.json': server, '.npmrc': npmrc, '.env': 'A=1' });
