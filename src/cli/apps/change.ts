@@ -88,7 +88,7 @@ export async function setPause({ cluster, print }: Session, app: string, message
   };
   const late = await poll(renderMs, lateHosts, (hosts) => hosts.length === 0);
   const resumed =
-    (await appView(cluster, app))?.release === null
+    !paused && (await appView(cluster, app))?.release === null
       ? `${app} is no longer paused, but no release serves. See:  stellwerk status ${app}`
       : `${app} gets requests again.`;
   print(

@@ -12,6 +12,7 @@ import {
   identityOf,
   isStopped,
   specOf,
+  usedVolumes,
   volumesOf,
 } from '../../model/state.ts';
 import { isUnmounted } from './damage-view.ts';
@@ -53,10 +54,10 @@ export function lostVolumes(app: AppState, evidence: Evidence = {}): readonly Lo
 
 /** Without those of the processes that a deployment is starting. */
 function volumesOfStopped(app: AppState): readonly string[] {
-  const { processes = {}, jobs = {} } = (isStopped(app) && heldSpecOf(app)) || {};
-  const held = [...Object.values(processes), ...Object.values(jobs)].flatMap(({ volumes = [] }) => volumes);
+  const spec = isStopped(app) ? heldSpecOf(app) : undefined;
+  if (spec === undefined) return [];
   const used = Object.entries(app.processes).flatMap(([process, { release }]) => volumesOf(app, { process, release }));
-  return [...new Set(held)].filter((volume) => !used.includes(volume));
+  return usedVolumes(spec).filter((volume) => !used.includes(volume));
 }
 
 function lossTexts(app: AppState, process: string | null, volume: string, evidence: Evidence): Texts | null {

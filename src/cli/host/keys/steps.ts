@@ -1,7 +1,6 @@
 // One step of a change of keys on this host. Each step can be repeated.
 import { chownSync, existsSync, renameSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Conversion, convertPath } from '../../../agent/access/convert-keys.ts';
 import { readKeys } from '../../../agent/access/identity.ts';
 import type { AgentOptions } from '../../../agent/options/agent.ts';
@@ -17,6 +16,7 @@ import { readTokens, receiveKeyName, type Token } from '../../../http/access/tok
 import { tunnelInterface } from '../../../lithos/tunnel/api.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { post } from '../../apps/backups/change.ts';
+import { poll } from '../../remote/watch.ts';
 import { treeAt } from '../doctor/apps.ts';
 import { localAgent } from '../setup/agent-config.ts';
 import { run } from '../setup/programs.ts';
@@ -113,9 +113,5 @@ async function changePassword(options: AgentOptions, phase: Phase, password: str
 }
 
 async function until(failure: string, isDone: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + limitMs;
-  while (!(await isDone())) {
-    if (performance.now() > deadlineMs) throw new Error(failure);
-    await sleep(100);
-  }
+  if (!(await poll(limitMs, isDone, Boolean))) throw new Error(failure);
 }
