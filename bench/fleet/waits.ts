@@ -36,7 +36,7 @@ async function deployment(cluster: FleetCluster, app: string): Promise<number> {
 
 async function pageOfApps(cluster: FleetCluster): Promise<number> {
   const { booted } = cluster.entry;
-  const token = (await booted.must(`stellwerk allow reader${cluster.apps.length} 2> /dev/null`)).trim();
+  const token = (await booted.must(`stellwerk users add reader${cluster.apps.length} 2> /dev/null`)).trim();
   const browser = await launchBeside(booted);
   try {
     const page = await browser.newPage();

@@ -110,7 +110,7 @@ export function agentCommand(): Command {
     )
     .addOption(networkOption())
     .addOption(peerTlsOption())
-    .option('--datacenter <name>', 'name of this data centre; takes precedence over stellwerk link', datacenterName)
+    .option('--datacenter <name>', 'name of this data centre; takes precedence over stellwerk sites', datacenterName)
     .option(
       '--datacenter-join <target>',
       'hosts of other data centres, in the forms of --join; may be repeated',

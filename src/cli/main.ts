@@ -25,7 +25,7 @@ if (isSymlinkName) {
 } else if (first === 'help' && rest[0] !== undefined && rest[0] !== 'help' && !rest[0].startsWith('-')) {
   await run(rest[0], [...rest.slice(1), '--help']);
 } else if (first === undefined || first === '--help' || first === '-h' || first === 'help') {
-  process.stdout.write((await import('./program/overview.ts')).overview());
+  process.stdout.write((await import('./program/overview.ts')).overview(rest.includes('--all')));
 } else if (first === '--version' || first === '-V') {
   process.stdout.write(`stellwerk ${version}\n`);
 } else if (first === '_compgen') {
@@ -51,7 +51,7 @@ async function refusalOf(name: string, args: readonly string[]): Promise<string 
 
 async function run(name: string, args: readonly string[]): Promise<void> {
   if (!isCommandName(name)) {
-    process.stderr.write((await import('./program/typos.ts')).unknownCommandText(name));
+    process.stderr.write((await import('./program/typos.ts')).unknownCommandText(name, args));
     process.exitCode = 2;
     return;
   }

@@ -48,7 +48,7 @@ export async function connectCluster(options: ClusterOptions, listed: readonly s
         const { status, value } = await opened.get('/v1/session', probeMs);
         if (status === 401 && opened.tunnel !== null)
           throw new Error(
-            `${target}: the agent does not know this login; an administrator runs: stellwerk allow NAME KEY`,
+            `${target}: the agent does not know this login; an administrator runs: stellwerk users add NAME KEY`,
           );
         name = (value as { readonly name?: string | null } | null)?.name ?? null;
         return opened;

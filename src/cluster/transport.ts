@@ -174,7 +174,7 @@ function refusalLine(reason: Refusal): string | null {
     case 'other-cluster':
       return 'of a cluster with another name';
     case 'other-datacenter':
-      return 'of another data centre: link data centres with stellwerk link instead of joining them';
+      return 'of another data centre: link data centres with stellwerk sites instead of joining them';
     case 'unknown-format':
       return 'of another version of the packet format';
     case 'damaged':

@@ -19,7 +19,7 @@ import { threadStream } from './thread-stream.ts';
 export interface SyncOptions {
   readonly settings: MoverSettings;
   readonly cluster: Pick<Cluster, 'members' | 'announceSync' | 'onChange' | 'leadership' | 'electionView'>;
-  /** The signed grants of `stellwerk allow`. */
+  /** The signed grants of `stellwerk users`. */
   readonly grants: () => readonly unknown[];
   readonly log: (line: string) => void;
 }

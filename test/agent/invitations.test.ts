@@ -109,7 +109,7 @@ describe('who may join', () => {
   it('refuses an expired invitation', () => {
     expect(admit(record, host, [], now + validMs)).toMatchObject({
       status: 410,
-      error: expect.stringMatching(/expired.*stellwerk invite/),
+      error: expect.stringMatching(/expired.*stellwerk hosts invite/),
     });
   });
 
@@ -313,7 +313,10 @@ describe('the routes', () => {
     const { invite, join, stores } = cluster(0);
     const text = await invite();
     stores[1]!.set(`forgotten/${id('a')}`, { hostname: 'host-a', at: now });
-    expect(await join(1, text, 'a')).toEqual([409, { error: expect.stringContaining('stellwerk forget --undo') }]);
+    expect(await join(1, text, 'a')).toEqual([
+      409,
+      { error: expect.stringContaining('stellwerk hosts remove --undo') },
+    ]);
     stores[1]!.set(`forgotten/${id('a')}`, null);
     expect((await join(1, text, 'a'))[0]).toBe(200);
   });

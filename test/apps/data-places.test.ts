@@ -15,7 +15,7 @@ const nothing = { replaced: [], doubts: [] };
 
 it.each(['db', 'renamed'])('finds a new volume at the path of a filled one in the process %s', (name) => {
   expect(dataChanges('shop', old, places({ '/pg/data': 'rows' }, {}, name), ['store']).replaced).toEqual([
-    expect.stringContaining('stellwerk volume rename shop/store rows'),
+    expect.stringContaining('stellwerk volumes rename shop/store rows'),
   ]);
 });
 
@@ -65,7 +65,7 @@ it('does not guess among several volumes if the mount points are unknown', () =>
 
 it('warns if a removed app returns with another volume than it has kept', () => {
   expect(changesAfterRemoval('shop', ['store'], ['rows']).replaced).toEqual([
-    expect.stringContaining('stellwerk volume rename shop/store rows'),
+    expect.stringContaining('stellwerk volumes rename shop/store rows'),
   ]);
   expect(changesAfterRemoval('shop', ['store'], ['store', 'rows'])).toEqual(nothing);
   expect(changesAfterRemoval('shop', [], ['rows'])).toEqual(nothing);

@@ -34,7 +34,7 @@ const messages: Readonly<Record<string, readonly string[]>> = {
     'Error: listen tcp 10.82.0.1:20001: bind: cannot assign requested address',
     'Error: listen EADDRNOTAVAIL: address not available 10.82.0.1:20001',
   ],
-  '`stellwerk disk`': ['sh: write error: No space left on device'],
+  '`stellwerk hosts disk`': ['sh: write error: No space left on device'],
   'Raise shm': [
     'FATAL:  could not resize shared memory segment "/PostgreSQL.40" to 26976 bytes: No space left on device',
   ],
@@ -59,7 +59,7 @@ const messages: Readonly<Record<string, readonly string[]>> = {
     'bash: line 1: ruby: command not found',
     'dash: 1: ruby: not found',
   ],
-  'stellwerk secret shop POSTGRES_PASSWORD`': [
+  'stellwerk secrets set shop POSTGRES_PASSWORD`': [
     '       You must specify POSTGRES_PASSWORD to a non-empty value for the',
   ],
   'variable MYSQL_ROOT_PASSWORD.': [

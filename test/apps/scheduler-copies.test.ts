@@ -109,7 +109,7 @@ describe('copies', () => {
     [home.link, cluster.roundMs] = ['off', 10_000];
     await cluster.pass(10);
     expect(cluster.home('data')).toBe(home);
-    expect(cluster.lost()[0]?.text).toContain('stellwerk move shop/db');
+    expect(cluster.lost()[0]?.text).toContain('stellwerk volumes move shop/db');
     expect(await move(cluster)).toMatchObject({ host: copy.name, dataUpTo: expect.any(Number) });
     await until(cluster, () => copy.holds('data'));
   });
@@ -153,7 +153,9 @@ describe('a move with data', () => {
     home.link = 'off';
     expect((await move(cluster, { host: third.name })).error).toContain(`but ${copy.name} has`);
     expect((await move(cluster, { lossless: true })).error).toContain('Its volume is lost');
-    expect(cluster.lost()[0]?.text).toMatch(/Switch \w+ off first.* from its copy on \w+: stellwerk move shop\/db$/s);
+    expect(cluster.lost()[0]?.text).toMatch(
+      /Switch \w+ off first.* from its copy on \w+: stellwerk volumes move shop\/db$/s,
+    );
   });
 
   it('of a volume whose disk is lost continues from the copy, as status advises', async () => {
@@ -162,7 +164,7 @@ describe('a move with data', () => {
     home.disk = new Map();
     await cluster.pass(3);
     expect(cluster.lost()[0]?.text).toMatch(
-      /is missing on .* continue from its copy on \w+: stellwerk move shop\/db$/s,
+      /is missing on .* continue from its copy on \w+: stellwerk volumes move shop\/db$/s,
     );
     expect(await move(cluster)).toMatchObject({ host: copy.name });
     await until(cluster, () => copy.holds('data'));

@@ -63,7 +63,7 @@ describe('a damaged copy', () => {
     cluster.roundMs = 10_000;
     await cluster.pass(10);
     expect(cluster.home('data')).toBe(home);
-    expect(cluster.lost()[0]?.text).toMatch(/is damaged.*stellwerk move shop\/db \w+ --use-copy/);
+    expect(cluster.lost()[0]?.text).toMatch(/is damaged.*stellwerk volumes move shop\/db \w+ --use-copy/);
     for (const more of [{}, { host: first.name }, { host: first.name, careful: false }])
       expect((await move(cluster, more)).error).toContain('is damaged');
     expect(await move(cluster, { data: 'copy' })).toMatchObject({ note: expect.stringContaining('is damaged') });

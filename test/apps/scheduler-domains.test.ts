@@ -151,7 +151,7 @@ describe('a domain', { timeout: 60_000 }, () => {
       'x.part.test',
       '*.part.test',
     ])
-      expect(await refusalOf(address), address).toContain('stellwerk delegate shop ');
+      expect(await refusalOf(address), address).toContain('stellwerk domains delegate shop ');
     expect(await refusalOf('a.test/blog', assets)).toContain('a.test/assets is part of a.test');
     expect(await refusalOf('b.test', { redirects: ['x.w.test'] })).toContain('x.w.test is part of *.w.test');
     for (const address of ['a.test/blog', 'a.test/blog/feed', 'sub.a.test', 'w.test', 'blog.apps.test'])

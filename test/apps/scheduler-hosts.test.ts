@@ -141,7 +141,7 @@ describe('placement of apps', { timeout: 60_000 }, () => {
     expect(await dbAfter(shop.round({ role: 'hosts', action: 'stop-rest', host: 'h1' }))).toEqual([]);
     expect(await dbAfter(Object.assign(home, { drained: undefined }))).toEqual(['h1']);
     expect(await dbAfter(Object.assign(home, { isDead: true }))).toEqual([]);
-    expect(shop.view.warnings).toEqual([expect.stringContaining('stellwerk move shop/db HOST')]);
+    expect(shop.view.warnings).toEqual([expect.stringContaining('stellwerk volumes move shop/db HOST')]);
     // Only its agent may have ended.
     expect(shop.remote('db')).toEqual({ '10.0.0.1': 1 });
     expect(await dbAfter(shop.press('move', { process: 'db', host: 'h3' }))).toEqual(['h3']);

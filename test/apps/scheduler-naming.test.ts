@@ -50,7 +50,7 @@ describe('the action rename-volume', () => {
     const { cluster } = await clusterWith();
     await deploy(cluster, ['data'], 'second');
     await cluster.round(rename);
-    const advice = /is now called "store".* stellwerk volume rename \w+\/store data$/;
+    const advice = /is now called "store".* stellwerk volumes rename \w+\/store data$/;
     expect((await cluster.round({ action: 'rollback' })).error).toMatch(advice);
     expect((await deploy(cluster, ['data'], 'third')).error).toMatch(advice);
   });

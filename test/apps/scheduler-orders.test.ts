@@ -196,7 +196,7 @@ describe('orders for the keepers', () => {
     cluster.refusing.set(home, new KeeperError('unsupported', 'it is a mount point'));
     await act('rename-volume', 'a', { to: 'b' });
     expect(problems(home)).toEqual([
-      'the volume shop/b has not got its new name on this host: it is a mount point; to try again: stellwerk volume rename shop/a b',
+      'the volume shop/b has not got its new name on this host: it is a mount point; to try again: stellwerk volumes rename shop/a b',
     ]);
     const calls = cluster.calls;
     cluster.refusing.clear();

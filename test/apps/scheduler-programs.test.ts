@@ -71,7 +71,8 @@ describe('secrets of a program', () => {
     const shop = new Shop(1);
     expect(await shop.round(shop.upload(releaseOf('a', { processes })))).toMatchObject([
       {
-        error: 'db needs the secret KEY for the file /run/key, but it is not set. To set it: stellwerk secret shop KEY',
+        error:
+          'db needs the secret KEY for the file /run/key, but it is not set. To set it: stellwerk secrets set shop KEY',
       },
     ]);
   });

@@ -172,7 +172,7 @@ describe('a host whose agent is silent', { timeout: 60_000 }, () => {
   it('gets its database back when it boots without an agent, and no advice to move it meanwhile', async () => {
     const { shop, home, see, states } = await shopWithWitnesses();
     await see({ presence: 'absent' });
-    expect(shop.view.warnings.join()).toContain('stellwerk move');
+    expect(shop.view.warnings.join()).toContain('stellwerk volumes move');
     await see({ presence: 'serving' });
     expect(shop.view.warnings).toEqual([
       `shop/db waits for ${home}, which runs without its agent and has its volume "data". To lose nothing, run there: systemctl restart stellwerk-agent`,

@@ -348,7 +348,7 @@ describe('an app that distrust has stopped', () => {
     team.host(home).isDead = true;
     await team.settle();
     expect(team.view.warnings[1]).toMatch(
-      new RegExp(`^shop waits for ${home}.*stellwerk move shop/data ${other}`, 's'),
+      new RegExp(`^shop waits for ${home}.*stellwerk volumes move shop/data ${other}`, 's'),
     );
     const answer = await team.act({ role: 'shop', action: 'move', process: 'data', host: other });
     expect(answer.error).toBeUndefined();

@@ -244,6 +244,6 @@ describe('a restored volume', () => {
       folder,
     });
     await cluster.settle();
-    expect(lossOf(cluster)).toContain(`stellwerk move shop/db ${other.name}`);
+    expect(lossOf(cluster)).toContain(`stellwerk volumes move shop/db ${other.name}`);
   });
 });

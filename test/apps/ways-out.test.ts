@@ -41,14 +41,14 @@ it('ranks the ways by what they lose', () => {
   );
   expect(ways).toEqual([
     'host null',
-    'copy 90 stellwerk move shop/data b',
-    'older-copy 80 stellwerk move shop/data c',
-    'snapshot 70 stellwerk volume restore shop/data --at s',
+    'copy 90 stellwerk volumes move shop/data b',
+    'older-copy 80 stellwerk volumes move shop/data c',
+    'snapshot 70 stellwerk volumes restore shop/data --at s',
     'backup 60 stellwerk backups restore shop/data --host HOST',
-    'folder null stellwerk move shop/data d --use-copy',
-    'damaged-copy 95 stellwerk move shop/data e --use-copy',
-    'backup-file null stellwerk move shop/data HOST',
-    'empty null stellwerk move shop/data HOST --empty',
+    'folder null stellwerk volumes move shop/data d --use-copy',
+    'damaged-copy 95 stellwerk volumes move shop/data e --use-copy',
+    'backup-file null stellwerk volumes move shop/data HOST',
+    'empty null stellwerk volumes move shop/data HOST --empty',
   ]);
 });
 
@@ -73,9 +73,9 @@ it.each(['in use', 'of a removed app'])('forget names the copy of a volume %s, a
   const [copy] = Object.keys(cluster.app!.identities!.data!.copies!);
   const lines = waysLines({ state: cluster.state }, volumesOfHost(cluster.state, home.name), 'removed');
   expect(lines.slice(1)).toEqual([
-    expect.stringContaining(`stellwerk forget --undo ${home.name}`),
+    expect.stringContaining(`stellwerk hosts remove --undo ${home.name}`),
     expect.stringContaining(`Switch ${home.name} off first`),
-    `  To continue from its copy on ${copy}: stellwerk move shop/data`,
+    `  To continue from its copy on ${copy}: stellwerk volumes move shop/data`,
     expect.stringContaining('No leader has checked yet'),
   ]);
   home.link = 'off';
@@ -118,12 +118,12 @@ describe('volumes of one process, of which the first has neither a copy nor a ba
   }
 
   it('get one move while their host runs', async () => {
-    expect(moveFirstLines((await lose()).held).slice(1)).toEqual(['  stellwerk move shop/data']);
+    expect(moveFirstLines((await lose()).held).slice(1)).toEqual(['  stellwerk volumes move shop/data']);
   });
 
   it('get one command that keeps the copy, and it works', async () => {
     const { cluster, home, copy, lines } = await lose();
-    const way = `with "cache" empty: stellwerk move shop/data ${copy} --use-copy --empty`;
+    const way = `with "cache" empty: stellwerk volumes move shop/data ${copy} --use-copy --empty`;
     expect([lines[0], lines.slice(3, -1)]).toEqual([
       expect.stringContaining('shop/cache, shop/data'),
       [expect.stringContaining(way)],
@@ -177,7 +177,7 @@ it('advises a command that works while an update gives the lost volume to anothe
   home.link = 'off';
   await cluster.pass(8);
   const [lost] = lostVolumes(cluster.app!, { hosts: cluster.state.hosts });
-  expect(lost).toMatchObject({ process: 'db', text: expect.stringContaining('stellwerk move shop/data') });
+  expect(lost).toMatchObject({ process: 'db', text: expect.stringContaining('stellwerk volumes move shop/data') });
   expect(cluster.app!.updates[0]!.steps.at(-1)!.text).toContain(`it waits for ${home.name}, which has its volume`);
   expect(await cluster.round({ action: 'move', process: 'data', careful: true })).toMatchObject({ host: copy });
   await cluster.pass(12);
@@ -209,7 +209,7 @@ describe('the advice for a lost host', () => {
     const { cluster, copy, status, forget } = await lose({ data });
     copy.labels = {};
     await cluster.round();
-    const first = `first correct why ${copy.name} cannot take it (label disk is unset, not ssd), and then run: stellwerk move`;
+    const first = `first correct why ${copy.name} cannot take it (label disk is unset, not ssd), and then run: stellwerk volumes move`;
     expect([status()[0], forget().at(-1)]).toEqual([expect.stringContaining(first), expect.stringContaining(first)]);
     expect(await cluster.round(move)).toHaveProperty('error');
     copy.labels = { disk: 'ssd' };
@@ -223,11 +223,11 @@ describe('the advice for a lost host', () => {
     const { cluster, copy: first, other, status } = await lose({ data: { copies: 0 } });
     cluster.drained.add(first.name);
     await cluster.round();
-    expect(status()[0]).toContain(`without its data: stellwerk move shop/db ${other.name} --empty`);
+    expect(status()[0]).toContain(`without its data: stellwerk volumes move shop/db ${other.name} --empty`);
     other.labels = {};
     await cluster.round();
     expect(status()[0]).toContain(
-      `without its data: first correct why ${first.name} cannot take it (drained: stellwerk undrain ${first.name})`,
+      `without its data: first correct why ${first.name} cannot take it (drained: stellwerk hosts undrain ${first.name})`,
     );
     other.labels = { disk: 'ssd' };
     expect(await cluster.round({ ...move, host: other.name, data: 'empty' })).not.toHaveProperty('error');

@@ -149,7 +149,7 @@ describe('restore of the volumes of a lost host', () => {
     put('web3', { [`${volumes}/.lithos/jobs/app@wiki/a.0`]: 'web3' });
     expect(run('backup', 'web3', '--include', included)).toEqual(fine);
     const { code, output } = run('restore', 'web1', '--only', only);
-    expect([code, output]).toEqual([0, expect.stringContaining('stellwerk move shop/PROCESS web1')]);
+    expect([code, output]).toEqual([0, expect.stringContaining('stellwerk volumes move shop/PROCESS web1')]);
     expect(output).not.toContain('new host');
     expect(['shop/data', 'shop/files', 'wiki/data'].map((each) => rows('web1', each))).toEqual([
       'web3',

@@ -37,7 +37,7 @@ function capture(stream: NodeJS.WriteStream): () => string {
 it('a rollback warns of a former value', async () => {
   const said = capture(process.stderr);
   await rollBack(shop({ API_KEY: { sealed: sealed('k', 'b'), at: 200 } }) as never, 'shop', 5, { yes: true } as never);
-  expect(said()).toMatch(/warning: r5 has a former value.*stellwerk secret shop API_KEY\n/);
+  expect(said()).toMatch(/warning: r5 has a former value.*stellwerk secrets set shop API_KEY\n/);
 });
 
 it.each([
@@ -54,7 +54,7 @@ it.each([
 it('a removed secret that has returned can be removed again', async () => {
   const [session, said] = [shop({}), capture(process.stdout)];
   await warnOfFormerSecrets(session);
-  expect(session.warnings()).toEqual([expect.stringMatching(/stellwerk secret shop API_KEY --remove$/)]);
+  expect(session.warnings()).toEqual([expect.stringMatching(/stellwerk secrets remove shop API_KEY$/)]);
   await secret('shop', 'API_KEY', { remove: true } as never);
   expect([said(), process.exitCode]).toEqual([expect.stringContaining('r5 with secret API_KEY removed'), 0]);
 });

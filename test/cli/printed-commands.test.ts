@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { beforeAll, expect, it } from 'vitest';
 import { programLine } from '../../src/cli/program/command-lines.ts';
-import { programNames } from '../../src/cli/program/names.ts';
+import { formerNames, isFormerName, programNames } from '../../src/cli/program/names.ts';
 import { hole, textsOfLua, textsOfTypeScript } from '../support/source-texts.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -23,7 +23,10 @@ const introduction = /(?:["`(]|[:|&] +|\b(?:run|see|use) |^ +|\n +)$/i;
 const request = /(?:: +|\brun )["`]?$/i;
 
 /** The labels of keys and signatures, the internal commands of main.ts, and one sentence. */
-const noCommand = /^(?:stellwerk [a-z ]+ \d\b|stellwerk _|verwalter stops$)/;
+const noCommand = /^(?:stellwerk [a-z, ]+ \d\b|stellwerk (_|help\b)|verwalter stops$)/;
+
+/** These are run on hosts, which may have a version without the successor. */
+const runOnHosts = /^src\/cli\/install\/\S+: stellwerk (allow|invite|drain|undrain|silence)\b.*a former form/;
 
 /** What is wrong with the commands in a text. */
 function faultsIn(template: string): readonly string[] {
@@ -59,6 +62,8 @@ function faultOf(program: Command, words: string[], { isCertain, isDelimited, is
   let [command, count, isOpen] = [program, 0, false];
   for (let word = words.shift(); word !== undefined; word = words.shift()) {
     const subcommand = count === 0 ? subcommandOf(command, word.replaceAll(hole, '')) : undefined;
+    if (command === program && isFormerName(word) && program.name() === 'stellwerk')
+      return `a former form of ${formerNames[word]}`;
     if (subcommand !== undefined) command = subcommand;
     else if (['--help', '--', '…'].includes(word) || word.startsWith('[')) return null;
     else if (/^--?[a-z]/i.test(word)) {
@@ -126,15 +131,17 @@ it('the command line accepts each command in the texts of the source', { timeout
     .filter(({ text }) => text.includes('stellwerk '))
     .map(({ file }) => file.split('.').at(-1));
   expect(new Set(withCommands)).toEqual(new Set(['ts', 'tsx', 'lua']));
-  expect(texts.flatMap(({ file, text }) => faultsIn(text).map((fault) => `${file}: ${fault}`))).toEqual([]);
+  const faults = texts.flatMap(({ file, text }) => faultsIn(text).map((fault) => `${file}: ${fault}`));
+  expect(faults.filter((fault) => !runOnHosts.test(fault))).toEqual([]);
 });
 
 it.each([
   ['Run stellwerk forgett web2.', 'unknown command forgett'],
-  ['See: stellwerk volume lst', 'unknown command lst'],
+  ['See: stellwerk keys lst', 'unknown command lst'],
   ['see "vagga _cleen"', 'unknown command _cleen'],
   ['Free space with lithos clean --useless, then retry', 'unknown option --useless'],
-  ['To remove it: stellwerk forget', 'too few arguments'],
+  ['To remove it: stellwerk hosts remove', 'too few arguments'],
+  ['Run "stellwerk drain web2".', 'a former form of hosts drain'],
   ['Run "stellwerk doctor web2".', 'too many arguments'],
   ['First run: stellwerk setup --domain', '--domain needs a value'],
 ])('finds the fault in: %s', (text, fault) => {

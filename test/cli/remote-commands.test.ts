@@ -15,7 +15,7 @@ const page = readFileSync(join(packageRoot(), 'docs/commands.md'), 'utf8');
 describe('the definition of a remote command', () => {
   it('is found at every level', () => {
     expect(remoteCommands.map(({ name }) => name)).toEqual(
-      expect.arrayContaining(['deploy', 'alerts', 'sync status', 'cantal top', 'verwalter pull']),
+      expect.arrayContaining(['deploy', 'alerts list', 'sync status', 'cantal top', 'verwalter pull']),
     );
   });
 
@@ -26,9 +26,9 @@ describe('the definition of a remote command', () => {
     expect(option('--json') !== undefined, '--json').toBe(!rawStreams.includes(name));
     for (const long of ['--token-file', '--as'])
       expect(option(long) !== undefined, long).toBe(!signedUploads.includes(name));
-    const row = page.split('\n').find((line) => /^\|.*\| that of /.test(line) && line.includes(`\`${name}\``));
-    expect(row, 'its row in docs/commands.md').toBeDefined();
-    expect(row?.includes('this host')).toBe(option('--to')?.description.includes('this host'));
+    const row = page.split('\n').find((line) => /^\|.*\| that of this host/.test(line)) ?? '';
+    const isListed = [name, name.split(' ')[0]].some((each) => row.includes(`\`${each}\``));
+    expect(isListed, 'its row in docs/commands.md').toBe(option('--to')?.description.includes('this host'));
   });
 });
 

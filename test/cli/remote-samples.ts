@@ -1,10 +1,12 @@
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { allOf, programLine } from '../../src/cli/program/command-lines.ts';
+import { isFormerName } from '../../src/cli/program/names.ts';
 
 /** Commands that take no cluster, with all their subcommands. Every other command must behave as a remote command. */
 const localCommands = [
-  ...['setup', 'doctor', 'backup', 'restore', 'agent', 'cantal-agent', 'receive', 'quickstart', 'completion'],
-  ...['pool', 'upgrade', 'hosts reboot', 'keys replace'],
+  ...['setup', 'doctor', 'agent', 'cantal-agent', 'receive', 'quickstart', 'completion'],
+  ...['pool', 'hosts upgrade', 'hosts reboot', 'hosts backup', 'hosts restore', 'keys replace', 'clusters'],
   ...['init', 'vagga', 'lithos', 'sync check', 'sync place', 'cantal once', 'cantal values', 'cantal graphite-bridge'],
   ...['backups recover', 'backups expire', 'backups export-image'],
   ...['check', 'defaults', 'schedule', 'render', 'replay', 'simulate'].map((name) => `verwalter ${name}`),
@@ -14,32 +16,46 @@ const hash = 'a'.repeat(64);
 
 /** Valid arguments of the remote commands that require some, for a project folder. */
 const sampleArguments: Readonly<Record<string, readonly string[]>> = {
-  promote: ['staging'],
+  'releases promote': ['staging'],
   scale: ['web=1'],
   exec: ['shop', 'true'],
   run: ['shop', 'true'],
-  forward: ['shop/db'],
-  move: ['shop/web', 'web1'],
-  remove: ['shop'],
-  delegate: ['shop', 'shop.test/blog', 'blog'],
+  'apps forward': ['shop/db'],
+  'volumes move': ['shop/web', 'web1'],
+  'apps remove': ['shop'],
+  'domains delegate': ['shop', 'shop.test/blog', 'blog'],
   'apps lock': ['shop', '--reason', 'a test'],
   'connections allow': ['blog', 'shop/db'],
   'connections revoke': ['blog', 'shop/db'],
-  'volume snapshots': ['shop/data'],
-  'volume restore': ['shop/data', '--at', 'now'],
-  'volume fetch': ['shop/data', 'file'],
-  'volume export': ['shop/data'],
-  'volume import': ['shop/data'],
-  'volume rename': ['shop/data', 'store'],
-  'volume remove': ['shop/data'],
+  'volumes snapshots': ['shop/data'],
+  'volumes restore': ['shop/data', '--at', 'now'],
+  'volumes fetch': ['shop/data', 'file'],
+  'volumes export': ['shop/data'],
+  'volumes import': ['shop/data'],
+  'volumes rename': ['shop/data', 'store'],
+  'volumes remove': ['shop/data'],
+  'secrets set': ['shop', 'KEY'],
+  'secrets import': ['shop', '--from', join(import.meta.dirname, 'sample.env')],
+  'secrets remove': ['shop', 'KEY'],
+  'users add': ['dora'],
+  'users change': ['dora', '--new-token'],
+  'users remove': ['dora'],
+  'users distrust': ['dora'],
+  'sites name': ['fra'],
+  'sites join': ['ams.test'],
+  'sites leave': ['ams.test'],
+  'sites remove': ['ams'],
+  'certificates add': ['shop.test', 'chain.pem', 'key.pem'],
+  'certificates renew': ['shop.test'],
+  'certificates remove': ['shop.test'],
   'acme dns': ['rfc2136'],
   'acme bind': ['key-1'],
-  'notify add': ['https://chat.test/hook', '--no-test'],
-  'notify remove': ['chat'],
-  silence: ['disk-full'],
-  drain: ['web1'],
-  undrain: ['web1'],
-  forget: ['web1'],
+  'receivers add': ['https://chat.test/hook', '--no-test'],
+  'receivers remove': ['chat'],
+  'alerts silence': ['disk-full'],
+  'hosts drain': ['web1'],
+  'hosts undrain': ['web1'],
+  'hosts remove': ['web1'],
   'backups setup': ['/mnt/backups'],
   'backups forget': ['0123abcd', '--yes'],
   'backups restore': ['shop/data'],
@@ -75,6 +91,8 @@ function nameOf(command: Command): string {
 export const remoteCommands: readonly RemoteCommand[] = allOf(await programLine('stellwerk'))
   .filter(({ commands }) => commands.length === 0)
   .map((command) => ({ command, name: nameOf(command) }))
+  // A former form runs the code of its successor.
+  .filter(({ name }) => !isFormerName(name.split(' ')[0] ?? ''))
   .filter(({ name }) => !localCommands.some((local) => `${name} `.startsWith(`${local} `)))
   .map(({ command, name }) => ({
     command,

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { commandNames, programNames } from '../../src/cli/program/names.ts';
+import { commandNames, formerNames, programNames } from '../../src/cli/program/names.ts';
 import { packageRoot } from '../../src/native/load.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'typos-'));
@@ -37,11 +37,6 @@ describe('a mistyped command', () => {
     expect([status, stdout]).toEqual([code, '']);
   });
 
-  it('is assumed if the file of a backup has the name of a command of backups', () => {
-    const { status, stderr } = run('stellwerk backup status');
-    expect([status, stderr]).toEqual([2, expect.stringContaining('did you mean "stellwerk backups status"?')]);
-  });
-
   it('is not assumed if cantal has values with that name', () => {
     writeFileSync(join(folder, 'tops.meta'), '');
     expect(run('cantal tops').stderr).not.toContain('did you mean');
@@ -49,10 +44,13 @@ describe('a mistyped command', () => {
 });
 
 describe('the help of stellwerk', () => {
-  it('lists each command once, in groups that begin with apps', () => {
-    const { stdout } = run('stellwerk --help');
-    expect(stdout.match(/^[A-Z].*:$/gm)?.slice(0, 3)).toEqual(['Apps:', 'Cluster:', 'This host:']);
-    expect(stdout.match(/(?<=^ {2})[a-z-]+(?= {2})/gm)).toEqual(commandNames);
+  it('fits in 40 lines', () => {
+    expect(run('stellwerk --help').stdout.trimEnd().split('\n').length).toBeLessThanOrEqual(40);
+  });
+
+  it('lists each command once with --all', () => {
+    const { stdout } = run('stellwerk help --all');
+    expect(stdout.match(/(?<=^ {2})[a-z-]+(?= {2})/gm)).toEqual([...commandNames, ...Object.keys(formerNames)]);
   });
 
   it('is that of a command if one is named', () => {

@@ -43,7 +43,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       const output = await on(web1, 'systemctl start ssh; umask 077; stellwerk setup --domain apps.test --acme off');
       expect(output).toContain('web1 runs apps, and answers on ports 80 and 443.\n  next host ');
       expect(output.match(/^warning.*/gm)).toBeNull();
-      await on(web1, 'cd /srv/shop; stellwerk secret shop WORD; stellwerk deploy', 'sesame');
+      await on(web1, 'cd /srv/shop; stellwerk secrets set shop WORD; stellwerk deploy', 'sesame');
       expect(await on(web2, curl('10.78.0.1'))).toBe('v1');
       const users = 'ps -o user:20= -C nginx -p "$(systemctl show -P MainPID stellwerk-agent)" | sort -u';
       expect(await on(web1, users)).toBe('stellwerk\n');
@@ -53,7 +53,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
     });
 
     it('a host joins without nginx, btrfs-progs or port 80, and gets its router and its pool later', async () => {
-      const invitation = await on(web1, 'stellwerk invite 2> /dev/null');
+      const invitation = await on(web1, 'stellwerk hosts invite 2> /dev/null');
       const joined = await on(
         web2,
         'mv /usr/sbin/nginx /usr/bin/btrfs /root; stellwerk setup --join 10.78.0.1',
@@ -109,7 +109,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
         web2.run('runuser -l anna -c "$(cat)" < /dev/null', { timeoutMs, input: script });
       await on(web2, 'useradd -m anna; cp -a /srv/shop /home/anna; chown -R anna /home/anna');
       await asAnna('ssh-keygen -q -t ed25519 -N "" -f ~/.ssh/id_ed25519; ssh-keyscan 10.78.0.1 > .ssh/known_hosts');
-      await on(web2, 'stellwerk allow anna /home/anna/.ssh/id_ed25519.pub --apps shop');
+      await on(web2, 'stellwerk users add anna /home/anna/.ssh/id_ed25519.pub --apps shop');
       const deploy =
         'cd shop; echo VERSION=v2 > settings; echo "cluster: ssh://deploy@10.78.0.1" >> stellwerk.yaml; stellwerk deploy';
       expect(await asAnna(deploy)).toEqual({ code: 0, output: expect.stringContaining('http://shop.apps.test') });
@@ -119,7 +119,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       expect(await on(web1, 'sshd -T -C user=root,host=a,addr=10.78.0.2')).toMatch(
         /permittty yes.*authorizedkeyscommand none/s,
       );
-      await on(web2, 'stellwerk allow anna --remove');
+      await on(web2, 'stellwerk users remove anna');
       expect((await asAnna('ssh deploy@10.78.0.1 id')).output).toContain('Permission denied');
     });
 

@@ -118,7 +118,7 @@ describe.skipIf(skipped(reason === null, 'real firewalls', reason ?? ''))(
       expect(await on(web1, 'stellwerk setup --firewall')).toMatch(/^Firewall: ufw .*^Firewall: firewalld .*Docker/ms);
       expect(await on(web1, 'stellwerk setup')).toContain('Nothing had to be changed.');
       await on(web2, firewall.enable);
-      await on(web2, 'stellwerk setup --join 10.78.0.1', await on(web1, 'stellwerk invite 2> /dev/null'));
+      await on(web2, 'stellwerk setup --join 10.78.0.1', await on(web1, 'stellwerk hosts invite 2> /dev/null'));
       await works();
       await on(web1, firewall.reload);
       await works();

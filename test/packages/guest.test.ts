@@ -142,7 +142,7 @@ describe.skipIf(longOnly(title) || skipped(reason === null, title, reason ?? '')
 
   it('joins a cluster', async () => {
     await onWeb1('stellwerk setup --domain apps.test --acme off');
-    const input = await onWeb1('stellwerk invite 2> /dev/null');
+    const input = await onWeb1('stellwerk hosts invite 2> /dev/null');
     await guest.must('mkdir -p /etc/verwalter/machine; echo "kernel: stock" > /etc/verwalter/machine/labels.yaml');
     expect(await guest.must('stellwerk setup --join 10.78.0.1 --no-router', { input })).toContain(
       'has joined: 2 hosts',

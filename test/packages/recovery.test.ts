@@ -83,14 +83,14 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
       network = connectMachines(`recovery-${process.pid}`, []);
       await replace(hosts);
       await on('web1', 'stellwerk setup --domain apps.test --acme off');
-      const invitation = await on('web1', 'stellwerk invite --hosts 2 2> /dev/null');
+      const invitation = await on('web1', 'stellwerk hosts invite --hosts 2 2> /dev/null');
       await on('web1', 'cd /srv/notes; stellwerk deploy; cd /srv/blog; stellwerk deploy');
       for (const name of ['web2', 'web3']) await on(name, 'stellwerk setup --join web1', invitation);
       await on(
         'web1',
-        'stellwerk drain web2; stellwerk drain web1 --keep-volumes || [ $? = 4 ]; cd /srv/wiki; stellwerk deploy',
+        'stellwerk hosts drain web2; stellwerk hosts drain web1 --keep-volumes || [ $? = 4 ]; cd /srv/wiki; stellwerk deploy',
       );
-      await on('web1', 'stellwerk undrain web1; stellwerk undrain web2');
+      await on('web1', 'stellwerk hosts undrain web1; stellwerk hosts undrain web2');
       await addRow('wiki/db', 'saved');
       await addRow('notes/web', 'own');
     }, timeoutMs);
@@ -117,7 +117,7 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
     });
 
     it('takes a volume back to a backup, but not while its process runs', async () => {
-      const restore = 'stellwerk restore /root/web3.backup --only /var/lib/stellwerk/volumes/wiki/data';
+      const restore = 'stellwerk hosts restore /root/web3.backup --only /var/lib/stellwerk/volumes/wiki/data';
       expect(await machine('web1').run(restore)).toEqual({
         code: 1,
         output: expect.stringContaining('Stop it first: stellwerk scale wiki db=0'),

@@ -40,7 +40,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       const first = await one().must('stellwerk setup --acme off', { timeoutMs });
       joinCommand = /next host +(.+?) {2}/.exec(first)?.[1] ?? '';
       expect(joinCommand).toBe('stellwerk setup --join 10.78.0.1');
-      const invitation = await one().must('stellwerk invite --hosts 2 2> /dev/null');
+      const invitation = await one().must('stellwerk hosts invite --hosts 2 2> /dev/null');
       const joined = await Promise.all(
         [two(), three()].map((machine) => machine.must(joinCommand, { timeoutMs, input: invitation })),
       );
@@ -61,15 +61,15 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
   it(
     'lets people use all hosts, until they are removed',
     async () => {
-      const token = (await one().must('stellwerk allow anna --role view 2> /dev/null')).trim();
+      const token = (await one().must('stellwerk users add anna --role view 2> /dev/null')).trim();
       const ask = (secret: string): string =>
         `curl -s -o /dev/null -w '%{http_code}' -H 'Authorization: Bearer ${secret}' http://10.78.0.3:8379/v1/peers`;
       await two().until(`[ $(${ask(token)}) = 200 ]`);
       expect(await two().must(ask('wrong'))).toBe('401');
-      expect(await three().must('stellwerk allow')).toMatch(/^anna {2}since \S+ {2}view\n$/);
-      await three().must('stellwerk allow anna --remove');
+      expect(await three().must('stellwerk users')).toMatch(/^anna {2}since \S+ {2}view\n$/);
+      await three().must('stellwerk users remove anna');
       await two().until(`[ $(${ask(token)}) = 401 ]`);
-      expect(await three().run('stellwerk allow anna --remove')).toMatchObject({ code: 1 });
+      expect(await three().run('stellwerk users remove anna')).toMatchObject({ code: 1 });
     },
     timeoutMs,
   );
@@ -95,7 +95,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       await two().must(`systemctl stop stellwerk-agent; ${aside}; systemctl start stellwerk-agent`);
       const files = 'ls /etc/verwalter';
       const before = await two().must(files);
-      const invitation = await one().must('stellwerk invite 2> /dev/null');
+      const invitation = await one().must('stellwerk hosts invite 2> /dev/null');
       const refused = async (command: string, input: string): Promise<string> => {
         const { code, output } = await two().run(command, { timeoutMs, input });
         expect(code, output).not.toBe(0);
@@ -104,7 +104,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       };
       // The last character is part of the checksum, so any other character is invalid.
       const mistyped = invitation.trim().replace(/.$/, (last) => (last === 'z' ? 'y' : 'z'));
-      expect(await refused(joinCommand, '')).toContain('stellwerk invite');
+      expect(await refused(joinCommand, '')).toContain('stellwerk hosts invite');
       expect(await refused(joinCommand, mistyped)).toContain('not a complete invitation');
       expect(await refused('stellwerk setup --join 10.78.0.9', invitation)).toContain('no answer');
       expect(await refused('stellwerk setup --join 10.78.0.2', invitation)).toMatch(/this host|nothing listens/);
@@ -126,7 +126,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       const other = await three().run(joinCommand, { timeoutMs });
       expect(other.output).toMatch(/already in another cluster.*: mv \/etc\/verwalter\/cluster.key /);
       await three().must(/: (mv .*)$/m.exec(other.output)?.[1] ?? '');
-      const again = await one().must('stellwerk invite 2> /dev/null');
+      const again = await one().must('stellwerk hosts invite 2> /dev/null');
       expect(await three().must(joinCommand, { timeoutMs, input: again })).toContain('has joined: 3 hosts');
     },
     2 * timeoutMs,

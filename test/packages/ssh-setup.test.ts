@@ -75,7 +75,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       expect(output).toContain('web2: web2 runs apps, and answers on ports 80 and 8443.');
       expect(output).not.toContain('--join');
       expect(output).toMatch(/The cluster has 2 hosts: web1, web2.*stellwerk deploy --to ssh:\/\/deploy@web1\n$/s);
-      expect(await ends(0, 'stellwerk allow --to ssh://deploy@web2')).toMatch(/^anna +since .* admin$/m);
+      expect(await ends(0, 'stellwerk users --to ssh://deploy@web2')).toMatch(/^anna +since .* admin$/m);
     });
 
     it('masks only the nginx that it has installed', async () => {
@@ -85,7 +85,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
 
     describe('then', () => {
       const all = 'root@web1 root@web2 root@web3';
-      const upgrade = 'stellwerk upgrade --watch 3s';
+      const upgrade = 'stellwerk hosts upgrade --watch 3s';
       let release = '';
       const versions = async (): Promise<readonly string[]> =>
         Promise.all(lab.hosts.map(async (host) => (await host.must('stellwerk --version')).slice(10).trim()));
@@ -172,7 +172,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
 
       it('stops at a version that breaks a host, also when repeated, and goes back only if asked', async () => {
         lab.addVersion('91.0.0', 'systemctl stop lithos-tree');
-        const broken = `stellwerk upgrade --deadline 20s --package 91.0.0 ${all}`;
+        const broken = `stellwerk hosts upgrade --deadline 20s --package 91.0.0 ${all}`;
         const output = await ends(4, broken);
         const host = /stopped at (web\d): the cluster has new problems/.exec(output)?.[1];
         expect(output).toContain(`--downgrade --package PACKAGE_OF_90.0.0 root@${host}`);
@@ -204,7 +204,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
           `ssh -i ${key} -o IdentitiesOnly=yes -F /dev/null -o BatchMode=yes deploy@web1 < /dev/null`;
         const keys = `for name in ben new; do ssh-keygen -q -t ed25519 -N '' -f ../$name; done; ln -s ../new.pub .`;
         await ends(0, 'echo "cluster: ssh://deploy@web1" > site/stellwerk.yaml');
-        await ends(0, `set -e; cd site; ${keys}; stellwerk allow ben ../ben.pub --apps site; cd; ${as('ben')}`);
+        await ends(0, `set -e; cd site; ${keys}; stellwerk users add ben ../ben.pub --apps site; cd; ${as('ben')}`);
         await follow('laptop');
         expect(await ends(255, as('ben'))).toContain('Permission denied');
         await ends(0, `rm site/new.pub; ${as('new')}`);
@@ -221,7 +221,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         await web(3).stop();
         await follow('host', 0, 3);
         await inShop(
-          'echo first | stellwerk secret shop WORD; stellwerk deploy; cp /etc/verwalter/deploy.key /root/stolen',
+          'echo first | stellwerk secrets set shop WORD; stellwerk deploy; cp /etc/verwalter/deploy.key /root/stolen',
         );
         const containers = () => Promise.all([1, 2].map((number) => web(number).must('pgrep -x server || true')));
         const before = await containers();

@@ -57,7 +57,7 @@ try {
     const { code, output } = await hosts.run(step);
     if (code !== step.exitCode) throw new Error(`docs/tutorial.md:${step.line}: exit code ${code}\n${output}`);
     for (const image of step.images) {
-      token ||= (await hosts.web1.must('stellwerk allow anna 2> /dev/null')).trim();
+      token ||= (await hosts.web1.must('stellwerk users add anna 2> /dev/null')).trim();
       await photograph(hosts.web1, token, image);
     }
   }

@@ -295,26 +295,28 @@ describe('the commands in the advice of status', () => {
     ],
     ['Start the tree: systemctl start lithos-tree', ['mend: systemctl start lithos-tree']],
     [
-      'To continue: stellwerk move shop/db web2. Or: stellwerk move shop/db web3',
-      ['mend: stellwerk move shop/db web2'],
+      'To continue: stellwerk volumes move shop/db web2. Or: stellwerk volumes move shop/db web3',
+      ['mend: stellwerk volumes move shop/db web2'],
     ],
     [
       'Otherwise delete /var/lib/verwalter/damaged-1.schedule.json',
       ['mend: rm /var/lib/verwalter/damaged-1.schedule.json'],
     ],
     [
-      'Discard it: stellwerk volume remove a/b && stellwerk volume remove a/c',
-      ['mend: stellwerk volume remove a/b && stellwerk volume remove a/c'],
+      'Discard it: stellwerk volumes remove a/b && stellwerk volumes remove a/c',
+      ['mend: stellwerk volumes remove a/b && stellwerk volumes remove a/c'],
     ],
-    ['If it will not return: stellwerk forget web2', []],
-    ['To start without its data: stellwerk move shop/db web2 --empty', []],
-    ['Restore it, and run: stellwerk move shop/db HOST', []],
+    ['If it will not return: stellwerk hosts remove web2', []],
+    ['To start without its data: stellwerk volumes move shop/db web2 --empty', []],
+    ['Restore it, and run: stellwerk volumes move shop/db HOST', []],
   ])('%s', (advice, commands) => {
     expect(advisedBy(advice).map(({ purpose, command }) => `${purpose}: ${command}`)).toEqual(commands);
   });
 
   it('come with the host to switch off first', () => {
-    expect(advisedBy('Switch web1 off first. Then: stellwerk move shop/db')).toMatchObject([{ switchOff: 'web1' }]);
+    expect(advisedBy('Switch web1 off first. Then: stellwerk volumes move shop/db')).toMatchObject([
+      { switchOff: 'web1' },
+    ]);
   });
 
   it('come with the host on which to run them', () => {

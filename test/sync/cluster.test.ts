@@ -125,7 +125,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     expect((await read(nodes.clusterKey)).data.length).toBe(262_144);
   });
 
-  it('let a person of `stellwerk allow` upload to their apps until they are removed', async () => {
+  it('let a person of `stellwerk users` upload to their apps until they are removed', async () => {
     const [anna, root] = [nodes.newKey('anna'), nodes.tree({ file: 1 })];
     await ends(
       nodes.ask('allow', 'anna', `${anna}.pub`, '--apps', 'shop', '-i', master),

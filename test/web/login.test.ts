@@ -33,7 +33,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     await agents?.stop();
   });
 
-  /** Writes a record as `stellwerk allow` does; null removes the person. */
+  /** Writes a record as `stellwerk users` does; null removes the person. */
   async function allow(name: string, value: Json): Promise<void> {
     const keys = [agents.clusterKey];
     const http = peerHttp({ keys });

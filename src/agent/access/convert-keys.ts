@@ -75,7 +75,7 @@ export function sealedAgain(text: string, [first, ...former]: readonly PrivateKe
   return 'wire' in sealed ? sealed.wire : null;
 }
 
-/** Whether `stellwerk allow` shows the key of this grant. An intruder may have stored others, which must end with the former key. */
+/** Whether `stellwerk users` shows the key of this grant. An intruder may have stored others, which must end with the former key. */
 export function isAccountedFor(value: Json, records: Pick<RecordStore, 'all'>): boolean {
   const grant = readGrant(value);
   if (grant === null || grant.holder === '') return true;

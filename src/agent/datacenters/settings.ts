@@ -4,7 +4,7 @@ import { siteNamePattern, siteNameRule } from '../../datacenters/report.ts';
 import { isLoopback, readKeys } from '../access/identity.ts';
 import type { AgentOptions } from '../options/agent.ts';
 
-/** The shared record that `stellwerk link` sets. */
+/** The shared record that `stellwerk sites` sets. */
 export const linkRecord = 'datacenter/self';
 
 export type Stored = {
@@ -52,7 +52,7 @@ export function storedSettings({ name, keys, targets }: Stored): Settings | null
   return {
     name,
     keys: keys.map((key) => Buffer.from(key, 'hex')),
-    keySource: 'stellwerk link',
+    keySource: 'stellwerk sites',
     targets: targets.flatMap((target) => parseJoin(target) ?? []),
   };
 }
@@ -91,11 +91,11 @@ export function changed(stored: Stored, body: Json, newKey: () => string): Store
   if (!forget.every((site) => siteNamePattern.test(site))) return siteNameRule;
   // Nodes with different names drop each other's packets, so a change that missed a node would cut it off.
   if (stored.name !== null && name !== stored.name)
-    return `this data centre is called ${stored.name}; to rename it, first run: stellwerk link --off`;
+    return `this data centre is called ${stored.name}; to rename it, first run: stellwerk sites off`;
   if (name === null && (key !== undefined || join.length > 0))
-    return 'give this data centre a name: stellwerk link NAME';
+    return 'give this data centre a name: stellwerk sites name NAME';
   if (key !== undefined && (typeof key !== 'string' || !/^([0-9a-f]{2}){16,64}$/.test(key)))
-    return 'a key is 32 to 128 hex digits; stellwerk link --print-key prints that of a data centre';
+    return 'a key is 32 to 128 hex digits; stellwerk sites key prints that of a data centre';
   // A file would let the holder of a token read lines of any file in the problems of the links.
   const invalid = join.find((target) => target.startsWith('@') || parseJoin(target) === null);
   if (invalid !== undefined) return `${invalid}: expected HOST or HOST:PORT`;

@@ -1,4 +1,4 @@
-// Connects the clients of `stellwerk forward` to the door of a process.
+// Connects the clients of `stellwerk apps forward` to the door of a process.
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -65,7 +65,7 @@ export type Verdict =
  * the answer.
  */
 export function admit(record: InvitationRecord, host: Candidate, known: readonly KnownHost[], nowMs: number): Verdict {
-  const again = 'Print a new one on a host of the cluster: stellwerk invite';
+  const again = 'Print a new one on a host of the cluster: stellwerk hosts invite';
   if (record.expires <= nowMs) return refused(410, `this invitation has expired. ${again}`);
   const alive = known.filter((each) => each.alive);
   const twin = alive.find(({ id, hostname }) => id === host.machineId && hostname !== host.hostname);

@@ -135,7 +135,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     if (secret === null) {
       return problem(
         403,
-        'this cluster does not know the invitation. It may be of another cluster, or replaced by a newer one. Print a new one on a host of this cluster: stellwerk invite',
+        'this cluster does not know the invitation. It may be of another cluster, or replaced by a newer one. Print a new one on a host of this cluster: stellwerk hosts invite',
       );
     }
     const late = clockProblem(request.date, nowMs(), peers.self.hostname);
@@ -145,7 +145,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     if (records.get(`${removedKind}/${machineId}`) !== null) {
       return problem(
         409,
-        `this host was removed from the cluster. Take it back on a host of the cluster, then run the same command again: stellwerk forget --undo ${machineId}`,
+        `this host was removed from the cluster. Take it back on a host of the cluster, then run the same command again: stellwerk hosts remove --undo ${machineId}`,
       );
     }
     const verdict = record === null ? null : await askLeader(request.invitation, { hostname, machineId }, record);

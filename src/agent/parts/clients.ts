@@ -21,7 +21,7 @@ function uiRoute(audit: Audit): Route {
   };
 }
 
-/** What `stellwerk forward` and `stellwerk ui` need. */
+/** What `stellwerk apps forward` and `stellwerk ui` need. */
 export function serveClients(verwalter: Verwalter, apps: Apps, log: AuditLog): Served {
   const audit: Audit = (entry) => log.note(entry);
   const forward = forwardStream({

@@ -30,7 +30,7 @@ export function minorityFailure({ count, needed, missing }: Shortfall): RequestF
   return new RequestFailure(
     503,
     `nothing was changed: a change needs ${needed} hosts, and this host reaches ${count}, itself included${silent}. ` +
-      'Ask a host of the majority with --to, or remove hosts that are gone: stellwerk forget HOST',
+      'Ask a host of the majority with --to, or remove hosts that are gone: stellwerk hosts remove HOST',
   );
 }
 

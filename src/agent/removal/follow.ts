@@ -67,6 +67,6 @@ export function removalOf(
   const when = typeof record.at === 'number' ? ` on ${new Date(record.at).toISOString()}` : '';
   return (
     `this host was removed from the cluster${when}: it neither votes nor leads, and gets no schedule. Its containers run on, but after a boot, those with volumes do not start. ` +
-    `To take it back, run on another host: stellwerk forget --undo ${self.hostname}`
+    `To take it back, run on another host: stellwerk hosts remove --undo ${self.hostname}`
   );
 }

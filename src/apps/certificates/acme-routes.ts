@@ -96,7 +96,10 @@ async function renew(body: JsonObject, options: RouteOptions): Promise<RenewAnsw
   const choice = options.choices().find(({ domain }) => domain === asked);
   if (choice === undefined) throw new RequestFailure(404, `no app has the domain ${asked} with tls: auto`);
   if (choice.source === 'own')
-    throw new RequestFailure(409, `${asked} uses a certificate of your own: stellwerk certificate ${asked} CERT KEY`);
+    throw new RequestFailure(
+      409,
+      `${asked} uses a certificate of your own: stellwerk certificates add ${asked} CERT KEY`,
+    );
   const domain = choice.wildcard ?? asked;
   const obstacle = options.whyNotOrdered(domain);
   if (obstacle !== null) throw new RequestFailure(409, `${domain} cannot be ordered: ${obstacle}`);

@@ -85,7 +85,7 @@ export function viewOf({ domain, source, entry }: Choice, obstacle: string | nul
   const issued = entry?.issued;
   const problems = [obstacle ?? entry?.failure?.text ?? []].flat();
   if (issued === undefined) {
-    if (source === 'own') problems.push(`none was added (stellwerk certificate ${domain} CERT KEY)`);
+    if (source === 'own') problems.push(`none was added (stellwerk certificates add ${domain} CERT KEY)`);
   } else if (issued.notAfter <= nowMs) problems.unshift('it has expired');
   else if (lifeLeft(issued, nowMs) < left.warn) {
     problems.unshift(`it expires in ${formatDuration(issued.notAfter - nowMs)}`);

@@ -79,7 +79,7 @@ export function dataChanges(
     if (isDisputed) return `${head} ${renameAdvice(app)}`;
     return path === undefined
       ? `${head} ${renameAdvice(app, { from: movable, to })}`
-      : `${head} To keep the data, first run:  stellwerk volume rename ${app}/${from[0]} ${to[0]}`;
+      : `${head} To keep the data, first run:  stellwerk volumes rename ${app}/${from[0]} ${to[0]}`;
   });
   return { replaced: [...new Set(replaced)], doubts: [...doubts] };
 }
@@ -94,8 +94,8 @@ export function changesAfterRemoval(app: string, kept: readonly string[], used: 
 /** Names the volumes only if there is one way to pair them. */
 function renameAdvice(app: string, { from, to }: Replacement = { from: [], to: [] }): string {
   return from.length === 1 && to.length === 1
-    ? `If "${to[0]}" is the new name of "${from[0]}", first run:  stellwerk volume rename ${app}/${from[0]} ${to[0]}`
-    : `If a volume only has a new name, first run:  stellwerk volume rename ${app}/OLD NEW`;
+    ? `If "${to[0]}" is the new name of "${from[0]}", first run:  stellwerk volumes rename ${app}/${from[0]} ${to[0]}`
+    : `If a volume only has a new name, first run:  stellwerk volumes rename ${app}/OLD NEW`;
 }
 
 function quoted(names: readonly string[]): string {

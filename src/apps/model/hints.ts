@@ -172,9 +172,9 @@ function readOnly({ program }: FailedStart): string {
 
 function noSpace({ program }: FailedStart): string {
   const [key, bytes] = [limitKey(program), program && memoryLimitOf(program)];
-  const ifVolume = `If it is a volume, see what takes the space with \`${adviceText(stellwerk('disk'))}\`.`;
+  const ifVolume = `If it is a volume, see what takes the space with \`${adviceText(stellwerk('hosts', 'disk'))}\`.`;
   if (program?.imageMode)
-    return `The disk of the host, a volume or a tmpfs is full. See what takes the space with \`${adviceText(stellwerk('disk'))}\`. If files outside of volumes are in memory, as on a nearly full disk, they may use only 3/4 of ${key}.`;
+    return `The disk of the host, a volume or a tmpfs is full. See what takes the space with \`${adviceText(stellwerk('hosts', 'disk'))}\`. If files outside of volumes are in memory, as on a nearly full disk, they may use only 3/4 of ${key}.`;
   if (bytes === null) return `A volume or a tmpfs is full. ${ifVolume}`;
   return `Files outside of volumes may use only a part of ${key}. Raise ${key}, or add the folder to volumes. ${ifVolume}`;
 }
@@ -209,7 +209,7 @@ function missingProgram(_: FailedStart, [, name]: RegExpExecArray): string {
 }
 
 export function secretCommand(app: string, name: string): AdvisedCommand {
-  return stellwerk('secret', app, name);
+  return stellwerk('secrets', 'set', app, name);
 }
 
 function unset({ app }: FailedStart, [, name = '']: RegExpExecArray): string {

@@ -137,7 +137,7 @@ export interface AppState {
   readonly renamed?: Table<string>;
   /** By the name of a removed volume: the last release from before that. These releases do not get a new volume. */
   readonly dropped?: Table<number>;
-  /** By the name of a removed volume: the one that `volume remove --undo` brings back. */
+  /** By the name of a removed volume: the one that `volumes remove --undo` brings back. */
   readonly removals?: Table<Removal>;
   /** `sourceVolumes` of its last release, for the volumes that exist. It stays when the app is removed. */
   readonly source_volumes?: Table<string>;

@@ -101,13 +101,13 @@ export function orderProblem({ app, order, entry }: OwnOrder): string | null {
     {
       rename: [
         'has not got its new name',
-        former && stellwerk('volume', 'rename', `${app.name}/${former}`, order.volume),
+        former && stellwerk('volumes', 'rename', `${app.name}/${former}`, order.volume),
       ],
-      remove: ['is not removed', !Object.hasOwn(app.volumes, order.volume) && stellwerk('volume', 'remove', title)],
-      unremove: ['is not brought back', stellwerk('volume', 'remove', title, '--undo')],
+      remove: ['is not removed', !Object.hasOwn(app.volumes, order.volume) && stellwerk('volumes', 'remove', title)],
+      unremove: ['is not brought back', stellwerk('volumes', 'remove', title, '--undo')],
       discard: [
         `keeps the snapshot ${order.snapshot}`,
-        stellwerk('volume', 'remove', title, '--snapshot', `${order.snapshot}`),
+        stellwerk('volumes', 'remove', title, '--snapshot', `${order.snapshot}`),
       ],
     } as const
   )[order.kind];

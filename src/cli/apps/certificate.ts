@@ -5,8 +5,10 @@ import { withNotes } from '../../base/command-notes.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { accepted } from '../../client/agent.ts';
 import { exits, PartlyDone, unconfirmedExit } from '../../client/exits.ts';
-import { type WaitOptions, withRemoteOptions } from '../remote/options.ts';
+import { noun } from '../program/noun.ts';
+import { type RemoteOptions, type WaitOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
+import { exitStatus } from './commands.ts';
 import { acmeView, awaitOrders, orderText, withOrderDeadline } from './orders.ts';
 import { certificateText } from './status-text.ts';
 
@@ -14,12 +16,58 @@ const path = '/v1/certificates';
 /** The agent tells the other hosts before it answers. */
 const timeoutMs = 30_000;
 
+const transport =
+  'Changes need the role admin. HOST:PORT is not encrypted, so send a key through ssh:// or on a host itself.';
+const domainHelp = 'such as shop.example.com or *.example.com';
+
+export function certificatesCommand(): Command {
+  const verb = (name: string, description: string, partly?: string): Command =>
+    withNotes(withRemoteOptions(new Command(name).description(description)), {
+      exitStatus: exitStatus('done', partly),
+    });
+  const list = verb('list', 'List the certificates with their issuer and end')
+    .argument('[domain]', domainHelp)
+    .action((domain: string | undefined, options: RemoteOptions) =>
+      onCluster('certificates list', options, (session) => listCertificates(session, domain)),
+    );
+  const add = withFiles(
+    verb('add', 'Install or replace your own certificate on all hosts', unconfirmedExit),
+    '<>',
+  ).action((domain: string, certificate: string, key: string, options: RemoteOptions) =>
+    onCluster('certificates add', options, (session) => installCertificate(session, domain, certificate, key)),
+  );
+  const renew = withOrderDeadline(verb('renew', 'Order a new certificate now', 'the order has not ended in time'))
+    .argument('<domain>', domainHelp)
+    .action((domain: string, options: WaitOptions) =>
+      onCluster('certificates renew', options, (session) => renewCertificate(session, domain, options.deadline)),
+    );
+  const remove = verb('remove', 'Remove your own certificate of a domain', unconfirmedExit)
+    .argument('<domain>', domainHelp)
+    .action((domain: string, options: RemoteOptions) =>
+      onCluster('certificates remove', options, (session) => removeCertificate(session, domain)),
+    );
+  return withNotes(
+    noun('certificates', 'List and renew certificates, and install your own', [list, add, renew, remove]),
+    {
+      text: ['The cluster orders and renews the certificates of its domains by itself.', transport],
+      examples: [
+        ['stellwerk certificates add shop.example.com chain.pem key.pem', 'Install or replace a certificate.'],
+      ],
+    },
+  );
+}
+
+function withFiles(command: Command, [open, close]: '<>' | '[]'): Command {
+  return command
+    .argument(`${open}domain${close}`, domainHelp)
+    .argument(`${open}cert-file${close}`, 'the certificate and its chain, in PEM')
+    .argument(`${open}key-file${close}`, 'its private key, in PEM and without a passphrase');
+}
+
+/** The former form. */
 export function certificateCommand(): Command {
-  const command = new Command('stellwerk certificate')
+  const command = withFiles(new Command(), '[]')
     .description('Install your own certificate on all hosts; without files, list or renew the certificates')
-    .argument('[domain]', 'such as shop.example.com or *.example.com')
-    .argument('[cert-file]', 'the certificate and its chain, in PEM')
-    .argument('[key-file]', 'its private key, in PEM and without a passphrase')
     .option('--remove', 'remove your own certificate of the domain', false)
     .option('--renew', 'order a new certificate for the domain now, and wait for it', false);
   withRemoteOptions(withOrderDeadline(command)).action(() => {
@@ -39,19 +87,13 @@ export function certificateCommand(): Command {
     });
   });
   return withNotes(command, {
-    text: [
-      'Changes need the role admin. HOST:PORT is not encrypted, so send a key through ssh:// or on a host itself.',
-    ],
+    text: [transport],
     exitStatus: [
       ['0', 'done'],
       ['1', 'not done; with --renew, the order has failed or is not allowed now'],
       ['2', 'wrong arguments, or a mistake in stellwerk.yaml'],
       ['3', 'no agent answered, or there is no leader'],
       ['4', `${unconfirmedExit}; with --renew, the order has not ended in time`],
-    ],
-    examples: [
-      ['stellwerk certificate shop.example.com chain.pem key.pem', 'Install or replace a certificate.'],
-      ['stellwerk certificate shop.example.com --renew', 'Replace an ordered certificate now.'],
     ],
   });
 }

@@ -93,7 +93,7 @@ export async function setPause({ cluster, print }: Session, app: string, message
       : `${app} gets requests again.`;
   print(
     { app, paused, late },
-    paused ? `${app} is paused: requests get status 503. To end it:  stellwerk resume ${app}` : resumed,
+    paused ? `${app} is paused: requests get status 503. To end it:  stellwerk apps resume ${app}` : resumed,
     ...(late.length === 0 ? [] : [`Not applied yet on ${late.join(', ')}. See:  stellwerk status --all`]),
   );
   return late.length === 0 ? exits.fine : exits.partly;
@@ -140,7 +140,7 @@ export async function remove(
       (host) => `  It may still run on ${host}, because only the agent there or the end of a lease stops it.`,
     ),
     ...kept.map(({ name, host }) => `  The volume "${name}" stays on ${host}.`),
-    ...(kept.length === 0 ? [] : [`To delete the data:  stellwerk remove ${app} --volumes`]),
+    ...(kept.length === 0 ? [] : [`To delete the data:  stellwerk apps remove ${app} --volumes`]),
   );
   return running.length === 0 ? exits.fine : exits.partly;
 }

@@ -3,6 +3,7 @@ import { production } from '../../apps/model/stages.ts';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { attempt, exits } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
+import { nameOf } from '../program/noun.ts';
 import { type RemoteOptions, type WaitOptions, withRemoteOptions, withWaiting } from '../remote/options.ts';
 import { inSession, onCluster } from '../remote/session.ts';
 import { watch } from '../remote/watch.ts';
@@ -15,9 +16,8 @@ import { topLines } from './status-text.ts';
 import { detailLines, detailSeconds } from './top-details.ts';
 import type { RollbackOptions } from './volume/rollback.ts';
 
-/** A subcommand has no prefix. */
-export function forApp(name: string, description: string, prefix = 'stellwerk '): Command {
-  return withStage(new Command(prefix + name))
+export function forApp(name: string, description: string): Command {
+  return withStage(new Command(name))
     .description(description)
     .argument('[app]', 'name of the app (default: that of the project folder)');
 }
@@ -33,7 +33,9 @@ export function exitStatus(done: string, partly?: string): NonNullable<CommandNo
 }
 
 export function scaleCommand(): Command {
-  const command = withWaiting(forApp('scale', 'Change the number of instances, and wait until they are ready'))
+  const command: Command = withWaiting(
+    forApp('stellwerk scale', 'Change the number of instances, and wait until they are ready'),
+  )
     .argument('[PROCESS=N...]', 'the new numbers; auto returns to stellwerk.yaml')
     .action((first: string | undefined, rest: readonly string[], options: WaitOptions) =>
       attempt('scale', async () => {
@@ -56,8 +58,8 @@ export function scaleCommand(): Command {
 }
 
 export function rollbackCommand(): Command {
-  const command = withRemoteOptions(
-    forApp('rollback', 'Return to an earlier release, without prepare and without watching it'),
+  const command: Command = withRemoteOptions(
+    forApp('stellwerk rollback', 'Return to an earlier release, without prepare and without watching it'),
   )
     .argument(
       '[rN]',
@@ -92,12 +94,12 @@ export function rollbackCommand(): Command {
 }
 
 export function topCommand(): Command {
-  const command = withRemoteOptions(
+  const command: Command = withRemoteOptions(
     forApp('top', 'Print requests, errors, response time, memory and CPU by process, every 2 s')
       .option('--all', 'all apps, also in a project folder', false)
       .option('--once', 'print it once; the default if the output is not a terminal', false),
   ).action((named: string | undefined, options: RemoteOptions & { readonly once: boolean; readonly all: boolean }) =>
-    onCluster('top', options, async ({ cluster, appOrAll }) => {
+    onCluster(nameOf(command), options, async ({ cluster, appOrAll }) => {
       const only = await appOrAll(named, options.all);
       const text = async (): Promise<string> => {
         const [{ apps }, longer] = await Promise.all([
@@ -124,45 +126,47 @@ export function topCommand(): Command {
 const lateRouters = 'some hosts have not applied it yet';
 
 export function pauseCommand(): Command {
-  const command = withRemoteOptions(
+  const command: Command = withRemoteOptions(
     forApp('pause', 'Answer all requests with a maintenance page and status 503; processes and jobs continue').option(
       '--message <text>',
       'text for the page',
     ),
   ).action((named: string | undefined, options: RemoteOptions & { readonly message?: string }) =>
-    onCluster('pause', options, async (session) =>
+    onCluster(nameOf(command), options, async (session) =>
       setPause(session, await session.appOr(named), options.message ?? ''),
     ),
   );
   return withNotes(command, {
     exitStatus: exitStatus('the app is paused', lateRouters),
-    examples: [['stellwerk pause shop --message "Back at 14:00"', 'Show this text until "stellwerk resume shop".']],
+    examples: [
+      ['stellwerk apps pause shop --message "Back at 14:00"', 'Show this text until "stellwerk apps resume shop".'],
+    ],
   });
 }
 
 export function resumeCommand(): Command {
-  const command = withRemoteOptions(forApp('resume', 'Pass requests to a paused app again')).action(
+  const command: Command = withRemoteOptions(forApp('resume', 'Pass requests to a paused app again')).action(
     (named: string | undefined, options: RemoteOptions) =>
-      onCluster('resume', options, async (session) => setPause(session, await session.appOr(named), null)),
+      onCluster(nameOf(command), options, async (session) => setPause(session, await session.appOr(named), null)),
   );
   return withNotes(command, { exitStatus: exitStatus('the app gets requests', lateRouters) });
 }
 
 export function removeCommand(): Command {
-  const command = withWaiting(
-    withStage(new Command('stellwerk remove'))
-      .description('Stop an app, forget its releases, and free its domains and doors')
+  const command: Command = withWaiting(
+    withStage(new Command('remove'))
+      .description('Stop an app, forget its releases, and free its domains and ports')
       .argument('[app]', 'name of the app; in its project folder, it is optional only with --stage')
       .option(
         '--volumes',
-        'also delete the data in its volumes; "stellwerk volume list" shows if that can be undone',
+        'also delete the data in its volumes; "stellwerk volumes list" shows if that can be undone',
         false,
       )
       .option('-y, --yes', 'do not ask before volumes are deleted', false),
   ).action((app: string | undefined, options: RemoveOptions & StageOptions, self: Command) => {
     if (app === undefined && (options.stage ?? production) === production)
       self.error("error: missing required argument 'app'");
-    return onCluster('remove', options, async (session) => remove(session, await session.appOr(app), options));
+    return onCluster(nameOf(command), options, async (session) => remove(session, await session.appOr(app), options));
   });
   return withNotes(command, {
     text: [
@@ -176,8 +180,8 @@ export function removeCommand(): Command {
 }
 
 export function moveCommand(): Command {
-  const command = withWaiting(
-    withStage(new Command('stellwerk move'))
+  const command: Command = withWaiting(
+    withStage(new Command('move'))
       .description('Move volumes with their data to another host, or continue lost ones from their copy')
       .argument('<name>', 'APP/PROCESS or APP/VOLUME; in a project folder, PROCESS or VOLUME')
       .argument('[host]', 'its new host, or its present one; default: the host with the newest copy')
@@ -186,7 +190,7 @@ export function moveCommand(): Command {
       .option('--force', 'do not take the data along: start empty, or with a current copy on that host', false)
       .option('-y, --yes', 'do not ask before --force, --empty or --use-copy leaves data behind', false),
   ).action((name: string, host: string | undefined, options: MoveOptions) =>
-    onCluster('move', options, async (session) => {
+    onCluster(nameOf(command), options, async (session) => {
       const slash = name.indexOf('/');
       const app = await session.appOr(slash === -1 ? undefined : name.slice(0, slash));
       return move(session, app, { name: name.slice(slash + 1), host }, options);
@@ -199,9 +203,9 @@ export function moveCommand(): Command {
     ],
     exitStatus: exitStatus('the process is ready on the new host', 'it is assigned to the new host, but not ready'),
     examples: [
-      ['stellwerk move wiki/db web3', 'Move the database with its data to web3.'],
-      ['stellwerk move wiki/db', 'Continue from the newest copy after the loss of its host.'],
-      ['stellwerk move wiki/db web1 --empty', 'Give up the missing data of web1, and start there again.'],
+      ['stellwerk volumes move wiki/db web3', 'Move the database with its data to web3.'],
+      ['stellwerk volumes move wiki/db', 'Continue from the newest copy after the loss of its host.'],
+      ['stellwerk volumes move wiki/db web1 --empty', 'Give up the missing data of web1, and start there again.'],
     ],
   });
 }

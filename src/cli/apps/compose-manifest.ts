@@ -20,7 +20,7 @@ export function manifestLines(stack: Stack): readonly string[] {
     ...conversion.warnings,
     ...notesOf(conversion, manifest),
     ...(steps.length > 0
-      ? ['It has no sealed values. Set them with "stellwerk secret":', ...steps.map((step) => `  ${step}`)]
+      ? ['It has no sealed values. Set them with "stellwerk secrets set":', ...steps.map((step) => `  ${step}`)]
       : []),
   ];
   return [

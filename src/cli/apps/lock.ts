@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { withNotes } from '../../base/command-notes.ts';
 import { exits } from '../../client/exits.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
@@ -6,12 +6,8 @@ import { onCluster } from '../remote/session.ts';
 import { exitStatus, forApp } from './commands.ts';
 import { sendAction } from './requests.ts';
 
-function subcommand(name: string, description: string): Command {
-  return withNotes(withRemoteOptions(forApp(name, description, '')), { exitStatus: exitStatus('done') });
-}
-
-export function appsCommand(): Command {
-  const lock = subcommand('lock', 'Refuse the deployments of an app until it is unlocked')
+export function lockCommand(): Command {
+  const command = withRemoteOptions(forApp('lock', 'Refuse the deployments of an app until it is unlocked'))
     .requiredOption('--reason <text>', 'what the refusals and the status say')
     .action((named: string | undefined, options: RemoteOptions & { readonly reason: string }) =>
       onCluster('apps lock', options, async ({ cluster, appOr, print }) => {
@@ -22,7 +18,17 @@ export function appsCommand(): Command {
         return exits.fine;
       }),
     );
-  const unlock = subcommand('unlock', 'Allow the deployments of an app again').action(
+  return withNotes(command, {
+    text: [
+      'A lock holds deployments, promotions and changes of secrets. Rollback, scale and restart still work, and so do the stages of the app. Everybody who may act on the app can release the lock.',
+    ],
+    exitStatus: exitStatus('done'),
+    examples: [['stellwerk apps lock shop --reason "migration until 15:00"', 'Hold the deployments of shop.']],
+  });
+}
+
+export function unlockCommand(): Command {
+  const command = withRemoteOptions(forApp('unlock', 'Allow the deployments of an app again')).action(
     (named: string | undefined, options: RemoteOptions) =>
       onCluster('apps unlock', options, async ({ cluster, appOr, print }) => {
         const app = await appOr(named);
@@ -31,11 +37,5 @@ export function appsCommand(): Command {
         return exits.fine;
       }),
   );
-  const command = new Command('stellwerk apps').description('Lock and unlock the deployments of an app');
-  return withNotes(command.addCommand(lock).addCommand(unlock), {
-    text: [
-      'A lock holds deploy, promote and changes of secrets. Rollback, scale and restart still work, and so do the stages of the app. Everybody who may act on the app can release the lock.',
-    ],
-    examples: [['stellwerk apps lock shop --reason "migration until 15:00"', 'Hold the deployments of shop.']],
-  });
+  return withNotes(command, { exitStatus: exitStatus('done') });
 }

@@ -112,7 +112,9 @@ export function waysLines(
 /** For a host that still runs. */
 export function moveFirstLines(held: readonly Held[]): readonly string[] {
   if (held.length === 0) return [];
-  const moves = leadsOf(held).map(({ app, volume }) => `  ${adviceText(stellwerk('move', `${app.name}/${volume}`))}`);
+  const moves = leadsOf(held).map(
+    ({ app, volume }) => `  ${adviceText(stellwerk('volumes', 'move', `${app.name}/${volume}`))}`,
+  );
   return ['It has volumes. To lose no data, move them while it runs:', ...moves];
 }
 

@@ -8,6 +8,8 @@ import { counted } from './deploy/report.ts';
 import type { MeasuredApp } from './requests.ts';
 import { appLines, hasProblem, notesOf, trafficText } from './status-text.ts';
 
+const header = ['APP', 'RELEASE', 'SINCE', 'READY', 'ADDRESS', 'TRAFFIC'];
+
 /** `problems` are printed before these lines. */
 export function appListLines(
   apps: readonly MeasuredApp[],
@@ -26,11 +28,20 @@ export function appListLines(
   ];
   return [
     ...details(notable),
-    ...(rows.length === 0
-      ? []
-      : ['', ...aligned([['APP', 'RELEASE', 'SINCE', 'READY', 'ADDRESS', 'TRAFFIC'], ...rows])]),
+    ...(rows.length === 0 ? [] : ['', ...aligned([header, ...rows])]),
     '',
     `${apps.length} apps. ${above.length > 0 ? `See above for ${above.join(' and ')}. ` : ''}For more about one:  stellwerk status APP`,
+  ];
+}
+
+/** What `stellwerk apps list` prints. */
+export function appTableLines(apps: readonly MeasuredApp[], now: number): readonly string[] {
+  const notable = apps.filter((app) => needsAttention(app, now)).map(({ name }) => name);
+  return [
+    ...aligned([header, ...apps.map((app) => rowOf(app, now))]),
+    ...(notable.length === 0
+      ? []
+      : ['', `There is more to know about ${notable.join(', ')}:  stellwerk status ${notable[0]}`]),
   ];
 }
 
@@ -46,7 +57,7 @@ function rowOf(app: MeasuredApp, now: number): readonly string[] {
   const { name, release, since, urls, usage } = app;
   return [
     name,
-    `r${release}`,
+    release === null ? '-' : `r${release}`,
     durationText(now - (since ?? now)),
     totalReadyText(app) || '-',
     `${urls[0] ?? '-'}${urls.length > 1 ? ` +${urls.length - 1}` : ''}`,

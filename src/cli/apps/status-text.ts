@@ -165,12 +165,16 @@ function dateText(ms: number): string {
   return new Date(ms).toLocaleDateString('en-GB', { day: 'numeric', month: 'long', year: 'numeric' });
 }
 
-export function certificateText({ domain, source, notAfter, problem }: CertificateView): string {
+export function certificateText(certificate: CertificateView): string {
+  return `${certificate.domain}: ${certificateState(certificate)}`;
+}
+
+export function certificateState({ source, notAfter, problem }: CertificateView): string {
   const state =
     notAfter === null
       ? 'no certificate yet'
       : `${source === 'own' ? 'own ' : ''}certificate until ${dateText(notAfter)}`;
-  return `${domain}: ${state}${problem === null ? '' : `; ${problem}`}`;
+  return `${state}${problem === null ? '' : `; ${problem}`}`;
 }
 
 export function idleVolumeLines(volumes: readonly IdleVolumeView[]): readonly string[] {
@@ -239,7 +243,7 @@ export function unplacedLines(
   ];
 }
 
-/** What `stellwerk top` prints. */
+/** What `stellwerk apps top` prints. */
 export function topLines(apps: readonly MeasuredApp[]): readonly string[] {
   if (apps.length === 0) return ['No app is deployed. For the processes of a host: cantal top'];
   const rows = apps.flatMap(({ name: app, processes, usage }) =>

@@ -5,7 +5,7 @@ import { aligned } from '../../terminal/table.ts';
 export const detailSeconds = 300;
 const shownPaths = 5;
 
-/** The lines of `stellwerk top APP` below its table. None if the app had no requests, or the agent has no details. */
+/** The lines of `stellwerk apps top APP` below its table. None if the app had no requests, or the agent has no details. */
 export function detailLines(usage: DetailedUsageView | null): readonly string[] {
   if (usage?.details === undefined) return [];
   const { statuses, percentiles, slowest, failing, missing } = usage.details;

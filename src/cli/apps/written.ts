@@ -18,7 +18,7 @@ function keepingText(app: string, { name, folders }: WrittenData): string {
   const path = folders.length === 1 && first?.isForData && /^[\w./@+-]+$/.test(first.path) ? first.path : null;
   const save = `stellwerk exec ${app}/${name} -- tar -cC ${path ?? 'FOLDER'} . > ${name}.tar`;
   const place = path === null ? 'make the program use a volume' : 'give the folder a volume';
-  return `To keep it, save it with "${save}", ${place}, and see "stellwerk volume import --help".`;
+  return `To keep it, save it with "${save}", ${place}, and see "stellwerk volumes import --help".`;
 }
 
 export function writtenNotes(

@@ -52,7 +52,7 @@ export function planInstallations<Host extends NamedHost>(
     const file = needsFile ? packageFor(host, version, packages) : null;
     if (installed !== null && installed.version !== version && (needsFile || !isMember(host))) {
       problems.push(
-        `${target} has Stellwerk ${installed.version}, but other hosts have ${version}. Change it first: stellwerk upgrade ${target}`,
+        `${target} has Stellwerk ${installed.version}, but other hosts have ${version}. Change it first: stellwerk hosts upgrade ${target}`,
       );
     } else if (file === undefined) {
       const why = present === undefined ? '' : `new hosts get version ${version}, which the others have, so `;

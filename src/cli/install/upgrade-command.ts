@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { withNotes } from '../../base/command-notes.ts';
 import { attempt } from '../../client/exits.ts';
+import { nameOf } from '../program/noun.ts';
 import { duration } from '../remote/duration-option.ts';
 import { packageNote, withPackageOption } from './package-option.ts';
 import type { UpgradeOptions } from './upgrade.ts';
@@ -11,8 +12,8 @@ const deadlineMs = 120_000;
 export const hostsHelp = 'USER@HOST, ssh://USER@HOST:PORT or a name from ~/.ssh/config; USER is root or may use sudo';
 
 export function upgradeCommand(): Command {
-  const command = withPackageOption(
-    new Command('stellwerk upgrade')
+  const command: Command = withPackageOption(
+    new Command('upgrade')
       .description('Install a newer package through ssh on one host after the other, and stop at the first new problem')
       .argument('<host...>', hostsHelp),
   )
@@ -26,7 +27,7 @@ export function upgradeCommand(): Command {
     )
     .option('--deadline <time>', 'how long it may take to become healthy (default: 2m)', duration, deadlineMs)
     .action((hosts: readonly string[], options: UpgradeOptions) =>
-      attempt('upgrade', async () => (await import('./upgrade.ts')).runUpgrade(hosts, options)),
+      attempt(nameOf(command), async () => (await import('./upgrade.ts')).runUpgrade(hosts, options)),
     );
   return withNotes(command, {
     text: [
@@ -42,11 +43,11 @@ export function upgradeCommand(): Command {
     ],
     examples: [
       [
-        'stellwerk upgrade root@web1 root@web2 root@web3',
+        'stellwerk hosts upgrade root@web1 root@web2 root@web3',
         'Install the package of this folder, or the version of this command.',
       ],
-      ['stellwerk upgrade --release-version 1.2.0 root@web1', 'Download that version, verify and install it.'],
-      ['stellwerk upgrade --downgrade --package old/ root@web2', 'Take one host back to the package in old/.'],
+      ['stellwerk hosts upgrade --release-version 1.2.0 root@web1', 'Download that version, verify and install it.'],
+      ['stellwerk hosts upgrade --downgrade --package old/ root@web2', 'Take one host back to the package in old/.'],
     ],
   });
 }

@@ -1,4 +1,4 @@
-// Decides which hosts `stellwerk upgrade` changes, and in which order.
+// Decides which hosts `stellwerk hosts upgrade` changes, and in which order.
 import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import {
   compareVersions,
@@ -91,7 +91,7 @@ export function stopLines({ version, changed, left }: Stop): readonly string[] {
     `To go on, correct the problem and run the same command again.${details}`,
     ...(back[0] === undefined
       ? []
-      : [`To go back: stellwerk upgrade --downgrade --package PACKAGE_OF_${back[0].from} ${targets}`]),
+      : [`To go back: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_${back[0].from} ${targets}`]),
   ];
 }
 

@@ -1,9 +1,19 @@
 import type { Command, Option } from 'commander';
-import { type CommandName, commandNames, type ProgramName, summaries } from './names.ts';
+import { asFormer } from './former.ts';
+import {
+  type CommandName,
+  type CurrentName,
+  commandNames,
+  type FormerName,
+  formerNames,
+  isFormerName,
+  type ProgramName,
+  summaries,
+} from './names.ts';
 
 /** The definition of a command line, from which help, manual pages and completion are generated. */
 export async function commandLine(name: CommandName): Promise<Command> {
-  const command = await definition(name);
+  const command = isFormerName(name) ? asFormer(name, await formerDefinition(name)) : await definition(name);
   const { Help } = await import('commander');
   const standard = new Help();
   const optionDescription = (option: Option): string =>
@@ -28,52 +38,86 @@ export function allOf(command: Command): readonly Command[] {
   return [command, ...command.commands.flatMap(allOf)];
 }
 
-async function definition(name: CommandName): Promise<Command> {
+async function definition(name: CurrentName): Promise<Command> {
   switch (name) {
+    case 'setup':
+      return (await import('../host/setup/command.ts')).setupCommand();
     case 'init':
       return (await import('../apps/init.ts')).initCommand();
     case 'deploy':
       return (await import('../apps/deploy/command.ts')).deployCommand();
-    case 'promote':
-      return (await import('../apps/deploy/command.ts')).promoteCommand();
-    case 'secret':
-      return (await import('../apps/deploy/command.ts')).secretCommand();
+    case 'status':
+      return (await import('../cluster/status/command.ts')).statusCommand();
+    case 'logs':
+      return (await import('../cluster/containers/logs.ts')).logsCommand();
+    case 'exec':
+      return (await import('../cluster/containers/exec-command.ts')).execCommand();
+    case 'run':
+      return (await import('../cluster/containers/exec-command.ts')).runCommand();
+    case 'cp':
+      return (await import('../cluster/containers/cp/command.ts')).cpCommand();
     case 'rollback':
       return (await import('../apps/commands.ts')).rollbackCommand();
     case 'scale':
       return (await import('../apps/commands.ts')).scaleCommand();
-    case 'run':
-      return (await import('../cluster/containers/exec-command.ts')).runCommand();
-    case 'forward':
-      return (await import('../apps/forward/command.ts')).forwardCommand();
+    case 'restart':
+      return (await import('../cluster/containers/restart-command.ts')).restartCommand();
     case 'ui':
       return (await import('../remote/ui/command.ts')).uiCommand();
-    case 'top':
-      return (await import('../apps/commands.ts')).topCommand();
-    case 'pause':
-      return (await import('../apps/commands.ts')).pauseCommand();
-    case 'resume':
-      return (await import('../apps/commands.ts')).resumeCommand();
-    case 'move':
-      return (await import('../apps/commands.ts')).moveCommand();
-    case 'volume':
-      return (await import('../apps/volume/command.ts')).volumeCommand();
-    case 'disk':
-      return (await import('../apps/disk/command.ts')).diskCommand();
-    case 'remove':
-      return (await import('../apps/commands.ts')).removeCommand();
-    case 'delegate':
-      return (await import('../apps/delegate.ts')).delegateCommand();
     case 'apps':
-      return (await import('../apps/lock.ts')).appsCommand();
+      return (await import('../apps/apps-command.ts')).appsCommand();
+    case 'releases':
+      return (await import('../apps/releases/command.ts')).releasesCommand();
+    case 'secrets':
+      return (await import('../apps/deploy/secrets-command.ts')).secretsCommand();
+    case 'jobs':
+      return (await import('../apps/jobs/command.ts')).jobsCommand();
+    case 'volumes':
+      return (await import('../apps/volume/command.ts')).volumesCommand();
+    case 'backups':
+      return (await import('../apps/backups/command.ts')).backupsCommand();
+    case 'domains':
+      return (await import('../apps/domains.ts')).domainsCommand();
+    case 'hosts':
+      return (await import('../cluster/nodes/hosts-command.ts')).hostsCommand();
+    case 'users':
+      return (await import('../cluster/access/users-command.ts')).usersCommand();
+    case 'alerts':
+      return (await import('../cluster/alerts/commands.ts')).alertsCommand();
+    case 'sites':
+      return (await import('../cluster/datacenters/sites-command.ts')).sitesCommand();
+    case 'clusters':
+      return (await import('../remote/clusters/command.ts')).clustersCommand();
+    case 'events':
+      return (await import('../cluster/events/command.ts')).eventsCommand();
+    case 'certificates':
+      return (await import('../apps/certificate.ts')).certificatesCommand();
+    case 'acme':
+      return (await import('../apps/acme.ts')).acmeCommand();
+    case 'receivers':
+      return (await import('../cluster/alerts/notify.ts')).receiversCommand();
     case 'connections':
       return (await import('../apps/connections.ts')).connectionsCommand();
     case 'ci':
       return (await import('../apps/ci/command.ts')).ciCommand();
-    case 'certificate':
-      return (await import('../apps/certificate.ts')).certificateCommand();
-    case 'acme':
-      return (await import('../apps/acme.ts')).acmeCommand();
+    case 'keys':
+      return (await import('../install/keys/command.ts')).keysCommand();
+    case 'sync':
+      return (await import('../cluster/sync/command.ts')).syncCommand();
+    case 'doctor':
+      return (await import('../host/doctor/command.ts')).doctorCommand();
+    case 'pool':
+      return (await import('../host/pool/command.ts')).poolCommand();
+    case 'agent':
+      return (await import('../../agent/commands.ts')).agentCommand();
+    case 'cantal-agent':
+      return (await import('../../agent/cantal-agent-command.ts')).cantalAgentCommand();
+    case 'receive':
+      return (await import('../host/ssh/command.ts')).receiveCommand();
+    case 'quickstart':
+      return (await import('../host/quickstart.ts')).quickstartCommand();
+    case 'completion':
+      return (await import('./completion/command.ts')).completionCommand();
     case 'vagga':
       return (await import('../../vagga/built-ins/definition.ts')).vaggaDefinition();
     case 'lithos':
@@ -82,64 +126,57 @@ async function definition(name: CommandName): Promise<Command> {
       return cantalDefinition();
     case 'verwalter':
       return verwalterDefinition();
-    case 'cantal-agent':
-      return (await import('../../agent/cantal-agent-command.ts')).cantalAgentCommand();
-    case 'agent':
-      return (await import('../../agent/commands.ts')).agentCommand();
-    case 'setup':
-      return (await import('../host/setup/command.ts')).setupCommand();
-    case 'upgrade':
-      return (await import('../install/upgrade-command.ts')).upgradeCommand();
-    case 'hosts':
-      return (await import('../install/hosts-command.ts')).hostsCommand();
-    case 'keys':
-      return (await import('../install/keys/command.ts')).keysCommand();
-    case 'invite':
-      return (await import('../cluster/access/invite.ts')).inviteCommand();
+    default:
+      return name satisfies never;
+  }
+}
+
+async function formerDefinition(name: FormerName): Promise<Command> {
+  switch (name) {
     case 'allow':
-      return (await import('../cluster/access/allow.ts')).allowCommand();
-    case 'sync':
-      return (await import('../cluster/sync/command.ts')).syncCommand();
-    case 'receive':
-      return (await import('../host/ssh/command.ts')).receiveCommand();
-    case 'logs':
-      return (await import('../cluster/containers/logs.ts')).logsCommand();
-    case 'restart':
-      return (await import('../cluster/containers/restart-command.ts')).restartCommand();
-    case 'exec':
-      return (await import('../cluster/containers/exec-command.ts')).execCommand();
-    case 'quickstart':
-      return (await import('../host/quickstart.ts')).quickstartCommand();
-    case 'drain':
-      return (await import('../cluster/nodes/drain-command.ts')).drainCommand();
-    case 'undrain':
-      return (await import('../cluster/nodes/drain-command.ts')).undrainCommand();
-    case 'forget':
-      return (await import('../cluster/nodes/forget.ts')).forgetCommand();
-    case 'link':
-      return (await import('../cluster/datacenters/link.ts')).linkCommand();
-    case 'backups':
-      return (await import('../apps/backups/command.ts')).backupsCommand();
+      return (await import('../cluster/access/users-command.ts')).allowCommand();
     case 'backup':
       return (await import('../host/backup/backup-command.ts')).backupCommand();
+    case 'certificate':
+      return (await import('../apps/certificate.ts')).certificateCommand();
+    case 'delegate':
+      return (await import('../apps/domains.ts')).delegateCommand();
+    case 'drain':
+      return (await import('../cluster/nodes/drain-command.ts')).drainCommand();
+    case 'forget':
+      return (await import('../cluster/nodes/forget.ts')).forgetCommand();
+    case 'forward':
+      return (await import('../apps/forward/command.ts')).forwardCommand();
+    case 'invite':
+      return (await import('../cluster/access/invite.ts')).inviteCommand();
+    case 'link':
+      return (await import('../cluster/datacenters/sites-command.ts')).linkCommand();
+    case 'move':
+      return (await import('../apps/commands.ts')).moveCommand();
+    case 'notify':
+      return (await import('../cluster/alerts/notify.ts')).receiversCommand();
+    case 'pause':
+      return (await import('../apps/commands.ts')).pauseCommand();
+    case 'promote':
+      return (await import('../apps/deploy/command.ts')).promoteCommand();
+    case 'remove':
+      return (await import('../apps/commands.ts')).removeCommand();
     case 'restore':
       return (await import('../host/backup/restore-command.ts')).restoreCommand();
-    case 'doctor':
-      return (await import('../host/doctor/command.ts')).doctorCommand();
-    case 'pool':
-      return (await import('../host/pool/command.ts')).poolCommand();
-    case 'status':
-      return (await import('../cluster/status/command.ts')).statusCommand();
-    case 'notify':
-      return (await import('../cluster/alerts/notify.ts')).notifyCommand();
-    case 'events':
-      return (await import('../cluster/events/command.ts')).eventsCommand();
-    case 'alerts':
-      return (await import('../cluster/alerts/commands.ts')).alertsCommand();
+    case 'resume':
+      return (await import('../apps/commands.ts')).resumeCommand();
+    case 'secret':
+      return (await import('../apps/deploy/secrets-command.ts')).secretCommand();
     case 'silence':
       return (await import('../cluster/alerts/commands.ts')).silenceCommand();
-    case 'completion':
-      return (await import('./completion/command.ts')).completionCommand();
+    case 'top':
+      return (await import('../apps/commands.ts')).topCommand();
+    case 'undrain':
+      return (await import('../cluster/nodes/drain-command.ts')).undrainCommand();
+    case 'upgrade':
+      return (await import('../install/upgrade-command.ts')).upgradeCommand();
+    case 'volume':
+      return (await import('../apps/volume/command.ts')).volumesCommand();
     default:
       return name satisfies never;
   }
@@ -183,5 +220,7 @@ async function stellwerkLine(): Promise<Command> {
   for (const name of commandNames) {
     stellwerk.addCommand((await commandLine(name)).name(name).summary(summaries[name]));
   }
+  for (const name of Object.keys(formerNames).filter(isFormerName))
+    stellwerk.addCommand((await commandLine(name)).name(name), { hidden: true });
   return stellwerk;
 }

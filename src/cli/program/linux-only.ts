@@ -1,19 +1,20 @@
-import { commandGroups } from './names.ts';
+import { formerNames, isFormerName, otherGroups } from './names.ts';
 
-/** These run on any system. `setup` needs Linux only without hosts, and says so itself. */
-const exceptions = ['completion', 'setup'];
 const ofParts = ['vagga', 'lithos'];
 const subcommands = [
-  ...['sync check', 'sync place', 'backups recover', 'backups export-image'],
+  ...['sync check', 'sync place', 'backups recover', 'backups export-image', 'hosts backup', 'hosts restore'],
   ...['cantal agent', 'cantal once', 'cantal values'],
 ];
 
 /** The name of a command that works on the machine itself, and so needs the native programs. */
 function nativeCommand(name: string, args: readonly string[]): string | undefined {
-  if (exceptions.includes(name)) return undefined;
+  if (name === 'completion') return undefined;
   // vagga needs its addon even for its help.
   if (name !== 'vagga' && args.some((word) => word === '--help' || word === '-h')) return undefined;
-  const isWhole = Object.hasOwn(commandGroups['This host'], name) || ofParts.includes(name);
+  const isWhole =
+    Object.hasOwn(otherGroups['This host'], name) ||
+    ofParts.includes(name) ||
+    (isFormerName(name) && subcommands.includes(formerNames[name]));
   return isWhole ? name : subcommands.find((each) => each === `${name} ${args[0]}`);
 }
 

@@ -1,22 +1,27 @@
 import { version } from '../../base/version.ts';
 import { aligned } from '../../terminal/table.ts';
-import { commandGroups } from './names.ts';
+import { formerNames, mainGroups, otherGroups } from './names.ts';
 
-/** The text of `stellwerk --help`. */
-export function overview(): string {
-  const rows = Object.entries(commandGroups).flatMap(([title, commands]) => [
+/** The text of `stellwerk --help`, or with `isWhole` that of `stellwerk help --all`. */
+export function overview(isWhole: boolean): string {
+  const groups = isWhole
+    ? { ...mainGroups, ...otherGroups, 'Former names, which keep working': formerNames }
+    : mainGroups;
+  const rows = Object.entries(groups).flatMap(([title, commands]) => [
     [`${title}:`],
     ...Object.entries(commands).map(([name, summary]) => [`  ${name}`, summary]),
     [],
   ]);
+  const hints = [
+    ['  stellwerk COMMAND --help', 'its verbs, options and examples'],
+    isWhole
+      ? ['  stellwerk --version', 'version of this program']
+      : ['  stellwerk help --all', 'also events, certificates, receivers of alerts, ci, doctor, …'],
+  ];
   return `stellwerk ${version}: orchestration for small and medium Linux clusters
 
-usage: stellwerk COMMAND …
+usage: stellwerk COMMAND [VERB] …
 
-${aligned(rows).join('\n')}
-Commands for apps and the cluster take --to ssh://USER@HOST, or "cluster" from stellwerk.yaml.
-
-  stellwerk COMMAND --help   help on a command
-  stellwerk --version        version of this program
+${[...aligned(rows), ...aligned(hints)].join('\n')}
 `;
 }

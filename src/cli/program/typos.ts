@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { closest, suggestion } from '../../config/suggest.ts';
 import { commandNames } from './names.ts';
 
-export function unknownCommandText(word: string): string {
+export function unknownCommandText(word: string, _args: readonly string[]): string {
   const hint = suggestion(word, [...commandNames, 'help', '--help', '--version']);
   return `stellwerk: there is no command "${word}"${hint}\nFor a list of the commands, run: stellwerk --help\n`;
 }

@@ -85,7 +85,7 @@ export function expiryText(
 ): string | null {
   if (expires === undefined || nowMs < expires) return null;
   const time = new Date(expires).toISOString().slice(0, 16).replace('T', ' ');
-  return `the access of ${name} has expired at ${time} UTC; an administrator renews it with: stellwerk allow ${name} --expires 90d`;
+  return `the access of ${name} has expired at ${time} UTC; an administrator renews it with: stellwerk users change ${name} --expires 90d`;
 }
 
 /** A plain text is a secret that allows everything. */

@@ -135,7 +135,7 @@ function switchTo(lithos: Command): void {
     .argument('<SANDBOX>')
     .argument('<NEWFILE>')
     .option('--master <file>', 'master config', usualMaster)
-    .option('--plan', 'only print which instances would be started, stopped or replaced', false)
+    .option('--dry-run, --plan', 'only print which instances would be started, stopped or replaced', false)
     .option('-v, --verbose', 'print the name of every instance that changes', false)
     .action(async (sandbox: string, file: string, options: { master: string; plan: boolean; verbose: boolean }) => {
       const { switchConfig } = await import('./switch.ts');

@@ -25,7 +25,7 @@ export interface VolumeRecord extends VolumeIdentity, Ownership {
   readonly usedAtMs: number;
   /** The `stamp` of the folder. Null until the first start creates the folder. */
   readonly folder: string | null;
-  /** Set by `stellwerk restore`: the folder is a complete copy, and the operator wants it. */
+  /** Set by `stellwerk hosts restore`: the folder is a complete copy, and the operator wants it. */
   readonly restored?: true;
   /** The volume is new, and is still to get the files of an image. */
   readonly fresh?: true;

@@ -74,8 +74,8 @@ export function configProblem(ticket: Ticket, authority: Authority): string | nu
     const holder = authority.grants.find(({ holder }) => holder === ticket.key);
     const advice =
       holder === undefined
-        ? `an administrator runs "stellwerk allow NAME KEY.pub", or adds it to upload-keys of /${name}`
-        : `${holder.name} may ${holder.paths.length === 0 ? 'only read' : `upload only below ${holder.paths.join(', ')}`}; an administrator changes this with "stellwerk allow ${holder.name} --apps …"`;
+        ? `an administrator runs "stellwerk users add NAME KEY.pub", or adds it to upload-keys of /${name}`
+        : `${holder.name} may ${holder.paths.length === 0 ? 'only read' : `upload only below ${holder.paths.join(', ')}`}; an administrator changes this with "stellwerk users change ${holder.name} --apps …"`;
     return `the key ${fingerprintOf(ticket.key)} may not upload to ${ticket.path}; ${advice}`;
   }
   if (namesOf(ticket.path).length !== numLevels)

@@ -4,7 +4,7 @@ import { isCount, readStatement, type Statement } from './statement.ts';
 const format = 'stellwerk-grant 1';
 
 /**
- * What `stellwerk allow NAME KEY` signs with a master key. Only the newest grants of a name count. A person with
+ * What `stellwerk users add NAME KEY` signs with a master key. Only the newest grants of a name count. A person with
  * several keys has one for each, all with the same time. A grant without paths allows no upload.
  */
 export interface Grant extends Statement {

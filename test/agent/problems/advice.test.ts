@@ -122,7 +122,7 @@ describe('the command line', { timeout: 60_000 }, () => {
 
   it.each([
     [stellwerk('forgett', 'web2'), 'unknown command'],
-    [stellwerk('forget'), 'missing required argument'],
+    [stellwerk('hosts', 'remove'), 'missing required argument'],
     [stellwerk('lithos', 'clean', '--useless'), 'unknown option'],
     [stellwerk('doctor', 'web2'), 'too many arguments'],
     [command('cantal', 'top', '--by', 'colour'), 'invalid'],

@@ -61,8 +61,8 @@ describe('the problems of a disk', () => {
   });
 
   it.each([
-    [['s1'], 'stellwerk volume remove hog/rows --snapshot s1.'],
-    [['s1', 's2'], 'stellwerk volume remove hog/rows --purge.'],
+    [['s1'], 'stellwerk volumes remove hog/rows --snapshot s1.'],
+    [['s1', 's2'], 'stellwerk volumes remove hog/rows --purge.'],
   ])('name a removed volume with the snapshots %j, and the command that frees it', (ids, command) => {
     const none = { liveBytes: 0, neededBytes: 0, keptBytes: 0, kept: [], historyBytes: 0, recentBytes: 0 };
     const shortage: readonly VolumeUsage[] = [

@@ -196,7 +196,7 @@ export class DataCluster implements Surroundings {
     this.lag = lag;
   }
 
-  /** Like `stellwerk move`. */
+  /** Like `stellwerk volumes move`. */
   async move(process: string, host: string, more: object = {}): Promise<Answer> {
     await this.round({ action: 'survey' });
     for (;;) {

@@ -182,7 +182,7 @@ class Operator {
       this.backup = this.copyOf(host.disk);
       this.tell(`back up ${host.name}`);
     },
-    /** With `stellwerk restore`, or by hand. */
+    /** With `stellwerk hosts restore`, or by hand. */
     restore: () => {
       const { cluster } = this;
       const [host, isByHand] = [this.someHost(), cluster.below(2) === 0];
@@ -293,7 +293,7 @@ class Operator {
     await this.inspect();
     for (let attempts = 0; attempts < 4 && cluster.lost().length > 0; attempts++) {
       const [, process = '', name, option] =
-        [...cluster.lost()[0]!.text.matchAll(/stellwerk move shop\/(\w+) (\w+)(?: --([\w-]+))?/g)].at(-1) ?? [];
+        [...cluster.lost()[0]!.text.matchAll(/stellwerk volumes move shop\/(\w+) (\w+)(?: --([\w-]+))?/g)].at(-1) ?? [];
       const host = cluster.machines.find((each) => each.name === name);
       const data = option === 'use-copy' ? 'copy' : option;
       // The advice for a host that is gone names no other one.

@@ -43,7 +43,7 @@ describe('an endless listing', () => {
   });
 });
 
-it('stellwerk disk marks estimates', () => {
+it('stellwerk hosts disk marks estimates', () => {
   const usage = { liveBytes: 2 ** 30, neededBytes: 0, keptBytes: 0, kept: [], historyBytes: 0, recentBytes: 0 };
   const volumes = [
     { ...usage, volume: 'a/exact' },

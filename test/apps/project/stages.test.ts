@@ -151,7 +151,7 @@ describe('a promotion', () => {
   it('gives another stage what a deployment would give it, and needs its secrets', async () => {
     const { promote, content } = await staged(shop + stages, 'qa');
     const target = { app: 'shop_staging', stage: 'staging' };
-    expect(promote(target).lacks).toEqual([expect.stringContaining('stellwerk secret shop_staging TOKEN')]);
+    expect(promote(target).lacks).toEqual([expect.stringContaining('stellwerk secrets set shop_staging TOKEN')]);
     const stored = { sealed: 'own', at: 1, by: 'anna' };
     const result = promote({ ...target, secrets: { TOKEN: stored, OTHER: stored } });
     expect(result.content).toEqual({ ...(await staged(shop + stages, 'staging')).content, secrets: { TOKEN: 'own' } });

@@ -96,7 +96,9 @@ describe('keys replace', () => {
     const lost = { ...status, nodes: status.nodes.map((node) => ({ ...node, liveness: 'dead' as const })) };
     expect(memberProblems([member(1, '0.4.0'), member(2, '0.4.0')], status)).toEqual([]);
     expect(memberProblems([member(1, '0.4.0')], status)).toEqual([expect.stringMatching(/^web2 .*Name all hosts/)]);
-    expect(memberProblems([member(1, '0.4.0')], lost)).toEqual([expect.stringContaining('stellwerk forget web2')]);
+    expect(memberProblems([member(1, '0.4.0')], lost)).toEqual([
+      expect.stringContaining('stellwerk hosts remove web2'),
+    ]);
     expect(memberProblems([member(1), fresh(2)], status)).toEqual([
       expect.stringContaining('upgrade it to 0.4.0'),
       'root@web2 is in no cluster',

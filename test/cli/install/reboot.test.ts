@@ -67,7 +67,7 @@ describe('the plan of a reboot', () => {
   });
 
   it('refuses to take down a second host beside an unfinished one', () => {
-    expect(() => plan({ web3: ownReason }, [1])).toThrow('Name it too, or run: stellwerk undrain web3');
+    expect(() => plan({ web3: ownReason }, [1])).toThrow('Name it too, or run: stellwerk hosts undrain web3');
     expect(plan({ web3: 'new disk' }, [1])).toHaveLength(1);
   });
 
@@ -155,7 +155,7 @@ describe('the drain before a reboot', () => {
   it.each([
     ['the data of shop/db has not moved', outputOf(moving, { empty: false, left: [pinned] })],
     ['shop/web has not left in time', outputOf({ empty: false, left: [work('shop/web', null)] })],
-    ['the drain has failed', 'stellwerk drain: nothing was changed'],
+    ['the drain has failed', 'stellwerk hosts drain: nothing was changed'],
   ])('stops, also with --force, if %s', (text, output) => {
     expect(drainResult(output, true).obstacles).toEqual([expect.stringContaining(text)]);
   });
@@ -219,7 +219,7 @@ describe('a reboot that stops', () => {
     expect(stopLines({ ...progress, current: { name: 'web3', staysDrained: false, isDown: false } }, options)).toEqual([
       'Finished: web2. web3 stays drained.',
       `To continue: stellwerk hosts reboot --run 'apt-get upgrade -y' --keep-volumes --watch 3s root@web1 root@web3`,
-      'To give it work again instead: stellwerk undrain web3',
+      'To give it work again instead: stellwerk hosts undrain web3',
     ]);
   });
 

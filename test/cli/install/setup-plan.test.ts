@@ -92,7 +92,7 @@ describe('the installation', () => {
   it('changes no version', () => {
     expect(filesOf(member(1, '0.2.0'), member(2, '0.3.0'))).toEqual([undefined, undefined]);
     const other = fresh(2, { installed: { version: '0.2.0', kind: 'package' } });
-    expect(() => filesOf(member(1), other)).toThrow('stellwerk upgrade root@web2');
+    expect(() => filesOf(member(1), other)).toThrow('stellwerk hosts upgrade root@web2');
   });
 
   it('is repeated after an interruption', () => {

@@ -132,7 +132,7 @@ describe('a released Stellwerk', () => {
     expect(() => plan(fresh(2))).toThrow(
       'new hosts get version 1.2.0, which the others have, so omit --release-version',
     );
-    expect(plan().notes).toEqual([expect.stringContaining('"stellwerk upgrade --release-version 1.3.0"')]);
+    expect(plan().notes).toEqual([expect.stringContaining('"stellwerk hosts upgrade --release-version 1.3.0"')]);
   });
 
   it('gives up on a server that stops sending, and reports each new attempt', async () => {

@@ -55,7 +55,7 @@ describe('an upgrade', () => {
       'Changed to 0.4.0: web2.',
       'Not changed: web1 (0.3.0).',
       expect.stringContaining('same command'),
-      'To go back: stellwerk upgrade --downgrade --package PACKAGE_OF_0.3.0 root@web2',
+      'To go back: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_0.3.0 root@web2',
     ]);
   });
 });

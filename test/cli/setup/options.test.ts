@@ -135,7 +135,7 @@ describe('the list of next steps', () => {
     const text = nextSteps(alone, place, fine);
     expect(text).toContain('TCP 8379, UDP 8379 and TCP 8381');
     expect(text).toMatch(
-      /^web1 runs apps, and answers on ports 80 and 443.\n.* --join 10.0.0.1 .*\n.* stellwerk allow /,
+      /^web1 runs apps, and answers on ports 80 and 443.\n.* --join 10.0.0.1 .*\n.* stellwerk users add /,
     );
     expect(nextSteps(alone, { ...place, port: 8380 }, fine)).toContain('--join 10.0.0.1:8380 ');
   });

@@ -74,8 +74,9 @@ const commandPattern = new RegExp(
   'g',
 );
 const looking =
-  /^(journalctl|wg show|systemctl status|stellwerk (status|logs|doctor|disk|events|volume (list|snapshots|export)))\b/;
-const mending = /^(systemctl (start|restart|reload)|stellwerk (move|undrain|pool (mount|scrub)|volume remove))\b/;
+  /^(journalctl|wg show|systemctl status|stellwerk (status|logs|doctor|hosts disk|events|jobs (history|logs)|volumes (list|snapshots|export)))\b/;
+const mending =
+  /^(systemctl (start|restart|reload)|stellwerk (hosts undrain|pool (mount|scrub)|volumes (move|remove)))\b/;
 /** It has a placeholder, or gives up data or a host that the operator of the soak knows to be sound. */
 const declined = /\b[A-Z]{3,}\b|--empty|--force|--purge/;
 

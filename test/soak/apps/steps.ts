@@ -123,7 +123,7 @@ async function drain(operator: Operator, { pick, lastsMs }: Step, host: SoakHost
   await sleep(lastsMs / 2);
   await operator.run(`undrain ${host.name}`);
   operator.history.undrains.push({ host: host.label, atMs: operator.nowMs() });
-  if (code !== (stays ? 4 : 0)) throw new Error(`stellwerk drain ended with ${code}:\n${output}`);
+  if (code !== (stays ? 4 : 0)) throw new Error(`stellwerk hosts drain ended with ${code}:\n${output}`);
   return `${host.label} ${options}`;
 }
 

@@ -73,32 +73,32 @@ it('a rule appears as a problem and reaches the webhook once, although the sende
 });
 
 it('a silence holds on all nodes until it is ended', async () => {
-  expect(await stellwerk('silence', 'quiet', '--for', '10m')).toMatch(/^Silenced quiet on all hosts until/);
+  expect(await stellwerk('alerts', 'silence', 'quiet', '--for', '10m')).toMatch(/^Silenced quiet on all hosts until/);
   configure(1, 'my.alerts.yaml', rule('quiet'));
   await listed('quiet');
   configure(1, 'other.alerts.yaml', rule('loud'));
   await arrives('loud is 7');
   expect(received.join()).not.toContain('quiet');
   expect((await problems()).find(({ kind }) => kind === 'quiet')?.silencedUntil).toBeGreaterThan(Date.now());
-  await stellwerk('silence', 'quiet', '--undo');
+  await stellwerk('alerts', 'silence', 'quiet', '--undo');
   await arrives('quiet is 7');
 });
 
 it('a silence needs a token, a target and a limited time', async () => {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"kind":"x","for":"1h"}' };
   expect((await fetch(`${agents.all[1]?.origin}/v1/silence`, request)).status).toBe(401);
-  await expect(stellwerk('silence')).rejects.toMatchObject({ code: 2 });
-  await expect(stellwerk('silence', '--host', 'n9')).rejects.toThrow('no host is called n9');
-  await expect(stellwerk('silence', 'x', '--for', '90d')).rejects.toThrow('30 days');
+  await expect(stellwerk('alerts', 'silence')).rejects.toMatchObject({ code: 2 });
+  await expect(stellwerk('alerts', 'silence', '--host', 'n9')).rejects.toThrow('no host is called n9');
+  await expect(stellwerk('alerts', 'silence', 'x', '--for', '90d')).rejects.toThrow('30 days');
 });
 
-it.skipIf(noMailServer)('stellwerk notify stores receivers for all hosts, and shows no secret', async () => {
+it.skipIf(noMailServer)('stellwerk receivers stores receivers for all hosts, and shows no secret', async () => {
   const mails = await startMailServer();
   onTestFinished(mails.stop);
   const keys = newAppKeys();
   for (const number of '123') writeAppKeys(join(agents.folder, number, 'config'), keys);
   const mail = (login: string) => `smtp://${login}@127.0.0.1:${mails.ports.starttls}?to=ops@example.com`;
-  const add = (...words: string[]) => stellwerk('notify', 'add', ...words);
+  const add = (...words: string[]) => stellwerk('receivers', 'add', ...words);
   const roots = ['--ca-file', mails.certificateFile];
   await expect(add(mail('me:guessed'), ...roots)).rejects.toMatchObject({
     code: 1,
@@ -107,20 +107,20 @@ it.skipIf(noMailServer)('stellwerk notify stores receivers for all hosts, and sh
   expect(await add(mail(mailLogin), ...roots, '--min-severity', 'critical')).toContain('The receiver smtp is stored');
   expect((await mails.nextMail()).headers.subject).toBe('Test message of Stellwerk from n3');
   await add(`http://127.0.0.1:${await freePort()}/hidden-path`, '--heartbeat', '--no-test');
-  await stellwerk('notify', 'link', 'https://ui.example.com');
+  await stellwerk('receivers', 'link', 'https://ui.example.com');
 
   configure(1, 'mail.alerts.yaml', "rules:\n  mailed: {expr: 'vector(1)', message: mailed, severity: critical}\n");
   // These agents also report that they have no leader.
   let mailed = await mails.nextMail();
   while (mailed.headers.subject !== '[critical] n2: mailed') mailed = await mails.nextMail();
   expect(mailed.text).toContain('https://ui.example.com/on/n2/local/status');
-  const list = await stellwerk('notify', 'list');
+  const list = await stellwerk('receivers', 'list');
   expect(list).toMatch(/^heartbeat .* ECONNREFUSED.*\nsmtp .* critical problems$/m);
   const stored = readFileSync(join(agents.folder, '1/storage/records.json'), 'utf8');
   expect(stored).toContain('notify/smtp');
   expect([list, stored, await stellwerk('alerts', '--json')].join()).not.toMatch(/hidden-path|p%40ss|p@ss/);
-  for (const name of ['smtp', 'heartbeat']) await stellwerk('notify', 'remove', name);
-  expect(await stellwerk('notify', 'test')).toMatch(/^\S+chat.webhook.yaml: accepted\n$/);
+  for (const name of ['smtp', 'heartbeat']) await stellwerk('receivers', 'remove', name);
+  expect(await stellwerk('receivers', 'test')).toMatch(/^\S+chat.webhook.yaml: accepted\n$/);
 });
 
 const noAlertmanager = skipped(

@@ -103,7 +103,7 @@ afterAll(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-describe('stellwerk forget', () => {
+describe('stellwerk hosts remove', () => {
   test('refuses a host that runs, one that does not exist, and the one that is asked', async () => {
     const running = await forget(1, 'node4');
     expect(running).toMatchObject({ code: 1, out: '' });
@@ -124,7 +124,7 @@ describe('stellwerk forget', () => {
 
     start(4);
     await until(async () => (await election(4)).forgotten, { what: 'it knows of its removal', ...waiting });
-    expect(logOf(4)).toMatch(/this host was removed from the cluster on .*stellwerk forget --undo node4/);
+    expect(logOf(4)).toMatch(/this host was removed from the cluster on .*stellwerk hosts remove --undo node4/);
     // The problem is due after ten seconds without a leader.
     const problems = async () => JSON.stringify((await get<{ problems: unknown }>(4, '/v1/overview')).problems);
     await until(async () => (await problems()).includes('node4 was removed from the cluster, so'), {

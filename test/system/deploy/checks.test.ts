@@ -78,7 +78,7 @@ describe.skipIf(skipped(obstacle === null, 'checks and hints', obstacle ?? ''))(
     const run = await project('broken', 'set -u; echo $API_KEY', '');
     const { code, output } = await run(['deploy']);
     expect(code).toBe(1);
-    expect(output).toMatch(/wrote last:\n.*API_KEY: parameter not set\nhint: .*stellwerk secret broken API_KEY/);
+    expect(output).toMatch(/wrote last:\n.*API_KEY: parameter not set\nhint: .*stellwerk secrets set broken API_KEY/);
   });
 
   it.concurrent('prints the start of a single instance once', async ({ expect }) => {

@@ -210,7 +210,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
         const manifest = `name: shop\ncluster: ssh://root@${cluster.host(1).ip}\nhttp: ${http}\n${keys}`;
         return run(code, ['deploy', '--plan', ...more], { ...anna, cwd: cluster.sample('claim', { manifest }) });
       };
-      expect(await asAnna(1, 'news.test/shop')).toContain('stellwerk delegate news news.test/shop shop');
+      expect(await asAnna(1, 'news.test/shop')).toContain('stellwerk domains delegate news news.test/shop shop');
       expect(await asAnna(1, 'news.test', '--take-from', 'news')).toContain('the right to act on both news and shop');
       await run(0, 'delegate news news.test/shop shop');
       await asAnna(0, 'news.test/shop');

@@ -152,7 +152,7 @@ describe.skipIf(noCluster)('on three hosts', () => {
       cluster.sample('shop', { manifest });
       expect(await run('shop', 'deploy')).toMatchObject({
         code: 1,
-        output: expect.stringContaining('stellwerk secret shop KEY'),
+        output: expect.stringContaining('stellwerk secrets set shop KEY'),
       });
       await expectNothingSent('shop');
     });

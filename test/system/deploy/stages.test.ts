@@ -222,7 +222,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     });
     const [answer] = await once(socket, 'message').finally(() => socket.terminate());
     expect(JSON.parse(String(answer))).toEqual({ failed: 'this token may act on shop_ only' });
-    await succeed(inJob('stellwerk promote pr-7 staging'));
+    await succeed(inJob('stellwerk releases promote pr-7 staging'));
     await step('Remove');
     expect([await ask('staging'), await rows('staging')]).toEqual(['v2 test', 10]);
   });

@@ -308,7 +308,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
 
     const { output } = await allow('ben', '--stolen');
     expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
-    expect(output).toContain('stellwerk secret blog_x EVIL --remove');
+    expect(output).toContain('stellwerk secrets remove blog_x EVIL');
     expect((await cluster.run(['allow', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');
     await cluster.until('the end of the site', async () => (await page('docs', '/', 3)).includes('docs is paused'));
     await succeed(cluster.run(['rollback', 'docs']));

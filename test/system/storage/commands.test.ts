@@ -15,7 +15,7 @@ import { sshdSettings } from '../../support/sshd.ts';
 import { until } from '../../support/until.ts';
 import { checkLayout, launch, noBrowser, openPage, results } from '../../web/browser.ts';
 
-const what = 'stellwerk volume';
+const what = 'stellwerk volumes';
 const obstacle = clusterObstacle() ?? poolsObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
 
 // Each test continues with the app that the one before has left.

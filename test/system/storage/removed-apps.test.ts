@@ -44,13 +44,13 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
     expect(await output('exec', '--', 'cat', '/tmp/file')).toContain('kept');
   });
 
-  it('is named by stellwerk disk after its removal, with the command that frees its space', async () => {
+  it('is named by stellwerk hosts disk after its removal, with the command that frees its space', async () => {
     await output('exec', '--', 'sh', '-c', 'head -c 4194304 /dev/zero > /tmp/big');
     await output('remove', 'shop', '--volumes');
     await cluster.until('the removal', () => !existsSync(cluster.host(1).path('data/volumes/shop')));
     const report = await output('disk');
     expect(report).toMatch(/pool file +512 MiB.*4(\.\d)? MiB in the removed volume shop\/data/s);
-    const [command = '', ...words] = /stellwerk (volume remove .*)/.exec(report)?.[1]?.split(' ') ?? [];
+    const [command = '', ...words] = /stellwerk (volumes remove .*)/.exec(report)?.[1]?.split(' ') ?? [];
     await succeed(cluster.exec([...stellwerk, command, ...words, '--to', cluster.entry.addr]));
     expect(await output('disk')).not.toContain('shop/data');
   });

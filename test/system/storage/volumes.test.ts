@@ -150,7 +150,7 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     const host = await home();
     await host.reinstall();
     await host.switchOn();
-    await expect.poll(status, patiently).toContain(`stellwerk move ledger/db ${host.name} --empty`);
+    await expect.poll(status, patiently).toContain(`stellwerk volumes move ledger/db ${host.name} --empty`);
     expect(await run(4, 'restart ledger')).toContain('is missing on');
     expect(await run(1, `move ledger/db ${host.name}`)).toContain('has no data for the volume');
     await run(1, 'status');

@@ -83,7 +83,7 @@ function Configuration({ receivers, rules, isPartial }: AlertsAnswer) {
   if (isPartial) return null;
   return (
     <>
-      <List title="Receivers" none="None. Add one with: stellwerk notify add URL">
+      <List title="Receivers" none="None. Add one with: stellwerk receivers add URL">
         {receivers.map(({ kind, file, origin, error }) => (
           <li key={file}>
             <p>

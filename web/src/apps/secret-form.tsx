@@ -3,7 +3,7 @@ import type { SecretsView } from '../../../src/apps/model/api.ts';
 import { secretNamePattern } from '../../../src/apps/model/names.ts';
 import { asText, member } from '../client/json.ts';
 
-/** As for `stellwerk secret`. */
+/** As for `stellwerk secrets set`. */
 const maxValueBytes = 16 * 1024;
 const timeoutMs = 30_000;
 
@@ -79,7 +79,7 @@ export function SecretForm({ app, names, onStored }: Props) {
       <p class="muted">
         The browser encrypts the value, and no page shows it again. Instances keep their old value until the next{' '}
         <code>stellwerk deploy</code>. If stellwerk.yaml lists <code>secrets</code>, the name must be among them. To set
-        a secret and deploy it at once, run <code>stellwerk secret {app} NAME</code>.
+        a secret and deploy it at once, run <code>stellwerk secrets set {app} NAME</code>.
       </p>
     </form>
   );
@@ -92,7 +92,7 @@ function mistakeIn(name: string, value: string): string | null {
   return new Blob([value]).size > maxValueBytes ? `A secret has at most ${maxValueBytes / 1024} KiB.` : null;
 }
 
-/** A copied line often ends with one. `stellwerk secret` removes it too. */
+/** A copied line often ends with one. `stellwerk secrets set` removes it too. */
 function withoutLastBreak(value: string): string {
   return value.replace(/\r?\n$/, '');
 }

@@ -26,7 +26,7 @@ export function DatacentersPage() {
     <Frame title="Data centres" of={self ?? undefined} problem={problem}>
       {self === null && (
         <p class="muted">
-          This cluster is not linked to other data centres. See <code>stellwerk link --help</code>.
+          This cluster is not linked to other data centres. See <code>stellwerk sites --help</code>.
         </p>
       )}
       {problems.map((text) => (

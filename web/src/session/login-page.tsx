@@ -52,7 +52,7 @@ export function LoginPage() {
           )}
         </p>
         <p class="muted hint">
-          An administrator creates tokens with <code>stellwerk allow NAME</code> or in the token file of the agent.
+          An administrator creates tokens with <code>stellwerk users add NAME</code> or in the token file of the agent.
         </p>
       </form>
     </main>

@@ -1,4 +1,4 @@
-// The URLs that `stellwerk notify add` accepts. No error quotes a URL, because it is usually the only credential.
+// The URLs that `stellwerk receivers add` accepts. No error quotes a URL, because it is usually the only credential.
 
 export const receiverKinds = [
   'slack',

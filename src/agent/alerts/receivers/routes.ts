@@ -1,4 +1,4 @@
-// The routes of `stellwerk notify`.
+// The routes of `stellwerk receivers`.
 import { errorText } from '../../../base/error-text.ts';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import { severities } from '../../../base/severity.ts';
@@ -137,7 +137,7 @@ async function test(options: NotifyRoutesOptions, { name = null }: JsonObject, b
   ].filter((each) => each.name === (name ?? each.name));
   if (all.length === 0)
     return name === null
-      ? problem(404, 'there is no receiver; add one: stellwerk notify add URL')
+      ? problem(404, 'there is no receiver; add one: stellwerk receivers add URL')
       : unknownName(options.stored());
   const results = all.map(
     async (each): Promise<TestResult> => ({

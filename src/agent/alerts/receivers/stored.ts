@@ -1,4 +1,4 @@
-// The receivers of `stellwerk notify`, which all hosts hold as shared records.
+// The receivers of `stellwerk receivers`, which all hosts hold as shared records.
 import { existsSync } from 'node:fs';
 import { errorText } from '../../../base/error-text.ts';
 import { isObject, type Json } from '../../../base/json.ts';

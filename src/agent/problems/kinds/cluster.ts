@@ -11,9 +11,9 @@ export const clusterKinds = {
     page: 'election',
     advice: ({ lacksHosts, away, removed }) => {
       if (removed !== undefined)
-        return advice`Switch it off, or take it back on another host: ${stellwerk('forget', '--undo', removed)}`;
+        return advice`Switch it off, or take it back on another host: ${stellwerk('hosts', 'remove', '--undo', removed)}`;
       return lacksHosts
-        ? advice`All hosts keep what they run, but programs with failover: auto stop. Start the missing hosts${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: ${stellwerk('forget', 'HOST')}`
+        ? advice`All hosts keep what they run, but programs with failover: auto stop. Start the missing hosts${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: ${stellwerk('hosts', 'remove', 'HOST')}`
         : 'All hosts keep what they run, but programs with failover: auto stop. Correct the problems below, and see the page Election.';
     },
     manual: 'no host leads; the message says how many hosts are seen and how many are needed',
@@ -27,7 +27,7 @@ export const clusterKinds = {
     hasOwnEvent: true,
     causes: { isLoss: true },
     advice: ({ host }) =>
-      advice`Check its power, its network and its agent. If it will not return: ${stellwerk('forget', host)}`,
+      advice`Check its power, its network and its agent. If it will not return: ${stellwerk('hosts', 'remove', host)}`,
     manual: 'gossip considers a host dead, and neither its doors nor its router answer',
   }),
   'agent-down': kind<{ readonly hasSecondWriter: boolean }>({

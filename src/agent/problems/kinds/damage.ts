@@ -18,11 +18,11 @@ export const damageKinds = {
       const earlier =
         sound === undefined
           ? 'with one from a backup'
-          : advice`with an earlier version (${stellwerk('volume', 'fetch', volume, 'FILE', '--at', sound)}, if it existed then)`;
+          : advice`with an earlier version (${stellwerk('volumes', 'fetch', volume, 'FILE', '--at', sound)}, if it existed then)`;
       const byHand = advice`${copyHost === undefined ? 'Replace' : 'In that case, replace'} the file ${earlier}, or delete it. Until then, backups and new copies fail. For a database, see docs/damage.md.`;
       return copyHost === undefined
         ? byHand
-        : advice`Continue with its copy, which loses no write: ${stellwerk('move', volume, copyHost)}. If the copy lacks the damaged part, that fails. ${byHand}`;
+        : advice`Continue with its copy, which loses no write: ${stellwerk('volumes', 'move', volume, copyHost)}. If the copy lacks the damaged part, that fails. ${byHand}`;
     },
     manual: 'a file of a live volume is [damaged](damage.md#a-damaged-volume)',
   }),
@@ -39,7 +39,7 @@ export const damageKinds = {
     severity: 'warning',
     page: 'host',
     advice: ({ volume, snapshots }) =>
-      advice`The other files are readable, and the problem ends when the snapshots expire. To delete one now, including its sound copies on other hosts: ${stellwerk('volume', 'remove', volume, '--snapshot', snapshots[0] ?? 'ID')}`,
+      advice`The other files are readable, and the problem ends when the snapshots expire. To delete one now, including its sound copies on other hosts: ${stellwerk('volumes', 'remove', volume, '--snapshot', snapshots[0] ?? 'ID')}`,
     manual: 'only [snapshots](damage.md#a-damaged-snapshot) of a volume are damaged',
   }),
   'pool-errors': kind<{ readonly isSearching: boolean }>({

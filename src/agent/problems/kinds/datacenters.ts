@@ -16,7 +16,7 @@ export const datacenterKinds = {
     ...common,
     severity: 'error',
     advice: ({ name }) =>
-      advice`Check it and the network. If it is gone for good: ${stellwerk('link', '--forget', name)}`,
+      advice`Check it and the network. If it is gone for good: ${stellwerk('sites', 'remove', name)}`,
     manual: '[another data centre](datacenters.md#see-all-sites) is silent',
   }),
   'datacenter-leaderless': kind<OfSite>({
@@ -40,7 +40,7 @@ export const datacenterKinds = {
   datacenters: kind({
     ...common,
     severity: 'error',
-    advice: advice`Compare the names, addresses and keys in all data centres: ${stellwerk('link')}`,
+    advice: advice`Compare the names, addresses and keys in all data centres: ${stellwerk('sites', 'list')}`,
     manual:
       'an address has never answered, the port is in use, two data centres have one name, or a report is too large',
   }),

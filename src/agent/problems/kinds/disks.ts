@@ -4,7 +4,7 @@ import { advice, stellwerk } from '../../../base/advice.ts';
 import { kind } from './declaration.ts';
 import { nearlyEmpty, type Shortage } from './hosts.ts';
 
-const seeDisk = advice`See what takes the space and what can be freed: ${stellwerk('disk')}`;
+const seeDisk = advice`See what takes the space and what can be freed: ${stellwerk('hosts', 'disk')}`;
 
 export const diskKinds = {
   'no-room-for-release': kind({

@@ -10,11 +10,11 @@ export const divergedKinds = {
       const forEach = (words: (part: DivergedPart) => readonly string[]): Advice =>
         parts
           .filter(({ hasWrites }) => hasWrites)
-          .map((part, index) => [index === 0 ? '' : ' && ', stellwerk('volume', ...words(part))]);
+          .map((part, index) => [index === 0 ? '' : ' && ', stellwerk('volumes', ...words(part))]);
       const save = forEach(({ volume, snapshot }) => ['export', volume, `${snapshot}.tar`, '--at', snapshot]);
       const discard = forEach(({ volume, snapshot }) => ['remove', volume, '--snapshot', snapshot]);
       const ids = parts.map(({ snapshot }) => snapshot).join();
-      const back = stellwerk('volume', 'restore', ...parts.map(({ volume }) => volume), '--at', ids);
+      const back = stellwerk('volumes', 'restore', ...parts.map(({ volume }) => volume), '--at', ids);
       return advice`That data stays until you decide. To look at it: ${save}. To go back to it, which sets the newer writes aside: ${back}. To discard it: ${discard}`;
     },
     manual: 'a former host of a volume has [writes that the volume lacks](copies.md#diverged-data)',

@@ -25,7 +25,7 @@ export const monitoringKinds = {
     advice: ({ storedName }) =>
       storedName === null
         ? 'Check the receiver and its file. The agent tries again by itself.'
-        : advice`Check the receiver: ${stellwerk('notify', 'test', storedName)}. The agent tries again by itself.`,
+        : advice`Check the receiver: ${stellwerk('receivers', 'test', storedName)}. The agent tries again by itself.`,
     manual: 'a receiver does not accept alerts',
   }),
 };

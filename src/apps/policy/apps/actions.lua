@@ -179,7 +179,7 @@ function of_app.remove(round, app, button)
   for volume, name in pairs(button.volumes and app.volumes or {}) do
     if round:host(name).silent then return refusal('The volume "%s" is on %s, whose agent is down. Start that agent first.', volume, name) end
     if round.hosts[name] and not round.hosts[name].alive then
-      return refusal('The volume "%s" is on %s, which is lost. Wait for that host, or run stellwerk forget %s.', volume, name, name)
+      return refusal('The volume "%s" is on %s, which is lost. Wait for that host, or run stellwerk hosts remove %s.', volume, name, name)
     end
   end
   if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end

@@ -329,7 +329,7 @@ function domains.admit(round, app, spec, sender)
   for _, claim in ipairs(sender.roles and added or {}) do
     local owner, domain = missing_consent(round, app, held, claim, sender)
     if owner and not result.refusal then
-      result.refusal = ('%s is part of %s, which belongs to the app %s. Someone who may act on %s can allow it: stellwerk delegate %s %s %s'):format(
+      result.refusal = ('%s is part of %s, which belongs to the app %s. Someone who may act on %s can allow it: stellwerk domains delegate %s %s %s'):format(
         address_of(claim), domain, owner, owner, owner, (address_of(claim):gsub('^%*.*', "'%0'")), app.name)
     end
   end

@@ -33,7 +33,7 @@ function leftovers.unused(app, spec)
     if not kept[name] and (serving[name] or coming[name] or not app.release) then
       local instead = added[1] and (' The new volume "%s" does not get this data.'):format(added[1]) or ''
       if #added == 1 and serving[name] then
-        instead = ('%s To keep it under that name, first run: stellwerk volume rename %s/%s %s'):format(instead, app.name, name, added[1])
+        instead = ('%s To keep it under that name, first run: stellwerk volumes rename %s/%s %s'):format(instead, app.name, name, added[1])
       end
       texts[#texts + 1] = ('The release does not use the volume "%s". Its data stays on %s.%s'):format(name, host, instead)
     end

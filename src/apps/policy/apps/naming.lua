@@ -40,7 +40,7 @@ local function returning(app, name) return orders.find(app, function(order) retu
 ---@param name string
 ---@return string
 local function returning_text(app, name)
-  return ('The removed volume "%s" is being brought back. Wait for its host, or cancel that: stellwerk volume remove %s/%s'):format(name, app.name, name)
+  return ('The removed volume "%s" is being brought back. Wait for its host, or cancel that: stellwerk volumes remove %s/%s'):format(name, app.name, name)
 end
 
 --- Why the release cannot get one of its volumes, or nil.
@@ -54,10 +54,10 @@ function naming.problem(app, spec, number)
     if returning(app, name) then
       return returning_text(app, name)
     elseif not app.volumes[name] and app.volumes[to or ''] then
-      return ('The release uses the volume "%s", which is now called "%s". Use that name, or run: stellwerk volume rename %s/%s %s')
+      return ('The release uses the volume "%s", which is now called "%s". Use that name, or run: stellwerk volumes rename %s/%s %s')
         :format(name, to, app.name, to, name)
     elseif not app.volumes[name] and number and last and number <= last then
-      return ('r%d uses the volume "%s", which was removed. To get it back: stellwerk volume remove %s/%s --undo'):format(number, name, app.name, name)
+      return ('r%d uses the volume "%s", which was removed. To get it back: stellwerk volumes remove %s/%s --undo'):format(number, name, app.name, name)
     end
   end
   return nil
@@ -95,7 +95,7 @@ local function name_conflict(round, app, id, to)
     local order = orders.find(app, function(each) return each.kind ~= 'discard' and each.names[to] and each.hosts[host.id or ''] end)
     local entry = order and order.hosts[host.id]
     if has_data(host, app, to) and not (order and order.id == id) then
-      if not entry then return refusal('%s has data under the name "%s". To remove it: stellwerk volume remove %s/%s', host.name, to, app.name, to) end
+      if not entry then return refusal('%s has data under the name "%s". To remove it: stellwerk volumes remove %s/%s', host.name, to, app.name, to) end
       local text = ('%s has not yet given up the name "%s". See stellwerk status.'):format(host.name, to)
       return { error = text, retry = not (entry.failure or entry.silent) or nil }
     end
@@ -189,7 +189,7 @@ function naming.remove(round, app, button)
   if problem then return refusal('The volume "%s" %s.', name, problem) end
   local to = not app.volumes[name] and (app.renamed or {})[name]
   if to and (app.identities[to] or {}).lost then
-    return refusal('The folder may still have this name. Complete the change: stellwerk volume rename %s/%s %s', app.name, name, to)
+    return refusal('The folder may still have this name. Complete the change: stellwerk volumes rename %s/%s %s', app.name, name, to)
   end
 
   for _, each in ipairs(func.keys(app.renamed or {})) do

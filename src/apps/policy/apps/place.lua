@@ -50,7 +50,7 @@ function place.obstacle(app, program, host)
     if renamed and app.volumes[renamed] then return ('the volume "%s" is now called "%s": deploy with that name'):format(volume, renamed) end
   end
   local lost = place.lost_volume(app, program)
-  if lost then return ('the volume "%s" is lost: restore it, or see stellwerk move --help'):format(lost) end
+  if lost then return ('the volume "%s" is lost: restore it, or see stellwerk volumes move --help'):format(lost) end
   local found = { host.facts.problem }
   if host.stopped or host.drained and not place.home(app, program) then
     found[#found + 1] = host.drained == '' and 'drained' or 'drained: ' .. host.drained

@@ -86,7 +86,7 @@ local function relocation_problem(app, name, host, snapshots)
       end
     end
     local obstacle = promote.obstacle(app, group, host)
-    local fix = obstacle and host.drained and obstacle:find 'drained' and (' First run: stellwerk undrain %s'):format(host.name) or ''
+    local fix = obstacle and host.drained and obstacle:find 'drained' and (' First run: stellwerk hosts undrain %s'):format(host.name) or ''
     if obstacle then return ('%s cannot take it: %s.%s'):format(host.name, obstacle, fix) end
   end
   return nil

@@ -110,15 +110,15 @@ function saving.snapshots_of(round, app, number, spec)
   for name in pairs(volumes.users(spec)) do
     local snapshot, host = left and left.snapshots[name], round:host(app.volumes[name] or '')
     if app.volumes[name] and not snapshot then
-      return nil, ('No snapshot of the volume "%s" was taken when r%d was replaced. See stellwerk volume list.'):format(name, number)
+      return nil, ('No snapshot of the volume "%s" was taken when r%d was replaced. See stellwerk volumes list.'):format(name, number)
     elseif app.volumes[name] and snapshot and not stored.has_snapshot(host, app, name, snapshot) then
       ---@type Host?
       local other = func.filter(round.host_list, function(each) return stored.has_snapshot(each, app, name, snapshot) end)[1]
       if other then
-        return nil, ('The snapshot %s of the volume "%s" is on %s, and the volume is on %s. First run: stellwerk move %s/%s %s')
+        return nil, ('The snapshot %s of the volume "%s" is on %s, and the volume is on %s. First run: stellwerk volumes move %s/%s %s')
           :format(snapshot, name, other.name, host.name, app.name, volumes.users(spec)[name], other.name)
       end
-      return nil, ('%s does not report the snapshot %s of the volume "%s". See stellwerk volume list.'):format(host.name, snapshot, name)
+      return nil, ('%s does not report the snapshot %s of the volume "%s". See stellwerk volumes list.'):format(host.name, snapshot, name)
     end
     local refusal = app.volumes[name] and snapshot and damage.refusal(host, app, name, snapshot)
     if refusal then return nil, refusal end

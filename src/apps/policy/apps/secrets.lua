@@ -64,7 +64,7 @@ function secrets.refusal(app_name, spec)
   for name, program in pairs(programs_of(spec)) do
     for path, file in pairs(program.secretFiles or {}) do
       if not (file.sealed or spec.secrets[file.secret]) then
-        return ('%s needs the secret %s for the file %s, but it is not set. To set it: stellwerk secret %s %s')
+        return ('%s needs the secret %s for the file %s, but it is not set. To set it: stellwerk secrets set %s %s')
           :format(name, file.secret, path, app_name, file.secret)
       end
     end

@@ -43,7 +43,7 @@ local function expiry_problem(round, app, wish)
   if wish == 'never' then return nil end
   if math.type(wish) ~= 'integer' or wish < least_ms or wish > most_ms then return 'A stage can expire after 1 s to 365 days.' end
   if app.expiry or app.removed and not next(app.volumes) and not has_folder(round, app) then return nil end
-  return ('%s was deployed without --expires, so it and its data stay. To replace it with a stage that expires, first run: stellwerk remove %s --volumes')
+  return ('%s was deployed without --expires, so it and its data stay. To replace it with a stage that expires, first run: stellwerk apps remove %s --volumes')
     :format(app.name, app.name)
 end
 

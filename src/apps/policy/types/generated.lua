@@ -119,7 +119,7 @@
 ---@field renamed? table<string, string>
 --- By the name of a removed volume: the last release from before that. These releases do not get a new volume.
 ---@field dropped? table<string, number>
---- By the name of a removed volume: the one that `volume remove --undo` brings back.
+--- By the name of a removed volume: the one that `volumes remove --undo` brings back.
 ---@field removals? table<string, Removal>
 --- `sourceVolumes` of its last release, for the volumes that exist. It stays when the app is removed.
 ---@field source_volumes? table<string, string>

@@ -65,7 +65,7 @@ export function promoted(promotion: Promotion, { app, stage, old, secrets: store
   const lacks = new Set(
     required
       .filter((name) => !names.includes(name))
-      .map((name) => `the secret ${name} is not set. Set it:  stellwerk secret ${app} ${name}`),
+      .map((name) => `the secret ${name} is not set. Set it:  stellwerk secrets set ${app} ${name}`),
   );
   const oldPrograms = Object.values({ ...old?.processes, ...old?.jobs });
 
@@ -73,7 +73,7 @@ export function promoted(promotion: Promotion, { app, stage, old, secrets: store
   function own(title: string, value: string | undefined, secret?: string): string | undefined {
     if (value !== undefined) kept.add(title);
     else if (secret === undefined || !names.includes(secret)) {
-      const other = secret === undefined ? '' : `, or run:  stellwerk secret ${app} ${secret}`;
+      const other = secret === undefined ? '' : `, or run:  stellwerk secrets set ${app} ${secret}`;
       lacks.add(`${app} has no value for ${title}. Deploy it once with its env file${other}`);
     }
     return value;

@@ -72,8 +72,8 @@ export function django(files: Files, uses: (name: string) => boolean, hasPostgre
       ...((hasSqlite || hasUploads) && { volumes: { '/data': 'data' } }),
       notes: [
         `The image overrides ${module} with DEBUG = False and other settings for production.`,
-        hasWeakKey && 'SECRET_KEY is in the source code. Replace it with "stellwerk secret SECRET_KEY".',
-        keyName !== undefined && `Give Django a key: "openssl rand -hex 32 | stellwerk secret ${keyName}".`,
+        hasWeakKey && 'SECRET_KEY is in the source code. Replace it with "stellwerk secrets set SECRET_KEY".',
+        keyName !== undefined && `Give Django a key: "openssl rand -hex 32 | stellwerk secrets set ${keyName}".`,
         hasSqlite && 'The SQLite database is kept in the volume data. It starts empty.',
         hasUploads && 'Uploads are kept in the volume data. Without DEBUG, the app needs its own view to serve them.',
         ...storageNotes({ sqlite: false, uploads: false, postgres: hasPostgresDriver && !postgres }),

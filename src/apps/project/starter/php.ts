@@ -245,9 +245,9 @@ function laravel(files: Files, procfile: Procfile): Laravel {
       secrets: ['APP_KEY'],
       volumes: { '/app/storage/app': 'storage' },
       notes: [
-        'Laravel needs a key: "echo base64:$(openssl rand -base64 32) | stellwerk secret APP_KEY".',
+        'Laravel needs a key: "echo base64:$(openssl rand -base64 32) | stellwerk secrets set APP_KEY".',
         `The volume storage keeps uploads${hasSqlite ? ' and the SQLite database' : ''}. It starts empty.`,
-        !hasSqlite && 'Set DB_HOST, DB_DATABASE, DB_USERNAME and DB_PASSWORD with "stellwerk secret".',
+        !hasSqlite && 'Set DB_HOST, DB_DATABASE, DB_USERNAME and DB_PASSWORD with "stellwerk secrets set".',
         queueNote(files, procfile),
         // Not a derived key: version 0.3.0 lacks the variable, and the first address may not be the public one.
         !/\bAPP_URL\b/.test(codeOf(files, manifestFile)) &&

@@ -137,8 +137,8 @@ function rails(files: Files, uses: Uses, procfile: Procfile): Rails {
       ...(kept !== '' && { volumes: { '/app/storage': 'storage' } }),
       notes: [
         key
-          ? `Rails needs its key: "stellwerk secret RAILS_MASTER_KEY < ${key}".`
-          : 'Rails needs a key: "openssl rand -hex 64 | stellwerk secret SECRET_KEY_BASE".',
+          ? `Rails needs its key: "stellwerk secrets set RAILS_MASTER_KEY < ${key}".`
+          : 'Rails needs a key: "openssl rand -hex 64 | stellwerk secrets set SECRET_KEY_BASE".',
         needsWorker &&
           !codeOf(files, 'config/puma.rb').includes('solid_queue') &&
           'No process runs the jobs of Solid Queue. Add "plugin :solid_queue" to config/puma.rb.',

@@ -18,7 +18,7 @@ export interface StateSources {
   readonly sync: () => SyncView;
   /** Calls `use` while this host has the image, or without it if the image does not arrive. */
   readonly withImage: <T>(path: string, use: () => Promise<T>) => Promise<T>;
-  /** Folders with configuration and state. `stellwerk backup` finds them by itself only in their usual places. */
+  /** Folders with configuration and state. `stellwerk hosts backup` finds them by itself only in their usual places. */
   readonly folders: () => readonly string[];
   /** The addresses of all agents, by host name. */
   readonly agents: () => Readonly<Record<string, string>>;

@@ -38,8 +38,8 @@ export function freeingCommands({ volume, kept }: Pick<VolumeUsage, 'volume' | '
   const isPurged = kept.filter(({ isRemoved }) => isRemoved).length > 1;
   const single = kept.filter(({ isRemoved }) => !(isRemoved && isPurged));
   return [
-    ...(isPurged ? [stellwerk('volume', 'remove', volume, '--purge')] : []),
-    ...single.map(({ id }) => stellwerk('volume', 'remove', volume, '--snapshot', id)),
+    ...(isPurged ? [stellwerk('volumes', 'remove', volume, '--purge')] : []),
+    ...single.map(({ id }) => stellwerk('volumes', 'remove', volume, '--snapshot', id)),
   ];
 }
 

@@ -1,4 +1,4 @@
-// Joins the answers of three routes for `stellwerk volume list` and the page of an app, and has the words of both.
+// Joins the answers of three routes for `stellwerk volumes list` and the page of an app, and has the words of both.
 import type { AppView, StorageView } from '../../model/api.ts';
 import type { BackupsView, TaskView } from '../backup/api.ts';
 import type { SnapshotMark } from '../pool/api.ts';
@@ -48,7 +48,7 @@ export function volumeNotes(volume: VolumeSummary, timeOf: (atMs: number) => str
   const isPlain = obstacle !== null && state !== 'lost';
   return [
     state === 'removed' &&
-      `It is deleted on ${timeOf(removedAtMs + keptMs)}. To get it back: stellwerk volume remove ${app}/${name} --undo`,
+      `It is deleted on ${timeOf(removedAtMs + keptMs)}. To get it back: stellwerk volumes remove ${app}/${name} --undo`,
     isPlain ? `It gets no snapshots and no copies on ${host}: ${obstacle}.` : storage?.hint,
     problem && `${host}: ${problem}`,
     ...(storage?.copies ?? []).map((copy) => copy.problem && `The copy on ${copy.host} has failed: ${copy.problem}`),

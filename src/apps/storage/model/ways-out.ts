@@ -149,7 +149,7 @@ function titlesOf({ app }: Situation, names: readonly string[]): readonly string
 /** `--empty` alone would give up the copies too. */
 function withUncopied(way: Way, { app, group, volume, subject }: Situation): Way {
   const emptied = group.filter((name) => name !== volume && identityOf(app, name)?.copies?.[way.host] === undefined);
-  const command = stellwerk('move', subject, way.host, '--use-copy', '--empty');
+  const command = stellwerk('volumes', 'move', subject, way.host, '--use-copy', '--empty');
   return emptied.length === 0 ? way : { ...way, emptied, command };
 }
 
@@ -157,8 +157,14 @@ function original({ isAway, home: host, hosts, identity, subject }: Situation): 
   const isRemoved = hosts !== undefined && !Object.hasOwn(hosts, host);
   const { lost, rival = 'HOST', obstacle } = identity;
   if (isAway)
-    return { kind: 'host', host, upToMs: null, command: isRemoved ? stellwerk('forget', '--undo', host) : null };
-  if (lost === 'newer') return { kind: 'rival', host: rival, upToMs: null, command: stellwerk('move', subject, rival) };
+    return {
+      kind: 'host',
+      host,
+      upToMs: null,
+      command: isRemoved ? stellwerk('hosts', 'remove', '--undo', host) : null,
+    };
+  if (lost === 'newer')
+    return { kind: 'rival', host: rival, upToMs: null, command: stellwerk('volumes', 'move', subject, rival) };
   if (isUnmounted(obstacle)) return { kind: 'pool', host, upToMs: null, command: stellwerk('pool', 'mount') };
   return { kind: 'disk', host, upToMs: null, command: null };
 }
@@ -186,10 +192,10 @@ function soundCopies(situation: Situation): readonly Way[] {
     const there = snapshotsOf(situation)?.filter(({ hosts }) => hosts.includes(host));
     const upToMs = copiedUpTo(situation, host) ?? there?.at(-1)?.atMs ?? null;
     if (state !== 'new') {
-      const command = stellwerk('move', subject, ...(sound.length > 1 ? [host] : []));
+      const command = stellwerk('volumes', 'move', subject, ...(sound.length > 1 ? [host] : []));
       return [{ kind: state === 'current' ? 'copy' : 'older-copy', host, upToMs, command }];
     }
-    const command = stellwerk('move', subject, host, '--use-copy');
+    const command = stellwerk('volumes', 'move', subject, host, '--use-copy');
     return there?.length === 0 ? [] : [{ kind: 'outdated-copy', host, upToMs, command, isUncertain: true }];
   });
   return ways.toSorted(
@@ -207,7 +213,7 @@ function folders(situation: Situation): readonly Way[] {
   const isReplaced = !isAway && (lost === 'copy' || lost === 'outdated' || lost === 'other');
   return [...(isReplaced ? [home] : []), ...elsewhere].map((host) => {
     const options = host === home && lost === 'copy' ? [] : ['--use-copy'];
-    return { kind: 'folder', host, upToMs: null, command: stellwerk('move', subject, host, ...options) };
+    return { kind: 'folder', host, upToMs: null, command: stellwerk('volumes', 'move', subject, host, ...options) };
   });
 }
 
@@ -215,7 +221,12 @@ function damagedCopies(situation: Situation): readonly Way[] {
   return Object.entries(situation.identity.damaged_copies ?? {})
     .filter(([host]) => isAlive(situation, host))
     .map(([host, upToMs]): Way => {
-      return { kind: 'damaged-copy', host, upToMs, command: stellwerk('move', situation.subject, host, '--use-copy') };
+      return {
+        kind: 'damaged-copy',
+        host,
+        upToMs,
+        command: stellwerk('volumes', 'move', situation.subject, host, '--use-copy'),
+      };
     })
     .sort(byTime);
 }
@@ -223,7 +234,7 @@ function damagedCopies(situation: Situation): readonly Way[] {
 /** The newest sound snapshot that is not part of one of `copies`. */
 function snapshots(situation: Situation, copies: readonly Way[]): readonly Way[] {
   const restore = (at: string): AdvisedCommand =>
-    stellwerk('volume', 'restore', ...titlesOf(situation, situation.group), '--at', at);
+    stellwerk('volumes', 'restore', ...titlesOf(situation, situation.group), '--at', at);
   const known = snapshotsOf(situation);
   if (known === undefined)
     return [{ kind: 'snapshot', host: situation.target, upToMs: null, command: restore('now'), isUncertain: true }];
@@ -239,7 +250,7 @@ function snapshots(situation: Situation, copies: readonly Way[]): readonly Way[]
 }
 
 function backups(situation: Situation): readonly Way[] {
-  const move = stellwerk('move', situation.subject, 'HOST');
+  const move = stellwerk('volumes', 'move', situation.subject, 'HOST');
   const inFile: Way = { kind: 'backup-file', host: 'HOST', upToMs: null, command: move, isUncertain: true };
   return [
     ...(situation.backups?.repository === null ? [] : inRepository(situation)),
@@ -268,11 +279,15 @@ function inRepository(situation: Situation): readonly Way[] {
     return [{ kind: 'backup', host, upToMs: null, command: stellwerk('backups', 'list', app.name), isUncertain: true }];
   // The empty volumes may get a backup before the restore.
   const command = restore('--at', new Date(Math.max(...times)).toISOString().replace(/\.\d+/, ''));
-  return [{ kind: 'backup', host, upToMs, command, emptied, first: stellwerk('move', subject, host, '--empty') }];
+  return [
+    { kind: 'backup', host, upToMs, command, emptied, first: stellwerk('volumes', 'move', subject, host, '--empty') },
+  ];
 }
 
 /** The data of a pool that is not mounted is usually intact, and a replaced folder still has some. */
 function empty({ isAway, identity, subject, target: host }: Situation): readonly Way[] {
   const isGone = isAway || (identity.lost === 'missing' && !isUnmounted(identity.obstacle));
-  return isGone ? [{ kind: 'empty', host, upToMs: null, command: stellwerk('move', subject, host, '--empty') }] : [];
+  return isGone
+    ? [{ kind: 'empty', host, upToMs: null, command: stellwerk('volumes', 'move', subject, host, '--empty') }]
+    : [];
 }

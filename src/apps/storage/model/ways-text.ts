@@ -21,7 +21,7 @@ function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isUn
   const run =
     obstacle === undefined
       ? commands
-      : advice`first correct why ${host} cannot take it (${obstacle === 'drained' ? advice`drained: ${stellwerk('undrain', host)}` : obstacle}), and then run: ${commands}`;
+      : advice`first correct why ${host} cannot take it (${obstacle === 'drained' ? advice`drained: ${stellwerk('hosts', 'undrain', host)}` : obstacle}), and then run: ${commands}`;
   const time = upToMs === null ? '' : ` (data up to ${utcText(upToMs)})`;
   const loss = emptied === undefined ? '' : `, with "${emptied.join('", "')}" empty`;
   const source = `${time}${isUncertain ? ', if there is one' : ''}${loss}`;

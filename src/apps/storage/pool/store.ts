@@ -24,7 +24,7 @@ export interface Notes {
   readonly last?: { readonly id: string; readonly uuid: string; readonly transaction: number } | undefined;
 }
 
-/** Excludes old copies, and what `stellwerk restore` has kept. */
+/** Excludes old copies, and what `stellwerk hosts restore` has kept. */
 export function isVolumeName(volume: string): boolean {
   const [, app = ''] = /^([^/]+)\/\w[\w-]{0,199}$/.exec(volume) ?? [];
   return appNamePattern.test(app);

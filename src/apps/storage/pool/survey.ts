@@ -105,7 +105,7 @@ export function surveyor(
     const pool = withHealth(poolState(host.root));
     const isFull =
       pool.kind !== 'none' && pool.problem === undefined && isLow(host.root) && pool.growthBytes < growthUnit;
-    const problem = `${host.root} has only ${formatBytes(pool.freeBytes)} free, so no timed snapshots are taken; run "stellwerk disk" to see what can be freed`;
+    const problem = `${host.root} has only ${formatBytes(pool.freeBytes)} free, so no timed snapshots are taken; run "stellwerk hosts disk" to see what can be freed`;
     const deletions = earlyDeletions(host);
     return {
       ...(isFull && { shortage: relief.usage ?? [] }),

@@ -28,7 +28,8 @@ export function backupsCommand(): Command {
   const command = new Command('stellwerk backups').description(
     'Back up the volumes and the state of the cluster to a restic repository, and restore them',
   );
-  const add = (name: string, description: string): Command => command.command(name).description(description);
+  const add = (name: string, description: string): Command =>
+    command.command(name, { isDefault: name === 'list' }).description(description);
 
   const setup = add('setup', 'Create or open a repository, check it on all hosts, and start the backups');
   withPolicy(withAccess(setup.argument('<repository>', repositoryText)));
@@ -85,7 +86,7 @@ export function backupsCommand(): Command {
       'of this stage with an expiry, such as shop_pr-12, keep only the backups of --keep-within; can be repeated',
       (name: string, all: readonly string[] = []) => [...all, name],
     )
-    .option('--dry-run', 'print the expired backups, and delete nothing', false)
+    .option('--dry-run, --plan', 'print the expired backups, and delete nothing', false)
     .action((repository: string, options: ExpireOptions) =>
       attempt('backups expire', async () => (await import('./direct.ts')).expire(repository, options)),
     );
@@ -192,7 +193,7 @@ function withAccess(command: Command): Command {
     .option('--ask-password', 'read the password from the terminal or from standard input', false)
     .option('--ssh-key <file>', 'for SFTP: a private key without a passphrase')
     .option('--known-hosts <file>', 'for SFTP: the key of the server (default: accept the first one)')
-    .option('--cacert <file>', 'root certificates for an S3 or REST server with a private authority');
+    .option('--cacert, --ca-file <file>', 'root certificates for an S3 or REST server with a private authority');
 }
 
 function withPolicy(command: Command): Command {

@@ -10,7 +10,7 @@ export interface AccessOptions {
   readonly askPassword: boolean;
   readonly sshKey?: string;
   readonly knownHosts?: string;
-  readonly cacert?: string;
+  readonly caFile?: string;
 }
 
 export function askPassword(repeat: boolean): Promise<string> {
@@ -35,7 +35,7 @@ export async function readAccess(
     textOf(options.passwordFile)?.split(/\r?\n/, 1)[0] ??
     (options.askPassword ? await askPassword(true) : env.RESTIC_PASSWORD || (await otherwise()));
   const files = {
-    roots: textOf(options.cacert),
+    roots: textOf(options.caFile),
     sshKey: textOf(options.sshKey),
     knownHosts: textOf(options.knownHosts),
   };

@@ -17,7 +17,7 @@ import { backupLines } from './show.ts';
 export interface ExpireOptions extends AccessOptions, PolicyOptions {
   readonly keepWithin?: number;
   readonly dropStage?: readonly string[];
-  readonly dryRun: boolean;
+  readonly plan: boolean;
 }
 
 /** The clocks of the hosts and of this machine may differ by this much. */
@@ -49,13 +49,13 @@ export function expire(repository: string, options: ExpireOptions): Promise<numb
       { ...policy, droppedStages: options.dropStage ?? [] },
       nowMs,
     );
-    if (!options.dryRun) {
+    if (!options.plan) {
       // This removes only stale locks, such as that of a host that was lost during a backup.
       await restic.run(['unlock']);
       await forget(restic, snapshotsToForget(catalog, expired, { cluster: null, nowMs }));
       await restic.run(['prune']);
     }
-    const verb = options.dryRun ? 'Would delete' : 'Deleted';
+    const verb = options.plan ? 'Would delete' : 'Deleted';
     say(...backupLines(expired.map(viewOf), true), `${verb} ${expired.length} of ${catalog.backups.length} backups.`);
     const deleted = new Set(expired);
     const kept = catalog.backups.filter((each) => !deleted.has(each));

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
-import { expiresOption } from '../../cluster/access/allow.ts';
+import { expiresOption } from '../../cluster/access/users-command.ts';
 import { withRemoteOptions } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { exitStatus } from '../commands.ts';

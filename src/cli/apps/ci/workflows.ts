@@ -47,12 +47,12 @@ function scripts({ app, target, host, hostKeys }: Pipeline, sudo: string) {
     ],
     deploy: [`stellwerk deploy ${app} --to ${to}`],
     preview: [
-      `[ -z "$PREVIEW_SECRETS" ] || printf '%s\\n' "$PREVIEW_SECRETS" | stellwerk secret ${app} --stage "$STAGE" --from - --to ${to}`,
+      `[ -z "$PREVIEW_SECRETS" ] || printf '%s\\n' "$PREVIEW_SECRETS" | stellwerk secrets import ${app} --stage "$STAGE" --to ${to}`,
       `stellwerk deploy ${app} --stage "$STAGE" --expires ${previewLifetime} --to ${to}`,
     ],
     // The stage may have expired.
     remove: [
-      `if said=$(exec 2>&1; stellwerk remove ${app} --stage "$STAGE" --volumes --to ${to}); then code=0; else code=$?; fi`,
+      `if said=$(exec 2>&1; stellwerk apps remove ${app} --stage "$STAGE" --volumes --to ${to}); then code=0; else code=$?; fi`,
       'echo "$said"',
       `case $said in *'There is no app'*) ;; *) [ $code = 0 ] ;; esac`,
     ],

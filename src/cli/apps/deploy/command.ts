@@ -1,29 +1,19 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { expiryRangeMs, production } from '../../../apps/model/stages.ts';
-import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
+import { withNotes } from '../../../base/command-notes.ts';
 import { parseHumanDuration } from '../../../config/duration.ts';
-import { withRemoteOptions } from '../../remote/options.ts';
-import { stageName, withStage } from '../stage-option.ts';
+import { nameOf } from '../../program/noun.ts';
+import { releaseNumber } from '../arguments.ts';
+import { stageName } from '../stage-option.ts';
 import type { DeployOptions } from './deploy.ts';
 import type { PromoteOptions } from './promote.ts';
-import type { SecretOptions } from './secret.ts';
-
-const sharedNotes: CommandNotes = {
-  exitStatus: [
-    ['0', 'the release serves; with --no-wait, the cluster has accepted it'],
-    ['1', 'refused, rolled back, or replaced by a later release'],
-    ['2', 'wrong options, or a mistake in stellwerk.yaml or a Compose file'],
-    ['3', 'no agent answered, or there is no leader'],
-    ['4', 'done in part: some instances have no host, or the update makes no progress'],
-  ],
-  environment: [['STELLWERK_SYNC_KEY', 'text of the private key that signs the release, if -i is not given']],
-};
+import { releaseNotes, withRelease } from './release-options.ts';
 
 export function deployCommand(): Command {
   const command = new Command('stellwerk deploy')
     .description('Build the project in this folder, send it to the cluster, and wait until it serves')
     .argument('[app]', 'name of the app (default: name in stellwerk.yaml, or that of the folder)')
-    .option('--plan', 'print all settings with their origin, and the placement; send nothing', false)
+    .option('--dry-run, --plan', 'print all settings with their origin, and the placement; send nothing', false)
     .addOption(
       new Option('--release <rN>', 'deploy a release that the cluster has kept')
         .argParser(releaseNumber)
@@ -62,7 +52,7 @@ export function deployCommand(): Command {
       (await import('./deploy.ts')).deploy(app, options),
     );
   return withNotes(withRelease(command), {
-    ...sharedNotes,
+    ...releaseNotes,
     text: [
       'The program comes from the first of: "image" or "build" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, index.html of a static site, a Compose file, a Dockerfile, source code for which "stellwerk init" can write one.',
       'A release that does not start or causes errors is rolled back. Once the cluster has accepted a release, interrupting this command does not stop the update.',
@@ -82,52 +72,27 @@ export function deployCommand(): Command {
   });
 }
 
-export function secretCommand(): Command {
-  const command = new Command('stellwerk secret')
-    .description('Set secrets of an app from standard input, or list its secrets')
-    .argument('[app]', 'name of the app; optional in its project folder')
-    .argument('[name]', 'name of the environment variable, such as API_KEY')
-    .option('--remove', 'remove the secret', false)
-    .option('--from <file>', 'set all NAME=VALUE lines of this file; - waits for standard input')
-    .action(async (app: string | undefined, name: string | undefined, options: SecretOptions) =>
-      (await import('./secret.ts')).secret(app, name, options),
-    );
-  return withNotes(withRelease(withStage(command)), {
-    ...sharedNotes,
-    text: [
-      'The value is encrypted on this machine. One final line break is removed. If the app runs, the change is deployed as a new release of the same images; if that fails, the old value stays.',
-      'Without a name, standard input has NAME=VALUE lines as in a .env file, and all values go into one release. Without input, the secrets are listed.',
-      'Exit code 4 also means that the change is stored, but a majority has not confirmed it or the result of its release is unknown.',
-    ],
-    examples: [
-      ['stellwerk secret shop API_KEY', 'Ask for the value without showing it.'],
-      ['openssl rand -hex 32 | stellwerk secret SECRET_KEY', 'Set a random value for the app in this folder.'],
-      ['stellwerk secret < .env', 'Set all values of the file in one release.'],
-    ],
-  });
-}
-
 export function promoteCommand(): Command {
-  const command = new Command('stellwerk promote')
+  const command = new Command('promote')
     .description('Deploy exactly the images of one stage to another or to production, without building')
     .argument('<stage>', 'the stage that has the images', stageName)
     .argument('[target]', 'the stage that gets them', stageName, production)
     .option('--app <app>', 'name of the app (default: that of the project folder)')
     .option('--release <rN>', 'an earlier release of the stage instead of the one that serves', releaseNumber)
-    .option('--plan', 'print the addresses and the placement; send nothing', false)
+    .option('--dry-run, --plan', 'print the addresses and the placement; send nothing', false)
     .addOption(expiresOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
-    .action(async (from: string, to: string, options: PromoteOptions) =>
-      (await import('./promote.ts')).promote(from, to, options),
+    .action(async (from: string, to: string, options: PromoteOptions, self: Command) =>
+      (await import('./promote.ts')).promote(nameOf(self), from, to, options),
     );
   return withNotes(withRelease(command), {
-    ...sharedNotes,
+    ...releaseNotes,
     text: [
       'The target keeps its secrets and volumes. It gets the settings that stellwerk.yaml had for it when the stage was built. The update runs "prepare" and is watched like any other.',
     ],
     examples: [
-      ['stellwerk promote staging', 'Deploy to production what runs in the stage staging.'],
-      ['stellwerk promote pr-12 staging --app shop', 'Deploy a preview to staging, from any folder.'],
+      ['stellwerk releases promote staging', 'Deploy to production what runs in the stage staging.'],
+      ['stellwerk releases promote pr-12 staging --app shop', 'Deploy a preview to staging, from any folder.'],
     ],
   });
 }
@@ -142,20 +107,6 @@ function expiresOption(): Option {
       return Math.round(parsed.ms);
     throw new InvalidArgumentError('Expected a duration from 1s to 365d, such as 12h or 3d, or never.');
   });
-}
-
-function withRelease(command: Command): Command {
-  return withRemoteOptions(command)
-    .option(
-      '-i, --identity <file>',
-      'private SSH key that signs the release (default: STELLWERK_SYNC_KEY, the key of the ssh login, ~/.ssh/id_ed25519, the ssh-agent)',
-    )
-    .option('--no-wait', 'end as soon as the cluster has accepted the release');
-}
-
-function releaseNumber(text: string): number {
-  if (!/^r?[1-9]\d{0,8}$/.test(text)) throw new InvalidArgumentError('Expected a release such as r7.');
-  return Number(text.replace('r', ''));
 }
 
 function collect(value: string, earlier: readonly string[] = []): readonly string[] {

@@ -34,7 +34,7 @@ export async function missingData(session: Session, source: string, release: Rel
   const kept = names.filter((name) => own.volumes.some((each) => each.name === name && each.host !== null));
   if (kept.length > 0)
     report.note(
-      `${app} keeps the data that it has in: ${kept.join(', ')}. For new data from ${source}, first run:  stellwerk remove ${app} --volumes`,
+      `${app} keeps the data that it has in: ${kept.join(', ')}. For new data from ${source}, first run:  stellwerk apps remove ${app} --volumes`,
     );
   const offered = theirs.volumes.filter(({ state }) => ['ready', 'changing', 'lost'].includes(state));
   const found = offered.filter(({ name }) => names.includes(name) && !kept.includes(name));

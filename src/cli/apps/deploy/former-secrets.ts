@@ -27,11 +27,11 @@ export async function warnOfFormerSecrets(
     const stored = secrets[name];
     if (stored === undefined && !unverified.includes(name))
       report.warn(
-        `r${kept.number} has the secret ${name}, which was removed. To take it from the serving release:  stellwerk secret ${app} ${name} --remove`,
+        `r${kept.number} has the secret ${name}, which was removed. To take it from the serving release:  stellwerk secrets remove ${app} ${name}`,
       );
     if (stored !== undefined && isReplaced(sealed, kept.at, stored))
       report.warn(
-        `r${kept.number} has a former value of the secret ${name}. The next deployment from the project gets the present one. To keep this code, set it again:  stellwerk secret ${app} ${name}`,
+        `r${kept.number} has a former value of the secret ${name}. The next deployment from the project gets the present one. To keep this code, set it again:  stellwerk secrets set ${app} ${name}`,
       );
   }
 }

@@ -1,4 +1,4 @@
-// `stellwerk promote`: a release of one app becomes a release of another, with the same images.
+// `stellwerk releases promote`: a release of one app becomes a release of another, with the same images.
 
 import { inflateSync } from 'node:zlib';
 import { keptImagesOf } from '../../../apps/changes/contents.ts';
@@ -41,8 +41,8 @@ export interface PromoteOptions extends ReleaseOptions {
   readonly yes: boolean;
 }
 
-export function promote(from: string, to: string, options: PromoteOptions): Promise<void> {
-  return onRelease('promote', options, async (connect) => {
+export function promote(command: string, from: string, to: string, options: PromoteOptions): Promise<void> {
+  return onRelease(command, options, async (connect) => {
     if (from === to) throw new UsageError(`${from} is both the source and the target`);
     if (from === production)
       throw new UsageError(`a release of production has no settings for stages; run: stellwerk deploy --stage ${to}`);

@@ -20,7 +20,7 @@ export function chooseSecrets(
     'secrets',
     [
       [manifest.keys.secrets, origin],
-      [set, 'stellwerk secret'],
+      [set, 'stellwerk secrets set'],
     ],
     [],
   );
@@ -34,7 +34,7 @@ export function chooseSecrets(
   }
   const missing = [...origins]
     .filter(([name]) => !set.includes(name))
-    .map(([name, place]) => `the secret ${name} (${place}) is not set. Set it:  stellwerk secret ${app} ${name}`);
+    .map(([name, place]) => `the secret ${name} (${place}) is not set. Set it:  stellwerk secrets set ${app} ${name}`);
   if (unverified.length > 0)
     missing.unshift(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
   return {

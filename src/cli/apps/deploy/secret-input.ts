@@ -23,7 +23,7 @@ export async function readValue(name: string): Promise<string> {
   if (!isUtf8(bytes) || bytes.includes(0))
     throw new UsageError('the value is not UTF-8 text; encode it, for example with base64');
   const value = bytes.toString().replace(/^\ufeff|\r?\n$/g, '');
-  if (value === '') throw new UsageError('standard input is empty; to remove a secret, use --remove');
+  if (value === '') throw new UsageError('standard input is empty; to remove a secret, use "stellwerk secrets remove"');
   return value;
 }
 

@@ -3,7 +3,7 @@ import { appNamePattern } from '../../../apps/model/names.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { packRelease } from '../../../apps/project/build.ts';
-import { appIn } from '../../../apps/project/candidates.ts';
+import { type AppIdentity, appIn } from '../../../apps/project/candidates.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { accepted } from '../../../client/agent.ts';
@@ -38,6 +38,46 @@ type Changes = ReadonlyMap<string, string | null>;
 
 const maxNamed = 3;
 
+export type Wish = { readonly app: string | undefined } & (
+  | { readonly verb: 'list' | 'import' }
+  | { readonly verb: 'set' | 'remove'; readonly name: string }
+);
+
+/** What is left of a wish after its input has been read. Only one value is read later, when the cluster has answered. */
+type Task =
+  | { readonly verb: 'list' }
+  | { readonly verb: 'import'; readonly values: ReadonlyMap<string, string> }
+  | { readonly verb: 'set' | 'remove'; readonly name: string };
+
+/** It does not repeat the words, because they may be NAME=VALUE or the value. */
+const wrongWords =
+  'expected [APP] NAME, such as "shop API_KEY"; the value is read from the terminal or from standard input, which keeps it out of the history of the shell';
+const noApp = 'name the app, or run this command in its project folder';
+
+export function secrets(command: string, wish: Wish, options: SecretOptions): Promise<void> {
+  return onRelease(command, options, async (connect) => {
+    // A broken manifest does not block a command that names its app.
+    const project = await appIn(process.cwd()).catch((error: Error) =>
+      wish.app === undefined ? Promise.reject(error) : null,
+    );
+    if (('name' in wish && !variablePattern.test(wish.name)) || !appNamePattern.test(wish.app ?? 'app'))
+      throw new UsageError('name' in wish ? wrongWords : 'expected the name of an app');
+    const given = wish.app ?? project?.name;
+    if (given === undefined) throw new UsageError(noApp);
+    if (wish.verb === 'import' && options.from === '-' && process.stdin.isTTY)
+      throw new UsageError('name a file with --from, or pass NAME=VALUE lines to standard input');
+    const values = wish.verb === 'import' ? await readAssignments(options.from, '') : null;
+    const task: Task = 'name' in wish ? wish : values === null ? { verb: 'list' } : { verb: 'import', values };
+    const session = await connect(inStage(given, options.stage));
+    const known = await secretsOf(session);
+    // Secrets can precede the first release, so a mistyped name is no error.
+    if (wish.app !== undefined && task.verb !== 'remove' && !(await isKnown(session, known, project)))
+      session.report.warn(`There is no app ${session.app} yet.`);
+    return perform(session, known, task, project);
+  });
+}
+
+/** The former form, which tells the app from the secret and the verb from its input. */
 export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
   return onRelease('secret', options, async (connect) => {
     const project = await appIn(process.cwd());
@@ -45,46 +85,61 @@ export function secret(first: string | undefined, second: string | undefined, op
     const isVariable = options.remove || (stageOf(first ?? '') !== null && variablePattern.test(first ?? ''));
     const namesApp = second !== undefined || (appNamePattern.test(first ?? '') && !(isVariable && project !== null));
     const [given, name] = namesApp ? [first, second] : [project?.name, first];
-    // The word is not repeated, because it may be NAME=VALUE or the value.
     if ((name !== undefined && !variablePattern.test(name)) || (namesApp && !appNamePattern.test(given ?? '')))
-      throw new UsageError('expected [APP] NAME, such as "shop API_KEY"; the value is read from standard input');
-    if (given === undefined) throw new UsageError('name the app, or run this command in its project folder');
+      throw new UsageError(wrongWords);
+    if (given === undefined) throw new UsageError(noApp);
     const app = inStage(given, options.stage);
     if (options.remove && name === undefined) throw new UsageError('--remove needs the name of a secret');
     if (options.from !== undefined && name !== undefined) throw new UsageError('--from takes the names from its file');
     // A single word in lower case may be meant as the name of a secret.
     const hint = namesApp
-      ? `"${given}" was taken as an app. For one secret, run: stellwerk secret ${inStage(project?.name ?? 'APP', options.stage)} ${given}`
-      : `For one secret, run: stellwerk secret ${options.stage === undefined ? '' : `--stage ${options.stage} `}NAME`;
-    const several = name === undefined ? await readAssignments(options.from, hint) : null;
+      ? `"${given}" was taken as an app. For one secret, run: stellwerk secrets set ${inStage(project?.name ?? 'APP', options.stage)} ${given}`
+      : `For one secret, run: stellwerk secrets set ${options.stage === undefined ? '' : `--stage ${options.stage} `}NAME`;
+    const values = name === undefined ? await readAssignments(options.from, hint) : null;
     const session = await connect(app);
     const known = await secretsOf(session);
-    const names = Object.keys(known.secrets);
-
-    let changes: Changes;
-    if (name === undefined) {
-      if (several === null) return list(session, known);
-      const isUnknown = names.length === 0 && (await appView(session.cluster, app)) === null;
-      if (isUnknown && project !== null && project.name !== (stageOf(app)?.app ?? app) && options.from === undefined)
-        throw new UsageError(
-          `nothing was set: there is no app ${app}. ${hint}\nFor NAME=VALUE lines of a new app, add: --from -`,
-        );
-      changes = new Map([...several].map(([each, value]) => [each, seal(session, known, value)]));
-    } else if (options.remove) {
-      // A rollback brings back a secret that is no longer stored.
-      if (!names.includes(name) && !Object.hasOwn((await servingRelease(session))?.secrets ?? {}, name))
-        throw new Error(`${app} has no secret ${name}${suggestion(name, names)}`);
-      changes = new Map([[name, null]]);
-    } else changes = new Map([[name, seal(session, known, await readValue(name))]]);
-
-    const listed = project?.name === app ? project.secrets : null;
-    const amiss = [...changes.keys()].filter((each) => listed?.includes(each) === options.remove).join(', ');
-    if (amiss !== '')
-      session.report.warn(
-        `${options.remove ? `Remove ${amiss} from` : `Add ${amiss} to`} secrets in stellwerk.yaml before the next deployment.`,
+    if (name !== undefined) return perform(session, known, { verb: options.remove ? 'remove' : 'set', name }, project);
+    if (values === null) return perform(session, known, { verb: 'list' }, project);
+    if (project !== null && options.from === undefined && !(await isKnown(session, known, project)))
+      throw new UsageError(
+        `nothing was set: there is no app ${app}. ${hint}\nFor NAME=VALUE lines of a new app, add: --from -`,
       );
-    return change(session, changes, known);
+    return perform(session, known, { verb: 'import', values }, project);
   });
+}
+
+async function isKnown({ app, cluster }: Session, known: SecretsView, project: AppIdentity | null): Promise<boolean> {
+  if (Object.keys(known.secrets).length > 0 || project?.name === (stageOf(app)?.app ?? app)) return true;
+  return (await appView(cluster, app)) !== null;
+}
+
+async function perform(session: Session, known: SecretsView, task: Task, project: AppIdentity | null): Promise<number> {
+  if (task.verb === 'list') return list(session, known);
+  const changes = await changesOf(session, known, task);
+  const isRemoval = task.verb === 'remove';
+  const listed = project?.name === session.app ? project.secrets : null;
+  const amiss = [...changes.keys()].filter((each) => listed?.includes(each) === isRemoval).join(', ');
+  if (amiss !== '')
+    session.report.warn(
+      `${isRemoval ? `Remove ${amiss} from` : `Add ${amiss} to`} secrets in stellwerk.yaml before the next deployment.`,
+    );
+  return change(session, changes, known);
+}
+
+async function changesOf(
+  session: Session,
+  known: SecretsView,
+  task: Exclude<Task, { verb: 'list' }>,
+): Promise<Changes> {
+  if (task.verb === 'import')
+    return new Map([...task.values].map(([name, value]) => [name, seal(session, known, value)]));
+  const { name } = task;
+  if (task.verb === 'set') return new Map([[name, seal(session, known, await readValue(name))]]);
+  const names = Object.keys(known.secrets);
+  // A rollback brings back a secret that is no longer stored.
+  if (!names.includes(name) && !Object.hasOwn((await servingRelease(session))?.secrets ?? {}, name))
+    throw new Error(`${session.app} has no secret ${name}${suggestion(name, names)}`);
+  return new Map([[name, null]]);
 }
 
 function list({ app, report }: Session, { secrets }: SecretsView): number {
@@ -95,7 +150,7 @@ function list({ app, report }: Session, { secrets }: SecretsView): number {
   );
   report.print(
     { kind: 'secrets', app, secrets: all.map(([name, { at, by }]) => ({ name, at, by })) },
-    lines.length > 0 ? lines : [`${app} has no secrets. Set one:  stellwerk secret ${app} NAME`],
+    lines.length > 0 ? lines : [`${app} has no secrets. Set one:  stellwerk secrets set ${app} NAME`],
   );
   return exits.fine;
 }

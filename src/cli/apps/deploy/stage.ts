@@ -43,7 +43,7 @@ export async function checkStage({ app, cluster, options }: Session): Promise<vo
   const view = apps.find(({ name }) => name === app);
   if (typeof options.expires === 'number' && view !== undefined && !view.removing && view.expiresAt === undefined)
     throw new Error(
-      `${app} was deployed without --expires, so it and its data stay. To replace it with a stage that expires, first run: stellwerk remove ${app} --volumes`,
+      `${app} was deployed without --expires, so it and its data stay. To replace it with a stage that expires, first run: stellwerk apps remove ${app} --volumes`,
     );
 }
 

@@ -155,7 +155,7 @@ function missingInstances({ name, processes }: AppView): readonly string[] {
 }
 
 function remarkOn({ name, paused, certificates }: AppView): string {
-  if (paused !== null) return ` The app is paused; visitors reach it after: stellwerk resume ${name}`;
+  if (paused !== null) return ` The app is paused; visitors reach it after: stellwerk apps resume ${name}`;
   const missing = certificates.find(({ notAfter }) => notAfter === null);
   if (missing === undefined) return '';
   if (missing.problem !== null) return ` ${missing.domain} has no certificate: ${missing.problem}`;

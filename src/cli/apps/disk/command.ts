@@ -3,6 +3,7 @@ import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { exits } from '../../../client/exits.ts';
+import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { exitStatus } from '../commands.ts';
@@ -12,12 +13,12 @@ import { diskLines } from './text.ts';
 const timeoutMs = 130_000;
 
 export function diskCommand(): Command {
-  const command = withRemoteOptions(
-    new Command('stellwerk disk')
+  const command: Command = withRemoteOptions(
+    new Command('disk')
       .description('Show what takes the disks of the hosts, and what can be freed')
       .argument('[host]', 'only this host'),
   ).action((host: string | undefined, options: RemoteOptions) =>
-    onCluster('disk', options, async ({ cluster, print }) => {
+    onCluster(nameOf(command), options, async ({ cluster, print }) => {
       const query = host === undefined ? '' : `?${new URLSearchParams({ host })}`;
       const view = offered(await cluster.get(`${diskPath}${query}`, timeoutMs), 'disk') as DisksView;
       print(view, ...diskLines(view));
@@ -27,6 +28,6 @@ export function diskCommand(): Command {
   return withNotes(command, {
     text: ['It changes nothing. The hosts measure when they are asked, which takes a while with many files.'],
     exitStatus: exitStatus('success', 'some hosts are not listed'),
-    examples: [['stellwerk disk web1', 'Find out why web1 has no room.']],
+    examples: [['stellwerk hosts disk web1', 'Find out why web1 has no room.']],
   });
 }

@@ -1,18 +1,19 @@
 import { Command } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
+import { nameOf } from '../../program/noun.ts';
 import { portNumber } from '../../remote/local-port.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { withStage } from '../stage-option.ts';
 
 export function forwardCommand(): Command {
-  const command = withRemoteOptions(
-    withStage(new Command('stellwerk forward'))
+  const command: Command = withRemoteOptions(
+    withStage(new Command('forward'))
       .description('Open a port on 127.0.0.1 that leads to a process of an app, until Ctrl-C')
       .argument('<name>', 'APP/PROCESS; in a project folder also PROCESS')
       .argument('[port]', 'the local port; 0 for any (default: that of the process if it is free)', portNumber),
   ).action((name: string, port: number | undefined, options: RemoteOptions) =>
-    onCluster('forward', options, async (session) => (await import('./forward.ts')).forward(session, name, port)),
+    onCluster(nameOf(command), options, async (session) => (await import('./forward.ts')).forward(session, name, port)),
   );
   return withNotes(command, {
     text: [
@@ -24,6 +25,6 @@ export function forwardCommand(): Command {
       ['2', 'wrong arguments'],
       ['3', 'no agent answered'],
     ],
-    examples: [['stellwerk forward shop/db 15432', 'Then connect with: psql -h 127.0.0.1 -p 15432']],
+    examples: [['stellwerk apps forward shop/db 15432', 'Then connect with: psql -h 127.0.0.1 -p 15432']],
   });
 }

@@ -27,7 +27,7 @@ export async function forward(session: Session, given: string, wanted: number | 
     open.add(socket.once('close', () => open.delete(socket)).on('error', () => {}));
     carry(cluster, path, socket).catch((error: unknown) => {
       reset(socket);
-      if (!isStopping) process.stderr.write(plainText([`stellwerk forward: ${errorText(error)}`]));
+      if (!isStopping) process.stderr.write(plainText([`stellwerk apps forward: ${errorText(error)}`]));
     });
   });
   const port = await (wanted === undefined ? listenPreferring(server, remotePort) : listenLocally(server, wanted));

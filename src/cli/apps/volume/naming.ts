@@ -66,7 +66,7 @@ export async function rename(session: Session, word: string, next: string, optio
       )),
   );
   await untilReady(session, app, to, options.deadline);
-  const undo = `stellwerk volume rename ${app}/${to} ${name}`;
+  const undo = `stellwerk volumes rename ${app}/${to} ${name}`;
   print(
     { app, volume: to, from: name, stopped: stops, undo },
     `${app}/${name} is now called ${app}/${to}.`,
@@ -105,7 +105,7 @@ export async function remove(session: Session, word: string, { yes, deadline }: 
   const left = after?.host ?? after?.snapshots.find((each) => each.removedAtMs === null)?.hosts[0];
   if (refusals !== null && left) failIfAny([`${left} still has ${titleOf(volume)}`]);
   const removedAtMs = Math.max(0, ...(after?.snapshots ?? []).map((each) => each.removedAtMs ?? 0));
-  const undo = removedAtMs === 0 ? null : `stellwerk volume remove ${titleOf(volume)} --undo`;
+  const undo = removedAtMs === 0 ? null : `stellwerk volumes remove ${titleOf(volume)} --undo`;
   print(
     { app, volume: name, removed: true, undo },
     `${titleOf(volume)} is removed.`,
@@ -154,7 +154,7 @@ export async function unremove(session: Session, word: string, { deadline }: Wai
     print(
       { app, volume: name, host },
       `The snapshots of ${titleOf(volume)} are back, but no host has its folder.`,
-      `To continue with the last one:  stellwerk volume restore ${titleOf(volume)} --at now`,
+      `To continue with the last one:  stellwerk volumes restore ${titleOf(volume)} --at now`,
     );
     return exits.partly;
   }
@@ -179,7 +179,7 @@ export async function discard(
   const snapshot = volume.snapshots.find((each) => each.id === id);
   if (snapshot === undefined)
     throw new Error(
-      `${titleOf(volume)} has no snapshot ${id}${unlistedText(view.silent)}; see: stellwerk volume snapshots ${titleOf(volume)}`,
+      `${titleOf(volume)} has no snapshot ${id}${unlistedText(view.silent)}; see: stellwerk volumes snapshots ${titleOf(volume)}`,
     );
   if (volume.state === 'lost') throw new Error(`${titleOf(volume)} is lost, so its snapshots may be all that is left`);
   if (!yes && canAsk())

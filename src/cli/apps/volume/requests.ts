@@ -1,4 +1,4 @@
-// What the subcommands of `stellwerk volume` ask an agent, and how they find the volumes that the user names.
+// What the subcommands of `stellwerk volumes` ask an agent, and how they find the volumes that the user names.
 
 import { randomUUID } from 'node:crypto';
 import { appNamePattern } from '../../../apps/model/names.ts';
@@ -70,7 +70,7 @@ export function volumeNamed({ volumes }: VolumesView, wanted: Pick<VolumeView, '
   if (found !== undefined) return found;
   const names = volumes.map(({ name }) => name);
   throw new Error(
-    `there is no volume ${titleOf(wanted)}${names.length === 0 ? '; see: stellwerk volume list --all' : suggestion(wanted.name, names)}`,
+    `there is no volume ${titleOf(wanted)}${names.length === 0 ? '; see: stellwerk volumes list --all' : suggestion(wanted.name, names)}`,
   );
 }
 
@@ -111,7 +111,7 @@ async function knownVolumes({ cluster }: Session, app: string): Promise<VolumesV
 async function allVolumes(session: Session, app: string): Promise<Selection> {
   const view = await knownVolumes(session, app);
   const volumes = view.volumes.filter(({ state }) => ['ready', 'changing', 'lost'].includes(state));
-  if (volumes.length === 0) throw new Error(`there is no app ${app} with volumes; see: stellwerk volume list --all`);
+  if (volumes.length === 0) throw new Error(`there is no app ${app} with volumes; see: stellwerk volumes list --all`);
   return { app, view, volumes };
 }
 
@@ -129,7 +129,7 @@ export function chosen(
 ): readonly Choice[] {
   const choices = choose(volumes, moment);
   const see = (volume: VolumeView | undefined): string =>
-    `see: stellwerk volume snapshots ${volume && titleOf(volume)}`;
+    `see: stellwerk volumes snapshots ${volume && titleOf(volume)}`;
   const unknown = 'ids' in moment && moment.ids.find((id) => !choices.some((each) => each?.snapshot.id === id));
   if (unknown)
     throw new Error(

@@ -69,7 +69,7 @@ export async function undoCommand(
   };
   const ids = await poll(keepingMs, look, ({ length }) => length === former.length);
   if (former.length === 0 || ids.length < former.length) return null;
-  return `stellwerk volume restore ${former.map(titleOf).join(' ')} --at ${ids.join()}`;
+  return `stellwerk volumes restore ${former.map(titleOf).join(' ')} --at ${ids.join()}`;
 }
 
 /** Returns the exit code when the processes run again. */
@@ -124,7 +124,7 @@ export async function restore(
   const removed = choices.find(({ snapshot }) => snapshot.removedAtMs !== null)?.volume;
   if (removed !== undefined)
     throw new Error(
-      `that snapshot is of a removed volume; first run: stellwerk volume remove ${titleOf(removed)} --undo`,
+      `that snapshot is of a removed volume; first run: stellwerk volumes remove ${titleOf(removed)} --undo`,
     );
   for (const { volume, snapshot, host } of choices) {
     const { id, atMs } = snapshot;

@@ -25,7 +25,7 @@ function landmarkFor({ landmarks }: VolumesView, app: string, to: number | undef
   const others = landmarks.map(({ release }) => `r${release}`).join(', ');
   throw new Error(
     `no snapshots were taken when ${to === undefined ? 'the previous release' : `r${to}`} was replaced` +
-      `${others && `; there are some for ${others}`}. Roll back without --with-data, and see: stellwerk volume list ${app}`,
+      `${others && `; there are some for ${others}`}. Roll back without --with-data, and see: stellwerk volumes list ${app}`,
   );
 }
 

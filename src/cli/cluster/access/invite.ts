@@ -2,6 +2,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { errorOf } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
+import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 
@@ -13,15 +14,15 @@ const longestMs = 15_000;
 const preference = 'this-host';
 
 export function inviteCommand(): Command {
-  const command = withRemoteOptions(
-    new Command('stellwerk invite').description(
+  const command: Command = withRemoteOptions(
+    new Command('invite').description(
       'Print an invitation, with which a new host can join the cluster within an hour (stellwerk setup --join)',
     ),
     { preference },
   )
     .option('--hosts <n>', 'number of hosts that may join with it', hosts, 1)
     .action((options: InviteOptions) =>
-      onCluster('invite', options, (session) => invite(session, options), preference),
+      onCluster(nameOf(command), options, (session) => invite(session, options), preference),
     );
   return withNotes(command, {
     text: [
@@ -33,7 +34,7 @@ export function inviteCommand(): Command {
       ['2', 'wrong options'],
       ['3', 'no agent answered'],
     ],
-    examples: [['stellwerk invite --hosts 2', 'Print an invitation for two hosts.']],
+    examples: [['stellwerk hosts invite --hosts 2', 'Print an invitation for two hosts.']],
   });
 }
 

@@ -32,10 +32,13 @@ import {
 } from './wishes.ts';
 
 export interface AllowOptions extends RemoteOptions, RightsOptions, KeyOptions {
-  readonly remove: boolean;
-  readonly stolen: boolean;
+  /** Unset: a person is added or changed. */
+  readonly expected?: 'new' | 'known';
+  readonly newToken?: boolean;
+  readonly remove?: boolean;
+  readonly stolen?: boolean;
   readonly since?: number;
-  readonly yes: boolean;
+  readonly yes?: boolean;
 }
 
 const longestMs = 15_000;
@@ -56,7 +59,7 @@ export async function list({ cluster, print }: Session): Promise<number> {
     rows[at] ?? '',
     ...keys.map((key) => `  ${fingerprintOf(key)}`),
   ]);
-  const nobody = 'Nobody yet, besides the administrators of the hosts: stellwerk allow NAME';
+  const nobody = 'Nobody yet, besides the administrators of the hosts: stellwerk users add NAME KEY';
   print({ people }, ...(lines.length === 0 ? [nobody] : lines));
   return exits.fine;
 }
@@ -75,15 +78,21 @@ export async function change(
 ): Promise<number> {
   const view = await peopleOf(cluster);
   const former = view.people.find((each) => each.name === name);
-  const { remove, stolen, addKey, removeKey } = options;
+  const { remove, stolen, addKey, removeKey, expected } = options;
+  if (expected === 'new' && former !== undefined)
+    throw new Error(
+      `${name} may already use the cluster. For other rights, keys or a new token, see:  stellwerk users change --help`,
+    );
+  if (former === undefined && (expected === 'known' || addKey !== undefined))
+    throw new Error(
+      `nobody has the name ${name}. To add the person:  stellwerk users add ${name} ${keyFile ?? addKey ?? 'KEY'}`,
+    );
   const rights = wishedRights(former, options, Date.now());
   const keys = remove ? [] : wishedKeys(former ?? {}, keyFile, options);
   const lost = (former?.keys ?? []).filter((key) => !keys.includes(key)).map(fingerprintOf);
   if (view.signs === undefined) refuseOlderAgent(rights, keys, options);
   if (removeKey !== undefined && lost.length === 0 && !stolen)
-    throw new Error(`${name} has no such key. To list the keys:  stellwerk allow`);
-  if (addKey !== undefined && former === undefined)
-    throw new Error(`nobody has the name ${name}. To add the person:  stellwerk allow ${name} ${addKey}`);
+    throw new Error(`${name} has no such key. To list the keys:  stellwerk users list`);
   warnOfSharedKeys(
     view.people,
     name,
@@ -104,13 +113,17 @@ export async function change(
   if (stolen && found !== null) {
     if (found.keys.length === 0 && former === undefined) throw new Error(`nobody has had a key under the name ${name}`);
     if (found.keys.length === 0 && keys.length > 0)
-      throw new Error(`${name} has lost no key. Name the stolen one with --remove-key, or add --remove`);
+      throw new Error(
+        `${name} has lost no key. Name the stolen one:  stellwerk users change ${name} --remove-key KEY --stolen`,
+      );
     tell(...distrustLines(found));
     if (stoppingApps(found).length > 0 && !options.yes && canAsk()) await confirm('Continue?');
   }
 
   const isGone = stolen && former === undefined && keyFile === undefined;
-  const keepsToken = !stolen && (addKey ?? removeKey) !== undefined;
+  // An agent that does not report `signs` needs a token with each change.
+  const staysUnlessNamed = (expected === 'known' && view.signs !== undefined) || (addKey ?? removeKey) !== undefined;
+  const keepsToken = staysUnlessNamed && !stolen && !options.newToken;
   const fresh = remove || keepsToken || isGone ? null : newToken();
   const changesKeys = (keyFile ?? addKey ?? removeKey) !== undefined;
   const body = remove
@@ -124,6 +137,7 @@ export async function change(
 
   if (remove) tell(`${name} may no longer use the cluster.`);
   else if (lost.length > 0) tell(`These keys of ${name} are no longer valid: ${lost.join(', ')}`);
+  if (keepsToken && changesRights(options)) tell(`${name} now has these rights: ${rightsOf(rights)}`);
   if (fresh !== null) {
     print({ name, ...rights, token: fresh.token, untold }, fresh.token);
     tell(
@@ -142,7 +156,7 @@ export async function change(
       tell(`Until they return, ${untold.join(', ')} may still run these releases and accept the key.`);
   }
   if (isSelf && former?.role === 'admin' && (remove || rights.role !== 'admin'))
-    tell('You are no longer an administrator. Root on a host can run stellwerk allow.');
+    tell('You are no longer an administrator. Root on a host can change that with "stellwerk users change".');
   if (fresh === null && options.json)
     print({ name, ...(remove ? { removed: true } : { keys }), untold, releases: signed?.releases ?? [] });
   return exits.fine;

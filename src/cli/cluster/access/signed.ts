@@ -26,7 +26,7 @@ export function remainingLines(name: string, view: SignedView): readonly string[
       ? `These releases have the signature of ${name}, and stay valid:`
       : `These releases have the signature of ${name}. A host that joins or returns refuses them, so deploy their apps again:`,
     ...releaseLines(view),
-    `If the key was stolen, distrust them:  stellwerk allow ${name} --stolen`,
+    `If the key was stolen, distrust them:  stellwerk users distrust ${name}`,
   ];
 }
 
@@ -54,7 +54,7 @@ export function leftoverLines(name: string, { secrets = [], locks = [] }: Signed
       ? []
       : [
           `${name} has set these secrets, and the next deployment gets them. Set them again, or remove them:`,
-          ...secrets.map(({ app, name: secret }) => `  stellwerk secret ${app} ${secret} --remove`),
+          ...secrets.map(({ app, name: secret }) => `  stellwerk secrets remove ${app} ${secret}`),
         ]),
     ...locks.map((app) => `${name} has locked ${app}. To release the lock:  stellwerk apps unlock ${app}`),
   ];

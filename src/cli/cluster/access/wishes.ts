@@ -1,4 +1,4 @@
-// What the options of `stellwerk allow` make of a person.
+// What the options of `stellwerk users` make of a person.
 import type { PersonView, Rights } from '../../../agent/access/people-api.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import type { TokenRole } from '../../../http/access/rights.ts';

@@ -7,6 +7,7 @@ import { offered, requireCapability } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, unconfirmedExit } from '../../../client/exits.ts';
 import { plain } from '../../../terminal/plain.ts';
+import { nameOf, noun } from '../../program/noun.ts';
 import { duration } from '../../remote/duration-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
@@ -28,17 +29,26 @@ const exitStatus = [
 ] as const;
 
 export function alertsCommand(): Command {
+  const command = noun('alerts', 'List the alerts of the cluster, and silence them', [listCommand(), silenceCommand()]);
+  return withNotes(command, {
+    examples: [['stellwerk receivers add URL', 'Send the alerts to a chat, a phone or by mail.']],
+  });
+}
+
+function listCommand(): Command {
   const preference = 'announced-project';
-  const command = new Command('stellwerk alerts')
+  const command: Command = new Command('list')
     .description('List the alerts, silences and receivers of the cluster')
-    .action((options: RemoteOptions) => onCluster('alerts', options, (session) => list(session, options), preference));
+    .action((options: RemoteOptions) =>
+      onCluster(nameOf(command), options, (session) => list(session, options), preference),
+    );
   const json = 'print the answer of GET /v1/alerts, which also has the rules';
   return withNotes(withRemoteOptions(command, { preference, json }), { exitStatus });
 }
 
 export function silenceCommand(): Command {
   const preference = 'this-host';
-  const command: Command = new Command('stellwerk silence')
+  const command: Command = new Command('silence')
     .description('Suppress the notifications of an alert, a host or an app for a limited time')
     .argument('[kind]', 'name of the alert, as "stellwerk alerts" prints it (default: all alerts of --host or --app)')
     .option('--host <host>', 'only the alerts of this host')
@@ -49,15 +59,15 @@ export function silenceCommand(): Command {
     .action((kind: string | undefined, options: SilenceOptions) => {
       if ((kind ?? options.host ?? options.app) === undefined)
         command.error('error: name an alert, a --host or an --app');
-      return onCluster('silence', options, (session) => silence(session, kind, options), preference);
+      return onCluster(nameOf(command), options, (session) => silence(session, kind, options), preference);
     });
   return withNotes(withRemoteOptions(command, { preference }), {
     text: ['A silenced alert stays in the list of problems. If it still fires when the silence ends, it is sent then.'],
     exitStatus: [...exitStatus, ['4', unconfirmedExit]],
     examples: [
-      ['stellwerk silence disk-full --host db1 --for 2d', 'Wait for a larger disk.'],
-      ['stellwerk silence app-slow --app reports --for 8h', 'Accept slow requests during an import.'],
-      ['stellwerk silence --host web2 --reason "kernel update"', 'Send nothing about web2 for an hour.'],
+      ['stellwerk alerts silence disk-full --host db1 --for 2d', 'Wait for a larger disk.'],
+      ['stellwerk alerts silence app-slow --app reports --for 8h', 'Accept slow requests during an import.'],
+      ['stellwerk alerts silence --host web2 --reason "kernel update"', 'Send nothing about web2 for an hour.'],
     ],
   });
 }
@@ -117,6 +127,6 @@ function alertsText({ alerts, silences, receivers, isPartial }: AlertsAnswer): s
   return [
     section('Alerts', firing),
     section('Silences', silences.map(silenceText)),
-    section('Receivers', targets, isPartial ? 'not shown to you' : 'none; add one: stellwerk notify add URL'),
+    section('Receivers', targets, isPartial ? 'not shown to you' : 'none; add one: stellwerk receivers add URL'),
   ].join('\n\n');
 }

@@ -12,6 +12,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError, unconfirmedExit } from '../../../client/exits.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { aligned } from '../../../terminal/table.ts';
+import { nameOf, noun } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 
@@ -34,14 +35,12 @@ const failures = [
   ['3', 'no agent answered'],
 ] as const;
 
-export function notifyCommand(): Command {
-  const command = new Command('stellwerk notify').description(
-    'Send the problems of the cluster to a chat, a phone or by mail',
-  );
-  const subcommand = (name: string, description: string): Command =>
-    withRemoteOptions(command.command(name).description(description));
+function subcommand(name: string, description: string): Command {
+  return withRemoteOptions(new Command(name).description(description));
+}
 
-  const add = subcommand('add', 'Send a test message to a receiver, and store it for the cluster')
+export function receiversCommand(): Command {
+  const add: Command = subcommand('add', 'Send a test message to a receiver, and store it for the cluster')
     .argument('[url]', 'of the receiver (default: standard input, which keeps it out of the history of the shell)')
     .option('--name <name>', 'its name; replaces a receiver of this name (default: its format)')
     .addOption(new Option('--format <format>', 'if the URL does not show it').choices(receiverKinds))
@@ -58,7 +57,7 @@ export function notifyCommand(): Command {
     .option('--ca-file <file>', 'root certificate of a mail server, in PEM format')
     .option('--no-test', 'store it without a test message')
     .action((url: string | undefined, options: AddOptions) =>
-      onCluster('notify add', options, (session) => addReceiver(session, url, options)),
+      onCluster(nameOf(add), options, (session) => addReceiver(session, url, options)),
     );
   withNotes(add, {
     text: [
@@ -72,34 +71,40 @@ export function notifyCommand(): Command {
     ],
     examples: [
       [
-        'stellwerk notify add https://hooks.slack.com/services/T0/B0/SECRET --deployments',
+        'stellwerk receivers add https://hooks.slack.com/services/T0/B0/SECRET --deployments',
         'Problems and deployments in Slack.',
       ],
-      ["stellwerk notify add 'https://api.telegram.org/bot123:TOKEN/sendMessage?chat_id=456'", 'A chat of Telegram.'],
       [
-        "stellwerk notify add 'smtp://USER:PASSWORD@mail.example.com?to=ops@example.com'",
+        "stellwerk receivers add 'https://api.telegram.org/bot123:TOKEN/sendMessage?chat_id=456'",
+        'A chat of Telegram.',
+      ],
+      [
+        "stellwerk receivers add 'smtp://USER:PASSWORD@mail.example.com?to=ops@example.com'",
         'Mail, with STARTTLS on port 587.',
       ],
-      ['stellwerk notify add --heartbeat https://hc-ping.com/SECRET', 'Let a service notice that the cluster is down.'],
+      [
+        'stellwerk receivers add --heartbeat https://hc-ping.com/SECRET',
+        'Let a service notice that the cluster is down.',
+      ],
     ],
   });
 
-  subcommand('list', 'List the receivers of the cluster, with their errors').action((options: RemoteOptions) =>
-    onCluster('notify list', options, list),
+  const listing: Command = subcommand('list', 'List the receivers of the cluster, with their errors').action(
+    (options: RemoteOptions) => onCluster(nameOf(listing), options, list),
   );
-  subcommand('remove', 'Remove a receiver')
-    .argument('<name>', 'as "stellwerk notify list" prints it')
+  const remove: Command = subcommand('remove', 'Remove a receiver')
+    .argument('<name>', 'as "stellwerk receivers list" prints it')
     .action((name: string, options: RemoteOptions) =>
-      onCluster('notify remove', options, async ({ cluster, print }) => {
+      onCluster(nameOf(remove), options, async ({ cluster, print }) => {
         await askReceivers(cluster);
         print(await change(cluster, '', { name, remove: true }), `The receiver ${name} is removed.`);
         return exits.fine;
       }),
     );
-  const test = subcommand('test', 'Send a test message')
+  const test: Command = subcommand('test', 'Send a test message')
     .argument('[name]', 'of a receiver (default: all, also those in the files of the host that is asked)')
     .action((name: string | undefined, options: RemoteOptions) =>
-      onCluster('notify test', options, (session) => testReceivers(session, name)),
+      onCluster(nameOf(test), options, (session) => testReceivers(session, name)),
     );
   withNotes(test, {
     exitStatus: [['0', 'all have accepted it'], ['1', 'a receiver or the agent refused'], ...failures],
@@ -109,9 +114,10 @@ export function notifyCommand(): Command {
     .option('--remove', 'link to the host that sends a notification', false)
     .action((url: string | undefined, options: RemoteOptions & { readonly remove: boolean }) => {
       if (options.remove && url !== undefined) link.error('error: expected either a URL or --remove');
-      return onCluster('notify link', options, (session) => setLink(session, options.remove ? null : url));
+      return onCluster(nameOf(link), options, (session) => setLink(session, options.remove ? null : url));
     });
-  return command;
+  const description = 'Send the problems of the cluster to a chat, a phone or by mail';
+  return noun('receivers', description, [listing, add, remove, test, link]);
 }
 
 async function askReceivers(cluster: Cluster): Promise<NotifyAnswer> {
@@ -184,7 +190,7 @@ function readRoots(file: string, kind: ReceiverKind): string {
 
 function linkText({ base, isChosen }: Links): string {
   if (isChosen) return `Links lead to ${base}`;
-  return `Links lead to the host that sends, such as ${base}. For another address: stellwerk notify link URL`;
+  return `Links lead to the host that sends, such as ${base}. For another address: stellwerk receivers link URL`;
 }
 
 async function list({ cluster, print }: Session): Promise<number> {
@@ -193,7 +199,7 @@ async function list({ cluster, print }: Session): Promise<number> {
   print(
     { receivers, link },
     ...(rows.length === 0
-      ? ['The cluster has no receiver. Add one: stellwerk notify add URL']
+      ? ['The cluster has no receiver. Add one: stellwerk receivers add URL']
       : [...aligned([['NAME', 'FORMAT', 'SERVER', 'GETS', 'ERROR'], ...rows]), linkText(link)]),
   );
   return exits.fine;

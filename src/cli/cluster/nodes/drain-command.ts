@@ -1,28 +1,29 @@
 import { Command } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
+import { nameOf } from '../../program/noun.ts';
 import { type WaitOptions, withWaiting } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { type DrainOptions, drain, undrain } from './drain.ts';
 
 export function drainCommand(): Command {
-  const command = withWaiting(
-    new Command('stellwerk drain')
+  const command: Command = withWaiting(
+    new Command('drain')
       .description('Give a host no more work, and wait until its containers run elsewhere')
       .argument('<host>', 'host name')
       .option('--reason <text>', 'why; shown to others')
       .option(
         '--stop-rest',
-        'stop the instances of apps that cannot leave, or have not by the deadline, until "stellwerk undrain"',
+        'stop the instances of apps that cannot leave, or have not by the deadline, until "stellwerk hosts undrain"',
         false,
       )
       .option('--keep-volumes', 'leave processes with volumes on the host instead of moving their data', false),
   ).action((node: string, options: DrainOptions) =>
-    onCluster('drain', options, (session) => drain(session, node, options)),
+    onCluster(nameOf(command), options, (session) => drain(session, node, options)),
   );
   return withNotes(command, {
     text: [
       'An instance of an app stops when its successor is ready. A process with a volume moves with its data, and is stopped while the last changes are sent. Without a pool on both hosts, it is stopped for the whole transfer. The router of the host continues to forward requests.',
-      'Your own scheduler moves the work in its next run, if it takes its hosts from the module stellwerk/nodes or looks at input.drained. The host stays drained after the deadline and after a restart, until "stellwerk undrain".',
+      'Your own scheduler moves the work in its next run, if it takes its hosts from the module stellwerk/nodes or looks at input.drained. The host stays drained after the deadline and after a restart, until "stellwerk hosts undrain".',
     ],
     exitStatus: [
       ['0', 'no container except the router is left on the host'],
@@ -30,15 +31,15 @@ export function drainCommand(): Command {
       ['3', 'no agent answered'],
       ['4', 'the host gets no more work, but containers are still there, or a majority has not confirmed it'],
     ],
-    examples: [['stellwerk drain web2 --reason "kernel update"', 'Empty web2 before it is restarted.']],
+    examples: [['stellwerk hosts drain web2 --reason "kernel update"', 'Empty web2 before it is restarted.']],
   });
 }
 
 export function undrainCommand(): Command {
-  const command = withWaiting(
-    new Command('stellwerk undrain').description('Give a drained host work again').argument('<host>', 'its name'),
+  const command: Command = withWaiting(
+    new Command('undrain').description('Give a drained host work again').argument('<host>', 'its name'),
   ).action((node: string, options: WaitOptions) =>
-    onCluster('undrain', options, (session) => undrain(session, node, options)),
+    onCluster(nameOf(command), options, (session) => undrain(session, node, options)),
   );
   return withNotes(command, {
     exitStatus: [

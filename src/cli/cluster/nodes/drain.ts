@@ -61,8 +61,8 @@ export async function drain(session: Session, node: string, options: DrainOption
   print(
     { host, empty: true, stopped },
     apps.length === 0
-      ? `No container is left on it. Back to work: stellwerk undrain ${host}`
-      : `${prefix}${host} is empty: patch it, restart it. Back to work:  stellwerk undrain ${host}`,
+      ? `No container is left on it. Back to work: stellwerk hosts undrain ${host}`
+      : `${prefix}${host} is empty: patch it, restart it. Back to work:  stellwerk hosts undrain ${host}`,
   );
   return exits.fine;
 }

@@ -15,6 +15,7 @@ import {
   volumesOfHost,
   waysLines,
 } from '../../apps/lost-volumes.ts';
+import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 
@@ -51,7 +52,7 @@ const timeoutMs = 30_000;
 const preference = 'this-host';
 
 export function forgetCommand(): Command {
-  const command = new Command('stellwerk forget')
+  const command: Command = new Command('remove')
     .description(
       'Remove a host from the cluster: it no longer counts towards the majority, and leaves schedules and pages',
     )
@@ -68,7 +69,7 @@ export function forgetCommand(): Command {
     )
     .option('--undo', 'take a removed host back', false);
   withRemoteOptions(command, { preference }).action((node: string, options: ForgetOptions) =>
-    onCluster('forget', options, (session) => forget(session, node, options), preference),
+    onCluster(nameOf(command), options, (session) => forget(session, node, options), preference),
   );
   return withNotes(command, {
     exitStatus: [
@@ -109,7 +110,7 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   }
   const option = answer.danger === 'alive' ? '--force' : '--without-majority';
   process.stderr.write(
-    `stellwerk forget: ${answer.error}.\nNothing was changed. To ${options.undo ? 'take it back' : 'remove it'} nevertheless, add ${option}.\n`,
+    `stellwerk hosts remove: ${answer.error}.\nNothing was changed. To ${options.undo ? 'take it back' : 'remove it'} nevertheless, add ${option}.\n`,
   );
   // A move needs the agent of that host.
   const movable = answer.isAgentDown || answer.silent ? [] : held;
@@ -163,6 +164,6 @@ function workText({ containers, roles, folders, diverged = [] }: LastWork): read
     ...ran,
     `They could write to ${folders.join(', ')}. Only the volumes of apps can have copies on other hosts; see docs/recovery.md.`,
     'On other hosts, containers that are not apps start with what is in their folders there. To fill such a folder from a backup file, run on the host that takes over:',
-    '  stellwerk restore BACKUP --only FOLDER',
+    '  stellwerk hosts restore BACKUP --only FOLDER',
   ];
 }

@@ -32,15 +32,11 @@ export function clusterText(
   ].join('\n');
 }
 
-function summary({ clusterName, nodes, version, leaderId, problems }: Overview, drained: Drained): readonly string[] {
+function summary(overview: Overview, drained: Drained): readonly string[] {
+  const { clusterName, nodes, version, leaderId } = overview;
   const alive = nodes.filter(({ liveness }) => liveness === 'alive');
-  const hostsWith = (kind: string): readonly string[] =>
-    problems.flatMap((each) => (each.kind === kind && each.host) || []);
-  const withoutAgent = hostsWith('agent-down');
-  const unknown = [...hostsWith('node-gone'), ...withoutAgent]
-    .filter((name) => !nodes.some(({ hostname }) => hostname === name))
-    .map((hostname) => ({ hostname, liveness: 'dead', reachable: false }) as const);
-  const hosts = [...nodes, ...unknown].map((node) => nodeText(node, withoutAgent));
+  const withoutAgent = hostsWith(overview, 'agent-down');
+  const hosts = hostStates(overview).map(({ name, trouble }) => (trouble === null ? name : `${name} (${trouble})`));
   const drains = Object.entries(drained).map(([host, reason]) => (reason === '' ? host : `${host} (${reason})`));
   const uncounted = withoutAgent.join(', ');
   const versions = [...new Set(nodes.flatMap((node) => node.version ?? []))].sort();
@@ -69,13 +65,28 @@ function summary({ clusterName, nodes, version, leaderId, problems }: Overview, 
   ].map(plain);
 }
 
-function nodeText(
-  { hostname, liveness, reachable }: Pick<Overview['nodes'][number], 'hostname' | 'liveness' | 'reachable'>,
-  withoutAgent: readonly string[],
-): string {
-  if (withoutAgent.includes(hostname)) return `${hostname} (agent down)`;
-  if (liveness !== 'alive') return `${hostname} (${liveness})`;
-  return reachable ? hostname : `${hostname} (does not answer)`;
+function hostsWith({ problems }: Overview, kind: string): readonly string[] {
+  return problems.flatMap((each) => (each.kind === kind && each.host) || []);
+}
+
+export interface HostState {
+  readonly name: string;
+  readonly trouble: string | null;
+  /** Null: only a problem still names the host. */
+  readonly node: Overview['nodes'][number] | null;
+}
+
+export function hostStates(overview: Overview): readonly HostState[] {
+  const withoutAgent = hostsWith(overview, 'agent-down');
+  const stateOf = (name: string, node: HostState['node']): HostState => {
+    const liveness = node?.liveness ?? 'dead';
+    const ofAgent = liveness !== 'alive' ? liveness : node?.reachable ? null : 'does not answer';
+    return { name, node, trouble: withoutAgent.includes(name) ? 'agent down' : ofAgent };
+  };
+  const unknown = [...hostsWith(overview, 'node-gone'), ...withoutAgent].filter(
+    (name) => !overview.nodes.some(({ hostname }) => hostname === name),
+  );
+  return [...overview.nodes.map((node) => stateOf(node.hostname, node)), ...unknown.map((name) => stateOf(name, null))];
 }
 
 const indent = ' '.repeat(10);

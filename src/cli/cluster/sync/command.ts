@@ -51,7 +51,7 @@ export function syncCommand(): Command {
       .description('apply the retention rules of a host now, and print the reason for each image'),
     { preference: 'this-host' },
   )
-    .option('--plan', 'remove nothing', false)
+    .option('--dry-run, --plan', 'remove nothing', false)
     .action((options: RemoteOptions & { readonly plan: boolean }) =>
       onCluster(
         'sync clean',

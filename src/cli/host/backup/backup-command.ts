@@ -8,7 +8,8 @@ import { isBelow } from '../../../apps/storage/backup/state/manifest.ts';
 import { withRecords } from '../../../apps/storage/backup/state/volumes.ts';
 import { writeBackup } from '../../../apps/storage/backup/state/write.ts';
 import { version } from '../../../base/version.ts';
-import { attempt, exits, UsageError } from '../../../client/exits.ts';
+import { attempt, exits } from '../../../client/exits.ts';
+import { nameOf } from '../../program/noun.ts';
 import { askPassphrase } from './passphrase.ts';
 
 interface Options {
@@ -20,6 +21,7 @@ interface Options {
 
 export function backupCommand(): Command {
   return new Command('backup')
+    .summary('Save the configuration, keys and state of this host in one file')
     .description(
       'Writes all Stellwerk data on this host into one file: configuration, cluster key and tokens, schedules, shared records and the state of the host. Volumes are saved only with --include; the command names those that it leaves out. Run it as root; the agent can continue to run. The file contains secrets; only its owner can read it.',
     )
@@ -33,13 +35,10 @@ export function backupCommand(): Command {
     .option('--with-history', 'metrics and the recorded input of the scheduler too', false)
     .option('--encrypt', 'encrypt with a passphrase from the terminal or from standard input', false)
     .option('--root <folder>', 'save the system in this folder instead of this host', '/')
-    .action((file: string, options: Options) => attempt('backup', () => backup(file, options)));
+    .action((file: string, options: Options, self: Command) => attempt(nameOf(self), () => backup(file, options)));
 }
 
 async function backup(given: string, options: Options): Promise<number> {
-  const { backupsCommand } = await import('../../apps/backups/command.ts');
-  if (backupsCommand().commands.some((command) => command.name() === given))
-    throw new UsageError(`did you mean "stellwerk backups ${given}"? For a file with this name, write ./${given}`);
   const file = resolve(given);
   const base = resolve(options.root);
   if (existsSync(file)) throw new Error(`${given} exists already`);

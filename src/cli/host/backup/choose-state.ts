@@ -43,9 +43,9 @@ export function olderStateLines(backups: readonly Backup[], state: Backup): read
     `warning: this is not the newest state. People, keys, rights and secrets are those of ${utcText(state.atMs)}.`,
     'A key that was removed since then is admitted again, and releases that were distrusted since then may run.',
     'After the recovery, repeat each later change of rights and secrets, and each of these commands:',
-    '  stellwerk allow NAME --remove',
-    '  stellwerk allow NAME --remove --stolen',
-    '  stellwerk allow NAME NEW_KEY --stolen',
+    '  stellwerk users remove NAME',
+    '  stellwerk users remove NAME --stolen',
+    '  stellwerk users change NAME NEW_KEY --stolen',
     '  stellwerk keys replace root@HOST',
   ];
 }

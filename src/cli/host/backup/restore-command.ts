@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { agentConfigFile, agentOptions, hostnameOf, isOtherMember } from '../../../apps/storage/backup/state/host.ts';
 import { isBelow, type Manifest } from '../../../apps/storage/backup/state/manifest.ts';
 import type { Plan, Skipped } from '../../../apps/storage/backup/state/plan.ts';
@@ -9,34 +9,37 @@ import { hostServices, noServices } from '../../../apps/storage/backup/state/ser
 import { isThere } from '../../../apps/storage/backup/state/swap.ts';
 import { usualVolumesDir } from '../../../apps/storage/backup/state/volumes.ts';
 import { attempt, exits } from '../../../client/exits.ts';
+import { nameOf } from '../../program/noun.ts';
 import { askPassphrase } from './passphrase.ts';
 
 interface Options {
   readonly only: readonly string[];
-  readonly check: boolean;
+  readonly plan: boolean;
   readonly force: boolean;
   readonly root: string;
 }
 
 export function restoreCommand(): Command {
   return new Command('restore')
+    .summary('Restore such a file on this host')
     .description(
       'Restores a backup of this or another host. First checks the whole file, then replaces all files or none. The replaced ones are kept beside them. Volumes of apps are restored one by one, and only while no container has them. Run it as root: it stops the agent for a moment unless it restores only volumes; containers keep running. Exit code: 0, 1 if it was refused, 4 if a volume was skipped that may be newer than that of this host.',
     )
-    .argument('<file>', 'written by `stellwerk backup`')
+    .argument('<file>', 'written by `stellwerk hosts backup`')
     .option(
       '--only <path>',
       'restore only this file or folder; can be repeated',
       (path: string, all: readonly string[]) => [...all, path],
       [],
     )
-    .option('--check', 'check the file and print what would be replaced, but change nothing', false)
+    .option('--dry-run, --plan', 'check the file and print what would be replaced, but change nothing', false)
+    .addOption(new Option('--check', 'the same as --plan').implies({ plan: true }))
     .option('--force', 'replace the configuration of a cluster member with that of another host', false)
     .option('--root <folder>', 'restore into the system in this folder instead of this host', '/')
-    .action((file: string, options: Options) => attempt('restore', () => restore(file, options)));
+    .action((file: string, options: Options, self: Command) => attempt(nameOf(self), () => restore(file, options)));
 }
 
-async function restore(file: string, { only, check, force, root }: Options): Promise<number> {
+async function restore(file: string, { only, plan: check, force, root }: Options): Promise<number> {
   const base = resolve(root);
   const passphrase = (await needsPassphrase(file)) ? await askPassphrase(`Passphrase of ${file}: `, false) : null;
   const manifest = await checkBackup(file, passphrase);
@@ -67,7 +70,7 @@ function skippedText({ path, volume, isOutdated }: Skipped): string {
 }
 
 function takeoverText(file: string, { hostname, volumes }: Manifest): string {
-  const forVolumes = `stellwerk restore ${file} --only ${volumes?.dir ?? usualVolumesDir}`;
+  const forVolumes = `stellwerk hosts restore ${file} --only ${volumes?.dir ?? usualVolumesDir}`;
   return `this host is a member of a cluster, and would get the address and the configuration of ${hostname}. To restore only the volumes: ${forVolumes}. To replace everything, add --force.`;
 }
 
@@ -84,7 +87,7 @@ function doneText(restored: Restored, plan: Plan, manifest: Manifest, base: stri
     plan.skipped.length === 0 ? 'Everything is restored.' : 'Everything else is restored.',
     ...[...apps].map(
       (app) =>
-        `If "stellwerk status ${app}" shows a process that waits for its volume, run: stellwerk move ${app}/PROCESS ${hostnameOf(base)}`,
+        `If "stellwerk status ${app}" shows a process that waits for its volume, run: stellwerk volumes move ${app}/PROCESS ${hostnameOf(base)}`,
     ),
   ];
   if (isSameMachine || !plan.places.some(({ to }) => isBelow(agentConfigFile, to))) return lines;
@@ -92,7 +95,7 @@ function doneText(restored: Restored, plan: Plan, manifest: Manifest, base: stri
   const ofOld = ['machine-id', 'host', 'hostname', 'name', 'join'].filter((name) => own[name] !== undefined);
   return [
     ...lines,
-    `This is another machine than ${manifest.hostname}, so it joins the cluster as a new host. If "stellwerk status" reports the former one as gone, run: stellwerk forget ${manifest.machineId ?? manifest.hostname}`,
+    `This is another machine than ${manifest.hostname}, so it joins the cluster as a new host. If "stellwerk status" reports the former one as gone, run: stellwerk hosts remove ${manifest.machineId ?? manifest.hostname}`,
     ...(ofOld.length === 0 ? [] : [`${agentConfigFile} is that of the other machine. Check: ${ofOld.join(', ')}`]),
   ];
 }

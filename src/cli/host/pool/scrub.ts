@@ -34,7 +34,7 @@ export async function salvage(volume: string, id: string, options: PoolOptions):
   const { snapshot, omitted } = await (await keeperFor(options)).salvage(volume, id);
   for (const path of omitted) print(`Left out: ${JSON.stringify(path)}`);
   print(
-    `The snapshot ${snapshot} has all readable files. To use it: stellwerk volume restore ${volume} --at ${snapshot}`,
+    `The snapshot ${snapshot} has all readable files. To use it: stellwerk volumes restore ${volume} --at ${snapshot}`,
   );
   return exits.fine;
 }

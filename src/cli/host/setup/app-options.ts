@@ -24,7 +24,7 @@ export function withAppOptions(command: Command): Command {
       'directory of the certificate authority, whose terms you accept, or "off" (default: that of Let\'s Encrypt)',
       (text: string) => checked('acme', text, 'a URL that begins with https://, or "off"'),
     )
-    .option('--acme-roots <file>', 'PEM certificates with which to verify the server of --acme', roots)
+    .option('--ca-file, --acme-roots <file>', 'PEM certificates with which to verify the server of --acme', roots)
     .option('--tunnel', 'encrypt the connections of apps between hosts with WireGuard (default in a new cluster)')
     .option('--no-tunnel', 'undo --tunnel; open connections to other hosts break')
     .option(

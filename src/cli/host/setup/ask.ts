@@ -16,7 +16,9 @@ export async function askInvitation(): Promise<Invitation> {
   if (process.stdin.isTTY !== true) {
     const given = await readAll(process.stdin);
     if (given.trim() === '') {
-      throw new Error('there is no invitation on standard input. Print one on a host of the cluster: stellwerk invite');
+      throw new Error(
+        'there is no invitation on standard input. Print one on a host of the cluster: stellwerk hosts invite',
+      );
     }
     const invitation = parseInvitation(given);
     if (invitation === null) throw new Error(damaged);

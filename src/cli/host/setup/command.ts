@@ -41,7 +41,7 @@ export function setupCommand(): Command {
       packageNote,
       'On a host, it writes the cluster key, the token of an administrator and the missing options, then starts the agent. Options that are set stay. After a failure, run the same command again: it completes what is missing, and changes nothing if all is done.',
       'Run it again to change an option, or to add apps to a host of an existing cluster. Joining hosts inherit the options for apps, except --no-router. A host without nginx, a free port or nf_tables still joins; the output says what is missing.',
-      '"stellwerk invite" on a host of the cluster prints the invitation. If standard input is not a terminal, the invitation is read from there.',
+      '"stellwerk hosts invite" on a host of the cluster prints the invitation. If standard input is not a terminal, the invitation is read from there.',
     ],
     exitStatus: [
       ['0', 'the agent runs, and the cluster has a leader'],
@@ -55,7 +55,10 @@ export function setupCommand(): Command {
       ['stellwerk setup root@web1 root@web4', 'Add web4 to it.'],
       ['stellwerk setup --domain apps.example.com', 'Make a new cluster of this host.'],
       ['stellwerk setup --join 10.0.0.1', 'Join it from another host.'],
-      ['ssh web1 stellwerk invite | ssh web2 stellwerk setup --join web1', 'The same without typing the invitation.'],
+      [
+        'ssh web1 stellwerk hosts invite | ssh web2 stellwerk setup --join web1',
+        'The same without typing the invitation.',
+      ],
     ],
     files: [
       ['/etc/verwalter/cluster.key', 'key of the cluster, the same on all hosts'],

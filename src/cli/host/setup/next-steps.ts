@@ -62,8 +62,8 @@ function firstSteps({ address, port }: Place, { hasTunnel }: Outcome): readonly 
   const ofDoors = hasTunnel ? `UDP ${tunnelPort}` : 'TCP and UDP 20000-24999';
   const target = port === usualPort ? address : joinAddr(address, port);
   return [
-    `  next host         stellwerk setup --join ${target}      it asks for the text that "stellwerk invite" prints here`,
-    '  who may deploy    stellwerk allow anna anna.pub',
+    `  next host         stellwerk setup --join ${target}      it asks for the text that "stellwerk hosts invite" prints here`,
+    '  who may deploy    stellwerk users add anna anna.pub',
     `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3}, and ${ofDoors}`,
   ];
 }

@@ -15,7 +15,7 @@ const keysCommand = '/usr/bin/stellwerk _ssh-keys';
 const comment = 'stellwerk receive';
 const feature = 'sshLogin';
 
-/** Lets the people of `stellwerk allow` log in as `user`, to a forced command. Returns whether anything changed. */
+/** Lets the people of `stellwerk users` log in as `user`, to a forced command. Returns whether anything changed. */
 export function installSshLogin(user: string, tokenFile: string, agent: Owner): boolean {
   if (accountOf(user) === null) {
     // sshd runs the command through the shell. Without PAM it refuses the default password field "!".
@@ -28,7 +28,7 @@ export function installSshLogin(user: string, tokenFile: string, agent: Owner): 
   const hasNewKey = ensureFile(keyFile, `${newKey()}\n`, 0o440);
   chownSync(keyFile, agent.uid, account.gid);
   chmodSync(keyFile, 0o440);
-  const config = `# Written by "stellwerk setup". The keys are those of "stellwerk allow".
+  const config = `# Written by "stellwerk setup". The keys are those of "stellwerk users".
 Match User ${user}
     AuthenticationMethods publickey
     AuthorizedKeysFile none
@@ -80,7 +80,7 @@ export async function sshFinding(user: string, receive: string): Promise<Finding
     if (lists('') && !lists(`(${user}|\\*)(@|$)`))
       return missing(`${key} of sshd does not list ${user}`, 'add it in /etc/ssh/sshd_config and reload sshd');
   }
-  const [address, works] = [sshdAddress(output), `the people of "stellwerk allow" log in as ${user}`];
+  const [address, works] = [sshdAddress(output), `the people of "stellwerk users" log in as ${user}`];
   const place = joinAddr(address.ip, Number(address.port));
   const failure = await loginFailure({ user, ...address, receive });
   if (failure === null) return { feature, available: true, detail: `${works}; a test login has reached the agent` };

@@ -27,7 +27,7 @@ export function receiveCommand(): Command {
     });
   return withNotes(command, {
     text: [
-      'Requests have the rights that "stellwerk allow" gave to the name. A login with a shell uses its own token file. A forced command without a name passes uploads only.',
+      'Requests have the rights that "stellwerk users" gave to the name. A login with a shell uses its own token file. A forced command without a name passes uploads only.',
     ],
   });
 }

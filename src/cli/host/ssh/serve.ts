@@ -15,7 +15,7 @@ export interface Login {
   readonly secret: string | null;
 }
 
-/** `stellwerk forward` needs one for each connection. */
+/** `stellwerk apps forward` needs one for each connection. */
 const maxStreams = 512;
 
 /** The other end of `openTunnel`. Resolves when the stream ends. */

@@ -28,7 +28,7 @@ export function memberProblems(hosts: readonly NamedHost[], status: ClusterStatu
   return otherMembers(status, names).map(({ hostname, liveness }) =>
     liveness === 'alive'
       ? `${hostname} needs the new keys too. Name all hosts of the cluster`
-      : `${hostname} does not answer. Start it and name it, or remove it: stellwerk forget ${hostname}`,
+      : `${hostname} does not answer. Start it and name it, or remove it: stellwerk hosts remove ${hostname}`,
   );
 }
 

@@ -1,4 +1,4 @@
-// Reads the output of `stellwerk drain --json`, and decides whether the host may go down.
+// Reads the output of `stellwerk hosts drain --json`, and decides whether the host may go down.
 import type { Work } from '../../cluster/nodes/drain-work.ts';
 import { jsonIn } from '../status.ts';
 

@@ -42,14 +42,16 @@ export function planReboot<Host extends NamedHost>(all: readonly SeenHost<Host>[
       if (!isMember(host)) return `${host.target}: it is in no cluster`;
       if (typeof status === 'string') return drained === undefined ? `${host.target}: ${status}` : [];
       if (status.drained !== undefined) return [];
-      return `${host.target}: its version ${status.version} is too old for this. First run "stellwerk upgrade ${host.target}"`;
+      return `${host.target}: its version ${status.version} is too old for this. First run "stellwerk hosts upgrade ${host.target}"`;
     }),
   );
   const reasons = new Map(Object.entries(drained ?? {}));
   refuseIfAny(
     [...reasons]
       .filter(([name, reason]) => isOwnDrain(reason) && !all.some(({ host }) => host.hostname === name))
-      .map(([name]) => `another command has begun to reboot ${name}. Name it too, or run: stellwerk undrain ${name}`),
+      .map(
+        ([name]) => `another command has begun to reboot ${name}. Name it too, or run: stellwerk hosts undrain ${name}`,
+      ),
   );
   return all.map(({ host, boot, isLocal }) => {
     const reason = reasons.get(host.hostname);
@@ -120,6 +122,6 @@ export function stopLines({ done, left, current }: Progress, options: RebootOpti
   return [
     `Finished: ${done.join(', ') || 'no host'}.${current === null ? '' : ` ${name} stays drained.`}`,
     ...(left.length === 0 ? [] : [`To continue${isDown ? ` when ${name} is back` : ''}: ${again}`]),
-    ...(current === null || staysDrained ? [] : [`To give it work again instead: stellwerk undrain ${name}`]),
+    ...(current === null || staysDrained ? [] : [`To give it work again instead: stellwerk hosts undrain ${name}`]),
   ];
 }

@@ -22,7 +22,7 @@ export function keptBuildNotes(
   const text = `The installed build of ${builtVersion} stays on ${names.join(', ')}, even if the sources have changed.`;
   return names.length === 0
     ? []
-    : [`${text} To install them, raise the version in package.json and run "stellwerk upgrade HOST…".`];
+    : [`${text} To install them, raise the version in package.json and run "stellwerk hosts upgrade HOST…".`];
 }
 
 export type Contents = ReadonlyMap<PackageFile, Buffer>;

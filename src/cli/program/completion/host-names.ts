@@ -22,12 +22,13 @@ export async function namesOnHost(asked: Asked): Promise<readonly string[]> {
     if (name === 'role') return (await scheduled(url)).roles;
     if (name === 'node') return (await scheduled(url)).nodes;
   }
-  if (/^stellwerk (logs|restart|exec|move)$/.test(path) && name === 'name')
+  if (/^stellwerk (logs|restart|exec|(volumes )?move)$/.test(path) && name === 'name')
     return (await running(options.get('--to'))).containers;
-  if (path.startsWith('stellwerk volume ') && ['volume', '--at', '--snapshot'].includes(name)) return stored(asked);
+  if (/^stellwerk volumes? /.test(path) && ['volume', '--at', '--snapshot'].includes(name)) return stored(asked);
   if (path.startsWith('stellwerk ') && name === 'app') return (await running(options.get('--to'))).apps;
+  // The other commands take hosts that the cluster does not know, or logins.
   if (
-    /^stellwerk (drain|undrain|forget|silence|move|exec|restart|volume import)$/.test(path) &&
+    / (drain|undrain|forget|remove|disk|silence|move|exec|restart|import)$/.test(path) &&
     ['host', '--host'].includes(name)
   )
     return (await running(options.get('--to'))).hosts;

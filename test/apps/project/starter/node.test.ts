@@ -71,8 +71,10 @@ describe('a Node.js server', () => {
   it('advises no secrets for variables that only the build reads', () => {
     const app = { 'package.json': server, '.env.production': '# A=1\nNEXT_PUBLIC_API=https://api.test\n' };
     expect(starter(app).said).toContain('with ENV in the Dockerfile');
-    expect(starter(app).said).not.toContain('stellwerk secret');
-    expect(starter({ ...app, '.env': 'NEXT_PUBLIC_A=1\nB=2' }).said).toMatch(/\.env is not copied.*stellwerk secret/);
+    expect(starter(app).said).not.toContain('stellwerk secrets');
+    expect(starter({ ...app, '.env': 'NEXT_PUBLIC_A=1\nB=2' }).said).toMatch(
+      /\.env is not copied.*stellwerk secrets set/,
+    );
   });
 
   it('keeps logins and .env out of the image, and says so', () => {

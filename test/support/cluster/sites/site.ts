@@ -153,12 +153,12 @@ export async function timeUntil(
   return performance.now() - startMs;
 }
 
-/** Runs `stellwerk link` in the first site, and the command that it prints in the second. */
+/** Runs `stellwerk sites` in the first site, and the command that it prints in the second. */
 export async function linkSites(first: Site, second: Site): Promise<string> {
-  const named = await succeed(first.host(1).run(['link', first.name]));
-  const [, hosts = ''] = /--join (.*)/.exec(named.output) ?? [];
+  const named = await succeed(first.host(1).run(['sites', 'name', first.name]));
+  const [, hosts = ''] = /--name NAME (.*)/.exec(named.output) ?? [];
   const [key = ''] = /[0-9a-f]{64}/.exec(named.output) ?? [];
-  const joined = await succeed(second.host(1).run(['link', second.name, '--join', ...hosts.split(' ')], key));
+  const joined = await succeed(second.host(1).run(['sites', 'join', '--name', second.name, ...hosts.split(' ')], key));
   return named.output + joined.output;
 }
 

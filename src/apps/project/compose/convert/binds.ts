@@ -152,7 +152,7 @@ function addData(bound: Bound, root: Bound, input: BindInput): readonly string[]
   const lacksDatabase = found.hasData && (leftOut.some(isInDatabase) || !tracked.some(isInDatabase));
   if (!hasVolume && (isSeed ? lacksDatabase : found.kind === 'folder' || !isOfProject))
     service.conversion.notes.push(
-      `${volume}, which starts ${isSeed ? 'without the database of this machine' : 'empty'}. To bring its files along, see "stellwerk volume import --help".`,
+      `${volume}, which starts ${isSeed ? 'without the database of this machine' : 'empty'}. To bring its files along, see "stellwerk volumes import --help".`,
     );
   return [...leftOut.map((path) => source + path), source];
 }

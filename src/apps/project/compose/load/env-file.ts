@@ -1,4 +1,4 @@
-// Compose's dialect of env files. Unlike the one of `stellwerk secret`, it expands variables and accepts `NAME: value`.
+// Compose's dialect of env files. Unlike the one of `stellwerk secrets set`, it expands variables and accepts `NAME: value`.
 // Messages never quote the file, because any part of it may be a secret.
 import { type Lookup, substitute } from './interpolate.ts';
 import type { Report } from './report.ts';

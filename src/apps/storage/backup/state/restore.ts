@@ -177,7 +177,7 @@ function markRestored({ current, restored }: Target): void {
       : { owner: undefined, hadRoot: undefined, former: undefined, fresh: undefined };
     if (isObject(record)) marked = `${JSON.stringify({ ...record, ...unknown, restored: true })}\n`;
   } catch {
-    // A damaged record must not block the data. The volume then waits for `stellwerk move`.
+    // A damaged record must not block the data. The volume then waits for `stellwerk volumes move`.
   }
   writeFileSync(restored, marked, { mode: 0o644, flush: true });
 }

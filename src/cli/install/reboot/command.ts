@@ -1,18 +1,11 @@
 import { Command } from 'commander';
-import { withNotes } from '../../base/command-notes.ts';
-import { attempt } from '../../client/exits.ts';
-import { duration } from '../remote/duration-option.ts';
-import { type RebootOptions, usualTimes } from './reboot/options.ts';
-import { hostsHelp } from './upgrade-command.ts';
+import { withNotes } from '../../../base/command-notes.ts';
+import { attempt } from '../../../client/exits.ts';
+import { duration } from '../../remote/duration-option.ts';
+import { hostsHelp } from '../upgrade-command.ts';
+import { type RebootOptions, usualTimes } from './options.ts';
 
-export function hostsCommand(): Command {
-  const command = new Command('stellwerk hosts').description('Maintain the hosts of the cluster');
-  return withNotes(command.addCommand(rebootCommand()), {
-    examples: [['stellwerk hosts reboot root@web1 root@web2 root@web3', 'Reboot them in turn.']],
-  });
-}
-
-function rebootCommand(): Command {
+export function rebootCommand(): Command {
   const command = new Command('reboot')
     .description('Drain, reboot and undrain one host after the other through ssh, and stop at the first problem')
     .argument('<host...>', hostsHelp)
@@ -36,7 +29,7 @@ function rebootCommand(): Command {
       usualTimes.deadline,
     )
     .action((hosts: readonly string[], options: RebootOptions) =>
-      attempt('hosts reboot', async () => (await import('./reboot/run.ts')).runReboot(hosts, options)),
+      attempt('hosts reboot', async () => (await import('./run.ts')).runReboot(hosts, options)),
     );
   return withNotes(command, {
     text: [

@@ -1,0 +1,24 @@
+// What the command lines that create a release have in common.
+import type { Command } from 'commander';
+import type { CommandNotes } from '../../../base/command-notes.ts';
+import { withRemoteOptions } from '../../remote/options.ts';
+
+export const releaseNotes: CommandNotes = {
+  exitStatus: [
+    ['0', 'the release serves; with --no-wait, the cluster has accepted it'],
+    ['1', 'refused, rolled back, or replaced by a later release'],
+    ['2', 'wrong options, or a mistake in stellwerk.yaml or a Compose file'],
+    ['3', 'no agent answered, or there is no leader'],
+    ['4', 'done in part: some instances have no host, or the update makes no progress'],
+  ],
+  environment: [['STELLWERK_SYNC_KEY', 'text of the private key that signs the release, if -i is not given']],
+};
+
+export function withRelease(command: Command): Command {
+  return withRemoteOptions(command)
+    .option(
+      '-i, --identity <file>',
+      'private SSH key that signs the release (default: STELLWERK_SYNC_KEY, the key of the ssh login, ~/.ssh/id_ed25519, the ssh-agent)',
+    )
+    .option('--no-wait', 'end as soon as the cluster has accepted the release');
+}

@@ -1,0 +1,87 @@
+import { Command } from 'commander';
+import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
+import { nameOf, noun } from '../../program/noun.ts';
+import { withRemoteOptions } from '../../remote/options.ts';
+import { exitStatus, forApp } from '../commands.ts';
+import { withStage } from '../stage-option.ts';
+import { releaseNotes, withRelease } from './release-options.ts';
+import type { SecretOptions, Wish } from './secret.ts';
+
+const deployed =
+  'If the app runs, the change is deployed as a new release of the same images; if that fails, the old value stays.';
+const unconfirmed =
+  'Exit code 4 also means that the change is stored, but a majority has not confirmed it or the result of its release is unknown.';
+const encrypted = 'The value is encrypted on this machine. One final line break is removed.';
+const fromHelp = 'set all NAME=VALUE lines of this file; - waits for standard input';
+
+export function secretsCommand(): Command {
+  const list = withRemoteOptions(forApp('list', 'List the names of the secrets; values cannot be read back')).action(
+    (app: string | undefined, options: SecretOptions, self: Command) => run(self, { verb: 'list', app }, options),
+  );
+  const importing = forApp('import', 'Set the NAME=VALUE lines of a .env file in one release')
+    .option('--from <file>', 'the file; - is standard input', '-')
+    .action((app: string | undefined, options: SecretOptions, self: Command) =>
+      run(self, { verb: 'import', app }, options),
+    );
+  const verbs = [
+    withNotes(list, { exitStatus: exitStatus('success') }),
+    changing(forOne('set', 'Set a secret from the terminal or from standard input'), {
+      text: [encrypted],
+      examples: [
+        ['stellwerk secrets set shop API_KEY', 'Ask for the value without showing it.'],
+        ['openssl rand -hex 32 | stellwerk secrets set SECRET_KEY', 'Set a random value for the app in this folder.'],
+      ],
+    }),
+    changing(importing, { examples: [['stellwerk secrets import < .env', 'Set all values of the file.']] }),
+    changing(forOne('remove', 'Remove a secret'), {}),
+  ];
+  return withNotes(noun('secrets', 'List, set and remove the secret environment variables of an app', verbs), {
+    text: ['Other variables belong under "env" in stellwerk.yaml. "stellwerk apps variables" lists both kinds.'],
+  });
+}
+
+function forOne(verb: 'set' | 'remove', description: string): Command {
+  const command: Command = withAppAndName(new Command(verb))
+    .usage('[options] [app] <name>')
+    .description(description)
+    .action((first: string | undefined, second: string | undefined, options: SecretOptions) => {
+      if (first === undefined) return command.error("error: missing required argument 'name'");
+      return run(command, { verb, app: second === undefined ? undefined : first, name: second ?? first }, options);
+    });
+  return command;
+}
+
+function withAppAndName(command: Command): Command {
+  return withStage(command)
+    .argument('[app]', 'name of the app; optional in its project folder')
+    .argument('[name]', 'name of the environment variable, such as API_KEY');
+}
+
+function changing(command: Command, { text = [], examples }: CommandNotes): Command {
+  return withNotes(withRelease(command), {
+    ...releaseNotes,
+    text: [...text, deployed, unconfirmed],
+    ...(examples && { examples }),
+  });
+}
+
+async function run(command: Command, wish: Wish, options: SecretOptions): Promise<void> {
+  return (await import('./secret.ts')).secrets(nameOf(command), wish, options);
+}
+
+/** The former form. */
+export function secretCommand(): Command {
+  const command = withAppAndName(new Command())
+    .description('Set secrets of an app from standard input, or list its secrets')
+    .option('--remove', 'remove the secret', false)
+    .option('--from <file>', fromHelp)
+    .action(async (app: string | undefined, name: string | undefined, options: SecretOptions) =>
+      (await import('./secret.ts')).secret(app, name, options),
+    );
+  return changing(command, {
+    text: [
+      encrypted,
+      'Without a name, standard input has NAME=VALUE lines as in a .env file, and all values go into one release. Without input, the secrets are listed.',
+    ],
+  });
+}

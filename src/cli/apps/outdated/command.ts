@@ -1,0 +1,5 @@
+import { Command } from 'commander';
+
+export function outdatedCommand(): Command {
+  return new Command('outdated');
+}

@@ -1,0 +1,5 @@
+import { Command } from 'commander';
+
+export function variablesCommand(): Command {
+  return new Command('variables');
+}

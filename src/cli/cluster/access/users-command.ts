@@ -1,0 +1,180 @@
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
+import { unconfirmedExit } from '../../../client/exits.ts';
+import { parseHumanDuration } from '../../../config/duration.ts';
+import { tokenRoles } from '../../../http/access/rights.ts';
+import { nameOf, noun } from '../../program/noun.ts';
+import { withRemoteOptions } from '../../remote/options.ts';
+import { sinceTime, timeForms } from '../../remote/period-options.ts';
+import { onCluster } from '../../remote/session.ts';
+import { type AllowOptions, change, list } from './people.ts';
+import { changesRights } from './wishes.ts';
+
+const preference = 'this-host';
+
+const nameHelp = 'name of the person, which releases, events and the audit log show';
+const keysHelp = 'file with public SSH keys (Ed25519, ECDSA or RSA)';
+const logins =
+  'With a key, the person needs no token and uses --to ssh://deploy@HOST. The token itself is not stored: give it to the person, who logs in to the web UI with it or writes it to ~/.config/stellwerk/tokens.';
+const stillValid = 'The releases that a removed key has signed stay valid, unless you add --stolen.';
+const exitStatus = [
+  ['0', 'done'],
+  ['1', 'refused, also if the host does not reach a majority; nothing was changed'],
+  ['2', 'wrong options'],
+  ['3', 'no agent answered'],
+  ['4', unconfirmedExit],
+] as const;
+
+export function usersCommand(): Command {
+  const verb = (name: string, description: string, notes: CommandNotes, implied: Partial<AllowOptions>): Command => {
+    const command = withRemoteOptions(new Command(name).description(description), { preference });
+    if (name !== 'list') withIdentity(command.argument('<name>', nameHelp));
+    return withNotes(withAction(command, implied), { ...notes, exitStatus });
+  };
+  const add = verb(
+    'add',
+    'Let a person use the cluster, and print a token for them',
+    {
+      text: [logins],
+      examples: [
+        ['stellwerk users add anna anna.pub --role admin', 'Let anna administrate the cluster.'],
+        [
+          'stellwerk users add bert bert.pub --apps shop,blog --see-only',
+          'Let bert deploy and see shop and blog only.',
+        ],
+        ['stellwerk users add cara cara.pub --role view --logs shop', 'Let cara read, including the logs of shop.'],
+      ],
+    },
+    { expected: 'new' },
+  );
+  const changing = verb(
+    'change',
+    'Change the rights, keys or token of a person',
+    {
+      text: ['What no option names stays as it is, including the keys and the token.', stillValid],
+      examples: [
+        ['stellwerk users change bert --add-key desktop.pub', 'Give bert a second key.'],
+        ['stellwerk users change bert new.pub --stolen --since 2d', 'Replace a key that was stolen two days ago.'],
+      ],
+    },
+    { expected: 'known' },
+  ).option('--new-token', 'print a new token, and refuse the former one', false);
+  const remove = verb('remove', 'Refuse the token and the keys of a person', { text: [stillValid] }, { remove: true });
+  const distrust = verb('distrust', 'Distrust what the keys that were removed last have signed', {}, { stolen: true });
+  return noun('users', 'List, add, change and remove the people who may use the cluster', [
+    verb('list', 'List the people with their rights and keys', {}, {}),
+    withRights(add.argument('[key]', keysHelp)),
+    withTheft(withChanges(withRights(changing.argument('[key]', `${keysHelp}; they replace the keys of the person`)))),
+    withTheft(remove),
+    withDistrust(distrust),
+  ]);
+}
+
+/** The former form. */
+export function allowCommand(): Command {
+  const command = withRemoteOptions(
+    new Command()
+      .description('Let a person use the cluster and print a new token for them; without a name, list who may use it')
+      .argument('[name]', nameHelp)
+      .argument('[key]', `${keysHelp}; they replace the keys of the person`),
+    { preference },
+  ).option('--remove', 'the person may no longer use the cluster', false);
+  return withNotes(withAction(withIdentity(withTheft(withChanges(withRights(command)))), {}), {
+    text: [
+      'What no option names stays as it is. A new token for the same person replaces the former one.',
+      logins,
+      stillValid,
+    ],
+    exitStatus,
+  });
+}
+
+function withAction(command: Command, implied: Partial<AllowOptions>): Command {
+  return command.action(() => {
+    const [name, keyFile] = command.args;
+    const given = command.opts<Given>();
+    // With `implies`, commander would report the implied role as a conflict.
+    const options: AllowOptions = { ...given, ...(given.admin && { role: 'admin' }), ...implied };
+    const wrong = misuse(name, keyFile, options);
+    if (wrong !== null) command.error(`error: ${wrong}`);
+    return onCluster(
+      nameOf(command),
+      options,
+      (session) => (name === undefined ? list(session) : change(session, name, keyFile, options)),
+      preference,
+    );
+  });
+}
+
+function withRights(command: Command): Command {
+  const roles = 'view: read; act: also deploy and operate apps; admin: everything (default: act for a new person)';
+  return command
+    .addOption(new Option('--role <role>', roles).choices(tokenRoles))
+    .option('--apps <names>', 'act on these apps only, such as shop,blog', names)
+    .addOption(new Option('--admin', 'the same as --role admin').conflicts('role'))
+    .option(
+      '--logs [apps]',
+      'read the logs of these apps without acting on them (default: all that the person sees)',
+      names,
+    )
+    .option('--see-only [apps]', 'see only these apps, and those of --apps and --logs', names)
+    .addOption(expiresOption('refuse the token and the keys after this time, such as 90d; or never'));
+}
+
+function withChanges(command: Command): Command {
+  return command
+    .option('--no-logs', 'end the right of --logs')
+    .addOption(new Option('--see-all', 'see the whole cluster again').conflicts('seeOnly'))
+    .option('--add-key <file>', 'add the public keys of this file; the token stays')
+    .option('--remove-key <key>', 'remove the key with this fingerprint or file; the token stays');
+}
+
+function withTheft(command: Command): Command {
+  return withDistrust(command.option('--stolen', 'also distrust what the removed keys have signed', false));
+}
+
+function withDistrust(command: Command): Command {
+  return command
+    .option('--since <time>', `distrust only what stolen keys have signed since then (${timeForms})`, sinceTime)
+    .option('-y, --yes', 'do not ask before the distrust stops apps', false);
+}
+
+function withIdentity(command: Command): Command {
+  return command.option(
+    '-i, --identity <file>',
+    'private key for ssh. It also signs the right to upload with "stellwerk sync push"',
+  );
+}
+
+type Given = AllowOptions & { readonly admin?: true };
+
+function names(text: string): readonly string[] {
+  return text.split(',');
+}
+
+export function expiresOption(description: string): Option {
+  return new Option('--expires <duration>', description).argParser((text) => {
+    if (text === 'never') return text;
+    const parsed = parseHumanDuration(text);
+    // A number without a unit may be meant as days.
+    if ('ms' in parsed && /[a-z]/.test(text) && parsed.ms > 0) return Math.round(parsed.ms);
+    throw new InvalidArgumentError('Expected a duration such as 12h or 90d, or never.');
+  });
+}
+
+function misuse(name: string | undefined, keyFile: string | undefined, options: AllowOptions): string | null {
+  const { role, apps, remove, stolen, since, addKey, removeKey } = options;
+  const changesKeys = (addKey ?? removeKey) !== undefined;
+  if (name === undefined && (changesRights(options) || changesKeys || remove || stolen))
+    return 'the name of the person is missing';
+  if (remove && keyFile !== undefined) return '--remove takes no key';
+  if (remove && (changesRights(options) || changesKeys)) return '--remove has no other options than --stolen';
+  if (keyFile !== undefined && changesKeys)
+    return 'a key file replaces all keys; omit it, or --add-key and --remove-key';
+  const isChange = changesRights(options) || changesKeys || keyFile !== undefined || stolen || options.newToken;
+  if (options.expected === 'known' && !isChange) return 'name a key file, or an option that says what to change';
+  if (since !== undefined && !stolen) return '--since needs --stolen';
+  if (apps !== undefined && role !== undefined && role !== 'act')
+    return `--apps limits the role act only${role === 'view' ? '; for a viewer, use --see-only' : ''}`;
+  return null;
+}

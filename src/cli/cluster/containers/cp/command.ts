@@ -1,0 +1,5 @@
+import { Command } from 'commander';
+
+export function cpCommand(): Command {
+  return new Command('stellwerk cp');
+}

@@ -1,0 +1,46 @@
+import { Command } from 'commander';
+import type { Overview } from '../../../agent/overview/api.ts';
+import { withNotes } from '../../../base/command-notes.ts';
+import { accepted } from '../../../client/agent.ts';
+import { exits } from '../../../client/exits.ts';
+import { exitStatus } from '../../apps/commands.ts';
+import { diskCommand } from '../../apps/disk/command.ts';
+import { backupCommand } from '../../host/backup/backup-command.ts';
+import { restoreCommand } from '../../host/backup/restore-command.ts';
+import { rebootCommand } from '../../install/reboot/command.ts';
+import { upgradeCommand } from '../../install/upgrade-command.ts';
+import { noun } from '../../program/noun.ts';
+import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
+import { onCluster, type Session } from '../../remote/session.ts';
+import { inviteCommand } from '../access/invite.ts';
+import type { Drained } from '../status/text.ts';
+import { drainCommand, undrainCommand } from './drain-command.ts';
+import { forgetCommand } from './forget.ts';
+import { hostLines, hostsOf } from './list.ts';
+
+export function hostsCommand(): Command {
+  const verbs = [
+    ...[listCommand, diskCommand, drainCommand, undrainCommand, rebootCommand, upgradeCommand],
+    ...[inviteCommand, forgetCommand, backupCommand, restoreCommand],
+  ].map((make) => make());
+  return withNotes(noun('hosts', 'List and maintain the hosts of the cluster', verbs), {
+    examples: [
+      ['stellwerk setup root@web1 root@web4', 'Add web4 to the cluster of web1.'],
+      ['stellwerk hosts reboot root@web1 root@web2 root@web3', 'Reboot them in turn.'],
+    ],
+  });
+}
+
+function listCommand(): Command {
+  const command = new Command('list')
+    .description('List the hosts with their state, version and apps')
+    .action((options: RemoteOptions) => onCluster('hosts list', options, list));
+  return withNotes(withRemoteOptions(command), { exitStatus: exitStatus('success') });
+}
+
+async function list({ cluster, print }: Session): Promise<number> {
+  const [overview, drains] = await Promise.all([cluster.get('/v1/overview?brief'), cluster.get('/v1/drained')]);
+  const hosts = hostsOf(accepted(overview) as Overview, drains.status === 200 ? (drains.value as Drained) : {});
+  print({ hosts }, ...hostLines(hosts));
+  return exits.fine;
+}
