@@ -35,11 +35,16 @@ const vagga = 'test/system/vagga/*.test.ts';
 const integration = integrationFiles();
 const isolated = isolatedFiles();
 // Node.js 20 needs 90 ms at each start to read further authorities. Programs that download get them from `downloadEnv`.
-const withoutAuthorities = { NODE_EXTRA_CA_CERTS: '', STELLWERK_TEST_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '' };
+const testEnv = {
+  NODE_EXTRA_CA_CERTS: '',
+  STELLWERK_TEST_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
+  // A command without --to must not reach a cluster that the developer uses.
+  STELLWERK_CLUSTERS_FILE: '/nonexistent/clusters.json',
+};
 const unit = {
   testTimeout: 90_000,
   env: {
-    ...withoutAuthorities,
+    ...testEnv,
     // npm would write its cache and logs into the home folder.
     npm_config_cache: join(import.meta.dirname, 'build', 'test-npm-cache'),
   },
@@ -72,26 +77,26 @@ export default defineConfig({
         exclude: ['test/system/**', 'test/examples/**', 'test/packages/**', ...integration],
       }),
       project('unit-isolated', 1, { ...unit, include: isolated, exclude: integration }),
-      project('demo', 2, { include: [demo], env: withoutAuthorities }),
+      project('demo', 2, { include: [demo], env: testEnv }),
       sharing('system', 3, {
         include: ['test/system/**/*.test.ts'],
         exclude: [vagga, demo, ...timed, ...waiting],
         // These files keep the processors busy. With more workers they only take longer, while idle daemons use CPU too.
         maxWorkers: maxWorkers - 1,
         hookTimeout: 240_000,
-        env: withoutAuthorities,
+        env: testEnv,
       }),
       // A whole run has a second Vitest for it, beside `system`.
-      sharing('system-waiting', 4, { include: waiting, maxWorkers: 1, hookTimeout: 240_000, env: withoutAuthorities }),
+      sharing('system-waiting', 4, { include: waiting, maxWorkers: 1, hookTimeout: 240_000, env: testEnv }),
       // Not together with `system`: these agents would scan all processes of its clusters, and report its OOM kills.
-      sharing('integration', 5, { include: integration, testTimeout: 90_000, env: withoutAuthorities }),
+      sharing('integration', 5, { include: integration, testTimeout: 90_000, env: testEnv }),
       project('integration-isolated', 5, {
         include: integration.filter((file) => isolated.includes(file)),
         testTimeout: 90_000,
-        env: withoutAuthorities,
+        env: testEnv,
       }),
       sharing('vagga', 5, { include: [vagga] }),
-      project('system-timed', 6, { include: timed, maxWorkers: 1, env: withoutAuthorities }),
+      project('system-timed', 6, { include: timed, maxWorkers: 1, env: testEnv }),
       project('packages', 7, {
         include: ['test/packages/**/*.test.ts'],
         globalSetup: 'test/packages/build-packages.ts',

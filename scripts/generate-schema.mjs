@@ -43,6 +43,7 @@ const described = {
   ...(await describing('src/apps/project/manifest/reference.ts')),
   ...(await describing('src/apps/project/compose/convert/support.ts')),
   ...(await describing('src/agent/problems/kinds/manual.ts')),
+  ...(await describing('src/cli/program/other-tools.ts')),
   ...(await describing('src/base/host-capabilities.ts')),
 };
 for (const [name, made] of Object.entries(editorSchemas)) keep(`schema/${name}`, jsonText(described[made]()));
@@ -50,6 +51,7 @@ keepTables('docs/deploy-manifest.md', described.manifestTables());
 keepTables('docs/compose.md', described.composeTables());
 keepTables('docs/verwalter-api.md', described.problemTables());
 keepTables('docs/alerts.md', described.causeTables());
+keepTables('docs/other-tools.md', described.otherToolTables());
 keep('biome.imports.json', jsonText(importRules()));
 keep('src/apps/policy/apps/capabilities.lua', luaCapabilities(described.capabilities, described.levelOfHost({})));
 keep('src/apps/policy/types/generated.lua', luaTypes());

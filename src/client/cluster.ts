@@ -25,8 +25,15 @@ export interface Cluster extends AgentClient {
 
 const probeMs = 10_000;
 
+/** Looks at a host that answers. False: it is used only if no other one is better. It may throw AgentUnreachable. */
+export type Judge = (link: Link) => Promise<boolean>;
+
 /** Connects to --to, or else to the first of `listed` that answers, or else to the agent of this host. */
-export async function connectCluster(options: ClusterOptions, listed: readonly string[]): Promise<Cluster> {
+export async function connectCluster(
+  options: ClusterOptions,
+  listed: readonly string[],
+  judge?: Judge,
+): Promise<Cluster> {
   let targets = options.to === undefined && listed.length > 0 ? listed : [options.to ?? localAgent];
   let current: Link | null = null;
   let opening: Promise<Link> | null = null;
@@ -39,26 +46,42 @@ export async function connectCluster(options: ClusterOptions, listed: readonly s
     close();
     targets = [...targets.slice(1), ...targets.slice(0, 1)];
   };
+  const logIn = async (target: string): Promise<Link> => {
+    const opened = await openLink(target, () => secretTo(target, options), options.identity);
+    current = opened;
+    const { status, value } = await opened.get('/v1/session', probeMs);
+    if (status === 401 && opened.tunnel !== null)
+      throw new Error(
+        `${target}: the agent does not know this login; an administrator runs: stellwerk users add NAME KEY`,
+      );
+    name = (value as { readonly name?: string | null } | null)?.name ?? null;
+    return opened;
+  };
   const firstAnswering = async (): Promise<Link> => {
     const failures: Failure[] = [];
-    for (const target of targets) {
-      try {
-        const opened = await openLink(target, () => secretTo(target, options), options.identity);
-        current = opened;
-        const { status, value } = await opened.get('/v1/session', probeMs);
-        if (status === 401 && opened.tunnel !== null)
-          throw new Error(
-            `${target}: the agent does not know this login; an administrator runs: stellwerk users add NAME KEY`,
-          );
-        name = (value as { readonly name?: string | null } | null)?.name ?? null;
-        return opened;
-      } catch (error) {
+    let spare: Link | undefined;
+    try {
+      for (const target of targets) {
+        try {
+          const opened = await logIn(target);
+          if ((await judge?.(opened)) !== false) return opened;
+          if (spare === undefined) [spare, current] = [opened, null];
+        } catch (error) {
+          if (!(error instanceof AgentUnreachable)) {
+            skip();
+            throw error;
+          }
+          failures.push({ target, message: error.message });
+        }
         skip();
-        if (!(error instanceof AgentUnreachable)) throw error;
-        failures.push({ target, message: error.message });
       }
+      if (spare === undefined) throw new AgentUnreachable(unreachableText(failures));
+      targets = [...new Set([spare.target, ...targets])];
+      current = spare;
+      return spare;
+    } finally {
+      if (spare !== current) spare?.tunnel?.close();
     }
-    throw new AgentUnreachable(unreachableText(failures));
   };
   const link = async (): Promise<Link> => {
     if (opening === null && current !== null) return current;

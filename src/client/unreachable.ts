@@ -10,14 +10,17 @@ export interface Failure {
 type Advice = readonly [symptom: RegExp, advice: string];
 
 const noLocalAgent =
-  'No agent runs on this host. Name a cluster with --to ssh://USER@HOST or with "cluster" in stellwerk.yaml. On a host of a cluster, check: systemctl status stellwerk-agent';
+  'No agent runs on this host. Name a cluster with --to ssh://USER@HOST or with "cluster" in stellwerk.yaml, or remember one with "stellwerk clusters add NAME ssh://deploy@HOST". On a host of a cluster, check: systemctl status stellwerk-agent';
 
 const directAdvice: readonly Advice[] = [
   [
     /ECONNREFUSED/,
     'No agent listens at that address. Check the port, and on that host: systemctl status stellwerk-agent. If the agent listens on another address only, use --to ssh://USER@HOST',
   ],
-  [/ENOTFOUND|EAI_AGAIN/, 'The host name cannot be resolved. Check its spelling, or use an IP address.'],
+  [
+    /ENOTFOUND|EAI_AGAIN/,
+    'The host name cannot be resolved. Check its spelling, or use an IP address. If it is the name of a cluster, this computer does not know it yet: stellwerk clusters add NAME ssh://deploy@HOST',
+  ],
   [
     /ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|no answer within/,
     'The host may be down, or a firewall may block the port. If only ssh is open, use --to ssh://USER@HOST',

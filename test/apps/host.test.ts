@@ -82,6 +82,6 @@ it('lists the image of a serving release as a problem while no living host has i
     missingImageFindings({ apps: { host: [], router: [], state }, sync: { shares: [], problems: [], ready } });
   expect(findings({ h1: [], h2: ['/apps/shop/a'] })).toEqual([]);
   expect(findings({ h1: ['/apps/shop/b'], h2: ['/apps/wiki/a'] })).toMatchObject([
-    { kind: 'image-missing', message: 'shop r1 needs /apps/shop/a, which no living host has.' },
+    { kind: 'image-missing', message: 'shop r1 needs an image that no living host has.' },
   ]);
 }, 60_000);

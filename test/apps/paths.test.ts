@@ -88,7 +88,7 @@ describe('the problem', () => {
         kind: 'path-blocked',
         host: 'web2',
         message:
-          'web1 cannot connect to TCP 8381, 8382 and the doors of apps on web2: ufw on that host drops the packets',
+          'web1 cannot connect to TCP 8381, 8382 and the ports of apps on web2: ufw on that host drops the packets',
         advice: expect.stringMatching(/on web2: stellwerk setup\..* TCP and UDP 20000-24999/),
       },
     ]);

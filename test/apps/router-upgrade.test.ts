@@ -67,7 +67,7 @@ it('keeps the old program if the workers of the new one crash', () => {
 
 it('tries a program that was never started again after a minute, until no old one runs', () => {
   const failed = after([[32, 'a', old]], starting);
-  expect(failed.failure?.reason).toBe('the role router has not started it');
+  expect(failed.failure?.reason).toBe('the router has not started it');
   expect([91, 92].map((second) => after([[second, 'a', old]], failed).phase)).toEqual(['failed', 'starting']);
   expect(after([[40, null, old]], failed).failure).toBeNull();
 });

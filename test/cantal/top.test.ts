@@ -3,7 +3,7 @@ import { historyOf, type TimedMoment, topOf } from '../../src/cantal/top/answer.
 import { type UsageRecord, usageRecord } from '../../src/cantal/top/record.ts';
 import { topRoutes } from '../../src/cantal/top/routes.ts';
 import { topText } from '../../src/cli/cluster/top/text.ts';
-import { rangeOf } from '../../src/cli/cluster/top/time.ts';
+import { rangeOf } from '../../src/cli/remote/time-range.ts';
 import { router } from '../../src/http/router.ts';
 import type { ProcessRow } from '../../src/native/scanner.ts';
 import { processRow } from './memory-scanner.ts';
@@ -149,7 +149,7 @@ describe('cantal top', () => {
     expect(at('10 min ago')).toEqual(at('10m'));
     expect(rangeOf('2026-12-21T22:40:00Z', now)).toMatchObject({ from: Date.UTC(2026, 11, 21, 22, 40) });
     expect(at('25:00')).toBe('"25:00": there is no such time');
-    expect(at('noon')).toMatch(/^"noon": expected a time such as 12:03/);
+    expect(at('noon')).toMatch(/^"noon": expected a time such as 10m/);
   });
 
   it('prints a table that fits the terminal, without control characters of command lines', () => {

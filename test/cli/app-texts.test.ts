@@ -85,7 +85,7 @@ const shop: MeasuredApp = {
 describe('the status of an app', () => {
   it('has a line for each process and job', () => {
     expect(appLines(shop, now)).toEqual([
-      'shop r7, since 2 days   https://shop.test   certificate until 12 March 2026',
+      'shop r7, since 2 days   https://shop.test   certificate until 2026-03-12',
       '  db       1 of 1   web2, volume data 2.1 GiB',
       '  web      3 of 3   web1 1, web2 2              31 requests/s, 1.0 % errors, 12 ms',
       '  backup   last 02:30, 41 s, done   next 02:30',

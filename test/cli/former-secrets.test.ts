@@ -2,10 +2,10 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { warnOfFormerSecrets } from '../../src/cli/apps/deploy/former-secrets.ts';
 import { secret } from '../../src/cli/apps/deploy/secret.ts';
 import { rollBack } from '../../src/cli/apps/volume/rollback.ts';
-import { connect } from '../../src/cli/remote/session.ts';
+import { connectTo } from '../../src/cli/remote/connect.ts';
 import { answering } from './answering.ts';
 
-vi.mock('../../src/cli/remote/session.ts');
+vi.mock('../../src/cli/remote/connect.ts');
 vi.mock('../../src/cli/apps/deploy/follow.ts', () => ({ rollOut: async () => 0 }));
 vi.mock('../../src/cli/apps/written.ts', () => ({ possibleLosses: async () => [] }));
 vi.mock('../../src/cli/apps/deploy/secret-input.ts', () => ({ readValue: async () => 'value' }));
@@ -25,7 +25,7 @@ function shop(secrets: object, release: number | null = 5) {
     '/v1/apps/shop/releases/5': { processes: {}, secrets: { API_KEY: sealed('k', 'a') } },
     '/v1/apps/shop/secrets': { secrets },
   });
-  vi.mocked(connect).mockResolvedValue({ ...session.cluster, close: () => {} });
+  vi.mocked(connectTo).mockResolvedValue({ ...session.cluster, close: () => {} });
   return session;
 }
 

@@ -17,7 +17,7 @@ describe('a command that follows an order', () => {
   it('warns about a silent host, and does not wait for it', async () => {
     const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     expect(await follow(withHost({ name: 'web2', silent: true }))).toEqual([]);
-    expect(write).toHaveBeenCalledWith(expect.stringContaining('web2 or its keeper does not answer'));
+    expect(write).toHaveBeenCalledWith(expect.stringContaining('web2 or its volume service does not answer'));
   });
 
   it('returns the refusal of a keeper', async () => {

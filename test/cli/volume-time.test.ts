@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { parseMoment, timeText } from '../../src/cli/apps/volume/time.ts';
+import { timeText } from '../../src/base/time-text.ts';
+import { parseMoment } from '../../src/cli/apps/volume/time.ts';
 
 // Summer time has begun in the night before.
 const nowMs = Date.parse('2026-03-29T12:30:00+02:00');
@@ -18,6 +19,8 @@ describe('--at in Berlin', () => {
     ['2026-03-01T12:03Z', '2026-03-01T12:03:00.000Z'],
     ['2026-03-01 12:03 -05:00', '2026-03-01T17:03:00.000Z'],
     ['10min ago', '2026-03-29T10:20:00.000Z'],
+    ['10m', '2026-03-29T10:20:00.000Z'],
+    ['9:03 UTC', '2026-03-29T09:03:00.000Z'],
     ['1 day 2 hours ago', '2026-03-28T08:30:00.000Z'],
     ['now', '2026-03-29T10:30:00.000Z'],
   ])('reads %s', (text, time) => {
@@ -35,7 +38,7 @@ describe('--at in Berlin', () => {
     expect(parseMoment(timeText(atMs), nowMs)).toEqual({ atMs: nowMs - 4_001 });
   });
 
-  it.each(['', '25:00', '12:60', '2026-02-30', '10min', 'soon ago', '12:03Z', 'Z'])('refuses "%s"', (text) => {
+  it.each(['', '25:00', '12:60', '2026-02-30', '10', 'soon ago', 'Z'])('refuses "%s"', (text) => {
     expect(() => parseMoment(text, nowMs)).toThrow('Expected 12:03');
   });
 

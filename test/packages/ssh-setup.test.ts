@@ -74,7 +74,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       expect(output).toContain('web2: warning: restic cannot be installed');
       expect(output).toContain('web2: web2 runs apps, and answers on ports 80 and 8443.');
       expect(output).not.toContain('--join');
-      expect(output).toMatch(/The cluster has 2 hosts: web1, web2.*stellwerk deploy --to ssh:\/\/deploy@web1\n$/s);
+      expect(output).toMatch(/The cluster has 2 hosts: web1, web2.*as default.*\n {2}stellwerk deploy\n$/s);
       expect(await ends(0, 'stellwerk users --to ssh://deploy@web2')).toMatch(/^anna +since .* admin$/m);
     });
 
@@ -146,7 +146,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       });
 
       it('upgrades from a release and a file, the leader last, while an app answers every request', async () => {
-        await ends(0, 'mkdir site; cd site; echo hello > index.html; stellwerk deploy --to ssh://deploy@web1');
+        await ends(0, 'mkdir site; cd site; echo hello > index.html; stellwerk deploy');
         await web(3).must(`sed -i '/^allow-image-mode/d' /etc/lithos/sandboxes/app@.yaml`);
         const request = 'curl --silent --output /dev/null --write-out "%{http_code}\\n" -H "Host: site.apps.test"';
         await lab.laptop.until(`for host in web1 web2 web3; do ${request} --fail $host || exit; done`);

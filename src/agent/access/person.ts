@@ -39,7 +39,7 @@ export function readRights(fields: Readonly<Record<string, unknown>>): Rights | 
   const role = tokenRoles.find((each) => each === fields.role);
   if (role === undefined) return 'role is "view", "act" or "admin"';
   if (schedulerRoles !== null && (role !== 'act' || !isAppList(schedulerRoles) || schedulerRoles.length === 0))
-    return 'only the role act can be limited, to a list of names of roles of the scheduler';
+    return 'only the role act can be limited, to a list of apps';
   if (logs !== undefined && logs !== 'all' && !isAppList(logs)) return 'logs is "all", or a list of apps';
   if (sees !== undefined && !isAppList(sees)) return 'sees is a list of apps';
   if (expires !== undefined && !isCount(expires, Date.UTC(9999, 0)))

@@ -70,7 +70,7 @@ function agentDown(host: string, isServing: boolean, state: AppsState | null): D
       message: `${host} runs without its agent, and may still accept writes for ${doubled}, which continued on another host`,
     };
   const text = isServing
-    ? `Only the agent of ${host} is down: its doors still answer, but its instances get no checks, updates or copies of their volumes`
+    ? `Only the agent of ${host} is down: its apps still answer, but its instances get no checks, updates or copies of their volumes`
     : `The agent of ${host} is down and its instances cannot be used from here, but the host still runs`;
   const leased = leasedOn(state, host).join(', ');
   return {

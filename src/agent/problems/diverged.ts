@@ -1,5 +1,5 @@
-import { utcText } from '../../apps/storage/model/copy-view.ts';
 import { divergencesOn } from '../../apps/storage/model/diverged.ts';
+import { utcText } from '../../base/time-text.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';

@@ -38,7 +38,7 @@ function ports(own: string, { hostname, paths, way, isTunnelSilent, cause }: Blo
   const doors = way?.isTunnel ? `UDP ${tunnelPort}` : `TCP and UDP ${doorPorts.first}-${doorPorts.last}`;
   const what = [
     ...ofAgent,
-    ...(door === undefined ? [] : [`the doors of apps${way?.isTunnel ? ` (tunnel, ${doors})` : ''}`]),
+    ...(door === undefined ? [] : [`the ports of apps${way?.isTunnel ? ` (tunnel, ${doors})` : ''}`]),
   ].join(' and ');
   const closed = [...ofAgent, ...(door === undefined ? [] : [doors])].join(' and ');
   const firewall = cause === null ? 'a firewall on one of them or between them' : `${cause} on that host`;
@@ -61,7 +61,7 @@ function tunnel(own: string, { hostname, paths, isTunnelSilent }: BlockedPeer): 
       host: hostname,
       from: own,
       subject: `${own} tunnel`,
-      message: `${own} cannot connect to the doors of apps on ${hostname}: the tunnel gets no handshake, so a firewall probably blocks UDP ${tunnelPort}`,
+      message: `${own} cannot connect to the apps on ${hostname}: the tunnel gets no handshake, so a firewall probably blocks UDP ${tunnelPort}`,
     },
   ];
 }

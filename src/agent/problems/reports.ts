@@ -62,7 +62,7 @@ function olderFindings(report: NodeReport, nowMs: number): readonly Finding[] {
   const others = Object.fromEntries(told.map(({ part, text }) => [part, text]));
   return [
     ...instanceFindings(containers, nowMs),
-    ...(treeRunning ? [] : [treeSilent('no tree is running')]),
+    ...(treeRunning ? [] : [treeSilent('it is not running')]),
     ...failedRoles.map((role) => renderFailed(role, 'the reason is in its log, on the page Logs')),
     ...heldFindings({ verwalter: { errors: {}, roles: [], held: held ?? null } }),
     ...errorFindings({ verwalter: { errors: others, roles: [], held: null } }),

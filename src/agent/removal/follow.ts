@@ -1,4 +1,5 @@
 import { isObject } from '../../base/json.ts';
+import { utcText } from '../../base/time-text.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { RecordStore } from '../records/store.ts';
 
@@ -64,7 +65,7 @@ export function removalOf(
 ): string | null {
   const record = records.get(`${removedKind}/${self.id}`);
   if (!isObject(record)) return null;
-  const when = typeof record.at === 'number' ? ` on ${new Date(record.at).toISOString()}` : '';
+  const when = typeof record.at === 'number' ? ` on ${utcText(record.at)}` : '';
   return (
     `this host was removed from the cluster${when}: it neither votes nor leads, and gets no schedule. Its containers run on, but after a boot, those with volumes do not start. ` +
     `To take it back, run on another host: stellwerk hosts remove --undo ${self.hostname}`

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { splitAddr } from '../../base/address.ts';
 import { redactCredentials } from '../../base/credentials.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
+import { utcText } from '../../base/time-text.ts';
 import { failable, json, RequestFailure, type Route } from '../../http/route.ts';
 import { isDomain } from '../router/names.ts';
 import { type AcmeView, acmePath, type OrderView, type RenewAnswer } from './acme-api.ts';
@@ -109,7 +110,7 @@ async function renew(body: JsonObject, options: RouteOptions): Promise<RenewAnsw
   const until = heldUntil(entry, currentLoad(options), true);
   if (until > nowMs) {
     const last = entry.failure === undefined ? '' : `; ${entry.failure.text}`;
-    throw new RequestFailure(409, `the authority allows no order before ${new Date(until).toUTCString()}${last}`);
+    throw new RequestFailure(409, `the authority allows no order before ${utcText(until)}${last}`);
   }
   const id = randomUUID();
   await options.records.set({ [requestKey(domain, settings, Math.random())]: { domain, id, at: nowMs } });

@@ -1,6 +1,8 @@
 // Which certificate a site uses, and when it is renewed.
+
 import { backoffMs } from '../../base/backoff.ts';
 import { formatDuration } from '../../base/quantities.ts';
+import { utcText } from '../../base/time-text.ts';
 import type { CertificateView } from '../model/api.ts';
 import type { Site } from '../model/sites.ts';
 import { wildcardsOf } from '../router/names.ts';
@@ -77,7 +79,7 @@ export function retryDelayMs(failures: number): number {
 /** The text stays the same until the certificate is replaced, so that it causes one alert. */
 export function warningOf({ domain, entry }: Choice, nowMs: number): string | null {
   if (entry?.issued === undefined || lifeLeft(entry.issued, nowMs) >= left.warn) return null;
-  return `The certificate of ${domain} is valid only until ${new Date(entry.issued.notAfter).toUTCString()}.`;
+  return `The certificate of ${domain} is valid only until ${utcText(entry.issued.notAfter)}.`;
 }
 
 /** `obstacle`: why this host cannot get or serve the certificate. */

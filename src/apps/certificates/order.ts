@@ -1,8 +1,10 @@
 // The work of the leader. It is loaded when the first certificate is due.
+
 import { readFileSync } from 'node:fs';
 import pLimit from 'p-limit';
 import { redactCredentials } from '../../base/credentials.ts';
 import { shortened } from '../../base/shortened.ts';
+import { utcText } from '../../base/time-text.ts';
 import { openCredentials } from '../model/credentials.ts';
 import { type AcmeClient, AcmeDelay, type AcmeOptions, AcmeRefusal, acmeClient, type Solver } from './acme.ts';
 import { bundleOf } from './bundle.ts';
@@ -147,7 +149,7 @@ function afterFailure(entry: Entry, before: Entry, error: Error, job: Job): Entr
     return { ...entry, order: { since: now, ...order, resumeAt: now + delay.waitMs } };
 
   const until = now + (delay?.waitMs ?? 0);
-  const wait = delay === null ? '' : ` (the authority asks to wait until ${new Date(until).toUTCString()})`;
+  const wait = delay === null ? '' : ` (the authority asks to wait until ${utcText(until)})`;
   const refusal = `the order failed: ${shortened(redactCredentials(error.message), longestText)}${wait}`;
   job.log(`certificate for ${entry.domain}: ${refusal}`);
   // pace.ts delays the orders that are in doubt. Their self-checks continue, so that a correction takes effect soon.

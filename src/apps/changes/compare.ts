@@ -87,10 +87,7 @@ async function fileChanges(
     if (group.count++ < max.files) group.names.push(`${shortened(path.slice(folder?.length), 60)} ${difference}`);
   });
   const { files, image } = groups;
-  const imageText =
-    image.count > max.files
-      ? `${ids.map((id) => id.slice(0, 8)).join(' → ')}, ${image.count} files differ`
-      : listText(image.names);
+  const imageText = image.count > max.files ? `${image.count} files differ` : listText(image.names);
   return [
     ...(files.count > 0 ? [`files: ${listText(files.names, files.count)}`] : []),
     ...(image.count > 0 ? [`image: ${imageText}`] : []),

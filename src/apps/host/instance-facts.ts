@@ -76,7 +76,7 @@ export function instanceFacts(
   if (container.waitsFor) return { detail: `waits for ${container.waitsFor}, which still has its volume` };
   if (container.unconfirmed) return { detail: 'waits until its host has the current schedule after a boot' };
   if (phase === 'ended' && process !== undefined) return { ready: true, finished: true };
-  if (phase === 'waiting' && awaitsKeeper(lastEnd)) return { detail: 'waits until the keeper releases its volume' };
+  if (phase === 'waiting' && awaitsKeeper(lastEnd)) return { detail: 'waits until its volume is released' };
   const end = endText(lastEnd, memoryLimit);
   if (phase === 'ended') return { result: { ok: lastEnd?.exitCode === 0, text: `ended ${end}` } };
   const ends = lastEnd === null ? {} : { ends: restarts + Number(phase === 'waiting'), last_end: end };
@@ -98,7 +98,10 @@ function whileRunning(
   const { network, startedAtMs, allowsExec } = container;
   const hasCommand = commandOf(container, process) !== null;
   if (hasCommand && allowsExec === false && !check?.hasPassed) {
-    return { fatal: true, detail: 'cannot run its check: the sandbox app@ of the host needs allow-exec: true' };
+    return {
+      fatal: true,
+      detail: 'cannot run its check: the host needs allow-exec: true in /etc/lithos/sandboxes/app@.yaml',
+    };
   }
   const checked: InstanceFacts = {
     detail: check?.problem ? `fails its check: ${check.problem}` : undefined,

@@ -41,7 +41,7 @@ export class Instances {
         status,
         problem: hasPattern
           ? (status.doors?.problem ?? undefined)
-          : 'the tree has no sandbox app@: run stellwerk setup',
+          : 'the host is not set up for apps: run stellwerk setup',
       };
     } catch (error) {
       return { status: null, problem: `lithos: ${(error as Error).message}` };

@@ -49,7 +49,7 @@ const outputRules: readonly Rule[] = [
   [
     /(?:can't|cannot) fork|\bfork\b.*temporarily unavailable|can't start new thread|pthread_create.*(?:EAGAIN|temporarily unavailable)|spawn.* EAGAIN/i,
     () =>
-      'The program has reached the limit of processes and threads. Start fewer workers, or raise pids-limit in the sandbox app@ of the hosts.',
+      'The program has reached the limit of processes and threads. Start fewer workers, or raise pids-limit in /etc/lithos/sandboxes/app@.yaml on the hosts.',
   ],
   [
     /cannot be run as root|"root" execution of .* is not permitted|(?:not|n't|refus\w+ to) (?:be )?(?:run|start)\w* (?:this \w+ )?as root/i,
@@ -91,7 +91,7 @@ const outputRules: readonly Rule[] = [
     /EADDRNOTAVAIL.*10\.82\.0\.1\b|\b10\.82\.0\.1\b.*(?:cannot assign requested address|address not available)/i,
     ({ name }) => {
       const prefix = name.toUpperCase().replaceAll('-', '_');
-      return `The program tries to listen on the address of a door, probably from ${prefix}_HOST. Set that variable and ${prefix}_PORT in environ, or set default-environ: false.`;
+      return `The program tries to listen on the address at which others reach it, probably from ${prefix}_HOST. Set that variable and ${prefix}_PORT in environ, or set default-environ: false.`;
     },
   ],
   [/connection refused|\bECONNREFUSED\b|couldn't connect to server/i, refused],

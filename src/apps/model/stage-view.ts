@@ -1,5 +1,7 @@
 // What people read about stages.
+
 import { formatDuration } from '../../base/quantities.ts';
+import { utcText } from '../../base/time-text.ts';
 import { stageOf } from './stages.ts';
 import type { AppState, AppsState } from './state.ts';
 
@@ -17,6 +19,5 @@ export function stageHints({ apps }: AppsState, { name, expiry }: AppState, nowM
 }
 
 export function expiryText(atMs: number, nowMs: number): string {
-  const time = `${new Date(atMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
-  return `It expires in ${formatDuration(Math.max(0, atMs - nowMs))}, at ${time}, and is then removed with its volumes.`;
+  return `It expires in ${formatDuration(Math.max(0, atMs - nowMs))}, at ${utcText(atMs)}, and is then removed with its volumes.`;
 }

@@ -28,7 +28,7 @@ const namedActions: ReadonlySet<string> = new Set([
 function adminProblem({ grant, body }: HttpRequest, schedule: unknown): string | null {
   const role = isObject(body) && isObject(body.button) ? body.button.role : null;
   if ((role !== 'hosts' && role !== 'router') || grant === undefined || grant.role === 'admin') return null;
-  return mayRunApps(schedule) ? `the role ${role} needs an administrator’s token` : null;
+  return mayRunApps(schedule) ? `actions on ${role} need an administrator’s token` : null;
 }
 
 function mayRunApps(schedule: unknown): boolean {

@@ -9,6 +9,7 @@ import { kindOf } from './kind.ts';
 import { nameOfFolder, ownKeys, projectFolder, projectIn } from './locate.ts';
 import type { ManifestKeys } from './manifest/keys.ts';
 import { errorOf } from './manifest/manifest.ts';
+import type { ClusterKeys } from './stages/select.ts';
 
 export interface ComposeCandidate {
   readonly stack: Stack;
@@ -56,9 +57,8 @@ function namesProgram({ run, args, prepare, volumes, processes }: ManifestKeys):
   );
 }
 
-export interface AppIdentity {
+export interface AppIdentity extends ClusterKeys {
   readonly name: string;
-  readonly cluster: readonly string[];
   /** The key `secrets` of the app. */
   readonly secrets: readonly string[] | null;
 }
@@ -70,5 +70,5 @@ export async function appIn(from: string): Promise<AppIdentity | null> {
   if (candidate?.otherName === null && candidate.stack.mistakes.length > 0) throw errorOf(candidate.stack.mistakes);
   if (candidate?.isPreferred) return { ...candidate.stack, secrets: null };
   const project = projectIn(from);
-  return project && { ...project, secrets: project.manifest.keys.secrets };
+  return project && { ...project, secrets: project.manifest.keys.secrets, stages: project.manifest.keys.stages };
 }

@@ -163,7 +163,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
         return `The router does not serve ${omitted.join(', ')}, because its template ignores basic-auth and allow. Update or remove templates/stellwerk/router, then restart the agent.`;
       if (control.problem() !== null || isServing() || !isLate()) return control.problem();
       if (hasSites()) return `The router waits for ${missingImages.map(({ folder }) => folder).join(', ')}.`;
-      const see = `See the role router and "stellwerk logs ${routerSandbox}".`;
+      const see = `See "stellwerk logs ${routerSandbox}".`;
       if (answered !== null) return `The router still uses an earlier configuration. ${see}`;
       return `The router does not answer. Does another program use port ${router.http} or ${router.https}? ${see}`;
     },

@@ -102,7 +102,7 @@ function locationProblem(path: string, location: SiteLocation): string | null {
   const problem = optionsProblem(router);
   if (problem !== null || process === undefined) return problem;
   if (!/^\w[\w-]{0,63}$/.test(process)) return 'the name of the process is invalid';
-  return door !== undefined && door === within(door, 1, 65_535) ? null : 'the process has no door';
+  return door !== undefined && door === within(door, 1, 65_535) ? null : 'the process has no port';
 }
 
 function locationOf(path: string, location: SiteLocation): Location {

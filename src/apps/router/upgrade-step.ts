@@ -75,7 +75,7 @@ function withSuccessor(state: Upgrade, name: string, { masters }: Observation, n
   if (failure !== null) return failed(state, failure, nowMs);
   if (state.phase === 'starting') {
     if (workers.length > 0) return { ...state, phase: 'closing', sinceMs: nowMs, workers };
-    return nowMs - state.sinceMs < startMs ? state : failed(state, 'the role router has not started it', nowMs);
+    return nowMs - state.sinceMs < startMs ? state : failed(state, 'the router has not started it', nowMs);
   }
   if (!state.workers.every((pid) => workers.includes(pid))) return failed(state, 'its workers have ended', nowMs);
   if (nowMs - state.sinceMs < closingMs) return state;

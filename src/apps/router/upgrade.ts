@@ -125,7 +125,7 @@ export function upgrader(settings: HostSettings, program: string, { treeStatus, 
     },
     problem() {
       if (state.failure === null) return null;
-      const see = `See the role router and "stellwerk logs ${routerSandbox}".`;
+      const see = `See "stellwerk logs ${routerSandbox}".`;
       return `nginx was upgraded, but the router still runs the old program, because the new one does not work: ${state.failure.reason}. ${see}`;
     },
   };

@@ -115,7 +115,7 @@ export class HostVolumes {
       .flatMap(({ app, volume, identity }) => (identity.claim ? `${app.name}/${volume}` : []))
       .filter((title) => awaitsRemoval(state, hostId, folders, title));
     const problems = waiting.map(
-      (title) => `the volume ${title} waits until the keeper has removed the earlier one of that name`,
+      (title) => `the volume ${title} waits until its host has removed the earlier one of that name`,
     );
     const claims = dueClaims(state, hostId, folders);
     for (const { app, volume, ...claim } of claims) {

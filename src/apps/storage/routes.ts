@@ -37,7 +37,7 @@ interface Operation extends Omit<OperationRequest, 'host'> {
 const peerPath = '/v1/peer/volumes';
 const listMs = 5_000;
 const maxBytes = 64 * 1024 * 1024;
-const noKeeper = 'no keeper runs there; see stellwerk doctor on that host';
+const noKeeper = 'the volume service does not run there; see stellwerk doctor on that host';
 
 export function hostNamed(peers: VolumeRoutesOptions['peers'], name: unknown): Peers['self'] | undefined {
   return [peers.self, ...peers.members().filter(({ liveness }) => liveness !== 'dead')].find(

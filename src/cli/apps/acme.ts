@@ -44,7 +44,7 @@ export function acmeCommand(): Command {
   );
   withNotes(dns, {
     text: [
-      'It needs the role admin, and lego on each host that may lead. The command replaces all earlier settings of this provider. It seals the credentials before they leave this machine. NAME_FILE=PATH takes the value of NAME from a local file.',
+      'It needs an administrator, and lego on each host that may lead. The command replaces all earlier settings of this provider. It seals the credentials before they leave this machine. NAME_FILE=PATH takes the value of NAME from a local file.',
     ],
     exitStatus: [
       ['0', 'the provider is set, and all names have a certificate'],

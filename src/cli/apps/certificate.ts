@@ -17,7 +17,7 @@ const path = '/v1/certificates';
 const timeoutMs = 30_000;
 
 const transport =
-  'Changes need the role admin. HOST:PORT is not encrypted, so send a key through ssh:// or on a host itself.';
+  'Changes need an administrator. HOST:PORT is not encrypted, so send a key through ssh:// or on a host itself.';
 const domainHelp = 'such as shop.example.com or *.example.com';
 
 export function certificatesCommand(): Command {

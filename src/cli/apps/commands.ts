@@ -5,7 +5,7 @@ import { attempt, exits } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { nameOf } from '../program/noun.ts';
 import { type RemoteOptions, type WaitOptions, withRemoteOptions, withWaiting } from '../remote/options.ts';
-import { inSession, onCluster } from '../remote/session.ts';
+import { inSession, onCluster, type Session } from '../remote/session.ts';
 import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { type RemoveOptions, remove, scale, setPause } from './change.ts';
@@ -41,7 +41,9 @@ export function scaleCommand(): Command {
       attempt('scale', async () => {
         const [named, words] = first?.includes('=') ? [undefined, [first, ...rest]] : [first, rest];
         const counts = countsOf(words);
-        return inSession(options, async (session) => scale(session, await session.appOr(named), counts, options));
+        const run = async (session: Session): Promise<number> =>
+          scale(session, await session.appOr(named), counts, options);
+        return inSession(options, run, 'project', true);
       }),
     );
   return withNotes(command, {

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
+import { timeText } from '../../base/time-text.ts';
 import type { AgentClient } from '../../client/agent.ts';
 import { offered } from '../../client/capabilities.ts';
 import { progressLine } from '../../terminal/progress-line.ts';
@@ -46,8 +47,8 @@ export function orderText(order: OrderView): string {
   const { isOrdering, heldUntil, renewAt, problem } = order;
   const notes = [
     isOrdering && 'an order is pending',
-    heldUntil !== null && (isOrdering || problem !== null) && `no order before ${new Date(heldUntil).toUTCString()}`,
-    renewAt !== null && problem === null && `renewal at ${new Date(renewAt).toUTCString()}`,
+    heldUntil !== null && (isOrdering || problem !== null) && `no order before ${timeText(heldUntil)}`,
+    renewAt !== null && problem === null && `renewal at ${timeText(renewAt)}`,
   ];
   return [certificateText({ ...order, source: 'acme' }), ...notes.filter(Boolean)].join('; ');
 }

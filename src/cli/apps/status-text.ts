@@ -1,3 +1,4 @@
+import { noAuthority } from '../../apps/certificates/authority.ts';
 import type {
   AppView,
   CertificateView,
@@ -14,8 +15,9 @@ import { scalingNotes } from '../../apps/model/scaling-view.ts';
 import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
+import { timeText } from '../../base/time-text.ts';
 import { aligned } from '../../terminal/table.ts';
-import { durationText, timeText } from '../cluster/status/text.ts';
+import { durationText } from '../cluster/status/text.ts';
 import type { MeasuredApp } from './requests.ts';
 
 const mebibyte = 1024 * 1024;
@@ -65,7 +67,9 @@ export function notesOf(app: AppView, now: number): readonly string[] {
     update?.outcome === 'running' &&
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
     update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
-    ...app.certificates.filter(({ notAfter, problem }) => notAfter === null || problem !== null).map(certificateText),
+    ...app.certificates
+      .filter(({ notAfter, problem }) => (notAfter === null ? problem !== noAuthority : problem !== null))
+      .map(certificateText),
     ...app.warnings.flatMap((warning) => warning.split('\n').map((line, index) => (index === 0 ? line : `  ${line}`))),
     ...processes.flatMap(checkAnswerLines),
   ].filter((note) => typeof note === 'string');
@@ -162,7 +166,7 @@ function clockText(ms: number, now: number): string {
 }
 
 function dateText(ms: number): string {
-  return new Date(ms).toLocaleDateString('en-GB', { day: 'numeric', month: 'long', year: 'numeric' });
+  return timeText(ms).slice(0, 10);
 }
 
 export function certificateText(certificate: CertificateView): string {
@@ -172,7 +176,7 @@ export function certificateText(certificate: CertificateView): string {
 export function certificateState({ source, notAfter, problem }: CertificateView): string {
   const state =
     notAfter === null
-      ? 'no certificate yet'
+      ? `no certificate${problem === noAuthority ? '' : ' yet'}`
       : `${source === 'own' ? 'own ' : ''}certificate until ${dateText(notAfter)}`;
   return `${state}${problem === null ? '' : `; ${problem}`}`;
 }

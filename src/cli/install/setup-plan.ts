@@ -64,7 +64,7 @@ export function planInstallations<Host extends NamedHost>(
   });
   refuseIfAny(problems);
   const hasNewer = offered !== undefined && compareVersions(offered, version) > 0;
-  const upgrade = ['stellwerk', 'upgrade', ...sourceWords.map(quoted)].join(' ');
+  const upgrade = ['stellwerk hosts upgrade', ...sourceWords.map(quoted)].join(' ');
   const note = `The hosts keep version ${version}. To install ${offered}, run "${upgrade}" with all hosts.`;
   return { installations, notes: hasNewer ? [note] : [] };
 }

@@ -1,4 +1,5 @@
 // `stellwerk setup HOST…`: installs Stellwerk through ssh, and runs the setup of each host there.
+
 import { isIP } from 'node:net';
 import { parseInvitation } from '../../agent/invitations/text.ts';
 import { errorText } from '../../base/error-text.ts';
@@ -14,6 +15,7 @@ import { type Host, statusOn, withHosts } from './login.ts';
 import { type PackageOption, packageFlags } from './package-option.ts';
 import { noPaths, testPaths } from './paths.ts';
 import { hostProblems, isMember, refuseIfAny } from './refusals.ts';
+import { deployUrl, rememberCluster } from './remember.ts';
 import { print, type Say, sayer } from './report.ts';
 import {
   addrIn,
@@ -31,12 +33,13 @@ import { type Contents, keptBuildNotes, readPackages } from './sources/source.ts
 import type { ClusterStatus } from './status.ts';
 
 export interface RemoteSetupOptions extends SetupOptions, PackageOption {
+  readonly name?: string;
   readonly admin?: string;
   readonly adminKey?: string;
 }
 
 /** The hosts get all other options as they were typed. */
-const notPassedOn = [...packageFlags, '--admin', '--admin-key', '--address', '--domain', '--acme-roots'];
+const notPassedOn = [...packageFlags, '--name', '--admin', '--admin-key', '--address', '--domain', '--acme-roots'];
 
 export async function runRemoteSetup(
   targets: readonly string[],
@@ -64,7 +67,7 @@ export async function runRemoteSetup(
     try {
       await installEverywhere(installations, hosts, contents);
       await formCluster(first.host, others, { options, words: optionWords(given, notPassedOn), addresses });
-      await conclude(first.host, await allowAdmin(first.host, key, options.admin), options);
+      await conclude(first.host, others, await allowAdmin(first.host, key, options.admin), options);
     } catch (error) {
       throw new PartlyDone(
         `${errorText(error)}\nCorrect this, then run the same command again. It completes the rest.`,
@@ -183,15 +186,22 @@ async function mustSee(host: Host): Promise<ClusterStatus> {
   return status;
 }
 
-async function conclude(first: Host, allowed: Allowed, { domain }: RemoteSetupOptions): Promise<void> {
+async function conclude(
+  first: Host,
+  others: readonly Host[],
+  allowed: Allowed,
+  { domain, name }: RemoteSetupOptions,
+): Promise<void> {
   const { nodes, leader, problems } = await mustSee(first);
   const { sshUser } = JSON.parse(await first.shell.must('cat /etc/verwalter/setup.json')) as { sshUser: string };
   const hosts = nodes.filter(({ liveness }) => liveness === 'alive').map(({ hostname }) => hostname);
-  const login = allowed.mayDeploy ? { target: first.target, user: sshUser } : null;
+  const urlsOf = (some: readonly Host[]): readonly string[] => some.map(({ target }) => deployUrl(target, sshUser));
+  const formed = { hosts: urlsOf([first, ...others]), former: urlsOf([first, ...others].filter(isMember)), name };
   print(
     '',
     allowed.text,
     ...problems.map(({ host, message }) => `warning: ${host === null ? '' : `${host}: `}${message}`),
-    ...remoteNextSteps({ hosts: hosts.sort(), leader }, login, domain),
+    ...remoteNextSteps({ hosts: hosts.sort(), leader }, domain),
+    ...(allowed.mayDeploy ? await rememberCluster(formed) : []),
   );
 }

@@ -1,8 +1,8 @@
 import { openLibraries } from '../../native/libraries.ts';
 import { allOf, commandLine } from './command-lines.ts';
-import type { CommandName } from './names.ts';
+import { type CommandName, isProgramName } from './names.ts';
 import { endWithReader } from './output.ts';
-import { cantalTypoText, withoutFutileHelp } from './typos.ts';
+import { cantalTypoText, optionHint, unknownVerbText, withoutFutileHelp } from './typos.ts';
 
 /** Commands that continue without a reader of their output, because they run a cluster or a daemon. */
 const runsOn: ReadonlySet<CommandName> = new Set(['agent', 'cantal-agent', 'quickstart']);
@@ -13,8 +13,19 @@ export async function runCommand(name: CommandName, args: readonly string[]): Pr
   if (isTree || (name === 'pool' && args[0] === 'keep')) openLibraries();
   const command = await commandLine(name);
   // Usage errors exit with 2; commander's default is 1.
-  for (const each of allOf(command)) each.exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
+  for (const each of allOf(command)) {
+    each.exitOverride(({ exitCode, message }) => {
+      process.stderr.write(optionHint(each, message));
+      process.exit(exitCode === 0 ? 0 : 2);
+    });
+  }
   const parsed = withoutFutileHelp(command, args);
+  const unknown = isProgramName(name) ? null : unknownVerbText(command, parsed);
+  if (unknown !== null) {
+    process.stderr.write(unknown);
+    process.exitCode = 2;
+    return;
+  }
   if (name === 'cantal') process.stderr.write(cantalTypoText(command, parsed[0] ?? ''));
   await command.parseAsync(parsed, { from: 'user' });
 }

@@ -1,12 +1,52 @@
-// Suggestions for mistyped commands, where commander makes none.
+// Suggestions for mistyped commands and for those of other tools, where commander makes none.
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { closest, suggestion } from '../../config/suggest.ts';
-import { commandNames } from './names.ts';
+import { commandNames, formerNames, isCommandName, isFormerName } from './names.ts';
+import { nameOf } from './noun.ts';
+import { taskOf, taskText } from './other-tools.ts';
 
-export function unknownCommandText(word: string, _args: readonly string[]): string {
-  const hint = suggestion(word, [...commandNames, 'help', '--help', '--version']);
-  return `stellwerk: there is no command "${word}"${hint}\nFor a list of the commands, run: stellwerk --help\n`;
+export function unknownCommandText(word: string, args: readonly string[]): string {
+  const start = `stellwerk: there is no command "${word}"`;
+  const task = taskOf([word, ...args]);
+  const [noun = '', ...verbs] = word.split(':');
+  // `releases:diff` is ours, although `releases` is also the spelling of a task.
+  if (verbs.length > 0 && isCommandName(noun) && taskOf([word], 2) === undefined)
+    return `${start}; did you mean ${[noun, ...verbs].join(' ')}?\n`;
+  if (task !== undefined) return `${start}\n${taskText(task)}\n`;
+  const known = closest(word, [...commandNames, ...Object.keys(formerNames), 'help', '--help', '--version']);
+  const hint = known === null ? '' : `; did you mean ${isFormerName(known) ? formerNames[known] : known}?`;
+  return `${start}${hint}\nFor a list of the commands, run: stellwerk --help\n`;
+}
+
+/** What people type in place of our verbs. */
+const synonyms: Readonly<Record<string, string>> = {
+  ...{ ls: 'list', show: 'list', status: 'list', create: 'add', new: 'add', update: 'change', edit: 'change' },
+  ...{ rm: 'remove', delete: 'remove', destroy: 'remove', forget: 'remove', switch: 'use' },
+};
+
+/** Null: commander can parse the words. It would take an unknown verb as an argument of `list`. */
+export function unknownVerbText(command: Command, [word = '-', ...rest]: readonly string[]): string | null {
+  const verbs = subcommandsOf(command);
+  if (verbs.length === 0 || word.startsWith('-') || [...verbs, 'help'].includes(word)) return null;
+  const noun = nameOf(command);
+  const start = `stellwerk ${noun}: there is no verb "${word}"`;
+  const task = taskOf([noun, word, ...rest], 2);
+  if (task !== undefined) return `${start}\n${taskText(task)}\n`;
+  const list = command.commands.find((each) => each.name() === 'list');
+  if (list === undefined) return null;
+  const takesName = list.registeredArguments.length > 0;
+  const synonym = Object.hasOwn(synonyms, word) ? synonyms[word] : undefined;
+  const meant = verbs.find((verb) => verb === synonym) ?? closest(word, verbs);
+  if (meant === null && takesName && rest[0]?.startsWith('-') !== false) return null;
+  const forName = takesName && meant !== null ? `If it is a name, run: stellwerk ${noun} list ${word}\n` : '';
+  return `${start}${meant === null ? '' : `; did you mean ${meant}?`}\n${forName}For the verbs, run: stellwerk ${noun} --help\n`;
+}
+
+/** Follows commander's message for an option that other tools have. */
+export function optionHint(command: Command, message: string): string {
+  const takesApp = ['app', 'name'].includes(command.registeredArguments[0]?.name() ?? '');
+  return takesApp && /unknown option '(-a|--app)\b/.test(message) ? 'Name the app as the first argument.\n' : '';
 }
 
 /** Removes `help` before an unknown subcommand. Commander then suggests a name instead of printing the whole help. */

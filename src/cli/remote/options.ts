@@ -17,17 +17,21 @@ export interface WaitOptions extends RemoteOptions {
 export type Preference = 'project' | 'announced-project' | 'this-host';
 
 export function toOption(preference: Preference = 'project', more = ''): Option {
-  const fallback =
+  const first =
     preference === 'this-host'
-      ? 'the agent of this host if it has one, or cluster of stellwerk.yaml'
-      : `cluster of stellwerk.yaml, or ${localAgent}`;
-  return new Option('--to <cluster>', `HOST, HOST:PORT or ssh://USER@HOST of any host${more} (default: ${fallback})`);
+      ? 'the agent of this host if it has one, cluster of stellwerk.yaml'
+      : `cluster of stellwerk.yaml, an agent at ${localAgent}`;
+  const forms = 'name of a cluster, or HOST, HOST:PORT or ssh://USER@HOST of any host';
+  return new Option('--to <cluster>', `${forms}${more} (default: ${first}, or the current cluster)`);
 }
 
 /** --to and the token. Only commands whose output is a raw stream use this without --json. */
 export function withCluster(command: Command, preference: Preference = 'project'): Command {
+  return withToken(command.addOption(toOption(preference)));
+}
+
+export function withToken(command: Command): Command {
   return command
-    .addOption(toOption(preference))
     .option(
       '--token-file <file>',
       'file with the access token (default: ~/.config/stellwerk/tokens, then /etc/verwalter/tokens)',

@@ -1,11 +1,12 @@
 import { inStage } from '../../apps/project/stages/names.ts';
-import { type Cluster, type ClusterOptions, connectCluster } from '../../client/cluster.ts';
+import type { Cluster } from '../../client/cluster.ts';
 import { attempt, UsageError } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { appNames } from '../apps/requests.ts';
 import type { StageOptions } from '../apps/stage-option.ts';
+import { connectTo } from './connect.ts';
 import type { Preference, RemoteOptions } from './options.ts';
-import { currentProject, defaultTargets } from './targets.ts';
+import { currentProject, destinationOf } from './targets.ts';
 
 /** What a command works with. */
 export interface Session {
@@ -20,10 +21,8 @@ export interface Session {
   print(facts: object, ...lines: readonly string[]): void;
 }
 
-/** Connects to --to, or else to the default of the command. The caller closes the connection. */
-export async function connect(options: ClusterOptions, preference: Preference = 'project'): Promise<Cluster> {
-  return connectCluster(options, options.to === undefined ? await defaultTargets(preference) : []);
-}
+/** The last words of the commands that change nothing. All others say which cluster they use. */
+const reading = /(^| )(list|status|logs|events|top|disk|history|diff|variables|outdated|snapshots|fetch|export)$/;
 
 /** Runs a command with a connection, and sets the exit code. */
 export function onCluster(
@@ -32,16 +31,20 @@ export function onCluster(
   run: (session: Session) => Promise<number>,
   preference?: Preference,
 ): Promise<void> {
-  return attempt(name, () => inSession(options, run, preference));
+  return attempt(name, () => inSession(options, run, preference, !reading.test(name)));
 }
 
-/** Runs a function with a connection, and closes it afterwards. */
+/**
+ * Runs a function with a connection, and closes it afterwards. By default, only a terminal is told the cluster, because
+ * standard error may belong to a program in a container.
+ */
 export async function inSession(
   options: Partial<RemoteOptions> & StageOptions,
   run: (session: Session) => Promise<number>,
-  preference?: Preference,
+  preference: Preference = 'project',
+  announces = process.stderr.isTTY === true,
 ): Promise<number> {
-  const cluster = await connect(options, preference);
+  const cluster = await connectTo(options, await destinationOf(options, preference), announces);
   const { stage } = options;
   async function appOr(named: string | undefined): Promise<string> {
     const name = named ?? (await currentProject())?.name;

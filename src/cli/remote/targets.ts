@@ -1,9 +1,14 @@
-// Decides which agents a command uses if --to is not given.
+// Decides which agents a command uses.
 
+import { plainNamePattern } from '../../apps/model/names.ts';
+import type { AppIdentity } from '../../apps/project/candidates.ts';
+import { clusterOf } from '../../apps/project/stages/select.ts';
 import { UsageError } from '../../client/exits.ts';
 import { hasLocalAgent } from '../../client/local-agent.ts';
 import { localAgent } from '../../client/target.ts';
 import { plainText } from '../../terminal/plain.ts';
+import { hasKnown, readKnown } from './clusters/file.ts';
+import { type Known, type KnownCluster, named, nothingKnown } from './clusters/known.ts';
 import type { Preference } from './options.ts';
 
 export interface Choice {
@@ -36,22 +41,79 @@ export function chooseTargets(
   return { listed, note: `Using the cluster of stellwerk.yaml: ${listed.join(', ')}` };
 }
 
-/** The targets for a command without --to; empty for the agent of this host. Throws a UsageError. */
-export async function defaultTargets(preference: Preference): Promise<readonly string[]> {
+export interface Destination {
+  /** Empty: --to as it was given, or else the agent of this host. */
+  readonly targets: readonly string[];
+  /** The cluster of the targets, if this computer knows it. */
+  readonly known?: KnownCluster;
+  /** The addresses that the project itself names. They are used whatever is remembered about them. */
+  readonly written: readonly string[];
+  /** A note has told the user about it, or there is no choice. */
+  readonly isEvident: boolean;
+}
+
+/** Replaces the name of a cluster with its hosts. The addresses of a known cluster get its other hosts as spares. */
+export function expanded(listed: readonly string[], known: Known): Omit<Destination, 'isEvident'> {
+  const cluster = listed.length === 1 ? named(known, listed[0] ?? '') : undefined;
+  if (cluster !== undefined) return { targets: cluster.hosts, known: cluster, written: [] };
+  const around = known.clusters.find(({ hosts }) => listed.every((target) => hosts.includes(target)));
+  if (around === undefined) return { targets: listed, written: listed };
+  return { targets: [...new Set([...listed, ...around.hosts])], known: around, written: listed };
+}
+
+export interface Wish {
+  readonly to?: string | undefined;
+  readonly stage?: string | undefined;
+}
+
+/** `ofProject` replaces `cluster` of the project in this folder. Throws a UsageError. */
+export async function destinationOf(
+  { to, stage }: Wish,
+  preference: Preference,
+  ofProject: readonly string[] = [],
+): Promise<Destination> {
+  if (to !== undefined) {
+    const known = named(knownFor([to]), to);
+    return { targets: known?.hosts ?? [], ...(known && { known }), written: [], isEvident: known === undefined };
+  }
+  const { listed, note } = ofProject.length > 0 ? { listed: ofProject, note: null } : await choiceOf(preference, stage);
+  if (note !== null) process.stderr.write(plainText([note]));
+  if (listed.length > 0) return { ...expanded(listed, knownFor(listed)), isEvident: note !== null };
+  const here = { targets: [], written: [], isEvident: note !== null || !hasKnown() };
+  // Scripts on a host rely on its agent.
+  if (here.isEvident || (await hasLocalAgent())) return here;
+  const known = readKnown();
+  const current = named(known, known.current);
+  if (current !== undefined) return { targets: current.hosts, known: current, written: [], isEvident: false };
+  if (known.clusters.length === 0) return here;
+  const names = known.clusters.map(({ name }) => name).join(', ');
+  throw new UsageError(`name one of ${names} with --to, or choose it for all commands:  stellwerk clusters use NAME`);
+}
+
+/** A damaged file stops only the commands that may name a cluster in it. */
+function knownFor(words: readonly string[]): Known {
+  try {
+    return readKnown();
+  } catch (error) {
+    if (words.length === 1 && plainNamePattern.test(words[0] ?? '')) throw error;
+    return nothingKnown;
+  }
+}
+
+async function choiceOf(preference: Preference, stage: string | undefined): Promise<Choice> {
   const listed = await currentProject().then(
-    (project) => project?.cluster ?? [],
+    (project) => (project === null ? [] : clusterOf(project, stage)),
     (error: UsageError) => error,
   );
   const agentMatters =
     listed instanceof UsageError ? preference !== 'project' : preference === 'this-host' && listed.length > 0;
   const choice = chooseTargets(preference, listed, agentMatters && (await hasLocalAgent()));
   if (choice instanceof UsageError) throw choice;
-  if (choice.note !== null) process.stderr.write(plainText([choice.note]));
-  return choice.listed;
+  return choice;
 }
 
 /** Read only if needed, so that a broken manifest does not block a command that names cluster and app. */
-export async function currentProject(): Promise<{ readonly name: string; readonly cluster: readonly string[] } | null> {
+export async function currentProject(): Promise<AppIdentity | null> {
   const { appIn } = await import('../../apps/project/candidates.ts');
   try {
     return await appIn(process.cwd());

@@ -41,7 +41,8 @@ export function mayReadOutput(grant: Grant | undefined, app: string | null): boo
 /** Why the token may not act on this role of the scheduler, or null if it may. */
 export function refusalFor(grant: Grant | undefined, app: string | null | undefined): string | null {
   if (grant === undefined || mayAct(grant, app ?? null)) return null;
-  if (grant.role === 'view') return 'this needs a token with the role act or admin';
+  if (grant.role === 'view')
+    return 'this needs the right to act; an administrator grants it with "stellwerk users change"';
   return `this token may act on ${grant.schedulerRoles?.join(', ')} only`;
 }
 
@@ -49,7 +50,7 @@ export function outputRefusal(grant: Grant | undefined, app: string | null | und
   if (mayReadOutput(grant, app ?? null)) return null;
   if (grant?.logs === undefined)
     return grant?.role === 'view'
-      ? 'this needs the right to read logs (allow --logs), or a token with the role act or admin'
+      ? 'this needs the right to read logs or to act; an administrator grants it with "stellwerk users change"'
       : refusalFor(grant, app);
   const apps = grant.logs === 'all' ? visibleApps(grant) : [...(grant.schedulerRoles ?? []), ...grant.logs];
   return `this token may read the logs of ${apps.join(', ')} only`;

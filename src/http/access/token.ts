@@ -1,4 +1,5 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { utcText } from '../../base/time-text.ts';
 import { type Grant, tokenRoles } from './rights.ts';
 
 export interface Token extends Grant {
@@ -84,8 +85,7 @@ export function expiryText(
   nowMs: number,
 ): string | null {
   if (expires === undefined || nowMs < expires) return null;
-  const time = new Date(expires).toISOString().slice(0, 16).replace('T', ' ');
-  return `the access of ${name} has expired at ${time} UTC; an administrator renews it with: stellwerk users change ${name} --expires 90d`;
+  return `the access of ${name} has expired at ${utcText(expires)}; an administrator renews it with: stellwerk users change ${name} --expires 90d`;
 }
 
 /** A plain text is a secret that allows everything. */

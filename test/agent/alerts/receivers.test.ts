@@ -50,7 +50,7 @@ describe('a message', () => {
     expect(messageOf([crash()], context)).toEqual({
       level: 'error',
       title: '[error] shop/web keeps failing: exit code 1',
-      details: 'on n1, n2\nRead its log.\nSince 2026-12-24 03:00 UTC.\nCluster main. Through ssh: stellwerk ui shop',
+      details: 'on n1, n2\nRead its log.\nSince 2026-12-24 03:00:00 UTC.\nCluster main. Through ssh: stellwerk ui shop',
       output: 'starting\nthe database refuses connections',
       link: 'http://10.0.0.1:8379/app?name=shop',
     });

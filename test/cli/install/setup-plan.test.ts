@@ -1,11 +1,11 @@
 import { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
-import { remoteNextSteps } from '../../../src/cli/host/setup/next-steps.ts';
 import { withoutSharedIps } from '../../../src/cli/install/addresses.ts';
 import { missingDependencies } from '../../../src/cli/install/dependencies.ts';
 import { readFacts } from '../../../src/cli/install/facts.ts';
 import { optionWords, recordOptions } from '../../../src/cli/install/given-options.ts';
 import { hostProblems } from '../../../src/cli/install/refusals.ts';
+import { deployUrl } from '../../../src/cli/install/remember.ts';
 import { chooseFirst, planAddresses, planInstallations, takenNames } from '../../../src/cli/install/setup-plan.ts';
 import { clusterAt, fresh, member, packagesOf } from './hosts.ts';
 
@@ -177,7 +177,6 @@ it.each([
   ['root@web1', 'ssh://deploy@web1'],
   ['ssh://ops@web1:2222', 'ssh://deploy@web1:2222'],
   ['root@2001:db8::1', 'ssh://deploy@[2001:db8::1]'],
-])('the next step after %s is a deployment to %s', (target, url) => {
-  const lines = remoteNextSteps({ hosts: ['web1'], leader: 'web1' }, { target, user: 'deploy' }, undefined);
-  expect(lines.at(-1)).toBe(`  stellwerk deploy --to ${url}`);
+])('the host %s takes deployments at %s', (target, url) => {
+  expect(deployUrl(target, 'deploy')).toBe(url);
 });

@@ -77,7 +77,9 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     expect(code).toBe(each.unreachable);
   });
 
-  it.each(remoteCommands)('$name prefers --to to the project, and explains a failed login', async (each) => {
+  // The verbs of a noun share the code for this.
+  const oneOfEach = [...new Map(remoteCommands.map((each) => [each.name.split(' ')[0], each])).values()];
+  it.each(oneOfEach)('$name prefers --to to the project, and explains a failed login', async (each) => {
     const folder = project('closed', `cluster: ${closedPort}\n`);
     const { code, output } = await run([...each.name.split(' '), '--to', `${login}:9`, ...each.args], folder);
     expect(output).toContain(`${login}:9: ssh has ended with status 255\nssh could not log in`);
@@ -104,6 +106,51 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     expect((await run(['verwalter', 'explain', 'none'], shop)).output).toContain('the schedule has no role "none"');
     await until(async () => (await cluster.host(1).api.get('/v1/top')).status === 200);
     expect(await json(shop, 'cantal', 'top')).toHaveProperty('processes');
+  });
+
+  describe('with a remembered cluster', () => {
+    const remembering = (words: readonly string[], cwd = cluster.home) =>
+      cluster.exec([...stellwerk, ...words], {
+        cwd,
+        env: { PATH: `${at('bin')}:${process.env.PATH}`, STELLWERK_CLUSTERS_FILE: at('clusters.json') },
+      });
+    const stored = () => JSON.parse(readFileSync(at('clusters.json'), 'utf8'));
+    const store = (prod: object) =>
+      writeFileSync(at('clusters.json'), JSON.stringify({ current: 'prod', clusters: [{ name: 'prod', ...prod }] }));
+
+    it('work in any folder, and name the cluster only for a change', async () => {
+      expect(await remembering(['clusters', 'add', 'prod', login])).toMatchObject({ code: 0 });
+      const listed = await remembering(['hosts']);
+      expect([listed.stdout, listed.output]).toEqual([expect.stringMatching(/^web1 .* leader/m), listed.stdout]);
+      const added = await remembering(['users', 'add', 'cara', '--role', 'view']);
+      expect(added.output).toContain(`Cluster: prod (${login})\n`);
+      expect(await remembering(['users', 'add', 'cara'])).toMatchObject({ code: 1 });
+      // Another right leaves the token valid, so none is printed.
+      expect(await remembering(['users', 'change', 'cara', '--apps', 'shop'])).toMatchObject({ code: 0, stdout: '' });
+      expect(await remembering(['users', 'remove', 'cara'])).toMatchObject({ code: 0 });
+    });
+
+    it('use another host if the first is down, and ask that one first from then on', async () => {
+      store({ hosts: [closedPort, login] });
+      const { code, output } = await remembering(['apps', '--to', 'prod']);
+      expect([code, output]).toEqual([0, expect.stringContaining(`because ${closedPort} cannot answer`)]);
+      expect(stored().clusters[0].hosts).toEqual([login, closedPort]);
+    });
+
+    it('use the cluster of a stage', async () => {
+      store({ hosts: [login] });
+      const folder = project('staged', `cluster: ${closedPort}\nstages: {staging: {cluster: prod}}\n`);
+      expect(await remembering(['secrets', '--stage', 'staging'], folder)).toMatchObject({ code: 0 });
+      expect(await remembering(['secrets'], folder)).toMatchObject({ code: 3 });
+    });
+
+    it('keep a damaged list, and work beside it with an address', async () => {
+      writeFileSync(at('clusters.json'), '{"clusters": [');
+      const { code, output } = await remembering(['clusters', 'add', 'prod', login]);
+      expect([code, output]).toEqual([2, expect.stringContaining(at('clusters.json'))]);
+      expect(readFileSync(at('clusters.json'), 'utf8')).toBe('{"clusters": [');
+      expect(await remembering(['apps', '--to', login])).toMatchObject({ code: 0 });
+    });
   });
 
   it('say on standard error that they use the cluster of the project', async () => {

@@ -57,7 +57,7 @@ describe.skipIf(skipped(obstacle === null, 'the path tests', obstacle ?? ''))('h
     });
     await shows(
       /^firewall web1: .*chain inet wall forward-rules of nftables: apps cannot reach the internet.*iifname "lithos-\*" accept/,
-      /^path-blocked web2: web1 cannot connect to TCP 8382 and the doors of apps on web2: .* drops/,
+      /^path-blocked web2: web1 cannot connect to TCP 8382 and the ports of apps on web2: .* drops/,
     );
   });
 

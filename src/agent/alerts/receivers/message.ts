@@ -1,6 +1,8 @@
 // What people read about notifications, before the format of a service is applied.
+
 import { stripVTControlCharacters } from 'node:util';
 import type { Severity } from '../../../base/severity.ts';
+import { utcText } from '../../../base/time-text.ts';
 import type { Notification } from '../decide.ts';
 import { type Links, linkTo, uiCommandFor } from '../links.ts';
 
@@ -41,7 +43,7 @@ export function messageOf(notifications: readonly Notification[], context: Conte
     return finish({ level, title: `${cut(title, max.title - 20)} (and ${others.length} more)`, lines }, '/', context);
   }
   const whole = title.length > max.title ? [alert.message] : [];
-  const since = `${new Date(alert.since).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+  const since = utcText(alert.since);
   if (status === 'event') return finish({ level, title, lines: [...whole, alert.advice] }, alert.page, context);
   if (status === 'resolved') return finish({ level, title, lines: [`It began at ${since}.`] }, alert.page, context);
   const lines = [...whole, ...(alert.symptoms ?? []), alert.advice, `Since ${since}.`];

@@ -75,7 +75,7 @@ export const clusterKinds = {
     page: 'peers',
     advice: ({ of }) =>
       of === 'tree'
-        ? advice`Reload the tree, which does not disturb instances: ${reloadTree}`
+        ? advice`Reload the container service, which does not disturb instances: ${reloadTree}`
         : 'Upgrade the older ones. The cluster works meanwhile.',
     manual: 'hosts, or the tree and the agent of a host, have different versions',
   }),

@@ -22,7 +22,7 @@ export const connectionKinds = {
   'name-server-down': kind({
     severity: 'warning',
     page: 'host',
-    advice: 'Most programs still find the names. The tree tries again every 10 s; remove the cause on that host.',
+    advice: 'Most programs still find the names. The host tries again every 10 s; remove the cause on that host.',
     manual: 'the [name server](lithos-apps.md#dns) of an app does not start, or has ended within 10 s',
   }),
   'source-ports-low': kind({

@@ -23,13 +23,13 @@ export const containerKinds = {
     // A tree that starts again in place answers within a second.
     afterMs: 5_000,
     page: 'host',
-    advice: advice`Instances keep running, but none is started or restarted. Start the tree: ${command('systemctl', 'start', 'lithos-tree')}`,
+    advice: advice`Instances keep running, but none is started or restarted. Start it: ${command('systemctl', 'start', 'lithos-tree')}`,
     manual: 'the tree of lithos does not answer',
   }),
   'config-refused': kind({
     severity: 'error',
     page: 'host',
-    advice: advice`Correct the file, then reload the tree: ${reloadTree}`,
+    advice: advice`Correct the file, then reload the container service: ${reloadTree}`,
     manual: 'a config file of lithos has a mistake',
   }),
   'instance-failing': kind<Failure>({
@@ -62,7 +62,7 @@ export const containerKinds = {
       if (unconfirmed)
         return 'The host has booted, and its volume may have continued elsewhere. It starts when the host has applied the schedule of a leader, or a minute after the end of the boot unless the host was removed from the cluster.';
       return waitsFor === undefined
-        ? 'Read the log of the tree: master.log in the default-log-dir of lithos.'
+        ? 'Read the log of the container service: master.log in the default-log-dir of lithos.'
         : `It starts when ${waitsFor} has ended, which still has its volume.`;
     },
     manual: 'instances do not start',

@@ -47,7 +47,7 @@ export const damageKinds = {
     page: 'host',
     advice: ({ isSearching }) =>
       isSearching
-        ? 'The keeper is reading the volumes to find the damaged files. The log of the kernel has the details.'
+        ? 'The host is reading the volumes to find the damaged files. The log of the kernel has the details.'
         : advice`Check the disk and the log of the kernel. A scrub without errors ends this problem; run there: ${scrub}`,
     manual:
       'btrfs has [counted errors](damage.md#errors-without-a-damaged-file) that no damaged file explains, or a scrub has failed',

@@ -13,7 +13,7 @@ export const imageKinds = {
     severity: 'error',
     afterMs: 10_000,
     page: 'host',
-    advice: advice`Check the shares on this host: ${stellwerk('sync', 'check')}`,
+    advice: advice`Check the images on this host: ${stellwerk('sync', 'check')}`,
     manual: 'a [share](sync.md), its keys, the placer or the port has a problem',
   }),
   'image-missing': kind<{ readonly app: string }>({

@@ -62,7 +62,7 @@ local function admit(round, app, spec, sender)
   if planned.refusal then return { error = planned.refusal, retry = planned.retry } end
   for _, image in ipairs(releases.images(spec)) do
     if #func.filter(round.host_list, function(host) return round:has_image(host, app, image) end) == 0 then
-      return not_yet('No host has the image /apps/%s/%s.', app.name, image)
+      return not_yet('No host has all images of this release of %s.', app.name)
     end
   end
   return nil, planned.takes
@@ -88,7 +88,7 @@ function of_app.deploy(round, app, button, sender)
   if serving and serving.id == wish then wish = serving.number end
   local spec, refused, takes
   if type(wish) == 'string' then
-    spec, refused = releases.file(round, app.name, wish), not_yet('The leader does not have /releases/%s/%s.', app.name, wish)
+    spec, refused = releases.file(round, app.name, wish), not_yet('The leader does not have this release of %s.', app.name)
   else
     spec, refused = kept_release(round, app, wish)
   end
@@ -250,7 +250,7 @@ end
 local function name_problem(round, name)
   if #name > 32 or not (name:find '^[%l%d][%l%d-]*$' or domains.production_of(name)) or name == 'router' then return name .. ' cannot be the name of an app.' end
   for _, host in ipairs(round.host_list) do
-    if host.facts and host.facts.sandboxes[name] then return ('%s is a sandbox on %s. Set another name in stellwerk.yaml.'):format(name, host.name) end
+    if host.facts and host.facts.sandboxes[name] then return ('%s is the name of other containers on %s. Set another name in stellwerk.yaml.'):format(name, host.name) end
   end
   return nil
 end
@@ -286,7 +286,7 @@ local function on_app(round, name, button, roles)
   if app.removed then
     local parent = (round.input.parents or {})[1]
     if parent and (parent.roles or {})[name] then
-      return action == 'plan' and button.release and refusal('%s is a role of the scheduler. Set another name in stellwerk.yaml.', name) or nil
+      return action == 'plan' and button.release and refusal('%s is a name that the scheduler of this cluster uses. Set another name in stellwerk.yaml.', name) or nil
     end
     if action == 'plan' or action == 'deploy' or action == 'promote' or action == 'connection' then
       local problem = name_problem(round, name)

@@ -36,7 +36,7 @@ end
 function promote.obstacle(app, program, host)
   return place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host)
     or not (host.facts and host.facts.volumes) and 'it does not report its volumes'
-    or not stored.keeper(host) and 'its keeper does not run: see stellwerk doctor there' or nil
+    or not stored.keeper(host) and 'its volume service does not run: see stellwerk doctor there' or nil
 end
 
 --- The users of the volume stop, the host promotes the snapshot, and they start there.

@@ -1,7 +1,9 @@
 // A Compose project that is read, but not yet converted.
+
 import { resolve } from '../../../base/local-path.ts';
 import { appVariables, referenceTo } from '../../model/app-variables.ts';
 import { nameOfFolder } from '../locate.ts';
+import type { ClusterKeys } from '../stages/select.ts';
 import { Conversion } from './convert/conversion.ts';
 import { isInternal } from './convert/known-images.ts';
 import { loadCompose } from './load/load.ts';
@@ -9,11 +11,10 @@ import type { ComposeProblem, LoadedCompose } from './load/model.ts';
 import type { ComposeOptions } from './options.ts';
 import { extensionLayers, type Layer, Overlay } from './overlay.ts';
 
-export interface Stack {
+export interface Stack extends ClusterKeys {
   /** The project folder, which may have a stellwerk.yaml. */
   readonly folder: string;
   readonly name: string;
-  readonly cluster: readonly string[];
   readonly loaded: LoadedCompose;
   /** The keys of stellwerk.yaml. */
   readonly own: Layer;
@@ -50,7 +51,8 @@ export function readStack(folder: string, own: Layer, options: ComposeOptions): 
   const overlay = new Overlay([...extensionLayers(conversion), own]);
   const mistakes = [...loaded.problems.filter(({ key }) => !key.startsWith('services.')), ...conversion.problems];
   const name = overlay.appValue('name') ?? nameOfFolder(loaded.hasName ? loaded.model.name : folder);
-  return { folder, name, cluster: overlay.appValue('cluster') ?? [], loaded, own, without: request.without, mistakes };
+  const [cluster, stages] = [overlay.appValue('cluster') ?? [], overlay.appValue('stages') ?? null];
+  return { folder, name, cluster, stages, loaded, own, without: request.without, mistakes };
 }
 
 /** False if the files only start the databases and tools that a developer needs beside the project. */

@@ -95,7 +95,7 @@ export const containerKeys = {
   'pids-limit': key({
     type: integer({ min: 1, max: 4_194_304 }, 'a count'),
     default: null,
-    defaultText: 'that of the sandbox',
+    defaultText: 'that of the hosts',
     inheritedBy: 'jobs',
     description: 'The maximum number of processes and threads.',
     example: '100',

@@ -372,8 +372,9 @@ export const appKeys = {
   cluster: key({
     type: values.oneOrMore(text),
     default: null,
-    defaultText: 'the local agent',
-    description: 'A list of `ssh://USER@HOST` or `HOST:PORT`. The first that answers is used.',
+    defaultText: 'the local agent, or the current cluster',
+    description:
+      'The [name of a cluster](commands.md#remembered-clusters), or a list of `ssh://USER@HOST` or `HOST:PORT`. The first that answers is used.',
     example: 'ssh://deploy@example.com',
   }),
   files: key({

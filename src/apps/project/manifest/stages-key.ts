@@ -13,7 +13,6 @@ export const sameImages = 'all stages run the same images, so that they can be p
 const reasons: Readonly<Record<string, string>> = {
   ...Object.fromEntries([...imageKeys, 'static', 'build-command'].map((name) => [name, sameImages])),
   name: 'the name of a stage follows from that of the app; remove this key',
-  cluster: 'to deploy a stage to another cluster, use --to',
 };
 
 const stageName = checked(

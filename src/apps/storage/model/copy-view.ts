@@ -1,6 +1,7 @@
 // What people are told about the copies of volumes.
 
 import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
+import { utcText } from '../../../base/time-text.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { CopyView, StorageView } from '../../model/api.ts';
 import { mayRun } from '../../model/sighting.ts';
@@ -143,10 +144,6 @@ export function storageHints(app: AppState, views: readonly StorageView[], nowMs
         : []),
     ]),
   ];
-}
-
-export function utcText(atMs: number): string {
-  return new Date(atMs).toISOString().replace(/T(.*)\..*/, ' $1 UTC');
 }
 
 export function presenceText(upToMs: number): string {

@@ -1,6 +1,6 @@
 // The words for the ways out of a lost volume.
 import { type Advice, advice, stellwerk } from '../../../base/advice.ts';
-import { utcText } from './copy-view.ts';
+import { utcText } from '../../../base/time-text.ts';
 import type { Way } from './ways-out.ts';
 
 /** One sentence for each way, best first. Guesses and the empty volume are left out where better data is known. */

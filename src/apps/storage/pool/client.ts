@@ -18,7 +18,7 @@ function failureOf(answer: string): KeeperError {
 function streamOf(reply: IncomingMessage): Readable {
   // It may fail before anything reads it. Reading then throws the error.
   const stream = new PassThrough().on('error', () => {}).on('close', () => reply.destroy());
-  reply.on('error', () => stream.destroy(new KeeperError('failed', 'the keeper has interrupted the stream')));
+  reply.on('error', () => stream.destroy(new KeeperError('failed', 'the volume service has interrupted the stream')));
   reply.on('end', () => {
     const failure = reply.trailers[failureTrailer];
     if (failure === undefined) stream.end();
@@ -46,8 +46,11 @@ function post(
     const explained = ({ code, message }: NodeJS.ErrnoException): KeeperError =>
       // A keeper that refuses a stream may reset the connection too.
       code === 'ENOENT' || code === 'ECONNREFUSED' || (code === 'ECONNRESET' && body === undefined)
-        ? new KeeperError('absent', `no keeper is running at ${socketPath}; see "systemctl status stellwerk-keeper"`)
-        : new KeeperError('failed', `keeper at ${socketPath}: ${message}`);
+        ? new KeeperError(
+            'absent',
+            `the volume service does not run at ${socketPath}; see "systemctl status stellwerk-keeper"`,
+          )
+        : new KeeperError('failed', `the volume service at ${socketPath}: ${message}`);
     asked.on('error', (error) => reject(explained(error)));
     if (body === undefined) return void asked.end();
     // The keeper may answer without reading the stream, so the stream is sent only when it asks for it.
@@ -71,7 +74,7 @@ export function keeperClient(socketPath: string): Keeper {
       const body = values.find((each) => each instanceof Readable);
       const plain = values.filter((each) => each !== body && each !== undefined);
       const answer = await text(await post(socketPath, method, plain, body)).catch((error: Error) => {
-        throw error instanceof KeeperError ? error : new KeeperError('failed', `keeper: ${error.message}`);
+        throw error instanceof KeeperError ? error : new KeeperError('failed', `the volume service: ${error.message}`);
       });
       return (JSON.parse(answer) as { readonly value: T }).value;
     };

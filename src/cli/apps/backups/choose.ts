@@ -9,7 +9,7 @@ import {
   setOf,
   withoutSuperseded,
 } from '../../../apps/storage/backup/sets.ts';
-import { utcText } from '../../../apps/storage/model/copy-view.ts';
+import { utcText } from '../../../base/time-text.ts';
 
 export interface Wishes extends SetRules {
   /** The id of this cluster. */

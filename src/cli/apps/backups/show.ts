@@ -1,7 +1,7 @@
 import { drillText } from '../../../apps/model/drill.ts';
 import { type BackupsView, type BackupView, backupsPath, type TaskView } from '../../../apps/storage/backup/api.ts';
-import { utcText } from '../../../apps/storage/model/copy-view.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { utcText } from '../../../base/time-text.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { exits } from '../../../client/exits.ts';

@@ -1,10 +1,12 @@
 // Creates the keys of a pipeline, and writes its workflow.
+
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { checkoutOf } from '../../../apps/project/git.ts';
 import { appNameProblem } from '../../../apps/project/manifest/values.ts';
+import { clusterOf } from '../../../apps/project/stages/select.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
@@ -14,6 +16,7 @@ import { keyText } from '../../../ssh/public-key.ts';
 import { newToken, peopleOf, store } from '../../cluster/access/people.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
+import { currentProject } from '../../remote/targets.ts';
 import { pinnedHost } from './pinned-host.ts';
 import { type Forge, forgeSteps, type Pipeline, workflowText } from './workflows.ts';
 
@@ -61,6 +64,8 @@ export async function setUpCi(
   // A login with a shell is not that of the people.
   const isPerson = view.people.some(({ name }) => name === cluster.user);
   const host = pinnedHost(target, isPerson ? null : 'deploy');
+  const project = await currentProject().catch(() => null);
+  const hasStageClusters = project !== null && clusterOf(project, 'pr-1') !== project.cluster;
   const { packageUrl } = options;
   const pipeline: Pipeline = {
     app,
@@ -89,6 +94,9 @@ export async function setUpCi(
     { app, workflow: file, keys: files, people: people.map(({ name }) => name) },
     `Wrote ${relative(process.cwd(), file)}, which deploys to ${host.target}.`,
     ...(host.isProxied ? ['warning: your ssh reaches this host through a proxy, which the runner does not have.'] : []),
+    ...(hasStageClusters
+      ? [`warning: the workflow deploys previews to ${host.target} too, whatever "cluster" their stage has.`]
+      : []),
     ...(forge === 'gitlab' ? includeInGitlab(checkout.top, path) : []),
     ...forgeSteps(forge, pipeline, files),
     `Then delete ${folder}, commit the workflow and push.`,

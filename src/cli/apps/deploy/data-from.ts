@@ -4,12 +4,12 @@ import type { Release } from '../../../apps/model/release.ts';
 import type { StageWishes } from '../../../apps/model/stages.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { formatBytes } from '../../../base/quantities.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { refusalFor } from '../../../http/access/rights.ts';
 import { appNamed, appsView, patiently } from '../requests.ts';
 import { titleOf, volumesOn } from '../volume/requests.ts';
-import { timeText } from '../volume/time.ts';
 import { copy } from '../volume/transfer.ts';
 import type { Session } from './session.ts';
 

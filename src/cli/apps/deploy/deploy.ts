@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataChanges } from '../../../apps/changes/data-places.ts';
 import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
+import { stageOf } from '../../../apps/model/stages.ts';
 import { buildProject, packRelease } from '../../../apps/project/build.ts';
 import { BuildCache } from '../../../apps/project/cache.ts';
 import { appIn } from '../../../apps/project/candidates.ts';
@@ -30,6 +31,7 @@ import { warnOfFormerSecrets } from './former-secrets.ts';
 import { historyClaim, historyDoubts } from './history.ts';
 import { hostsForBuild } from './hosts.ts';
 import { httpsWarnings } from './https-warnings.ts';
+import { confirmName } from './name-doubt.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, settingsLines, takeLines } from './plan-text.ts';
 import { chooseSecrets, seal } from './release-secrets.ts';
@@ -54,12 +56,14 @@ const awakeMs = 5_000;
 const reportsMs = 15_000;
 
 export function deploy(given: string | undefined, options: DeployOptions): Promise<void> {
-  return onRelease('deploy', options, async (connect) => {
+  const ofStage = { ...options, stage: options.stage ?? stageOf(given ?? '')?.stage };
+  return onRelease('deploy', ofStage, async (connect) => {
     const request = deployRequest(given, options);
     const { app, stage, source } = request;
     if (stage !== null) return deployStage(connect, request, stage.name);
     if (source.kind === 'kept') return deployStored(await connect(await appOr(app)), source.release, request);
     const opened = await openProject(connect, app, source.selection);
+    await confirmName(opened, request);
     return deployProject(opened, firstSettings(opened, app), request, source);
   });
 }
@@ -89,7 +93,7 @@ async function deployStage(connect: Connect, request: DeployRequest, stage: stri
   const opened = await openProject(connect, app, { ...source.selection, ...(envFile && { envFile }) }, stage);
   const session = await connect(inStage(opened.session.app, stage));
   const project = stages.openStage(session, opened.project, stage, envFile !== undefined);
-  const settings = firstSettings(opened, app);
+  const settings = firstSettings({ ...opened, project }, app);
   return run(session, () => deployProject({ ...opened, session, project }, settings, request, source, opened.project));
 }
 

@@ -5,6 +5,7 @@ import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
 import { withProjectDefaults } from '../../../apps/project/defaults.ts';
 import { type Project, projectAt, projectIn } from '../../../apps/project/locate.ts';
 import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
+import { clusterOf } from '../../../apps/project/stages/select.ts';
 import { servesFolder } from '../../../apps/project/unbuilt-site.ts';
 import type { ComposeDeployment } from './compose.ts';
 import { withImage } from './image-option.ts';
@@ -48,7 +49,7 @@ async function openCompose(
 ): Promise<OpenedProject | null> {
   const { composeDeployment, throwProblems, usesCompose } = await import('./compose.ts');
   const { stack, isPreferred } = candidate;
-  const session = await connect(named ?? stack.name, stack.cluster).catch((error: Error) => {
+  const session = await connect(named ?? stack.name, clusterOf(stack, stage)).catch((error: Error) => {
     if (isPreferred) throwProblems(stack);
     throw error;
   });

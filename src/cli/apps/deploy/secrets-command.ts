@@ -36,7 +36,7 @@ export function secretsCommand(): Command {
     changing(forOne('remove', 'Remove a secret'), {}),
   ];
   return withNotes(noun('secrets', 'List, set and remove the secret environment variables of an app', verbs), {
-    text: ['Other variables belong under "env" in stellwerk.yaml. "stellwerk apps variables" lists both kinds.'],
+    text: ['Other variables belong under "environ" in stellwerk.yaml. "stellwerk apps variables" lists both kinds.'],
   });
 }
 

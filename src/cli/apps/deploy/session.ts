@@ -8,12 +8,14 @@ import { appNameProblem } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
-import { type Cluster, connectCluster } from '../../../client/cluster.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, attempt, exits, UsageError } from '../../../client/exits.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
+import { connectTo } from '../../remote/connect.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
-import { connect } from '../../remote/session.ts';
+import { destinationOf } from '../../remote/targets.ts';
 import { appView, patiently } from '../requests.ts';
+import type { StageOptions } from '../stage-option.ts';
 import { hintAtData } from '../volume/rollback.ts';
 import { rollOut } from './follow.ts';
 import { Report } from './report.ts';
@@ -43,18 +45,28 @@ export type Connect = (app: string, listed?: readonly string[]) => Promise<Sessi
 /** Like `onCluster`, but the command connects after it has checked its input, and errors are events of the report. */
 export function onRelease(
   name: string,
-  options: ReleaseOptions,
+  options: ReleaseOptions & StageOptions & { readonly plan?: boolean },
   run: (connect: Connect) => Promise<number>,
 ): Promise<void> {
   const report = new Report(options.json);
-  let cluster: Cluster | undefined;
+  // A stage can have a cluster of its own, so a promotion may need two.
+  const byStage = new Map<string | undefined, Cluster>();
+  const byTargets = new Map<string, Cluster>();
+  const announces = !options.plan && !name.endsWith(' list');
+  const clusterFor = async (stage: string | undefined, listed: readonly string[]): Promise<Cluster> => {
+    const destination = await destinationOf({ to: options.to, stage }, 'project', listed);
+    const key = [...destination.targets].sort().join(' ');
+    const cluster = byTargets.get(key) ?? (await connectTo(options, destination, announces));
+    byTargets.set(key, cluster);
+    byStage.set(stage, cluster);
+    return cluster;
+  };
   const open: Connect = async (app, listed = []) => {
     const own = stageOf(app);
     const problem = appNameProblem(own?.app ?? app);
     if (problem !== null) throw new UsageError(`name of the app: ${problem}`);
-    cluster ??= await (options.to === undefined && listed.length > 0
-      ? connectCluster(options, listed)
-      : connect(options));
+    const stage = options.stage ?? own?.stage;
+    const cluster = byStage.get(stage) ?? (await clusterFor(stage, listed));
     return { app: inStage(own?.app ?? app, own?.stage), cluster, report, options };
   };
   return attempt(name, async () => {
@@ -67,7 +79,7 @@ export function onRelease(
       if (error instanceof ManifestError || code === pushExits.usage) throw new UsageError(message);
       throw code === pushExits.unreachable ? new AgentUnreachable(message) : error;
     } finally {
-      cluster?.close();
+      for (const cluster of byTargets.values()) cluster.close();
     }
   });
 }

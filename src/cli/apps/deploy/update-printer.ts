@@ -1,4 +1,5 @@
 import { type LogAnswer, type LogLine, maxLines } from '../../../agent/logs/api.ts';
+import { noAuthority } from '../../../apps/certificates/authority.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../../apps/model/api.ts';
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { parseInstance } from '../../../apps/model/names.ts';
@@ -154,9 +155,12 @@ function missingInstances({ name, processes }: AppView): readonly string[] {
   return processes.flatMap((process) => unplacedLines(name, process, process.ready, null));
 }
 
-function remarkOn({ name, paused, certificates }: AppView): string {
+function remarkOn({ name, paused, certificates, releases }: AppView): string {
   if (paused !== null) return ` The app is paused; visitors reach it after: stellwerk apps resume ${name}`;
-  const missing = certificates.find(({ notAfter }) => notAfter === null);
+  const isFirst = (): boolean => !releases.some(({ state }) => state === 'served');
+  const missing = certificates.find(
+    ({ notAfter, problem }) => notAfter === null && (problem !== noAuthority || isFirst()),
+  );
   if (missing === undefined) return '';
   if (missing.problem !== null) return ` ${missing.domain} has no certificate: ${missing.problem}`;
   return ' A certificate is ordered; https and the redirect follow by themselves.';

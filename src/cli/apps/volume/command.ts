@@ -17,7 +17,7 @@ const oneVolume = 'APP/VOLUME; in a project folder, VOLUME';
 const someVolumes = 'APP/VOLUME, or APP for all its volumes; in a project folder, VOLUME';
 const encryption = 'The files travel only over encrypted connections: use --to ssh://USER@HOST, or run this on a host.';
 const times =
-  'Times are in the time zone of this machine, unless a date ends with Z or an offset. A time selects the last snapshot up to it, and a date alone means its beginning.';
+  'Times are in the time zone of this machine, unless they end with UTC, Z or an offset. A time selects the last snapshot up to it, and a date alone means its beginning.';
 
 function atOption(more = ''): Option {
   return new Option(

@@ -10,6 +10,7 @@ import type { Moment } from '../../../apps/storage/model/choose.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { requireFiles } from '../../../apps/storage/tar/has-files.ts';
 import type { TarResult } from '../../../apps/storage/tar/messages.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { decompressed } from '../../../oci/compression.ts';
 import { partsOf } from '../../../oci/place.ts';
@@ -18,7 +19,6 @@ import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { chosen, oneVolume, titleOf, volumeName, volumesOn } from './requests.ts';
 import { announce, promote, type ReplaceOptions } from './restore.ts';
-import { timeText } from './time.ts';
 import { download, upload } from './transfer.ts';
 
 export interface ReadOptions extends RemoteOptions {

@@ -12,12 +12,13 @@ import {
 import type { VolumesView } from '../../../apps/storage/model/view.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { Session } from '../../remote/session.ts';
 import { appNamed, appsView, requireSchedule } from '../requests.ts';
 import { oneVolume, operate, someVolumes, titleOf, volumesOn, warn } from './requests.ts';
-import { agoText, timeText } from './time.ts';
+import { agoText } from './time.ts';
 
 const none = '-';
 

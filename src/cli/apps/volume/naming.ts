@@ -3,6 +3,7 @@
 import type { VolumeOrder } from '../../../apps/storage/model/orders.ts';
 import { keptMs, reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { WaitOptions } from '../../remote/options.ts';
@@ -13,7 +14,6 @@ import { appView, Ignored, Refusal, sendAction } from '../requests.ts';
 import { followOrder } from './orders.ts';
 import { oneVolume, titleOf, unlistedText, volumeName, volumeNamed, volumesOn, warn } from './requests.ts';
 import { type ReplaceOptions, usersOf } from './restore.ts';
-import { timeText } from './time.ts';
 import { homeLast, walk } from './walk.ts';
 
 function failIfAny(errors: readonly string[]): void {

@@ -10,6 +10,7 @@ import {
   operationMs,
 } from '../../../apps/storage/model/operations.ts';
 import { type VolumesView, type VolumeView, volumesPath } from '../../../apps/storage/model/view.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { accepted, type ClientReply } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -19,7 +20,6 @@ import { plainText } from '../../../terminal/plain.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { appsView, patiently, requireSchedule } from '../requests.ts';
-import { timeText } from './time.ts';
 
 /** `app` is null for all apps. */
 export async function volumesOn(cluster: Pick<Cluster, 'get'>, app: string | null): Promise<VolumesView> {

@@ -4,6 +4,7 @@ import { keptSince, type Moment, skewText, takenWith } from '../../../apps/stora
 import { reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { groupBy } from '../../../base/group-by.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { WaitOptions } from '../../remote/options.ts';
@@ -13,7 +14,7 @@ import { settle } from '../change.ts';
 import { awayHostOf, knownState, lostAmong, mayStillRunText } from '../lost-volumes.ts';
 import { appView, sendAction } from '../requests.ts';
 import { chosen, someVolumes, titleOf, volumesOn, warn } from './requests.ts';
-import { agoText, timeText } from './time.ts';
+import { agoText } from './time.ts';
 
 export interface ReplaceOptions extends WaitOptions {
   readonly yes: boolean;

@@ -1,6 +1,7 @@
 // `stellwerk rollback`, with or without the data.
 import { randomUUID } from 'node:crypto';
 import { type Landmark, type VolumesView, volumesPath } from '../../../apps/storage/model/view.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
@@ -12,7 +13,7 @@ import { appView } from '../requests.ts';
 import { possibleLosses } from '../written.ts';
 import { volumesOn } from './requests.ts';
 import { undoCommand } from './restore.ts';
-import { agoText, timeText } from './time.ts';
+import { agoText } from './time.ts';
 
 export interface RollbackOptions extends RemoteOptions {
   readonly yes: boolean;

@@ -34,6 +34,6 @@ export async function signGrants(
     if (problem !== null) throw new Error(problem);
     return grant;
   });
-  const note = `${name} may upload below ${paths.join(', ')} in the shares that trust the key ${fingerprintOf(grants[0]?.key ?? '')}.`;
+  const note = `${name} may upload below ${paths.join(', ')} wherever hosts trust the key ${fingerprintOf(grants[0]?.key ?? '')}.`;
   return { grants: grants.map(({ signed }) => signed), note: paths.length === 0 ? null : note };
 }

@@ -1,5 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { errorOf } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { nameOf } from '../../program/noun.ts';
@@ -55,7 +56,7 @@ async function invite({ cluster, print }: Session, options: InviteOptions): Prom
   };
   print({ invitation, hosts: options.hosts, expires, untold }, invitation);
   const count = options.hosts === 1 ? 'one host' : `${options.hosts} hosts`;
-  const until = new Date(expires).toTimeString().slice(0, 5);
+  const until = timeText(expires);
   process.stderr.write(`For ${count}, until ${until}. On the new host: stellwerk setup --join HOST\n`);
   if (untold.length > 0) {
     process.stderr.write(`These hosts do not know it yet; join through another one: ${untold.join(', ')}\n`);

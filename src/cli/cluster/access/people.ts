@@ -1,4 +1,5 @@
 // Lists, adds, changes and removes people.
+
 import { randomBytes } from 'node:crypto';
 import {
   type ChangeAnswer,
@@ -9,6 +10,7 @@ import {
   type Rights,
 } from '../../../agent/access/people-api.ts';
 import { hostIdentity } from '../../../apps/setup/keys.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
@@ -215,7 +217,7 @@ function identityFor(cluster: Cluster, { identity, to }: Pick<AllowOptions, 'ide
 }
 
 function dayOf(ms: number): string {
-  return new Date(ms).toISOString().slice(0, 10);
+  return timeText(ms).slice(0, 10);
 }
 
 function rightsOf({ role, schedulerRoles, logs, sees, expires }: Rights): string {
@@ -226,8 +228,7 @@ function rightsOf({ role, schedulerRoles, logs, sees, expires }: Rights): string
       (sees.every((app) => schedulerRoles?.includes(app))
         ? 'sees no other app'
         : `sees ${schedulerRoles ? 'also' : 'only'} ${sees.join(', ')}`),
-    expires &&
-      `${expires > Date.now() ? 'until' : 'expired on'} ${new Date(expires).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
+    expires && `${expires > Date.now() ? 'until' : 'expired on'} ${timeText(expires)}`,
   ]
     .filter(Boolean)
     .join('; ');

@@ -5,8 +5,9 @@ import { parseHumanDuration } from '../../../config/duration.ts';
 import { tokenRoles } from '../../../http/access/rights.ts';
 import { nameOf, noun } from '../../program/noun.ts';
 import { withRemoteOptions } from '../../remote/options.ts';
-import { sinceTime, timeForms } from '../../remote/period-options.ts';
+import { sinceTime } from '../../remote/period-options.ts';
 import { onCluster } from '../../remote/session.ts';
+import { timeForms } from '../../remote/time-range.ts';
 import { type AllowOptions, change, list } from './people.ts';
 import { changesRights } from './wishes.ts';
 

@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { type AlertsAnswer, storedNameOf } from '../../../agent/alerts/api.ts';
 import { isCovered, type Silence } from '../../../agent/alerts/silence.ts';
 import { withNotes } from '../../../base/command-notes.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import { offered, requireCapability } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -11,7 +12,6 @@ import { nameOf, noun } from '../../program/noun.ts';
 import { duration } from '../../remote/duration-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
-import { timeText } from '../status/text.ts';
 
 interface SilenceOptions extends RemoteOptions {
   readonly host?: string;

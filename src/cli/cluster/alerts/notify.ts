@@ -61,7 +61,7 @@ export function receiversCommand(): Command {
     );
   withNotes(add, {
     text: [
-      'The URLs of Slack, Discord, ntfy, Telegram, Google Chat and SMTP get the format of their service. Any other URL is a plain webhook. The command needs the role admin, and seals the URL before it leaves this machine. Adding a URL again replaces its settings.',
+      'The URLs of Slack, Discord, ntfy, Telegram, Google Chat and SMTP get the format of their service. Any other URL is a plain webhook. The command needs an administrator, and seals the URL before it leaves this machine. Adding a URL again replaces its settings.',
     ],
     exitStatus: [
       ['0', 'the receiver is stored'],

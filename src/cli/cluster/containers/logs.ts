@@ -11,8 +11,9 @@ import { releaseNumber } from '../../apps/arguments.ts';
 import { appNames } from '../../apps/requests.ts';
 import { withStage } from '../../apps/stage-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
-import { checkPeriod, type PeriodOptions, sinceTime, timeForms, untilTime } from '../../remote/period-options.ts';
+import { checkPeriod, type PeriodOptions, sinceTime, untilTime } from '../../remote/period-options.ts';
 import { onCluster } from '../../remote/session.ts';
+import { timeForms } from '../../remote/time-range.ts';
 
 interface LogsOptions extends RemoteOptions, PeriodOptions {
   readonly follow: boolean;

@@ -41,7 +41,7 @@ export function restartCommand(): Command {
   );
   return withNotes(command, {
     text: [
-      'An app gets new instances of the same release, and each old one stops when its successor is ready. With .N, --host or --all-at-once, its containers are restarted in place, like those of a sandbox.',
+      'An app gets new instances of the same release, and each old one stops when its successor is ready. With .N, --host or --all-at-once, its containers are restarted in place.',
       'An instance that keeps its written files, as those of Compose do, is not replaced. It stops and starts again while the others of its process serve. A single one does not serve meanwhile.',
       'In place, the next container is restarted when the program of the one before has run for 2 s. The command stops at the first that does not come back.',
     ],

@@ -8,8 +8,9 @@ import { plain, plainText } from '../../../terminal/plain.ts';
 import { appNames } from '../../apps/requests.ts';
 import { type StageOptions, withStage } from '../../apps/stage-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
-import { checkPeriod, type PeriodOptions, sinceTime, timeForms, untilTime } from '../../remote/period-options.ts';
+import { checkPeriod, type PeriodOptions, sinceTime, untilTime } from '../../remote/period-options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
+import { timeForms } from '../../remote/time-range.ts';
 import { eventLines } from './text.ts';
 
 interface EventsOptions extends RemoteOptions, PeriodOptions, StageOptions {
@@ -17,12 +18,17 @@ interface EventsOptions extends RemoteOptions, PeriodOptions, StageOptions {
   readonly host?: string;
   readonly kind?: readonly string[];
   readonly limit: number;
+  readonly all: boolean;
 }
 
 export function eventsCommand(): Command {
   const command = withStage(new Command('stellwerk events'))
     .description('Print what has happened: deployments, scaling, kills, lost hosts, certificates and problems')
-    .argument('[app]', 'only the events of this app, and lost and returned hosts (default: all events)')
+    .argument(
+      '[app]',
+      'only the events of this app, and lost and returned hosts (default: on a terminal that of the project folder, otherwise all)',
+    )
+    .option('--all', 'all events, also in a project folder', false)
     .option('--app <app>', 'the same as the argument')
     .option('--host <host>', 'only the events of this host')
     .option('--since <time>', `only events from this time on: ${timeForms}`, sinceTime)
@@ -58,10 +64,18 @@ function kinds(text: string): readonly string[] {
   throw new InvalidArgumentError(`Expected some of ${eventKinds.join(', ')}.`);
 }
 
-async function list({ cluster, appOr }: Session, named: string | undefined, options: EventsOptions): Promise<number> {
+async function list(
+  { cluster, appOr, ownApp }: Session,
+  named: string | undefined,
+  options: EventsOptions,
+): Promise<number> {
   const { app: given = named, host, since, until, kind, limit } = options;
   if (named !== undefined && given !== named) throw new UsageError(`name one app, not both ${named} and ${given}`);
-  const app = options.stage === undefined ? given : await appOr(given);
+  // Scripts have always got all events.
+  const isNarrowed =
+    (given ?? host ?? options.stage) === undefined && !options.all && !options.json && process.stdout.isTTY;
+  const own = isNarrowed ? await ownApp() : null;
+  const app = own ?? (options.stage === undefined ? given : await appOr(given));
   checkPeriod(options);
   const reply = await cluster.get(eventsPath({ app, host, since, until, kinds: kind, limit }));
   const answer = offered(reply, 'events') as EventsAnswer;
@@ -70,6 +84,7 @@ async function list({ cluster, appOr }: Session, named: string | undefined, opti
     return exits.fine;
   }
   const notes = [...answer.notes];
+  if (own !== null) notes.push(`These are the events of ${own}. For the whole cluster, add --all.`);
   if (answer.more) notes.push('There are older events. To see them, use --limit or --until.');
   if (app !== undefined && !answer.events.some((event) => event.app === app)) {
     const names = await appNames(cluster);

@@ -1,6 +1,7 @@
 import type { ClusterEvent } from '../../../agent/events/api.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { aligned } from '../../../terminal/table.ts';
-import { durationText, timeText } from '../status/text.ts';
+import { durationText } from '../status/text.ts';
 
 /** One line for each event, and one for each of its changes. */
 export function eventLines(events: readonly ClusterEvent[]): readonly string[] {

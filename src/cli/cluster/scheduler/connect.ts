@@ -1,11 +1,12 @@
 import type { AgentClient } from '../../../client/agent.ts';
-import { type ClusterOptions, connectCluster } from '../../../client/cluster.ts';
+import type { ClusterOptions } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { singleAgent } from '../../../client/single-agent.ts';
 import { agentUrl, localAgent } from '../../../client/target.ts';
 import { secretOf } from '../../../client/tokens.ts';
+import { connectTo } from '../../remote/connect.ts';
 import type { Preference } from '../../remote/options.ts';
-import { defaultTargets } from '../../remote/targets.ts';
+import { destinationOf } from '../../remote/targets.ts';
 
 export interface AgentOptions extends ClusterOptions {
   readonly url?: string;
@@ -27,13 +28,13 @@ export async function withAgent<T>(
   run: (agent: Agent) => Promise<T>,
 ): Promise<T> {
   const { to, url, tokenFile } = options;
-  const listed = to === undefined && url === undefined ? await defaultTargets(preference) : [];
-  if (to === undefined && listed.length === 0) {
+  const destination = to === undefined && url !== undefined ? null : await destinationOf({ to }, preference);
+  if (destination === null || (to === undefined && destination.targets.length === 0)) {
     const target = url === undefined ? agentUrl(localAgent) : checkedUrl(url);
     const secret = options.secret ?? (tokenFile === undefined ? null : secretOf(tokenFile, options.as));
     return run({ ...singleAgent(target, secret), target });
   }
-  const cluster = await connectCluster(options, listed);
+  const cluster = await connectTo(options, destination, preference === 'this-host');
   try {
     return await run({ ...cluster, target: cluster.targets()[0] ?? '' });
   } finally {

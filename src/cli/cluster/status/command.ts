@@ -1,10 +1,11 @@
 import { Command } from 'commander';
 import type { Overview } from '../../../agent/overview/api.ts';
-import { withoutOtherApps } from '../../../agent/problems/of-app.ts';
+import { type SortedProblems, sortedFor } from '../../../agent/problems/of-app.ts';
+import type { Problem } from '../../../agent/problems/problem.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { exits } from '../../../client/exits.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
 import { type DatacentersView, datacentersPath, type SiteView } from '../../../datacenters/api.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { counted } from '../../apps/deploy/report.ts';
@@ -22,6 +23,7 @@ import { clusterText, type Drained, problemLines } from './text.ts';
 interface StatusOptions extends RemoteOptions {
   readonly watch: boolean;
   readonly all: boolean;
+  readonly appOnly: boolean;
 }
 
 export function statusCommand(): Command {
@@ -30,11 +32,13 @@ export function statusCommand(): Command {
       .description('Print all problems of the cluster, most serious first, and what runs where')
       .argument('[app]', 'only this app, with its releases (default: that of the project folder, otherwise all)')
       .option('--all', 'the whole cluster, also in a project folder', false)
+      .option('--app-only', 'let only the problems of the app decide the exit status', false)
       .option('--watch', 'print it again every 2 s', false),
   ).action((named: string | undefined, options: StatusOptions) =>
     onCluster('status', options, async ({ cluster, appOrAll }) => {
       const app = await appOrAll(named, options.all);
-      const look = () => statusOf(cluster, app, options.json);
+      if (options.appOnly && app === null) throw new UsageError('--app-only needs the name of an app');
+      const look = () => statusOf(cluster, app, options);
       if (options.watch) return watch(async () => (await look()).text, options.json);
       const { text, isFine } = await look();
       process.stdout.write(text);
@@ -55,7 +59,7 @@ export function statusCommand(): Command {
 async function statusOf(
   cluster: Cluster,
   app: string | null,
-  json: boolean,
+  { json, appOnly }: StatusOptions,
 ): Promise<{ readonly text: string; readonly isFine: boolean }> {
   const measured = measuredApps(cluster, app, 60, !json);
   // The failure of the overview explains more.
@@ -76,15 +80,17 @@ async function statusOf(
   const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
   const drained = drains?.status === 200 ? (drains.value as Drained) : undefined;
   const troubledSites = datacenters?.sites.filter(needsAttention).map(({ name }) => name) ?? [];
+  const sorted = sortedFor(app ?? '', overview.problems, view.names ?? []);
   return {
     text: json
       ? `${JSON.stringify({ ...summaryOf(overview), drained, apps, idleVolumes, written, ...(datacenters === null ? {} : { datacenters }) })}\n`
       : (app === null
           ? wholeText(overview, apps, troubledSites, drained)
-          : appText(overview, apps, app, view.names ?? [], written ? writtenNotes(app, written) : [])) +
+          : appText(sorted, overview.now, apps, app, written ? writtenNotes(app, written) : [])) +
         plainText(idleVolumeLines(idleVolumes)) +
         plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),
-    isFine: overview.problems.length === 0 && !apps.some(hasProblem) && troubledSites.length === 0,
+    isFine:
+      (appOnly ? sorted.own : overview.problems).length === 0 && !apps.some(hasProblem) && troubledSites.length === 0,
   };
 }
 
@@ -114,16 +120,17 @@ function wholeText(
 
 /** The exit code counts the problems of other apps too, so a line must explain it. */
 function appText(
-  { now, problems }: Overview,
+  { own, cluster, others }: SortedProblems,
+  now: number,
   apps: readonly MeasuredApp[],
   name: string,
-  names: readonly string[],
   notes: readonly string[],
 ): string {
-  const shown = withoutOtherApps(problems, name, names);
-  const others = problems.length - shown.length;
+  const section = (title: string, problems: readonly Problem[]): readonly string[] =>
+    problems.length === 0 ? [] : [title, '', ...problems.flatMap((problem) => [...problemLines(problem, now), ''])];
   return plainText([
-    ...shown.flatMap((problem) => [...problemLines(problem, now), '']),
+    ...section(`Problems of ${name}:`, own),
+    ...section('Problems of the cluster:', cluster),
     ...(others === 0 ? [] : [`Other apps have ${counted(others, 'problem')}. See:  stellwerk status --all`, '']),
     ...apps.flatMap((app) => [
       ...appLines(app, now),

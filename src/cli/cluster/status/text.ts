@@ -3,6 +3,7 @@ import { symptomLines } from '../../../agent/problems/causes.ts';
 import type { Problem } from '../../../agent/problems/problem.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import { groupBy } from '../../../base/group-by.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { plain } from '../../../terminal/plain.ts';
 
 /** With more apps than this, each healthy one gets a single line. */
@@ -105,11 +106,6 @@ export function problemLines(problem: Problem, now: number): readonly string[] {
     ...output.map((line) => `${indent}| ${line}`),
     ...(advice === '' ? [] : [`${indent}${advice}`]),
   ].map(plain);
-}
-
-/** Local time without fractions: 2026-11-30 17:05:09. */
-export function timeText(ms: number): string {
-  return Number.isNaN(new Date(ms).getTime()) ? 'an unknown time' : new Date(ms).toLocaleString('sv-SE');
 }
 
 export function durationText(ms: number): string {

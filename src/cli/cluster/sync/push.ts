@@ -9,7 +9,7 @@ import { type ScanOptions, scanFolder } from '../../../sync/push/scan.ts';
 import { findSigners } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
 import { plain } from '../../../terminal/plain.ts';
-import { defaultTargets } from '../../remote/targets.ts';
+import { destinationOf } from '../../remote/targets.ts';
 import { Reporter } from './reporter.ts';
 
 export interface Source {
@@ -37,7 +37,9 @@ export async function push(sources: readonly Source[], options: PushOptions): Pr
   const signal = AbortSignal.timeout(Math.min(options.deadline, longestTimerMs));
   let reporter: Reporter | undefined;
   try {
-    const named = options.to.length > 0 ? options.to : await defaultTargets('this-host');
+    const { targets: listed, known, isEvident } = await destinationOf({ to: options.to[0] }, 'this-host');
+    const named = listed.length > 0 ? [...listed, ...options.to.slice(1)] : options.to;
+    if (known !== undefined && !isEvident) process.stderr.write(`Cluster: ${plain(known.name)}\n`);
     const sign = findSigners(options.identity, env, named);
     const targets = await resolveTargets(named.length > 0 ? named : [localAgent]);
     if (!/^\d*$/.test(env.SOURCE_DATE_EPOCH ?? ''))

@@ -8,7 +8,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { attempt, exits } from '../../../client/exits.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { inSession } from '../../remote/session.ts';
-import { rangeOf } from './time.ts';
+import { rangeOf } from '../../remote/time-range.ts';
 
 interface TopOptions extends RemoteOptions {
   readonly at?: Range;
@@ -30,7 +30,7 @@ export function topCommand(): Command {
     .addOption(new Option('--by <resource>', 'what to compare').choices(resources).default('memory'))
     .option('-n, --lines <number>', 'number of processes, at most 100', count, 10)
     .action((options: TopOptions) =>
-      attempt('top', () => inSession(options, ({ cluster }) => run(cluster, options), preference), 'cantal'),
+      attempt('top', () => inSession(options, ({ cluster }) => run(cluster, options), preference, false), 'cantal'),
     );
   return withNotes(withRemoteOptions(command, { preference, json: 'print the answer of GET /v1/top' }), {
     text: [

@@ -1,8 +1,8 @@
 // Chooses the backup of the state from which a cluster is recovered.
 
 import { type Backup, backupNamed, shortId, stateSubject, viewOf } from '../../../apps/storage/backup/catalog.ts';
-import { utcText } from '../../../apps/storage/model/copy-view.ts';
 import { groupBy } from '../../../base/group-by.ts';
+import { utcText } from '../../../base/time-text.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { originText } from '../../apps/backups/show.ts';
 

@@ -15,9 +15,9 @@ import { chooseVolumes, type RecoveryPoint } from '../../../apps/storage/backup/
 import { readPart, repositoryId } from '../../../apps/storage/backup/repository.ts';
 import type { Restic } from '../../../apps/storage/backup/restic.ts';
 import { fetchBackup } from '../../../apps/storage/backup/volumes.ts';
-import { utcText } from '../../../apps/storage/model/copy-view.ts';
 import type { Keeper } from '../../../apps/storage/pool/api.ts';
 import { formatBytes } from '../../../base/quantities.ts';
+import { utcText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { resolveTargets } from '../../../sync/push/gate.ts';

@@ -20,10 +20,10 @@ import { hostnameOf, storageDirOf } from '../../../apps/storage/backup/state/hos
 import { checkBackup } from '../../../apps/storage/backup/state/read.ts';
 import { restoreBackup } from '../../../apps/storage/backup/state/restore.ts';
 import { hostServices } from '../../../apps/storage/backup/state/services.ts';
-import { utcText } from '../../../apps/storage/model/copy-view.ts';
 import { keeperOf } from '../../../apps/storage/pool/own-keeper.ts';
 import { isLoopback, splitAddr } from '../../../base/address.ts';
 import { removeFile, replaceFile } from '../../../base/replace-file.ts';
+import { utcText } from '../../../base/time-text.ts';
 import { accepted, errorOf } from '../../../client/agent.ts';
 import { type Cluster, connectCluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';

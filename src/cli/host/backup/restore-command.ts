@@ -8,6 +8,7 @@ import { planFor, type Restored, restoreBackup, volumesInUse } from '../../../ap
 import { hostServices, noServices } from '../../../apps/storage/backup/state/services.ts';
 import { isThere } from '../../../apps/storage/backup/state/swap.ts';
 import { usualVolumesDir } from '../../../apps/storage/backup/state/volumes.ts';
+import { utcText } from '../../../base/time-text.ts';
 import { attempt, exits } from '../../../client/exits.ts';
 import { nameOf } from '../../program/noun.ts';
 import { askPassphrase } from './passphrase.ts';
@@ -45,9 +46,7 @@ async function restore(file: string, { only, plan: check, force, root }: Options
   const manifest = await checkBackup(file, passphrase);
   const plan = planFor(base, manifest, only);
   const say = (line: string): void => void process.stdout.write(`${line}\n`);
-  say(
-    `${file} is complete: ${manifest.hostname}, ${new Date(manifest.createdMs).toISOString()}, version ${manifest.version}`,
-  );
+  say(`${file} is complete: ${manifest.hostname}, ${utcText(manifest.createdMs)}, version ${manifest.version}`);
   for (const { to } of plan.places) say(`${isThere(resolve(base, `.${to}`)) ? 'replaces' : 'creates '}  ${to}`);
   for (const skipped of plan.skipped) say(skippedText(skipped));
   const isTakeover = only.length === 0 && !force && isOtherMember(base, manifest);

@@ -5,6 +5,7 @@ import { wrongArchitectureText } from '../../../native/load.ts';
 import { recordOptions } from '../../install/given-options.ts';
 import { packageFlags, packageNote, withPackageOption } from '../../install/package-option.ts';
 import type { RemoteSetupOptions } from '../../install/setup.ts';
+import { clusterName } from '../../remote/clusters/command.ts';
 import { withAppOptions } from './app-options.ts';
 
 export function setupCommand(): Command {
@@ -20,13 +21,14 @@ export function setupCommand(): Command {
     .option('--pool', 'undo --no-pool')
     .option('--no-pool', 'keep volumes in plain folders, without snapshots and copies');
   withPackageOption(withAppOptions(command))
+    .option('--name <name>', 'with hosts: name of the cluster on this computer, such as prod', clusterName)
     .option('--admin <name>', 'with hosts: your name in the cluster (default: your user name)')
     .option('--admin-key <file>', 'with hosts: your public key (default: the key that logs in)');
   const given = recordOptions(command);
   command.action((hosts: readonly string[], options: RemoteSetupOptions) =>
     attempt('setup', async () => {
       if (hosts.length > 0) return (await import('../../install/setup.ts')).runRemoteSetup(hosts, options, given);
-      const misplaced = given.find(({ flag }) => [...packageFlags, '--admin', '--admin-key'].includes(flag));
+      const misplaced = given.find(({ flag }) => [...packageFlags, '--name', '--admin', '--admin-key'].includes(flag));
       if (misplaced !== undefined) throw new UsageError(`${misplaced.flag} needs hosts, such as root@web1`);
       if (process.platform !== 'linux')
         throw new Error('a host needs Linux. Name the hosts to set up: stellwerk setup root@HOST');
@@ -37,7 +39,7 @@ export function setupCommand(): Command {
   );
   return withNotes(command, {
     text: [
-      'With hosts, the command checks all of them through ssh, installs the package and its dependencies, runs the setup on each, and allows your key. To add hosts, name them and at least one member. The hosts get the other options; --address takes one address for each host, with commas. It never changes an installed version.',
+      'With hosts, the command checks all of them through ssh, installs the package and its dependencies, runs the setup on each, allows your key, and remembers the cluster. To add hosts, name them and at least one member. The hosts get the other options; --address takes one address for each host, with commas. It never changes an installed version.',
       packageNote,
       'On a host, it writes the cluster key, the token of an administrator and the missing options, then starts the agent. Options that are set stay. After a failure, run the same command again: it completes what is missing, and changes nothing if all is done.',
       'Run it again to change an option, or to add apps to a host of an existing cluster. Joining hosts inherit the options for apps, except --no-router. A host without nginx, a free port or nf_tables still joins; the output says what is missing.',

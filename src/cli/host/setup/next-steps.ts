@@ -1,4 +1,3 @@
-import { isIP } from 'node:net';
 import type { RouterSettings } from '../../../apps/model/host-settings.ts';
 import { joinAddr } from '../../../base/address.ts';
 import { tunnelPort } from '../../../lithos/tunnel/api.ts';
@@ -73,16 +72,9 @@ export function isLocalAdvice(line: string): boolean {
   return /^( {2}next host | {2}who may deploy |The cluster has \d+ hosts: )/.test(line) || line === twoHosts;
 }
 
-export interface DeployLogin {
-  /** As the user has named the host to ssh. */
-  readonly target: string;
-  readonly user: string;
-}
-
-/** The end of a setup through ssh. `login` is null if the user may not deploy. */
+/** The end of a setup through ssh. */
 export function remoteNextSteps(
   { hosts, leader }: Omit<ClusterState, 'self'>,
-  login: DeployLogin | null,
   domain: string | undefined,
 ): readonly string[] {
   const dns = `Point the DNS name *.${domain} to the hosts.`;
@@ -92,11 +84,5 @@ export function remoteNextSteps(
       : `The cluster has ${hosts.length} hosts: ${hosts.join(', ')}. The leader is ${leader}.`,
     ...(hosts.length === 2 ? [twoHosts] : []),
     ...(domain === undefined ? [] : [dns]),
-    ...(login === null ? [] : ['Next, in the folder of a project:', `  stellwerk deploy --to ${deployUrl(login)}`]),
   ];
-}
-
-function deployUrl({ target, user }: DeployLogin): string {
-  const host = target.replace(/^ssh:\/\//, '').replace(/^.*@/, '');
-  return `ssh://${user}@${isIP(host) === 6 ? `[${host}]` : host}`;
 }

@@ -1,10 +1,12 @@
 // `stellwerk keys replace HOST…`: takes all hosts through the steps of src/apps/setup/key-change.ts.
+
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { type KeyChange, type KeyName, type Phase, phasesOf } from '../../../apps/setup/key-change.ts';
 import { passwordProblem } from '../../../apps/storage/backup/access.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { readTextFile } from '../../../base/text-file.ts';
+import { timeText } from '../../../base/time-text.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { generateKey, privateKeyText } from '../../../ssh/private-key.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
@@ -70,7 +72,7 @@ async function replace(hosts: readonly Host[], options: ReplaceOptions, password
     throw new UsageError('no terminal can show the new password of the backups; name one with --password-file');
   if (password !== undefined && !names.includes('backups') && !isContinued)
     throw new UsageError('--password-file: this change does not include the password of the backups');
-  const since = `${new Date(began).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+  const since = timeText(began);
   if (isContinued) print(`Continuing the change that began at ${since}.`);
 
   const owner = randomUUID();

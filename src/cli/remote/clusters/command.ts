@@ -1,6 +1,146 @@
-import type { Command } from 'commander';
-import { noun } from '../../program/noun.ts';
+import { Command, InvalidArgumentError } from 'commander';
+import type { Overview } from '../../../agent/overview/api.ts';
+import { plainNamePattern } from '../../../apps/model/names.ts';
+import { withNotes } from '../../../base/command-notes.ts';
+import { accepted } from '../../../client/agent.ts';
+import { connectCluster } from '../../../client/cluster.ts';
+import { attempt, exits, UsageError } from '../../../client/exits.ts';
+import { hasLocalAgent } from '../../../client/local-agent.ts';
+import type { TokenOptions } from '../../../client/tokens.ts';
+import { suggestion } from '../../../config/suggest.ts';
+import { plainText } from '../../../terminal/plain.ts';
+import { aligned } from '../../../terminal/table.ts';
+import { nameOf, noun } from '../../program/noun.ts';
+import { withToken } from '../options.ts';
+import { changeKnown, readKnown } from './file.ts';
+import { type Known, named, renamed, withCluster, withoutCluster } from './known.ts';
+
+export function clusterName(text: string): string {
+  if (plainNamePattern.test(text)) return text;
+  throw new InvalidArgumentError('Expected lower-case letters, digits and inner dashes, such as prod.');
+}
+
+/** `run` returns the lines to print. */
+function verb(name: string, description: string, run: (command: Command) => Promise<readonly string[]>): Command {
+  const command = new Command(name).description(description);
+  return command.action(() =>
+    attempt(nameOf(command), async () => {
+      process.stdout.write(plainText(await run(command)));
+      return exits.fine;
+    }),
+  );
+}
 
 export function clustersCommand(): Command {
-  return noun('clusters', 'Manage the clusters that this computer knows', []);
+  const verbs = [
+    verb('list', 'List the clusters with their hosts', list).option('--json', 'print one JSON object', false),
+    withToken(verb('add', 'Remember a cluster, or replace the hosts of a known one', add))
+      .argument('<name>', 'its name on this computer', clusterName)
+      .argument('<host...>', 'ssh://deploy@HOST or HOST:PORT of each host that commands may use'),
+    verb('use', 'Use this cluster where neither --to nor stellwerk.yaml names one', use).argument('<name>', 'its name'),
+    verb('rename', 'Give a cluster another name', rename)
+      .argument('<name>', 'its name')
+      .argument('<new-name>', 'its new name', clusterName),
+    verb('remove', 'Forget a cluster on this computer; the cluster does not change', remove).argument(
+      '<name>',
+      'its name',
+    ),
+  ];
+  return withNotes(noun('clusters', 'List, add and choose the clusters that this computer knows', verbs), {
+    text: [
+      '"stellwerk setup HOST…" remembers its cluster. Commands use the other hosts if one is down. A name can stand in --to, and in "cluster" of stellwerk.yaml or of one of its stages.',
+    ],
+    environment: [['STELLWERK_CLUSTERS_FILE', 'the file with the list (default: ~/.config/stellwerk/clusters.json)']],
+    examples: [
+      [
+        'stellwerk clusters add prod ssh://deploy@web1 ssh://deploy@web2',
+        'Use a cluster that somebody else has set up.',
+      ],
+      ['stellwerk status --to prod', 'Ask it once, whichever cluster is the current one.'],
+    ],
+  });
+}
+
+async function list(command: Command): Promise<readonly string[]> {
+  const known = readKnown();
+  if (command.opts().json)
+    return [
+      JSON.stringify({ current: known.current, clusters: known.clusters.map(({ name, hosts }) => ({ name, hosts })) }),
+    ];
+  if (known.clusters.length === 0)
+    return ['This computer knows no cluster. To add one:  stellwerk clusters add NAME ssh://deploy@HOST'];
+  const rows = known.clusters.map(({ name, hosts }) => [
+    name,
+    name === known.current ? 'current' : '',
+    hosts.join(' '),
+  ]);
+  return [...aligned(rows), '', await currentText(known)];
+}
+
+async function currentText({ current }: Known): Promise<string> {
+  const start = 'Where neither --to nor stellwerk.yaml names a cluster, commands use';
+  if (await hasLocalAgent()) return `${start} the agent of this host, because it has one.`;
+  return current === null
+    ? 'No cluster is the current one. To choose it:  stellwerk clusters use NAME'
+    : `${start} ${current}.`;
+}
+
+function existing(known: Known, name: string): Known {
+  if (named(known, name) !== undefined) return known;
+  const hint = suggestion(
+    name,
+    known.clusters.map((each) => each.name),
+  );
+  throw new UsageError(`this computer knows no cluster ${name}${hint}\nTo list them:  stellwerk clusters list`);
+}
+
+async function add(command: Command): Promise<readonly string[]> {
+  const [name = '', ...given] = command.args;
+  const hosts = [...new Set(given)];
+  const views: Overview[] = [];
+  // One after the other, because ssh may ask about each.
+  for (const host of hosts) views.push(await overviewAt(host, command.opts()));
+  const nodes = views[0]?.nodes ?? [];
+  const stranger = hosts.find((_, at) => !nodes.some(({ id }) => id === views[at]?.self));
+  if (stranger !== undefined) throw new Error(`${stranger} is not in the cluster of ${hosts[0]}; nothing was changed`);
+  const before = readKnown();
+  const known = changeKnown((now) => withCluster(now, { name, hosts, members: nodes.map(({ id }) => id).sort() }));
+  const lacking = nodes.filter(({ id }) => !views.some(({ self }) => self === id)).map(({ hostname }) => hostname);
+  const emptied = before.clusters.filter((each) => named(known, each.name) === undefined);
+  return [
+    `This computer knows the cluster ${name}: ${hosts.join(', ')}`,
+    ...emptied.map((each) => `It replaces the name ${each.name}, which had these hosts.`),
+    ...(lacking.length === 0 ? [] : [`To let commands use ${lacking.join(', ')} too, repeat this with all hosts.`]),
+    await currentText(known),
+  ];
+}
+
+async function overviewAt(to: string, token: TokenOptions): Promise<Overview> {
+  if (/^[^/]*@/.test(to)) throw new UsageError(`${to}: expected ssh://${to}`);
+  const cluster = await connectCluster({ ...token, to }, []);
+  try {
+    return accepted(await cluster.get('/v1/overview?brief')) as Overview;
+  } finally {
+    cluster.close();
+  }
+}
+
+async function use({ args: [name = ''] }: Command): Promise<readonly string[]> {
+  return [await currentText(changeKnown((known) => ({ ...existing(known, name), current: name })))];
+}
+
+async function rename({ args: [from = '', to = ''] }: Command): Promise<readonly string[]> {
+  changeKnown((known) => {
+    if (named(known, to) !== undefined) throw new Error(`this computer already knows a cluster ${to}`);
+    return renamed(existing(known, from), from, to);
+  });
+  return [`The cluster ${from} is now ${to}. Change the projects that name it in "cluster".`];
+}
+
+async function remove({ args: [name = ''] }: Command): Promise<readonly string[]> {
+  const known = changeKnown((before) => withoutCluster(existing(before, name), name));
+  return [
+    `This computer has forgotten ${name}. Its hosts and apps keep running.`,
+    ...(known.clusters.length === 0 ? [] : [await currentText(known)]),
+  ];
 }

@@ -9,7 +9,7 @@ import type { UiOptions } from './serve.ts';
 
 export function uiCommand(): Command {
   const command = withRemoteOptions(
-    new Command('stellwerk ui').description('Open the web UI in a browser, with your name and role, until Ctrl-C'),
+    new Command('stellwerk ui').description('Open the web UI in a browser, with your name and rights, until Ctrl-C'),
   )
     .argument('[page]', 'the name of an app, a path, or the link of a notification (default: the home page)', pageOf)
     .option('--port <port>', 'the port on 127.0.0.1 (default: any free one)', portNumber, 0)

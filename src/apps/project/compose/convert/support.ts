@@ -100,7 +100,7 @@ const supports: readonly Support[] = [
   ),
   converted(
     'pids_limit deploy.resources.limits.pids',
-    "`pids-limit`, up to 512. Otherwise the sandbox's limit applies",
+    '`pids-limit`, up to 512. Otherwise the limit of the hosts applies',
   ),
   converted('container_name hostname domainname links networks.*.aliases', '`aliases` and `hostname`'),
   converted(
@@ -117,7 +117,7 @@ const supports: readonly Support[] = [
   noEffect('logging attach', '`stellwerk logs` has the output'),
   noEffect('tty stdin_open develop', 'these serve development; `stellwerk run` gives a terminal'),
   noEffect('platform build.platforms', '`deploy` takes the architecture of the hosts'),
-  noEffect('cap_drop security_opt sysctls', 'the sandbox of the app decides'),
+  noEffect('cap_drop security_opt sysctls', 'the hosts decide what apps may do'),
   noEffect('deploy.mode deploy.placement', 'use `instances` and `place.labels`. A job mode makes a one-off'),
   noEffect('healthcheck.start_interval', 'a starting instance is checked often in any case'),
   refused(

@@ -1,0 +1,63 @@
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { errorText } from '../../../base/error-text.ts';
+import { isObject } from '../../../base/json.ts';
+import { replaceFile } from '../../../base/replace-file.ts';
+import { listOfVersion1 } from '../../../base/stored-file.ts';
+import { decodeText } from '../../../base/text-file.ts';
+import { UsageError } from '../../../client/exits.ts';
+import { type Known, type KnownCluster, nothingKnown } from './known.ts';
+
+export function clustersFile(): string {
+  return process.env.STELLWERK_CLUSTERS_FILE || join(home(), '.config/stellwerk/clusters.json');
+}
+
+function home(): string {
+  try {
+    return homedir();
+  } catch {
+    // Containers often run with a user id that has no home.
+    return '/nonexistent';
+  }
+}
+
+export function hasKnown(): boolean {
+  return existsSync(clustersFile());
+}
+
+/** Throws a UsageError. A file that cannot be used is never replaced. */
+export function readKnown(): Known {
+  if (!hasKnown()) return nothingKnown;
+  try {
+    const file = JSON.parse(decodeText(readFileSync(clustersFile()))) as { readonly current?: unknown };
+    const clusters = listOfVersion1(file, 'clusters').map(clusterIn);
+    return { current: typeof file.current === 'string' ? file.current : null, clusters };
+  } catch (error) {
+    throw new UsageError(
+      `${clustersFile()}: ${errorText(error)}\nCorrect or delete this file, or use --to ssh://USER@HOST`,
+    );
+  }
+}
+
+function clusterIn(value: unknown): KnownCluster {
+  const { name, hosts, members = [] } = isObject(value) ? value : {};
+  if (typeof name !== 'string' || !isTexts(hosts) || hosts.length === 0 || !isTexts(members))
+    throw new Error('each cluster needs a "name" and a list "hosts"');
+  return { name, hosts, members };
+}
+
+function isTexts(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((each) => typeof each === 'string');
+}
+
+/** Reads the file again, so that a command that has waited for a host does not undo the change of another. */
+export function changeKnown(change: (known: Known) => Known): Known {
+  const [path, before] = [clustersFile(), readKnown()];
+  const after = change(before);
+  if (JSON.stringify(after) === JSON.stringify(before)) return after;
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  const text = `${JSON.stringify({ version: 1, ...after }, null, 2)}\n`;
+  replaceFile(path, text, { temporary: `${path}.${process.pid}`, durable: process.platform !== 'win32' });
+  return after;
+}

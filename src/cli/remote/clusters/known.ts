@@ -1,0 +1,93 @@
+// The clusters that this computer knows, and the rules for changing that list.
+import type { Overview } from '../../../agent/overview/api.ts';
+
+export interface KnownCluster {
+  readonly name: string;
+  /** As for --to. The one that has answered last comes first. */
+  readonly hosts: readonly string[];
+  /** The machine ids of all its hosts at the last contact. */
+  readonly members: readonly string[];
+}
+
+export interface Known {
+  /** Used where neither --to nor a project names a cluster. */
+  readonly current: string | null;
+  readonly clusters: readonly KnownCluster[];
+}
+
+export const nothingKnown: Known = { current: null, clusters: [] };
+
+export function named({ clusters }: Known, name: string | null): KnownCluster | undefined {
+  return clusters.find((each) => each.name === name);
+}
+
+/**
+ * Adds or replaces a cluster. A host belongs to one cluster, so the others lose it. Only the first cluster becomes the
+ * current one: otherwise the projects that name no cluster would move to the new one.
+ */
+export function withCluster(known: Known, cluster: KnownCluster): Known {
+  const others = known.clusters
+    .filter(({ name }) => name !== cluster.name)
+    .map((each) => ({ ...each, hosts: each.hosts.filter((host) => !cluster.hosts.includes(host)) }))
+    .filter(({ hosts }) => hosts.length > 0);
+  const clusters = [...others, cluster].sort((a, b) => a.name.localeCompare(b.name));
+  const kept = clusters.some(({ name }) => name === known.current) ? known.current : null;
+  return { current: others.length === 0 ? cluster.name : kept, clusters };
+}
+
+/** No other cluster takes the place of the current one. */
+export function withoutCluster({ current, clusters }: Known, name: string): Known {
+  return { current: current === name ? null : current, clusters: clusters.filter((each) => each.name !== name) };
+}
+
+export function renamed({ current, clusters }: Known, from: string, to: string): Known {
+  return {
+    current: current === from ? to : current,
+    clusters: clusters.map((each) => (each.name === from ? { ...each, name: to } : each)),
+  };
+}
+
+export interface Formed {
+  /** The hosts that the setup has named. */
+  readonly hosts: readonly string[];
+  /** Those of them that were members before. */
+  readonly former: readonly string[];
+  readonly name: string | undefined;
+}
+
+/** The entry of the cluster that a setup has formed or extended, and the list without its former entry. */
+export function afterSetup(known: Known, { hosts, former, name }: Formed): readonly [Known, KnownCluster] {
+  const extended = known.clusters.find((each) => each.hosts.some((host) => former.includes(host)));
+  const reinstalled = known.clusters.find((each) => each.hosts.every((host) => hosts.includes(host)));
+  const before = extended ?? reinstalled;
+  const isFree = name !== undefined && [undefined, before].includes(named(known, name));
+  const cluster = {
+    name: isFree ? name : (before?.name ?? freeName(known)),
+    hosts: [...new Set([...hosts, ...(extended?.hosts ?? [])])],
+    members: [],
+  };
+  return [withCluster(before ? renamed(known, before.name, cluster.name) : known, cluster), cluster];
+}
+
+function freeName(known: Known): string {
+  let name = 'default';
+  for (let number = 2; named(known, name) !== undefined; number++) name = `cluster-${number}`;
+  return name;
+}
+
+export type View = Pick<Overview, 'self' | 'leaderId'> & { readonly nodes: readonly { readonly id: string }[] };
+
+/**
+ * Whether the host has joined another cluster since the last contact. A host that is alone gets the benefit of the
+ * doubt, because that is also what the only survivor of an outage looks like.
+ */
+export function hasLeft({ members }: KnownCluster, { self, nodes }: View): boolean {
+  const [before, now] = [members, nodes.map(({ id }) => id)].map((ids) => ids.filter((id) => id !== self));
+  return Boolean(before?.length && now?.length && !now.some((id) => before.includes(id)));
+}
+
+/** `host` has answered for the cluster. Without a leader, its view may be incomplete. */
+export function afterContact(cluster: KnownCluster, host: string, { nodes, leaderId }: View): KnownCluster {
+  if (leaderId === null) return cluster;
+  return { ...cluster, hosts: [...new Set([host, ...cluster.hosts])], members: nodes.map(({ id }) => id).sort() };
+}

@@ -1,0 +1,61 @@
+// Connects to the cluster of a command, and tells the user which one it is.
+import { type Cluster, type ClusterOptions, connectCluster, type Judge } from '../../client/cluster.ts';
+import { AgentUnreachable } from '../../client/exits.ts';
+import { localAgent } from '../../client/target.ts';
+import { plainText } from '../../terminal/plain.ts';
+import { changeKnown } from './clusters/file.ts';
+import { afterContact, hasLeft, type KnownCluster, type View } from './clusters/known.ts';
+import type { Destination } from './targets.ts';
+
+/** With `announces`, standard error names the cluster. The caller closes the connection. */
+export async function connectTo(
+  options: ClusterOptions,
+  destination: Destination,
+  announces: boolean,
+): Promise<Cluster> {
+  const { targets, known, isEvident } = destination;
+  const { to: _to, ...others } = options;
+  const cluster = await connectCluster(
+    targets.length > 0 ? others : options,
+    targets,
+    known && judgeOf(known, destination),
+  );
+  const [target = ''] = cluster.targets();
+  const isSpare = known !== undefined && target !== targets[0];
+  const place = target === localAgent ? 'that of this host' : target;
+  if (isSpare) tell(`Cluster: ${known.name} (${target}, because ${targets[0]} cannot answer for it)`);
+  else if (announces && !isEvident) tell(`Cluster: ${known === undefined ? place : `${known.name} (${target})`}`);
+  return cluster;
+}
+
+function tell(line: string): void {
+  process.stderr.write(plainText([line]));
+}
+
+function judgeOf(known: KnownCluster, { written }: Destination): Judge {
+  return async ({ target, get }) => {
+    const { status, value } = await get('/v1/overview?brief');
+    // The command meets the same refusal, and explains it.
+    if (status !== 200) return true;
+    const view = value as View;
+    if (!hasLeft(known, view)) remember(known.name, target, view);
+    else if (!written.includes(target))
+      throw new AgentUnreachable(
+        `${target}: this host now has other members than the cluster ${known.name}. To name its present hosts:  stellwerk clusters add ${known.name} HOST…`,
+      );
+    return view.leaderId !== null;
+  };
+}
+
+function remember(name: string, host: string, view: View): void {
+  try {
+    changeKnown((known) => ({
+      ...known,
+      clusters: known.clusters.map((each) =>
+        each.name === name && each.hosts.includes(host) ? afterContact(each, host, view) : each,
+      ),
+    }));
+  } catch {
+    // The file may be read-only, as in a container. The next command then tries the hosts in the same order.
+  }
+}

@@ -1,0 +1,104 @@
+import { describe, expect, it } from 'vitest';
+import { clusterOf } from '../../src/apps/project/stages/select.ts';
+import {
+  afterContact,
+  afterSetup,
+  hasLeft,
+  nothingKnown,
+  withCluster,
+  withoutCluster,
+} from '../../src/cli/remote/clusters/known.ts';
+import { expanded } from '../../src/cli/remote/targets.ts';
+
+const prod = { name: 'prod', hosts: ['a1', 'a2', 'a3'], members: ['1', '2', '3'] };
+const known = withCluster(nothingKnown, prod);
+const view = (self: string, ids: readonly string[], leaderId: string | null = self) => ({
+  self,
+  leaderId,
+  nodes: ids.map((id) => ({ id })),
+});
+
+describe('a setup', () => {
+  const setUp = (hosts: readonly string[], former: readonly string[] = [], name?: string, before = known) =>
+    afterSetup(before, { hosts, former, name })[0];
+
+  it('makes the first cluster the current one', () => {
+    expect(setUp(['a1'], [], undefined, nothingKnown)).toMatchObject({ current: 'default' });
+  });
+
+  it('keeps the current cluster when it forms a second one', () => {
+    expect(setUp(['b1'], [], 'test')).toMatchObject({ current: 'prod', clusters: [prod, { name: 'test' }] });
+  });
+
+  it('adds a host to the cluster of a named member', () => {
+    expect(setUp(['a2', 'a4'], ['a2']).clusters).toMatchObject([{ name: 'prod', hosts: ['a2', 'a4', 'a1', 'a3'] }]);
+  });
+
+  it('takes a reinstalled host away from its former cluster', () => {
+    expect(setUp(['b1', 'a3']).clusters).toMatchObject([
+      { name: 'default', hosts: ['b1', 'a3'] },
+      { name: 'prod', hosts: ['a1', 'a2'] },
+    ]);
+  });
+
+  it('keeps the name if all hosts were reinstalled, and forgets their former ids', () => {
+    expect(setUp(prod.hosts)).toEqual({ current: 'prod', clusters: [{ ...prod, members: [] }] });
+  });
+
+  it('does not take the name of another cluster', () => {
+    expect(setUp(['b1'], [], 'prod').clusters).toMatchObject([{ name: 'default', hosts: ['b1'] }, prod]);
+  });
+});
+
+it('no other cluster becomes the current one by a removal', () => {
+  const both = withCluster(known, { name: 'test', hosts: ['b1'], members: [] });
+  expect(withoutCluster(both, 'prod').current).toBeNull();
+});
+
+describe('a host that answers', () => {
+  it.each([
+    ['has left if it knows only strangers', view('2', ['2', '8']), true],
+    ['has not left if it knows a former member', view('2', ['2', '3', '8']), false],
+    ['has not left if it is the only survivor', view('2', ['2']), false],
+    ['has not left if it was reinstalled and has joined again', view('9', ['1', '9']), false],
+  ])('%s', (_, seen, left) => {
+    expect(hasLeft(prod, seen)).toBe(left);
+  });
+
+  it('comes first from then on, unless it has no leader', () => {
+    expect(afterContact(prod, 'a2', view('2', ['2', '3']))).toEqual({
+      ...prod,
+      hosts: ['a2', 'a1', 'a3'],
+      members: ['2', '3'],
+    });
+    expect(afterContact(prod, 'a2', view('2', ['2'], null))).toEqual(prod);
+  });
+});
+
+describe('cluster in a manifest', () => {
+  it.each([
+    [['prod'], ['a1', 'a2', 'a3']],
+    [['a2'], ['a2', 'a1', 'a3']],
+    [
+      ['a2', 'b1'],
+      ['a2', 'b1'],
+    ],
+    [['other'], ['other']],
+  ])('%j leads to %j', (listed, targets) => {
+    expect(expanded(listed, known).targets).toEqual(targets);
+  });
+
+  it.each([
+    [undefined, 'prod'],
+    ['production', 'prod'],
+    ['pr-1', 'previews'],
+    ['staging', 'test'],
+  ])('of the stage %s is %s', (stage, name) => {
+    const stages = new Map([
+      ['*', { cluster: ['test'] }],
+      ['pr-*', { cluster: ['previews'] }],
+      ['staging', { cluster: null }],
+    ]);
+    expect(clusterOf({ cluster: ['prod'], stages }, stage)).toEqual([name]);
+  });
+});
