@@ -95,6 +95,11 @@ export function isRemote(reference: ImageReference): boolean {
   return reference.kind === 'registry' || /^https?:\/\//.test(reference.place);
 }
 
+/** The reference for which a name in a Dockerfile stands. Like Docker, it expects no TLS on this machine. */
+export function asInDockerfile(name: string): string {
+  return /^(?:localhost|127(?:\.\d+){3})(?::\d+)?\//.test(name) ? `http://${name}` : name;
+}
+
 /** Returns the reference pinned to a digest. */
 export function atDigest(text: string, digest: string): string {
   return text.includes('@') ? text : `${text}@sha256:${digest}`;

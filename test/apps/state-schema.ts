@@ -3,7 +3,14 @@
 
 import type { UpdateStep } from '../../src/apps/model/api.ts';
 import type { Mark } from '../../src/apps/model/mark.ts';
-import type { Program, Release, ReleaseProcess, ReleaseRoute, VolumeStorage } from '../../src/apps/model/release.ts';
+import type {
+  ImageOrigin,
+  Program,
+  Release,
+  ReleaseProcess,
+  ReleaseRoute,
+  VolumeStorage,
+} from '../../src/apps/model/release.ts';
 import type { Silence } from '../../src/apps/model/sighting.ts';
 import type {
   AppState,
@@ -123,6 +130,17 @@ const release = record<LoadedRelease>({
   source: optional(oneOf('compose')),
   sourceFiles: optional(list(text)),
   sourceVolumes: optional(table(text)),
+  origins: optional(
+    list(
+      record<ImageOrigin>({
+        kind: oneOf('image', 'base', 'engine'),
+        name: text,
+        id: optional(text),
+        platform: optional(text),
+        programs: list(text),
+      }),
+    ),
+  ),
   promotion: optional(record<At<Release, 'promotion'>>({ images: list(text), variants: text })),
   image: text,
   processes: table(releaseProcess),

@@ -76,16 +76,19 @@ export function contentsRoutes({ state, releases, records, placed, peers, http }
     return own;
   }
 
-  async function variables({ params }: HttpRequest, hasValues: boolean): Promise<VariablesView> {
+  async function variables({ params, query }: HttpRequest, hasValues: boolean): Promise<VariablesView> {
     const app = appOf(params.app);
-    const release = releases.find(app, app.release);
-    const { configs = {} } = release && app.release ? await contents(app, app.release, []) : {};
+    const number = query.has('release') ? Number(query.get('release')) : app.release;
+    const release = number !== undefined && query.has('release') ? releaseOf(app, number) : releases.find(app, number);
+    const { configs = {} } = release && number ? await contents(app, number, []) : {};
+    const about = app.specs[`r${number}`]?.variables;
     const images: ImageReader = {
       config: async (image, path) => configs[`${image}${path}`] ?? null,
       index: async () => null,
     };
     return {
-      release: app.release ?? null,
+      release: number ?? null,
+      ...(about && { about }),
       ...(await variablesOf(release, images, hasValues)),
       secrets: secretsOf(release, storedSecrets(records, app.name)),
     };
@@ -96,20 +99,20 @@ export function contentsRoutes({ state, releases, records, placed, peers, http }
       method: 'GET',
       path: '/v1/apps/:app/changes',
       access: 'read',
-      summary: 'how the release ?to=N differs from the release ?from=N',
+      summary: 'how the release ?to=N differs from the release ?from=N; &full shortens less',
       handle: failable(async ({ params, query }) => {
         const app = appOf(params.app);
         const [from = 0, to = 0] = ['from', 'to'].map((name) => Number(query.get(name)));
         if (!(from > 0 && to > 0)) return problem(400, 'from and to are the numbers of two releases');
         for (const number of [from, to]) releaseOf(app, number);
-        return json(await releases.compare(app, from, to));
+        return json(await releases.compare(app, from, to, query.has('full') ? 'full' : 'brief'));
       }),
     },
     {
       method: 'GET',
       path: '/v1/apps/:app/variables',
       access: 'read',
-      summary: 'the names of the variables and secrets of an app',
+      summary: 'the names of the variables and secrets of an app; ?release=N',
       handle: failable(async (request) => json(await variables(request, false))),
     },
     {

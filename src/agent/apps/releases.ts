@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { type Comparison, compareReleases } from '../../apps/changes/compare.ts';
+import { type Comparison, compareReleases, limits } from '../../apps/changes/compare.ts';
 import type { Release } from '../../apps/model/release.ts';
 import { type AppState, type LoadedRelease, specOf } from '../../apps/model/state.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
@@ -10,7 +10,7 @@ export interface Releases {
   find(app: AppState, number: number | undefined): Release | undefined;
   images(app: string): PlacedImages;
   /** Null: one of the releases is not kept. */
-  compare(app: AppState, from: number, to: number): Promise<Comparison | null>;
+  compare(app: AppState, from: number, to: number, detail?: keyof typeof limits): Promise<Comparison | null>;
 }
 
 /** Releases are compared, and commands make new ones from them. */
@@ -33,13 +33,13 @@ export function keptReleases(runtime: () => JsonObject, images: Releases['images
   return {
     find,
     images,
-    async compare(app, from, to) {
+    async compare(app, from, to, detail = 'brief') {
       const [before, after] = [find(app, from), find(app, to)];
       if (before === undefined || after === undefined) return null;
-      const key = [app.name, idOf(app, from), idOf(app, to)].join(' ');
+      const key = [app.name, idOf(app, from), idOf(app, to), detail].join(' ');
       return inTurn(async () => {
         if (last?.key !== key || !last.result.isComplete)
-          last = { key, result: await compareReleases(before, after, images(app.name)) };
+          last = { key, result: await compareReleases(before, after, images(app.name), limits[detail]) };
         return last.result;
       });
     },

@@ -15,8 +15,8 @@ export interface Configured {
 
 const maxNames = 8;
 
-export function listText(names: readonly string[], count = names.length): string {
-  const shown = names.slice(0, maxNames);
+export function listText(names: readonly string[], count = names.length, most = maxNames): string {
+  const shown = names.slice(0, most);
   return `${shown.join(', ')}${count > shown.length ? ` and ${count - shown.length} more` : ''}`;
 }
 
@@ -28,11 +28,11 @@ function changedKeys(before: Table, after: Table): readonly string[] {
 }
 
 /** `variables: CACHE added, GREETING changed` */
-export function namesLine(title: string, before: Table, after: Table): readonly string[] {
+export function namesLine(title: string, before: Table, after: Table, most?: number): readonly string[] {
   const names = changedKeys(before, after).map(
     (name) => `${name} ${Object.hasOwn(before, name) ? (Object.hasOwn(after, name) ? 'changed' : 'removed') : 'added'}`,
   );
-  return names.length === 0 ? [] : [`${title}: ${listText(names)}`];
+  return names.length === 0 ? [] : [`${title}: ${listText(names, names.length, most)}`];
 }
 
 /** `memory: 64 MiB → 80 MiB` for each key whose text differs. */
@@ -43,11 +43,12 @@ function valueLines(before: Table, after: Table): readonly string[] {
 }
 
 /** Names all other keys, so that a field that is added to releases needs no code here. */
-function otherLine(keys: readonly string[], covered: readonly string[]): readonly string[] {
+function otherLine(keys: readonly string[], covered: readonly string[], most?: number): readonly string[] {
   const names = keys
     .filter((key) => !covered.includes(key))
     .map((key) => key.replace(/Ms$/, '').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`));
-  return names.length === 0 ? [] : [`settings: ${listText([...new Set(names)])}`];
+  const distinct = [...new Set(names)];
+  return names.length === 0 ? [] : [`settings: ${listText(distinct, distinct.length, most)}`];
 }
 
 function setOf(names: readonly string[]): Table {
@@ -62,7 +63,8 @@ const coveredOfProgram = [
   ...['executable', 'arguments', 'environ', 'cpuLimit', 'cpuShares'],
 ];
 
-export function programChanges(before: Configured, after: Configured): readonly string[] {
+/** `most` is the number of names in one line. */
+export function programChanges(before: Configured, after: Configured, most?: number): readonly string[] {
   const [a, b] = before.container && after.container ? [before.container, after.container] : [null, null];
   const values = ({ program }: Configured, container: ContainerConfig | null): Table => ({
     memory: formatBytes(program.memory),
@@ -100,20 +102,20 @@ export function programChanges(before: Configured, after: Configured): readonly 
   return [
     ...valueLines(values(before, a), values(after, b)),
     ...(hasOwnLimit ? valueLines(limit(before), limit(after)) : []),
-    ...namesLine('variables', variables(before, a), variables(after, b)),
+    ...namesLine('variables', variables(before, a), variables(after, b), most),
     ...(isDeepStrictEqual(command(before, a), command(after, b)) ? [] : ['command: changed']),
-    ...namesLine('volumes', setOf(before.program.volumes ?? []), setOf(after.program.volumes ?? [])),
-    ...otherLine(changedKeys(rest(before, a), rest(after, b)), coveredOfProgram),
+    ...namesLine('volumes', setOf(before.program.volumes ?? []), setOf(after.program.volumes ?? []), most),
+    ...otherLine(changedKeys(rest(before, a), rest(after, b)), coveredOfProgram, most),
   ];
 }
 
 const coveredOfApp = [
   ...['format', 'app', 'by', 'commit', 'note', 'source', 'sourceFiles', 'sourceVolumes', 'image', 'shell', 'promotion'],
-  ...['processes', 'jobs', 'prepare', 'secrets', 'routes', 'limits', 'tls'],
+  ...['processes', 'jobs', 'prepare', 'secrets', 'routes', 'limits', 'tls', 'origins'],
 ];
 
 /** The changes that concern no single program. */
-export function appChanges(before: Release, after: Release): readonly string[] {
+export function appChanges(before: Release, after: Release, most?: number): readonly string[] {
   const routes = (release: Release): Table =>
     Object.fromEntries(
       release.routes.map(({ domain = 'default domain', path, process = '' }) => [
@@ -127,9 +129,9 @@ export function appChanges(before: Release, after: Release): readonly string[] {
     tls,
   });
   return [
-    ...namesLine('secrets', before.secrets, after.secrets),
-    ...namesLine('addresses', routes(before), routes(after)),
+    ...namesLine('secrets', before.secrets, after.secrets, most),
+    ...namesLine('addresses', routes(before), routes(after), most),
     ...valueLines(values(before), values(after)),
-    ...otherLine(changedKeys({ ...before }, { ...after }), coveredOfApp),
+    ...otherLine(changedKeys({ ...before }, { ...after }), coveredOfApp, most),
   ];
 }

@@ -354,8 +354,10 @@ export interface ContentsView {
 
 /** GET /v1/apps/APP/variables, and /v1/apps/APP/variables/values. */
 export interface VariablesView {
-  /** The release that serves. */
+  /** That of `?release=N`, which version 0.3.0 ignores, or else the one that serves. */
   readonly release: number | null;
+  /** The values of `appVariables`, if the release is in use and has them. They repeat what the view of the app tells. */
+  readonly about?: Readonly<Record<string, string>>;
   /** Its processes and jobs, and `prepare`. */
   readonly programs: readonly string[];
   readonly variables: readonly {

@@ -56,6 +56,24 @@ export interface Release {
   readonly storage?: Readonly<Record<string, VolumeStorage>>;
   /** Only in the release of a stage. */
   readonly promotion?: Promotion;
+  /** What its images were made from. Only commands read it. Absent: unknown, as in a release of version 0.3.0. */
+  readonly origins?: readonly ImageOrigin[];
+}
+
+export interface ImageOrigin {
+  /**
+   * `image`: the programs run this image of a registry. `base`: their Dockerfile starts or copies from it. `engine`: Docker
+   * or Podman has built their Dockerfile, and has not said from which images.
+   */
+  readonly kind: 'image' | 'base' | 'engine';
+  /** The image as the project names it, or the Dockerfile for `engine`. */
+  readonly name: string;
+  /** The sha256 of the image's config. Unlike the digest of an index, it does not change with other architectures. */
+  readonly id?: string;
+  /** Of a base, such as `linux/amd64`. */
+  readonly platform?: string;
+  /** Empty: the static files. It may also name jobs that only another stage has. */
+  readonly programs: readonly string[];
 }
 
 export interface VolumeStorage {

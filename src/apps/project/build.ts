@@ -11,6 +11,7 @@ import { type Heir, inherit } from './manifest/inherit.ts';
 import { appKeys, processKeys } from './manifest/keys.ts';
 import { type Declared, has, hasOwnImage, manifestFile } from './manifest/manifest.ts';
 import { localImagePrefix } from './manifest/values.ts';
+import { originsToRecord, type SourceUse } from './origins.ts';
 import { borrowedVolumes, withImageVolumes } from './program/image-volumes.ts';
 import type { ProgramInput } from './program/input.ts';
 import { refuseNewKeys } from './program/newer-keys.ts';
@@ -43,6 +44,7 @@ interface Workshop {
   readonly drafts: Drafts;
   readonly sourceOf: ReturnType<typeof openSources>;
   imageOf(draft: Draft): PackedImage;
+  readonly uses: SourceUse[];
 }
 
 type Finish = () => Pick<Built, 'content' | 'files'>;
@@ -57,7 +59,7 @@ export async function buildProject(context: BuildContext, settings: Settings): P
   return (await buildVariants(context, settings, [{ settings }]))[0] as Built;
 }
 
-/** Builds images that have the container configs of all variants. Each result lists all images. */
+/** Builds images that have the container configs of all variants. Each result lists all images. The last one is deployed. */
 export async function buildVariants(
   given: BuildContext,
   settings: Settings,
@@ -74,14 +76,24 @@ export async function buildVariants(
     packed.set(draft, image);
     return image;
   };
-  const workshop = { drafts, sourceOf: openSources(context), imageOf };
+  const workshop: Workshop = { drafts, sourceOf: openSources(context), imageOf, uses: [] };
   const finishes: Finish[] = [];
   for (const { settings, ...own } of variants)
     finishes.push(await addPrograms({ ...context, ...own }, settings, workshop));
   const results = finishes.map((finish) => finish());
   const all = [...new Set([...drafts.all, ...packed.keys()])];
   const [images, sources] = [all.map(imageOf), [...new Set(all.map(({ source }) => source.title))]];
-  return results.map((result) => ({ ...result, images, sources }));
+  const origins = originsToRecord(
+    workshop.uses,
+    results.map(({ content }) => content),
+    context,
+  );
+  return results.map(({ content, files }) => ({
+    content: { ...content, ...(origins && { origins }) },
+    files,
+    images,
+    sources,
+  }));
 }
 
 async function withBuildOutput(context: BuildContext, settings: Settings): Promise<BuildContext> {
@@ -95,7 +107,7 @@ async function withBuildOutput(context: BuildContext, settings: Settings): Promi
 async function addPrograms(
   context: BuildContext,
   settings: Settings,
-  { drafts, sourceOf, imageOf }: Workshop,
+  { drafts, sourceOf, imageOf, uses }: Workshop,
 ): Promise<Finish> {
   const { keys, originOf, ...manifest } = context.project.manifest;
   const site = staticSite(context.project);
@@ -118,6 +130,7 @@ async function addPrograms(
     const isLikeMain = inherits && (has(own.keys, 'run') || own.name === 'run');
     // Without `command`, vagga would look for a child of `run` with the name of this program.
     const source = await sourceOf(isLikeMain && context.project.kind === 'vagga' ? main : written);
+    if (own.name !== 'run') uses.push({ program: own.name, source });
     const borrowed = await borrowedVolumes(written, daemons, sourceOf);
     const declared = withImageVolumes(written, source, borrowed);
     for (const path of borrowed.keys())
@@ -139,6 +152,7 @@ async function addPrograms(
     site !== null || main === null
       ? drafts.of(await siteSource(context, sourceOf), null, null)
       : (await inputOf(main, 'process', settings)).draft;
+  if (site !== null || main === null) uses.push({ program: null, source: mainDraft.source });
   const choose = chooser(appKeys, keys, originOf, settings);
   choose('files');
   const routing = routingOf(context, mainDraft, site, settings);

@@ -40,6 +40,13 @@ export interface BuiltImage {
   readonly layers: readonly string[];
 }
 
+/** An image that a build has started or copied from. `id` is the sha256 of its config. */
+export interface UsedBase {
+  readonly name: string;
+  readonly platform: string;
+  readonly id: string;
+}
+
 /** What `listImage` returns for each name in the image. As in sync, each character of a path is one byte. */
 export type ImageEntry = {
   readonly path: string;

@@ -63,7 +63,7 @@ describe('the changes of a release', { timeout: 60_000 }, () => {
     });
     expect(changes).toEqual([
       'files: app/"ü".js added, app/a b.js changed, app/gone.js removed',
-      expect.stringMatching(/^image: 11 files differ$/),
+      'image: 11 files differ',
     ]);
   });
 

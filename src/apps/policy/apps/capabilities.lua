@@ -25,6 +25,7 @@ local capabilities = {}
 ---| 'names'
 ---| 'notify'
 ---| 'publish'
+---| 'release-contents'
 ---| 'sleep'
 ---| 'snapshots'
 ---| 'stages'
@@ -43,6 +44,7 @@ local capabilities = {}
 ---| 'limited-people'
 ---| 'locks'
 ---| 'other-ports'
+---| 'release-variables'
 ---| 'salted-secrets'
 ---| 'sightings'
 ---| 'volume-orders'
@@ -71,6 +73,7 @@ local levels = {
   ['names'] = 2,
   ['notify'] = 2,
   ['publish'] = 2,
+  ['release-contents'] = 2,
   ['sleep'] = 2,
   ['snapshots'] = 2,
   ['stages'] = 2,
@@ -89,6 +92,7 @@ local levels = {
   ['limited-people'] = 3,
   ['locks'] = 3,
   ['other-ports'] = 3,
+  ['release-variables'] = 3,
   ['salted-secrets'] = 3,
   ['sightings'] = 3,
   ['volume-orders'] = 3,

@@ -88,6 +88,7 @@ local release = record {
   source = optional(name),
   sourceFiles = optional(list(any)),
   sourceVolumes = optional(map(name, any)),
+  origins = optional(map(whole(1, 10000), record { kind = name, name = any, id = optional(id), platform = optional(any), programs = map(whole(1, 10000), name) })),
   variables = optional(map(variable, text('', 2000))),
   image = id,
   processes = map(name, program {

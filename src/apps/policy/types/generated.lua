@@ -359,6 +359,19 @@
 --- Absent: it is set up without a tunnel.
 ---@field tunnel? TunnelState
 
+---@class ImageOrigin
+--- `image`: the programs run this image of a registry. `base`: their Dockerfile starts or copies from it. `engine`: Docker
+--- or Podman has built their Dockerfile, and has not said from which images.
+---@field kind 'base'|'engine'|'image'
+--- The image as the project names it, or the Dockerfile for `engine`.
+---@field name string
+--- The sha256 of the image's config. Unlike the digest of an index, it does not change with other architectures.
+---@field id? string
+--- Of a base, such as `linux/amd64`.
+---@field platform? string
+--- Empty: the static files. It may also name jobs that only another stage has.
+---@field programs string[]
+
 --- What a host must know, besides the apps and the names of the hosts, to decide which images it needs.
 ---@class ImagesState
 --- By host.
@@ -782,6 +795,8 @@
 ---@field storage? table<string, VolumeStorage>
 --- Only in the release of a stage.
 ---@field promotion? Promotion
+--- What its images were made from. Only commands read it. Absent: unknown, as in a release of version 0.3.0.
+---@field origins? ImageOrigin[]
 
 ---@class Release.jobs: Program
 ---@field at string

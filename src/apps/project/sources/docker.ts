@@ -59,6 +59,8 @@ export async function byDocker(
       ...(target === null ? [] : [`--target=${target}`]),
       ...(platform === null ? [] : [`--platform=${platform}`]),
       ...(force ? ['--no-cache'] : []),
+      // Otherwise the engine keeps the base images that it has.
+      ...(context.pull ? ['--pull'] : []),
       folder,
     ];
     await runEngine(context, engine, words, `${file}: ${engine} build`, masker([...secrets.values()]));

@@ -12,11 +12,12 @@ import type { Declared } from '../manifest/manifest.ts';
 import { buildProgress } from './dockerfile-progress.ts';
 import type { Unpacked } from './oci-unpack.ts';
 import { architecturesToTry } from './platform.ts';
-import type { BuildContext } from './source.ts';
+import type { BuildContext, Source } from './source.ts';
 
 export interface BuiltDockerfile extends Unpacked {
   readonly id: string;
   readonly title: string;
+  readonly madeFrom: NonNullable<Source['madeFrom']>;
 }
 
 type DockerfileRequest = Omit<BuildRequest, 'onEvent'>;
@@ -27,7 +28,8 @@ export async function builtDockerfile(context: BuildContext, program: Declared):
   const title = `${request.file}${build.target === null ? '' : `, stage ${build.target}`}`;
   if (context.builder === undefined) return { title, ...(await byVagga(context, request)) };
   const { byDocker } = await import('./docker.ts');
-  return { title, ...(await byDocker(context, context.builder, request)) };
+  const madeFrom = [{ kind: 'engine', name: request.file } as const];
+  return { title, madeFrom, ...(await byDocker(context, context.builder, request)) };
 }
 
 function requestOf(
@@ -79,7 +81,12 @@ async function byVagga(context: BuildContext, request: DockerfileRequest): Promi
       { ...request, onEvent: progress.onEvent, onRead: (paths) => read.push(paths) },
       userPolicy(context.project.folder, request.env),
     );
-    return { id: built.id, config: built.config, root: listImage(built).map((entry) => [entry.path, itemOf(entry)]) };
+    return {
+      id: built.id,
+      config: built.config,
+      root: listImage(built).map((entry) => [entry.path, itemOf(entry)]),
+      madeFrom: built.bases.map((base) => ({ kind: 'base', ...base })),
+    };
   } finally {
     progress.end();
     // Also after a failure, which a missing file may have caused.

@@ -18,8 +18,8 @@ import { type Unpacked, unpack, unpackedFormat } from './oci-unpack.ts';
 import { architecturesToTry } from './platform.ts';
 import type { BuildContext, Ids, Source } from './source.ts';
 
-/** `digest` is that of its index or manifest. */
-type Pulled = Unpacked & { readonly digest?: string | undefined };
+/** `digest` is that of its index or manifest, and `id` that of its config. */
+type Pulled = Unpacked & { readonly digest?: string | undefined; readonly id?: string | undefined };
 
 type Open = (use: (opened: OpenImage, found: Image) => Promise<Pulled>) => Promise<Pulled>;
 
@@ -50,8 +50,12 @@ export async function ociSource(
   kept?: string,
 ): Promise<Source> {
   if (!image.startsWith(localImagePrefix)) {
-    const { digest, ...found } = await (kept ? keptImage(context, image, kept) : unpacked(context, image));
-    const source = imageSource(context, found, `image ${image}`, mountPoints);
+    const { digest, id, ...found } = await (kept ? keptImage(context, image, kept) : unpacked(context, image));
+    const source: Source = {
+      ...imageSource(context, found, `image ${image}`, mountPoints),
+      ...(id !== undefined &&
+        'repository' in parseReference(image) && { madeFrom: [{ kind: 'image', name: image, id }] }),
+    };
     // Two programs may have different images under one tag.
     return digest === undefined || !isTag(image) ? source : { ...source, digest, id: `${source.title} ${digest}` };
   }
@@ -103,7 +107,7 @@ function lastUseKey({ hostArchitectures }: BuildContext, image: string): string 
 
 function cachedImage({ cache }: BuildContext, last: LastUse | null): Pulled | null {
   const cached = last && cache.read<Unpacked>(`oci ${unpackedFormat} ${last.id}`);
-  return cached && { ...cached, digest: last?.digest };
+  return cached && { ...cached, digest: last?.digest, id: last?.id };
 }
 
 /** Asks the registry only if this machine lacks the image. */
@@ -167,7 +171,7 @@ async function openOrLastUsed(context: BuildContext, image: string, open: Open):
       );
       if (isRemote(opened.reference))
         cache.write(key, { id: found.id, digest: found.digest, atMs: Date.now() } satisfies LastUse);
-      return { ...result, digest: found.digest };
+      return { ...result, digest: found.digest, id: found.id };
     });
   } catch (error) {
     const { isUnavailable } = await import('../../../oci/registry/attempts.ts');

@@ -1,5 +1,5 @@
 import type { Run } from '../../../vagga/config/common.ts';
-import type { Release } from '../../model/release.ts';
+import type { ImageOrigin, Release } from '../../model/release.ts';
 import type { BuildCache } from '../cache.ts';
 import type { Items } from '../image/tree.ts';
 import type { Project } from '../locate.ts';
@@ -62,6 +62,8 @@ export interface Source {
   readonly id?: string;
   /** Of the index or manifest to which a tag in a registry has led, in hex. */
   readonly digest?: string;
+  /** The images of registries from which the root was made. */
+  readonly madeFrom?: readonly Omit<ImageOrigin, 'programs'>[];
   /** Names the origin of the values below. */
   readonly origin: string;
   readonly root: Items;

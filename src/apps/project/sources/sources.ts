@@ -39,7 +39,7 @@ export function openSources(context: BuildContext): (program: Declared) => Promi
     if (program.keys.image) return ociSource(context, program.keys.image, mountPoints, keptDigest(context, program));
     const built = builds.get(origin) ?? (await (await import('./dockerfile.ts')).builtDockerfile(context, program));
     builds.set(origin, built);
-    return { ...imageSource(context, built, built.title, mountPoints), id: built.id };
+    return { ...imageSource(context, built, built.title, mountPoints), id: built.id, madeFrom: built.madeFrom };
   };
   const open = async (program: Declared, mode: Source['mode']): Promise<Source> => {
     const { image, build, command, volumes } = program.keys;

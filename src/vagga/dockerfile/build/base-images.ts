@@ -5,11 +5,11 @@ import { errorText } from '../../../base/error-text.ts';
 import { partName } from '../../../base/part-name.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import type { Image, Layer } from '../../../oci/layout.ts';
-import { parseReference } from '../../../oci/reference.ts';
+import { asInDockerfile, parseReference } from '../../../oci/reference.ts';
 import type { OpenImage } from '../../build/oci/open-image.ts';
 import { proxyVariables } from '../../run/environment.ts';
 import { lockFile } from '../../store/lock.ts';
-import type { BuildRequest } from '../request.ts';
+import type { BuildRequest, UsedBase } from '../request.ts';
 import { hashOf } from './digests.ts';
 import type { Layers, Top } from './layers.ts';
 
@@ -18,6 +18,7 @@ export class BaseImages {
   readonly #layers: Layers;
   readonly #request: BuildRequest;
   readonly #resolved = new Map<string, Promise<Image>>();
+  readonly #used = new Map<string, UsedBase>();
 
   constructor(cache: string, layers: Layers, request: BuildRequest) {
     this.#cache = cache;
@@ -26,11 +27,17 @@ export class BaseImages {
   }
 
   /** A tag is resolved once in each build. If its registry is unavailable, it keeps its last meaning. */
-  resolve(name: string, platform: string): Promise<Image> {
+  async resolve(name: string, platform: string): Promise<Image> {
     const key = hashOf([name, platform]);
     const image = this.#resolved.get(key) ?? this.#ask(name, platform, join(this.#cache, 'bases', key));
     this.#resolved.set(key, image);
+    this.#used.set(key, { name, platform, id: (await image).id });
     return image;
+  }
+
+  /** The images that have been resolved, in no particular order. */
+  used(): readonly UsedBase[] {
+    return [...this.#used.values()];
   }
 
   async #ask(name: string, platform: string, memory: string): Promise<Image> {
@@ -68,9 +75,7 @@ export class BaseImages {
     const { withImage } = await import('../../build/oci/unpack-image.ts');
     const { context: project, env } = this.#request;
     const places = { project, cache: this.#cache, externalVolumes: new Map(), environment: proxyVariables(env) };
-    // Like Docker, expect no TLS on this machine.
-    const isLocal = /^(?:localhost|127(?:\.\d+){3})(?::\d+)?\//.test(name);
-    return withImage(places, isLocal ? `http://${name}` : name, platform, tell, use);
+    return withImage(places, asInDockerfile(name), platform, tell, use);
   }
 
   /** Images share the layers that they have in common. `tell` is called only if there is work. */

@@ -9,7 +9,7 @@ import { layerStore, openSession } from '../../build/layers/store.ts';
 import { maximumIdMaps } from '../../run/own-id-maps.ts';
 import { planDockerfile } from '../language/plan-dockerfile.ts';
 import type { Plan, Root } from '../plan.ts';
-import type { BuildRequest, BuiltImage } from '../request.ts';
+import type { BuildRequest, BuiltImage, UsedBase } from '../request.ts';
 import { BaseImages } from './base-images.ts';
 import { hashOf } from './digests.ts';
 import type { Surroundings } from './inputs.ts';
@@ -25,10 +25,15 @@ export function dockerfileCache(env: NodeJS.ProcessEnv): string {
 export function buildDockerfile(
   request: BuildRequest,
   policy: CollectPolicy = collectPolicy({ layersMaxAge: null, layersMaxSize: null }),
-): Promise<BuiltImage> {
+): Promise<BuiltImage & { readonly bases: readonly UsedBase[] }> {
   return withPlan(request, policy, async (plan, layers, bases) => {
     const top = await buildStages(plan, bases, layers, request);
-    return { id: hashOf([top, plan.config]), config: plan.config, layers: await layers.listed(top) };
+    return {
+      id: hashOf([top, plan.config]),
+      config: plan.config,
+      layers: await layers.listed(top),
+      bases: bases.used(),
+    };
   });
 }
 

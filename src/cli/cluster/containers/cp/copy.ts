@@ -39,7 +39,7 @@ export async function copy(session: Session, request: CopyRequest, options: Copy
     if (error instanceof MissingPrograms)
       lines.push(alternativeText(app.name, direction, await mounts(), request.remote));
     else if (error instanceof InstanceError && /Read-only file system/.test(error.message))
-      lines.push(`The instance cannot write there.${volumesText(await mounts())}`);
+      lines.push(`Choose a writable folder.${volumesText(await mounts())}`);
     else if (!(error instanceof PartlyDone) && tally.bytes > 0) lines.push('The destination is unchanged.');
     // The names in it come from the instance.
     error.message = plainText(lines).trimEnd();

@@ -58,7 +58,14 @@ export function alternativeText(app: string, direction: 'in' | 'out', mounts: Mo
   const add = 'Add BusyBox to the image.';
   if (direction === 'in')
     return `${add} Files of the project can go into "mounts" of stellwerk.yaml. To replace all files of a volume, run:  stellwerk volumes import ${volume} ARCHIVE`;
-  if (found?.rest === '.') return `This works without them:  stellwerk volumes export ${volume} ARCHIVE`;
+  if (found?.rest === '.') return `This needs no program in the image:  stellwerk volumes export ${volume} ARCHIVE`;
   const rest = found && /^[\w./-]+$/.test(found.rest) ? found.rest : 'PATH';
-  return `${found ? 'This works without them' : `${add} For a file in a volume, run`}:  stellwerk volumes fetch ${volume} ${rest}`;
+  return `${found ? 'This needs no program in the image' : `${add} For a file in a volume, run`}:  stellwerk volumes fetch ${volume} ${rest}`;
+}
+
+/** Rewords what the programs of the instance have said about a copy into `folder`. */
+export function writeErrorText(errors: string, folder: string): string {
+  return errors
+    .replace(/^mkdir: .*\.stellwerk-cp-\w+\W*: (.*)$/m, (_, reason) => `cannot write in ${folder}: ${reason}`)
+    .replace(/^tar: .*(?:Wrote only \d+ of \d+ bytes|short write)$/m, () => `${folder}: No space left on device`);
 }

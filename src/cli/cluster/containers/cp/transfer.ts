@@ -7,6 +7,7 @@ import { PartlyDone } from '../../../../client/exits.ts';
 import { isBelow } from '../../../../config/paths.ts';
 import { Refusal } from '../../../../oci/refusal.ts';
 import { lookAround, partlyText, place, scratchPrefix, withScratch } from './local-files.ts';
+import { writeErrorText } from './notes.ts';
 import { packed } from './pack.ts';
 import { nameOf, pathOf, pathsAround, type Surroundings, sourceOf, targetOf } from './paths.ts';
 import { type Ending, NotStarted, type Start } from './program.ts';
@@ -135,7 +136,7 @@ export async function copyIn({ start, remote, local, followsLink, tally }: Trans
       throw isSent && !(error instanceof NotStarted) ? new PartlyDone(`${error.message}\n${partlyText}`) : error;
     });
     if (ending.code !== 0) {
-      const failure = failureOf(ending);
+      const failure = failureOf({ ...ending, errors: writeErrorText(ending.errors, target.folder) });
       throw (await output).includes(placingText) ? new PartlyDone(`${failure.message}\n${partlyText}`) : failure;
     }
     return { remote: pathOf(target), local: pathOf(source), changed: [] };
