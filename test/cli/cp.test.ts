@@ -171,6 +171,21 @@ describe.skipIf(skipped(missing === null, 'the scripts of cp', missing ?? '')).e
       expect(read('b')).toEqual({ f: 'old' });
     });
 
+    if (tools === 'GNU')
+      it('a file that changes during a copy out replaces nothing', async () => {
+        write({ log: 'x'.repeat(2e6), 'b/log': 'old' });
+        const writing: Start = async (argv) => {
+          const program = await start(argv);
+          await once(program.output, 'readable');
+          fs.appendFileSync(at('log'), 'y');
+          return program;
+        };
+        const transfer = { start: writing, followsLink: false, tally: emptyTally(), remote: 'log' };
+        await expect(copyOut({ ...transfer, local: at('b') })).rejects.toThrow('name a new destination');
+        expect(read('b')).toEqual({ log: 'old' });
+        expect((await copyOut({ ...transfer, local: at('b/new') })).changed).toHaveLength(1);
+      });
+
     it('a copy out does not follow a link that an earlier one has left', async () => {
       write({ 'a/d/f': 'new', 'b/a/d': '→../../outside', 'outside/f': 'old' });
       const transfer = { start, followsLink: false, tally: emptyTally(), remote: 'a', local: at('b') };

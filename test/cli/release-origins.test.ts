@@ -15,7 +15,7 @@ const of = (origins?: readonly ImageOrigin[], more: Partial<Release> = {}): Rele
   releaseOf('a', { processes, ...(origins && { origins }), ...more });
 
 describe('the record of a release', () => {
-  const moved = { ...base, id: 'new' };
+  const moved: ImageOrigin = { ...base, id: 'new' };
   const record = (serving: Release, { programs: _, ...origin } = moved, pull = false, content = of()) =>
     originsToRecord([{ program: 'web', source: { madeFrom: [origin] } }], [content], { serving, pull });
 

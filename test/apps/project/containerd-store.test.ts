@@ -50,6 +50,7 @@ cd '${top}'
 case "$1 $2" in
   'buildx build') for word; do case $word in
     --iidfile=*) echo ${Id} > "\${word#*=}" ;;
+    --pull) echo yes > pulled ;;
     --tag=*) echo "\${word#*=}" > tags ;;
   esac; done ;;
   save*) grep -qx "$3" tags && cp built.tar "\${2#*=}" ;;
@@ -57,8 +58,10 @@ case "$1 $2" in
 esac`;
     write({ Dockerfile: 'FROM scratch', 'bin/docker': docker });
     vi.stubEnv('PATH', `${join(folder, 'bin')}:${process.env.PATH}`);
-    const { content, configOf } = await build('', [], [], { builder: 'docker' });
+    const { content, configOf } = await build('', [], [], { builder: 'docker', pull: true });
     expect(configOf(content.processes.web).executable).toBe('/server');
+    expect(content.origins).toEqual([{ kind: 'engine', name: 'Dockerfile', programs: ['web'] }]);
+    expect(readFileSync(join(top, 'pulled'), 'utf8')).toBe('yes\n');
     expect(readFileSync(join(top, 'tags'), 'utf8')).toBe('');
   });
 });

@@ -27,11 +27,13 @@ export function differenceLines(before: Release, after: Release, compared: reado
   ];
 }
 
-/** Version 0.3.0 names the ids of images, the container configs of other stages, and the field that it does not know. */
+/** Version 0.3.0 names the ids of images, the container configs of other stages, and the fields that it does not know. */
 function withoutInternals(line: string): readonly string[] {
   const [, title = '', text = ''] = /^((?:image|settings)(?: of [^:]*)?): (.*)$/s.exec(line) ?? [];
   if (title === '') return [line];
-  const items = text.split(', ').filter((item) => !/^(?:\w{8} → \w{8}$|\/\.stellwerk\/|origins$)/.test(item));
+  const items = text
+    .split(', ')
+    .filter((item) => !/^(?:\w{8} → \w{8}$|\/\.stellwerk\/|origins$|variables$)/.test(item));
   return items.length === 0 ? [] : [`${title}: ${items.join(', ')}`];
 }
 

@@ -92,7 +92,8 @@ export async function copyOut({ start, remote, local, followsLink, tally }: Tran
       // If the archive ends early, the end of the program tells why.
       const damage = await unpack(program.output, source.name, copy, tally).catch((error: unknown) => {
         if (error instanceof Refusal || /Unexpected end of data/.test(errorText(error))) return errorText(error);
-        throw error;
+        const lacksPath = (error as NodeJS.ErrnoException).syscall === 'write';
+        throw lacksPath ? new Error(`cannot write in ${target.folder}: ${errorText(error)}`) : error;
       });
       if (damage !== undefined && !program.output.writableEnded)
         throw new InstanceError(`its archive is damaged: ${damage}`);
