@@ -1,18 +1,25 @@
 import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
-import { writeArchive } from '../../apps/project/oci-archive.ts';
+import { tarOf, writeArchive } from '../../apps/project/oci-archive.ts';
 import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { push, serveImages } from '../../support/cluster/registry.ts';
 import { succeed } from '../../support/running.ts';
-import { skipped } from '../../support/skipped.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { patiently } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
 const postgres = postgresVersion();
 const noPostgres = skipped(postgres !== null, 'the stop of PostgreSQL', 'it is missing (apt-get install postgresql)');
+const noRegistry = skipped(
+  missingPrograms('docker-registry') === null,
+  'a moved tag',
+  missingPrograms('docker-registry') ?? '',
+);
 const program = `echo kept >> $HOME/.notes/db; httpd -p 8080 -h /etc
 trap 'echo clean end; exit' INT; trap 'echo waiting for clients' TERM; while :; do sleep 0.1; done`;
 
@@ -33,17 +40,21 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
     return output('deploy');
   }
 
+  function busybox(...names: readonly string[]) {
+    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
+    return [
+      ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
+      ...names.map((name) => ({ name: `bin/${name}`, type: 'link', linkname: 'bin/busybox' }) as const),
+    ];
+  }
+
   beforeAll(async () => {
     cluster = new DeployCluster(1);
     await cluster.start();
     cwd = join(cluster.home, 'notes');
     mkdirSync(cwd);
-    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
     await writeArchive(join(cwd, 'image.tar'), { Cmd: ['sh', '-c', program], User: 'ada', StopSignal: 'SIGINT' }, [
-      ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
-      ...['sh', 'httpd', 'sleep'].map(
-        (name) => ({ name: `bin/${name}`, type: 'link', linkname: 'bin/busybox' }) as const,
-      ),
+      ...busybox('sh', 'httpd', 'sleep', 'tar', 'mkdir', 'mv', 'rm'),
       { name: 'etc/passwd', content: 'ada:x:1000:1000::/home/ada:/bin/sh\n' },
     ]);
     await deploy();
@@ -55,6 +66,54 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
     expect(await output('logs')).toMatch(/clean end\n.*exit code 0/);
     const script = 'busybox cat /home/ada/.notes/db; echo $WEB_HOST $WEB_PORT';
     expect(await output('exec', '--', 'sh', '-c', script)).toMatch(/^kept\nkept\nfiles.example.com 2\d{4}\n/);
+  });
+
+  it('takes files into its volume, and gives them back', async () => {
+    const [sent, fetched, content] = [join(cluster.home, 'sent'), join(cluster.home, 'fetched'), randomBytes(1e6)];
+    mkdirSync(sent);
+    writeFileSync(join(sent, 'a b'), content);
+    expect(await output('cp', sent, ':/home/ada/.notes')).toMatch(/sent of notes\/web.\d on web1: 1 file, 977 KiB.\n$/);
+    await output('cp', 'web:/home/ada/.notes/sent', fetched);
+    expect(readFileSync(join(fetched, 'a b')).equals(content)).toBe(true);
+    expect(await output('cp', sent, 'notes/web:/tmp')).toContain('warning: /tmp/sent is not in a volume');
+    expect(await cluster.run(['cp', sent, 'notes:/etc'])).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('Permission denied'),
+    });
+  });
+
+  it.skipIf(noRegistry)('is outdated when its tag has moved, until it is pulled', async () => {
+    const folder = join(cluster.home, 'tagged');
+    const layer = await tarOf(busybox('httpd'));
+    const imageOf = (version: string) => ({
+      name: 'tagged:1',
+      layer,
+      config: { Cmd: ['httpd', '-f', '-p', '80'], Env: [`VERSION=${version}`] },
+    });
+    const env = await serveImages(cluster, [imageOf('old')]);
+    const run = (line: string) => cluster.run(line.split(' '), { cwd: folder, env, to: [] });
+    mkdirSync(folder);
+    const manifest = `cluster: ${cluster.entry.addr}\nimage: tagged:1\npull: missing\nmemory: 32Mi\nhttp: none\nport: 80\nupdate: {watch: 0s, drain: 0s}
+jobs: {clean: {at: "@yearly", build: .}}`;
+    writeFileSync(join(folder, 'Dockerfile'), 'FROM tagged:1');
+    writeFileSync(join(folder, 'stellwerk.yaml'), manifest);
+    await succeed(run('deploy'));
+    await push(env.STELLWERK_REGISTRY_MIRRORS ?? '', imageOf('new'));
+    const outdated = await run('apps outdated');
+    expect([outdated.code, outdated.output]).toEqual([
+      1,
+      expect.stringMatching(/clean +base tagged:1 +outdated.*\n +web +tagged:1 +outdated/),
+    ]);
+    await succeed(run(/: stellwerk (.*)/.exec(outdated.output)?.[1] ?? ''));
+    const lines = ['apps outdated', 'releases diff', 'apps variables web --release r1', 'releases'];
+    expect(await Promise.all(lines.map(async (line) => (await succeed(run(line))).output))).toEqual([
+      expect.stringContaining('current'),
+      expect.stringMatching(
+        /image of web: the tag tagged:1 has moved\nbase image of clean: .*\nvariables: VERSION changed\n$/,
+      ),
+      expect.stringMatching(/VERSION +release +old\n/),
+      expect.stringMatching(/r2 +serving.*\n +r1 +served/),
+    ]);
   });
 
   it('is reported when it has to be killed', async () => {
