@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { nameDoubt } from '../../src/cli/apps/deploy/name-doubt.ts';
 import { commandLine } from '../../src/cli/program/command-lines.ts';
 import { isCommandName } from '../../src/cli/program/names.ts';
+import { withVerbFirst } from '../../src/cli/program/noun.ts';
 import { spellingsOf, tasks, taskText } from '../../src/cli/program/other-tools.ts';
 import { optionHint, unknownCommandText, unknownVerbText } from '../../src/cli/program/typos.ts';
 
@@ -60,6 +61,15 @@ describe('a word after a noun', () => {
       expect(await answerTo(line)).toBeNull();
     },
   );
+});
+
+it.each([
+  ['--to prod --json set KEY', 'set --to prod --json KEY'],
+  ['--to=prod set KEY', 'set --to=prod KEY'],
+  ['--to set shop', '--to set shop'],
+  ['shop set', 'shop set'],
+])('the words "%s" after a noun are read as "%s"', async (given, read) => {
+  expect(withVerbFirst(await commandLine('secrets'), given.split(' ')).join(' ')).toBe(read);
 });
 
 it.each([

@@ -20,6 +20,7 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
   scale: ['web=1'],
   exec: ['shop', 'true'],
   run: ['shop', 'true'],
+  cp: ['shop:/file', '.'],
   'apps forward': ['shop/db'],
   'volumes move': ['shop/web', 'web1'],
   'apps remove': ['shop'],

@@ -1,6 +1,7 @@
 import { openLibraries } from '../../native/libraries.ts';
 import { allOf, commandLine } from './command-lines.ts';
 import { type CommandName, isProgramName } from './names.ts';
+import { withVerbFirst } from './noun.ts';
 import { endWithReader } from './output.ts';
 import { cantalTypoText, optionHint, unknownVerbText, withoutFutileHelp } from './typos.ts';
 
@@ -19,7 +20,7 @@ export async function runCommand(name: CommandName, args: readonly string[]): Pr
       process.exit(exitCode === 0 ? 0 : 2);
     });
   }
-  const parsed = withoutFutileHelp(command, args);
+  const parsed = withoutFutileHelp(command, withVerbFirst(command, args));
   const unknown = isProgramName(name) ? null : unknownVerbText(command, parsed);
   if (unknown !== null) {
     process.stderr.write(unknown);
