@@ -94,6 +94,26 @@ describe('a range of instances', { timeout: 120_000 }, () => {
     expect([shop.count(), shop.view.processes[0]?.scaling?.held]).toEqual([2, null]);
   });
 
+  it('shrinks while the process that offers its metric sleeps', async () => {
+    const metric = { name: 'queue_length', target: 100, process: 'web' };
+    const processes = {
+      web: processOf('a', { instances: 1, autoscale: { min: 0, max: 1, sleepAfterMs: 15_000 } }),
+      worker: processOf('a', ranged({ min: 1, max: 3, metric })),
+    };
+    const shop = await loaded(releaseOf('a', { processes }));
+    shop.queue = 250;
+    await shop.play(40);
+    expect(shop.count('worker')).toBe(3);
+    shop.behave = (_, name) => (name.includes('web') ? { ...ready, asleep: 5 } : ready);
+    await shop.play(200);
+    expect([shop.count('worker'), statusOf(shop)]).toEqual([3, expect.not.stringContaining('holds its size')]);
+    await shop.play(160);
+    expect([shop.count('worker'), shop.texts.at(-1)]).toEqual([
+      1,
+      expect.stringContaining('web sleeps, so its metric counts as 0'),
+    ]);
+  });
+
   it('holds during an update, and begins with the number that it has', async () => {
     const shop = await loaded(web('a', { instances: 4 }));
     const running = [...shop.host('h1').running.keys()];

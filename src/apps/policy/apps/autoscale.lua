@@ -28,6 +28,7 @@ local first_report_ms = 15000
 ---@field mean number
 ---@field peak number? Nil: some of the last minutes are unknown.
 ---@field missing string? Why the figures are too low.
+---@field sleeper string? The process that offers the metric, while it sleeps. Its metric then counts as 0.
 
 ---@param value number
 ---@return string
@@ -40,20 +41,21 @@ local function figure(value) return value >= 100 and ('%.0f'):format(value) or (
 local function load_text(range, demand, value)
   local amount = demand.kind == 'metric' and range.metric.name .. ' ' .. figure(value)
     or figure(value) .. (demand.kind == 'cpu' and ' cores' or ' requests/s')
-  return ('%s, with a target of %s for each'):format(amount, figure(demand.target))
+  local remark = demand.sleeper and ('; %s sleeps, so its metric counts as 0'):format(demand.sleeper) or ''
+  return ('%s, with a target of %s for each%s'):format(amount, figure(demand.target), remark)
 end
 
---- The hosts with a ready instance of the process, as a set.
+--- The hosts with a ready instance of the process, as a set, and whether all of these instances sleep.
 ---@param app AppState
 ---@param name string
----@param counts_sleeping boolean A sleeping process has no load, but it cannot tell that of another one.
 ---@return table<string, true>
-local function hosts_of(app, name, counts_sleeping)
-  local found = {}
+---@return boolean
+local function hosts_of(app, name)
+  local found, is_awake = {}, false
   for _, instance in pairs(app.instances) do
-    if instance.process == name and instance.ready and (counts_sleeping or not instance.asleep) then found[instance.host] = true end
+    if instance.process == name and instance.ready then found[instance.host], is_awake = true, is_awake or not instance.asleep end
   end
-  return found
+  return found, next(found) ~= nil and not is_awake
 end
 
 ---@param round Round
@@ -65,8 +67,10 @@ end
 local function demand_of(round, app, name, range, kind)
   local demand = { kind = kind, target = kind == 'metric' and range.metric.target or range[kind], now = 0, mean = 0, peak = 0 }
   local source = kind == 'metric' and range.metric.process or name
-  ---@type table<string, true>, Load[], boolean?, string?
-  local running, loads, adds, silent = hosts_of(app, source, source == name), {}, kind ~= 'metric', nil
+  local running, is_asleep = hosts_of(app, source)
+  demand.sleeper = is_asleep and source ~= name and source or nil
+  ---@type Load[], boolean?, string?
+  local loads, adds, silent = {}, kind ~= 'metric', nil
   for host_name, known in pairs(round.state.hosts) do
     local host = round.hosts[host_name]
     local reported = ((host.facts or {}).load or {})[app.name .. '/' .. name] or {}

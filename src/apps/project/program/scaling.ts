@@ -28,8 +28,21 @@ export function scalingOf(input: ProgramDraft, hasRoutes: boolean, usual: 1 | nu
   // Only the image tells that a process is a database, which gets no route.
   const [mistake] = rangeMistakes(declared, hasRoutes, project.manifest.processes);
   if (mistake) throw project.manifest.errorAt(...mistake);
+  warnOfSleepingSource(input, instances);
   const autoscale = autoscaleOf(instances, keys.cpu ?? keys.cpuLimit ?? 1);
   return { instances: Math.max(instances.min, 1), autoscale, ...others };
+}
+
+function warnOfSleepingSource(
+  { declared: { name }, project, warn }: ProgramDraft,
+  { metric, min }: InstanceRange,
+): void {
+  const source = project.manifest.processes.find((each) => each.name === metric?.process && each.name !== name);
+  const range = source?.keys.instances;
+  if (metric && source && typeof range === 'object' && range?.min === 0)
+    warn(
+      `${name} follows the metric ${metric.name} of ${source.name}, which may sleep. Meanwhile the metric counts as 0, and ${name} shrinks to ${Math.max(min, 1)} even if work is waiting. To avoid that, let ${name} offer the metric, or give ${source.name} min: 1.`,
+    );
 }
 
 /** `cores` are 100 % of the key `cpu`. */
