@@ -78,6 +78,16 @@ describe('logs of instances that no longer exist', () => {
     expect(names({ bytes: null, files: 2 })).toEqual([]);
   });
 
+  it('of a frequent job do not displace that of a rare one', () => {
+    const log = (name: string, modifiedMs: number) => ({ name, bytes: 1, modifiedMs, paths: [] });
+    const ticks = Array.from({ length: 100 }, (_, index) => log(`app@shop/tick-r1-${index + 2}.0`, index + 2));
+    const surplus = surplusLogs([log('app@shop/nightly-r1-1.0', 1), ...ticks], () => false, {
+      bytes: 2 ** 20,
+      files: 1,
+    });
+    expect(surplus).toEqual(ticks.slice(0, 69).reverse());
+  });
+
   it('are removed, but files of other programs are kept', () => {
     const line = `2026-01-31T23:59:59.123Z ${'x'.repeat(100_000)}\n`;
     mkdirSync(join(dir, 'shop'));

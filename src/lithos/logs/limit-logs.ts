@@ -2,6 +2,7 @@ import { closeSync, fstatSync, lstatSync, openSync, readSync, renameSync, rmSync
 import { join } from 'node:path';
 import { allowedBytes, type Space } from '../../base/disk-budget.ts';
 import { entriesOf } from '../../base/folder-entries.ts';
+import { groupBy } from '../../base/group-by.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import type { LogLimit } from '../config/master-config.ts';
 
@@ -45,10 +46,13 @@ export interface InstanceLogFiles {
 
 /** A short log uses an inode and a block as well. */
 const minBytes = 64 * 1024;
+/** Of one program. */
+const preferredLogs = 20;
 
 /**
  * The logs to remove. Those of running instances limit themselves. The others may together use as much as the log of one
- * instance in each sandbox; the newest are kept.
+ * instance in each sandbox; the newest are kept. A job that runs every minute must not displace the log of a nightly one,
+ * so the older logs of a program with very many go first.
  */
 export function surplusLogs(
   logs: readonly InstanceLogFiles[],
@@ -57,9 +61,11 @@ export function surplusLogs(
 ): readonly InstanceLogFiles[] {
   if (bytes === null) return [];
   const used = new Map<string, number>();
-  return logs
-    .filter(({ name }) => !isWanted(name))
-    .sort((a, b) => b.modifiedMs - a.modifiedMs)
+  const ended = logs.filter(({ name }) => !isWanted(name)).sort((a, b) => b.modifiedMs - a.modifiedMs);
+  const programs = groupBy(ended, ({ name }) => name.replace(/(?:-r?\d+)*\.\d+$/, ''));
+  const older = new Set([...programs.values()].flatMap((all) => all.slice(preferredLogs)));
+  return ended
+    .toSorted((a, b) => Number(older.has(a)) - Number(older.has(b)))
     .filter((log) => {
       const sandbox = log.name.slice(0, log.name.indexOf('/'));
       const sum = (used.get(sandbox) ?? 0) + Math.max(log.bytes, minBytes);
