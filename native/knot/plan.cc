@@ -64,6 +64,8 @@ bool readOwnWord(std::string_view key, WordReader& reader, Plan& plan) {
     plan.output.copyToOwn = true;
   } else if (key == "interactive") {
     plan.interactive = true;
+  } else if (key == "search-path") {
+    plan.searchesPath = true;
   } else if (key == "foreground") {
     plan.foreground = true;
   } else if (key == "lease-file") {
@@ -82,7 +84,8 @@ const char* missing(const Plan& plan) {
   if (plan.stateDir.empty()) {
     return "state-dir is missing";
   }
-  return spec.argv.empty() || !spec.argv[0].starts_with('/') ? "argv is missing or not an absolute path" : "";
+  const bool hasProgram = !spec.argv.empty() && (plan.searchesPath || spec.argv[0].starts_with('/'));
+  return hasProgram ? "" : "argv is missing or not an absolute path";
 }
 
 } // namespace

@@ -20,6 +20,7 @@ struct Plan {
   OutputPlan output;        // of the program, stdout and stderr together
   bool interactive = false; // the program gets the knot's own 0, 1 and 2 instead
   bool foreground = false;  // no new session; exits with the program's exit code
+  bool searchesPath = false; // argv[0] is looked up in PATH, so it need not be absolute
   std::string secretsFile;  // NAME=VALUE words, joined by NUL; removed once read
   std::uint64_t killTimeoutMs = 5000; // between the stop signal and SIGKILL
   std::vector<std::string> leaseFiles; // see lease.hpp

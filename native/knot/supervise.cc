@@ -8,6 +8,7 @@
 #include "container/kernel.hpp"
 #include "container/start.hpp"
 #include "knot/confine.hpp"
+#include "knot/entrance.hpp"
 #include "knot/lease.hpp"
 #include "knot/memory_events.hpp"
 #include "knot/secrets.hpp"
@@ -146,6 +147,9 @@ private:
       return done.failure();
     }
     applySecrets(secrets.value(), plan_.spec);
+    if (plan_.searchesPath) {
+      plan_.spec.programs = candidates(plan_.spec.argv[0], plan_.spec.env); // PATH may be a secret
+    }
     Fd writing;
     if (plan_.interactive) {
       plan_.spec.stdio = {0, 1, 2};

@@ -50,7 +50,7 @@ describe('the keys of the configuration files', () => {
     );
     expect(Object.keys(processSchema.fields).sort()).toEqual(
       names(
-        `${specified.process} environ secret-environ secret-files secret-words aliases own-name hostname-stem keep-files restart door reaches volumes`,
+        `${specified.process} argv environ secret-environ secret-files secret-words aliases own-name hostname-stem keep-files restart door reaches volumes`,
       ),
     );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(
@@ -314,6 +314,7 @@ describe('a process', () => {
       secretEnviron: new Map(),
       secretFiles: new Map(),
       secretWords: new Map(),
+      argv: [],
       door: null,
       reaches: [],
       ownName: null,

@@ -72,6 +72,7 @@ describe('a sandbox pattern', () => {
   it.each([
     ['environ: {A: b}', 'allow-environ'],
     ['secret-environ: {A: b}', 'allow-environ'],
+    ['argv: [ls]', 'allow-exec'],
     ['door: {port: 20000}', 'door-network'],
     ['kind: Job', 'records-dir'],
   ])('does not allow %s in other sandboxes', (more, key) => {

@@ -308,6 +308,7 @@ function planInstance(
       ...value.arguments.map((text) => (process.secretWords.has(text) ? text : substitute(text, values).text)),
       ...(command?.arguments ?? []),
     ],
+    ...(process.argv.length > 0 && { idle: false, argv: process.argv, searchesPath: true }),
   });
   return {
     instance: {

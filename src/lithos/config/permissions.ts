@@ -33,6 +33,7 @@ export function permissionProblems(context: Entry, container: LoadedContainer): 
     ['secret-files', process.secretFiles.size > 0, secretsPrivateKey !== null, 'secrets-private-key'],
     ['secret-words', process.secretWords.size > 0, allowEnviron, 'allow-environ: true'],
     ['secret-words', process.secretWords.size > 0, secretsPrivateKey !== null, 'secrets-private-key'],
+    ['argv', process.argv.length > 0, sandbox.value.allowExec, 'allow-exec: true'],
     ['door', process.door !== null, doorNetwork !== null, 'door-network'],
     ['reaches', process.reaches.length > 0, doorNetwork !== null, 'door-network'],
     ['volumes', process.volumes.size > 0, sandbox.value.volumesDir !== null, 'volumes-dir'],
@@ -41,6 +42,7 @@ export function permissionProblems(context: Entry, container: LoadedContainer): 
     if (isUsed && !isAllowed) refuse(key, `needs ${needed} in ${sandbox.file}`);
   }
   if (process.door !== null && process.kind !== 'Daemon') refuse('door', 'only a Daemon can have a door');
+  if (process.argv.length > 0 && process.kind !== 'Job') refuse('argv', 'only a Job can have another program');
   if (process.extraSecretsNamespaces.length > 0 && patternOf(sandboxName) !== null) {
     refuse('extra-secrets-namespaces', `a sandbox of a pattern has only the secrets-namespaces of ${sandbox.file}`);
   }

@@ -83,6 +83,8 @@ export const processSchema = record('process config', {
   'secret-environ': optional(secretsSchema, new Map<string, readonly string[]>()),
   'secret-files': optional(mapping(plainAbsolutePath, secretFile), new Map<string, SecretFile>()),
   'secret-words': optional(mapping(secretWord, ciphertexts), new Map<string, readonly string[]>()),
+  // Replaces the program of the container config. Empty: it stays.
+  argv: optional(list(text), []),
   door: optional(nullable(door), null),
   reaches: optional(list(reached), []),
   'own-name': optional(nullable(configName), null),

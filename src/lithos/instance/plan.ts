@@ -88,6 +88,8 @@ export interface KnotPlan {
   /** The whole environment, in this order. */
   readonly env: readonly (readonly [name: string, value: string])[];
   readonly argv: readonly string[];
+  /** The knot looks for `argv[0]` as a shell does. Otherwise that is an absolute path. */
+  readonly searchesPath?: boolean;
 }
 
 const firstPassedFd = 3;
@@ -123,6 +125,7 @@ export function encodePlan(plan: KnotPlan): readonly string[] {
     ...(plan.interactive ? ['interactive'] : []),
     ...(restartInPlaceMs === null ? [] : ['restart-in-place-ms', `${restartInPlaceMs}`]),
     ...(plan.imageMode?.isSealed ? ['sealed-root'] : []),
+    ...(plan.searchesPath ? ['search-path'] : []),
     ...limitWords(plan),
     ...specWords({
       root: plan.root,

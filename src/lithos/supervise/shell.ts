@@ -15,7 +15,7 @@ import { slicedQueue } from '../tree/sliced-queue.ts';
 import type { ContainerEnd } from '../tree/status.ts';
 import { tunnelKeyFile } from '../tunnel/keys.ts';
 import { isSuperseded, noteUse } from '../volumes/identity.ts';
-import { writtenRootOf } from '../written/places.ts';
+import { isKeptFor, writtenRootOf } from '../written/places.ts';
 import { type WrittenFiles, writtenFiles } from '../written/shell.ts';
 import { type CgroupLeaves, cgroupLeaves } from './cgroup-leaves.ts';
 import { type TreeConfigs, treeConfigs } from './configs.ts';
@@ -89,7 +89,14 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
     isWanted(folder, name) {
       const { instances, refusals } = configs.desired();
       const [sandbox = '', process = ''] = name.split(/[/.]/);
-      return instances.some((each) => each.written?.kept === folder) || isRefused(refusals, { sandbox, process });
+      const entries = configs.loaded().sandboxes.find((each) => each.name === sandbox)?.processes ?? [];
+      // An entry with `instances: 0` keeps the files for a later start.
+      const isNamed = entries.some(
+        ({ context }) => context.processName === process && isKeptFor(folder, context.process),
+      );
+      return (
+        isNamed || instances.some((each) => each.written?.kept === folder) || isRefused(refusals, { sandbox, process })
+      );
     },
     nowMs,
     warn: (text) => log.warn(`written files: ${text}`),

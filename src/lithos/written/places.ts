@@ -36,6 +36,11 @@ export function isKeptFolder(folder: string): boolean {
   return folder.includes(keptMark, folder.lastIndexOf('/'));
 }
 
+/** Whether the entry has no instances, and the folder has the id of its `keep-files`. */
+export function isKeptFor(folder: string, { keepFiles, instances }: ProcessConfig): boolean {
+  return instances === 0 && keepFiles !== null && folder.endsWith(`${keptMark}${keepFiles.id}`);
+}
+
 /** The container's part of a folder's name. Undefined: the tree has not created it. */
 export function leafOf(name: string): string | undefined {
   return /^(.+)@(?:run|kept|was)-\w+$/.exec(name)?.[1];
