@@ -68,9 +68,10 @@ class Translator {
     const text = texts.join('|').replace('false|true', 'boolean');
     const alias = members.length > 1 && this.#checker.getNonNullableType(type).getAliasSymbol();
     if (!alias) return text;
-    this.#classes.set(alias.name, {
-      text: [...this.#commentLines(alias), `---@alias ${alias.name} ${text}`].join('\n'),
-    });
+    const line = `---@alias ${alias.name} ${text}`;
+    // luacheck limits the length of a line.
+    const lines = line.length <= 160 ? [line] : [`---@alias ${alias.name}`, ...texts.map((each) => `---| ${each}`)];
+    this.#classes.set(alias.name, { text: [...this.#commentLines(alias), ...lines].join('\n') });
     return alias.name;
   }
 

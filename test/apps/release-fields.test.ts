@@ -81,7 +81,7 @@ const release: Complete<Release> = {
   processes: { web, db: { ...web, after: [] }, api: api as Complete<ReleaseProcess> },
   prepare: program,
   prepareWithinMs: 1_800_000,
-  jobs: { clean: { ...program, at: '@daily' } },
+  jobs: { clean: { ...program, at: '@daily', timeoutMs: 600_000, retries: 2 } },
   shell: program,
   secrets: { API_KEY: 'sealed' },
   routes: [{ domain: 'shop.test', path: '/', process: 'api' }],

@@ -2,6 +2,7 @@
 // the type checker then requires it in src/apps/model/state.ts.
 
 import type { UpdateStep } from '../../src/apps/model/api.ts';
+import type { EndedRun, JobState, QueuedRun, RunOrigin } from '../../src/apps/model/job-state.ts';
 import type { Mark } from '../../src/apps/model/mark.ts';
 import type {
   ImageOrigin,
@@ -18,7 +19,6 @@ import type {
   ConnectionState,
   HostState,
   InstanceState,
-  JobState,
   KeptAction,
   KeptFiles,
   KeptRelease,
@@ -146,7 +146,14 @@ const release = record<LoadedRelease>({
   processes: table(releaseProcess),
   prepare: optional(record<Program>(programFields)),
   prepareWithinMs: optional(number),
-  jobs: table(record<Each<Release['jobs']>>({ ...programFields, at: text })),
+  jobs: table(
+    record<Each<Release['jobs']>>({
+      ...programFields,
+      at: text,
+      timeoutMs: optional(number),
+      retries: optional(number),
+    }),
+  ),
   shell: optional(record<Program>(programFields)),
   secrets: table(text),
   routes: list(record<ReleaseRoute>({ domain: optional(text), path: text, process: optional(text) })),
@@ -244,7 +251,27 @@ const update = record<UpdateState>({
   takes: optional(table(taking)),
 });
 
+const starterFields = { attempt: optional(number), by: optional(text), token: optional(text) };
+const originFields: Fields<RunOrigin> = { ...starterFields, first: optional(number) };
+
+const endedRun = record<EndedRun>({
+  ...starterFields,
+  run: optional(number),
+  release: optional(number),
+  host: optional(text),
+  start: number,
+  end: number,
+  outcome: oneOf('done', 'failed', 'timeout', 'cancelled', 'unknown', 'missed'),
+  text,
+  argv: optional(list(text)),
+});
+
 const instance = record<InstanceState>({
+  ...originFields,
+  argv: optional(list(text)),
+  began: optional(number),
+  cancel: optional(text),
+  interrupted: flag,
   hostname_stem: optional(text),
   files: optional(record<KeptFiles>({ id: text, run: number, due: flag, leaving: optional(mark) })),
   excused_ends: optional(number),
@@ -298,6 +325,12 @@ const job = record<JobState>({
   timer: record({ at: text, next: optional(number), offset: optional(number) }),
   last: optional(record<At<JobState, 'last'>>({ start: number, end: number, ok: boolean, text })),
   failures: optional(number),
+  history: optional(list(endedRun)),
+  suspended: optional(record<At<JobState, 'suspended'>>({ by: text, since: number })),
+  queued: optional(record<QueuedRun>({ ...originFields, at: number })),
+  upcoming: optional(number),
+  skipped: flag,
+  missed: optional(record<At<JobState, 'missed'>>({ at: number, noticed: number, reason: text })),
   unplaced: optional(table(text)),
 });
 
@@ -366,6 +399,10 @@ const app = record<AppState>({
   previous: optional(number),
   since: optional(number),
   stopped: optional(number),
+  halt: optional(record<At<AppState, 'halt'>>({ by: text, since: number })),
+  parked: optional(table(instance)),
+  starting: optional(record<At<AppState, 'starting'>>({ since: number, mark: optional(mark), serves: flag })),
+  detached: optional(list(endedRun)),
   paused: optional(record<At<AppState, 'paused'>>({ message: text, since: number })),
   lock: optional(record<At<AppState, 'lock'>>({ by: text, reason: text, since: number })),
   history: optional(text),
@@ -400,6 +437,13 @@ const app = record<AppState>({
           'lock',
           'unlock',
           'distrust',
+          'stop',
+          'start',
+          'run-detached',
+          'run-job',
+          'cancel-job',
+          'suspend-job',
+          'resume-job',
         ),
         by: optional(text),
         process: optional(text),

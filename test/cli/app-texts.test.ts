@@ -88,7 +88,7 @@ describe('the status of an app', () => {
       'shop r7, since 2 days   https://shop.test   certificate until 2026-03-12',
       '  db       1 of 1   web2, volume data 2.1 GiB',
       '  web      3 of 3   web1 1, web2 2              31 requests/s, 1.0 % errors, 12 ms',
-      '  backup   last 02:30, 41 s, done   next 02:30',
+      '  backup   last 02:30, 41 s, done   next 2026-01-11 02:30',
     ]);
   });
 

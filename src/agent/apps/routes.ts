@@ -71,6 +71,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
   ): AppView {
     const storage = storageViews(state, app, notes);
     const view = appView(state, app, {
+      isBrief: !isAlone,
       lostHosts: reach.lost,
       lacksLeases: reach.lacksLeases ?? false,
       certificates: options.certificates,

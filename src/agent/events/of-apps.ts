@@ -2,8 +2,11 @@
 
 import type { Comparison } from '../../apps/changes/compare.ts';
 import type { Adjustment } from '../../apps/model/autoscale.ts';
+import { detachedJob } from '../../apps/model/job-state.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { AppState, KeptAction, UpdateState } from '../../apps/model/state.ts';
+import { eventKinds } from './api.ts';
+import { jobEvents } from './of-jobs.ts';
 import { type EventRecord, eventId, recordOf } from './record.ts';
 import { updateWords } from './update-text.ts';
 
@@ -19,6 +22,7 @@ export function appEvents(app: AppState): readonly EventRecord[] {
   return [
     ...app.updates.flatMap((update) => [updateEvent(app, update), ...outcomeEvents(app, update)]),
     ...(app.actions ?? []).flatMap((action) => actionEvents(app.name, action)),
+    ...jobEvents(app),
     ...(app.adjustments ?? []).map((adjustment) => adjustmentEvent(app.name, adjustment)),
   ];
 }
@@ -77,14 +81,22 @@ function actionEvents(
     restart: `Restart of ${process ?? 'all instances'}`,
     pause: 'The app is paused',
     resume: 'The app is resumed',
+    stop: 'The app is stopped',
+    start: 'The app is started',
+    'run-detached': 'A detached run is started',
+    'run-job': `The job ${process} is started`,
+    'cancel-job': process === detachedJob ? 'A detached run is cancelled' : `A run of the job ${process} is cancelled`,
+    'suspend-job': `The job ${process} is suspended`,
+    'resume-job': `The job ${process} is resumed`,
     lock: 'Deployments are locked',
     unlock: 'Deployments are unlocked',
     distrust: 'Releases are distrusted, because their key was stolen',
     remove: expired ? 'The stage has expired, and is removed with its volumes' : 'The app is removed',
   }[action];
   if (text === undefined) return [];
-  const level = action === 'pause' || action === 'distrust' || (action === 'remove' && !expired) ? 'warning' : 'info';
-  return [recordOf(['action', app, at, action, process], { at, kind: action, level, app, by: by ?? null, text })];
+  const level = ['pause', 'stop', 'distrust', 'remove'].includes(action) && !expired ? 'warning' : 'info';
+  const kind = eventKinds.find((each) => each === action) ?? 'job';
+  return [recordOf(['action', app, at, action, process], { at, kind, level, app, by: by ?? null, text })];
 }
 
 /** A leader of version 0.2.0 keeps no actions, so they are inferred from their effects. */

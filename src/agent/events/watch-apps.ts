@@ -1,6 +1,7 @@
 import type { AppState, AppsState } from '../../apps/model/state.ts';
 import type { Releases } from '../apps/releases.ts';
 import { appEvents, described, inferredEvents, updateEvent, withChanges } from './of-apps.ts';
+import { jobIncidents } from './of-jobs.ts';
 import { folderEvents, volumeEvents } from './of-volumes.ts';
 import type { Replica } from './replica.ts';
 import type { Timeline } from './timeline.ts';
@@ -55,5 +56,6 @@ function stampOf(app: AppState | undefined): string {
     moving?.done?.since,
     stayed?.at,
   ]);
-  return `${volumes} ${app?.changed} ${update?.outcome} ${update?.failure !== undefined} ${app?.adjustments?.[0]?.at}`;
+  const runs = app && jobIncidents(app).map(({ start }) => start);
+  return `${volumes} ${runs} ${app?.changed} ${update?.outcome} ${update?.failure !== undefined} ${app?.adjustments?.[0]?.at}`;
 }

@@ -1,5 +1,7 @@
+import { jobWarnings } from '../../apps/model/job-warnings.ts';
+import { reasonsText } from '../../apps/model/process-text.ts';
 import { type AppState, type AppsState, appsOf, identityOf, isStopped, volumesOf } from '../../apps/model/state.ts';
-import { appWarnings, reasonsText } from '../../apps/model/view.ts';
+import { appWarnings } from '../../apps/model/view.ts';
 import { storageWarnings } from '../../apps/storage/model/copy-view.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
@@ -27,7 +29,11 @@ export function appFindings({
         message: text,
       }),
     ),
-    ...appsOf(apps.state).flatMap((app) => [...ofApp(app, apps.state?.hosts), ...killedJobFindings(app, nowMs)]),
+    ...appsOf(apps.state).flatMap((app) => [
+      ...ofApp(app, apps.state?.hosts),
+      ...ofJobs(app),
+      ...killedJobFindings(app, nowMs),
+    ]),
     ...(apps.state === null ? [] : ofCopies(apps.state)),
   ];
 }
@@ -48,6 +54,20 @@ function ofCopies(state: AppsState): readonly Finding[] {
   );
 }
 
+function ofJobs(app: AppState): readonly Finding[] {
+  return jobWarnings(app).map(({ kind, job, text, cause, sinceMs }) => ({
+    ...declared(kind, { app: app.name, job, cause }),
+    host: null,
+    role: app.name,
+    app: app.name,
+    subject: `${app.name}/${job}`,
+    message: text,
+    // A lost host explains only a job that cannot start. A failure needs an action even after the host has returned.
+    lostHosts: cause === undefined && kind === 'job-failing' ? lostHostsOf(app, job) : [],
+    ...(sinceMs !== undefined && { sinceMs }),
+  }));
+}
+
 function ofApp(app: AppState, hosts: AppsState['hosts'] | undefined): readonly Finding[] {
   const common = { host: null, role: app.name, app: app.name };
   const warnings = appWarnings(app, { hosts }).map(
@@ -60,8 +80,8 @@ function ofApp(app: AppState, hosts: AppsState['hosts'] | undefined): readonly F
       lostHosts: lostHostsOf(app, subject.slice(app.name.length + 1)),
     }),
   );
-  // An update has its own time limits, and reports its own failure.
-  if (app.updates[0]?.outcome === 'running') return warnings;
+  // An update has its own time limits, and reports its own failure. `starting` ends after the same limits.
+  if (app.updates[0]?.outcome === 'running' || app.starting) return warnings;
   const lacking = Object.entries(app.processes).flatMap(([name, { wanted, unplaced }]): readonly Finding[] => {
     const subject = `${app.name}/${name}`;
     const instances = Object.values(app.instances).filter(

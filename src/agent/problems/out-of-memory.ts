@@ -35,8 +35,8 @@ export function shortageHints(app: string | null, name: string, program: Program
 }
 
 export function killedJobFindings(app: AppState, nowMs: number): readonly Finding[] {
-  return Object.entries(app.jobs).flatMap(([name, { last }]): readonly Finding[] => {
-    if (last === undefined || last.ok || nowMs - last.end >= listedMs) return [];
+  return Object.entries(app.halt ? {} : app.jobs).flatMap(([name, { last, queued }]): readonly Finding[] => {
+    if (last === undefined || last.ok || queued || nowMs - last.end >= listedMs) return [];
     // A new release may have another limit.
     if (last.end < (app.since ?? 0) || !/at its memory limit|ran out of memory/.test(last.text)) return [];
     const program = programIn(specOf(app, app.release), name);

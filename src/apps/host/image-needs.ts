@@ -40,9 +40,9 @@ export function keptReleases(app: AppState): readonly KeptRelease[] {
 }
 
 /** A volume ties the app to its host, and to those that may get the volume next. */
-function runsOn({ instances, volumes, identities = {} }: AppState, host: string): boolean {
+function runsOn({ instances, parked, volumes, identities = {} }: AppState, host: string): boolean {
   return (
-    Object.values(instances).some((instance) => instance.host === host) ||
+    Object.values({ ...parked, ...instances }).some((instance) => instance.host === host) ||
     Object.values(volumes).includes(host) ||
     Object.values(identities).some(({ copies, moving }) => copies?.[host] !== undefined || moving?.to === host)
   );

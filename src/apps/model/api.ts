@@ -1,6 +1,7 @@
 // The HTTP API of apps. Times are milliseconds since the epoch.
 
 import type { ScalingView } from './autoscale.ts';
+import type { EndedRun, JobState, QueuedRun, RunOutcome } from './job-state.ts';
 import type { Release } from './release.ts';
 import type { StageWishes } from './stages.ts';
 
@@ -33,6 +34,9 @@ export type AppAction = { readonly by?: string } & (
   | { readonly action: 'restart'; readonly process?: string; readonly fresh?: true }
   | { readonly action: 'pause'; readonly message?: string }
   | { readonly action: 'resume' }
+  /** Of all processes and jobs. */
+  | { readonly action: 'stop' | 'start' }
+  | JobAction
   /** Lets the app `to` claim `DOMAIN` or `DOMAIN/PATH` and the paths below it. */
   | { readonly action: 'delegate'; readonly address: string; readonly to: string; readonly remove?: boolean }
   /** Holds deployments, but no rollback. */
@@ -51,6 +55,20 @@ export type AppAction = { readonly by?: string } & (
   /** Makes the hosts read their volumes again. The next `move` waits for that. */
   | { readonly action: 'survey' }
 );
+
+/** A request with the `token` of an earlier one starts nothing, also if another leader gets it. */
+export type JobAction =
+  | { readonly action: 'run-job'; readonly job: string; readonly token?: string }
+  /** Runs a program in the `shell` of a release, until it ends or is cancelled as a run of the job `run`. */
+  | {
+      readonly action: 'run-detached';
+      readonly argv: readonly string[];
+      readonly release?: number;
+      readonly token?: string;
+    }
+  /** Ends that run and its retries. */
+  | { readonly action: 'cancel-job'; readonly job: string; readonly run: number }
+  | { readonly action: 'suspend-job' | 'resume-job'; readonly job: string };
 
 /** Tells one project from another with the same name. */
 export interface HistoryClaim {
@@ -128,6 +146,10 @@ export type ActionAnswer =
       /** Of `deploy` and `rollback`. Deploying the newest release again gives the same numbers unless it has failed. */
       readonly release?: number;
       readonly update?: number;
+      /** Of `stop`, `start` and a `JobAction`: there was nothing left to do. */
+      readonly repeated?: true;
+      /** Of a `JobAction`: the number of the run. */
+      readonly run?: number;
       /** Of `run`. */
       readonly container?: string;
       /** Also of a `move` that sends data or uses a copy. */
@@ -207,12 +229,18 @@ export interface AppView {
   /** When the scheduler removes this stage with its volumes. */
   readonly expiresAt?: number;
   readonly paused: { readonly message: string; readonly since: number } | null;
+  /** Present from `apps stop` until `apps start`. */
+  readonly stopped?: { readonly by: string; readonly since: number };
+  /** Present from `apps start` until its instances are ready or have had their time. */
+  readonly starting?: true;
   /** Present while deployments are refused. */
   readonly lock?: { readonly by: string; readonly reason: string; readonly since: number };
   readonly urls: readonly string[];
   readonly certificates: readonly CertificateView[];
   readonly processes: readonly ProcessView[];
   readonly jobs: readonly JobView[];
+  /** Of jobs and detached runs, newest first. The list of all apps has only those under way. Version 0.3.0 omits it. */
+  readonly jobRuns?: readonly JobRunView[];
   /** Containers of jobs, `prepare`, one-offs and `run`. */
   readonly runs: readonly InstanceView[];
   /** Newest first. */
@@ -264,6 +292,8 @@ export interface ProcessView {
   readonly ready: number;
   /** Set for a one-off. It wants no instances, and its container is among the `runs` of the app. */
   readonly once?: 'waiting' | 'running' | 'done' | 'disabled';
+  /** Its app is stopped, so it wants no instances. */
+  readonly stopped?: true;
   /** Set while `scale` overrides the manifest. */
   readonly scaled: { readonly by: string; readonly manifest: number | null } | null;
   /** Set if `instances` is a range. */
@@ -324,9 +354,26 @@ export interface JobView {
   readonly at: string;
   /** Of `at`. Absent: UTC. */
   readonly timezone?: string;
+  /** Null while it is suspended or its app is stopped. It is in the past only while no leader can start the job. */
   readonly next: number | null;
+  /** The time of a start that waits for the previous run or for a host. */
+  readonly due?: number;
   readonly running: boolean;
-  readonly last: { readonly start: number; readonly end: number; readonly ok: boolean; readonly text: string } | null;
+  readonly last: (NonNullable<JobState['last']> & { readonly cancelled?: true }) | null;
+  readonly suspended?: NonNullable<JobState['suspended']>;
+  /** A retry, or a run that needs another host. */
+  readonly queued?: QueuedRun;
+  readonly timeoutMs?: number;
+  readonly retries?: number;
+}
+
+/** Its log is that of `APP/JOB.RUN` on its host. */
+export interface JobRunView extends Omit<EndedRun, 'end' | 'outcome'> {
+  /** `run` for a detached run. */
+  readonly job: string;
+  /** Null while it is under way. Missed starts in a row have one entry, which ends at the last of them. */
+  readonly end: number | null;
+  readonly outcome: RunOutcome | 'starting' | 'running';
 }
 
 /** GET /v1/apps/APP/releases/NUMBER returns the whole `Release`. */

@@ -3,9 +3,10 @@ import type { AppView, ProcessUsage, ProcessView, UsageView } from './api.ts';
 import type { Program } from './release.ts';
 import { isAppAsleep } from './sleep-view.ts';
 
-/** `2 of 3`, `finished`, `asleep`, `waking`, or the state of a one-off. */
-export function readyText({ ready, wanted, once, instances, sleep }: ProcessView): string {
+/** `2 of 3`, `finished`, `asleep`, `waking`, `stopping`, `stopped`, or the state of a one-off. */
+export function readyText({ ready, wanted, once, instances, sleep, stopped }: ProcessView): string {
   if (once !== undefined) return `once, ${once}`;
+  if (stopped) return instances.some(({ state }) => state !== 'lost') ? 'stopping' : 'stopped';
   if (sleep !== undefined && sleep.state !== 'awake') return sleep.state;
   const finished = instances.filter(({ state }) => state === 'finished').length;
   if (finished === 0) return `${ready} of ${wanted}`;
@@ -13,7 +14,8 @@ export function readyText({ ready, wanted, once, instances, sleep }: ProcessView
 }
 
 /** `4 of 4`, over all processes. Empty for an app without lasting processes. */
-export function totalReadyText({ processes }: AppView): string {
+export function totalReadyText({ processes, stopped }: AppView): string {
+  if (stopped) return 'stopped';
   if (isAppAsleep({ processes })) return 'asleep';
   const lasting = processes.filter(({ once }) => once === undefined);
   const total = (field: 'ready' | 'wanted'): number => lasting.reduce((sum, each) => sum + each[field], 0);
@@ -37,4 +39,10 @@ export function memoryLimitOf({
 /** What an instance reserves. `memory` is already formatted. */
 export function reservationText(memory: string, cpu: number): string {
   return cpu > 0 ? `${memory}, ${cpu} cores` : memory;
+}
+
+export function reasonsText(byHost: Readonly<Record<string, string>>): string {
+  return Object.entries(byHost)
+    .map(([host, reason]) => `${host}: ${reason}`)
+    .join('; ');
 }

@@ -7,6 +7,8 @@ import type { Promotion } from './stages.ts';
 export const releaseFile = 'release.json';
 /** Of one process. */
 export const maxInstances = 1_000;
+/** Of one run of a job. */
+export const maxRetries = 10;
 /** The time that a program gets to stop. Workers and databases need it to finish. Releases state only longer times. */
 export const usualStopMs = 10_000;
 /**
@@ -38,8 +40,7 @@ export interface Release {
   readonly prepare?: Program;
   /** The time limit of `prepare`. Absent: 10 minutes. */
   readonly prepareWithinMs?: number;
-  /** `at` begins with `CRON_TZ=NAME ` if the job has a time zone. A leader of version 0.2.0 then does not start it. */
-  readonly jobs: Readonly<Record<string, Program & { readonly at: string }>>;
+  readonly jobs: Readonly<Record<string, ReleaseJob>>;
   /** A container that only waits. `stellwerk run` executes its program in it. */
   readonly shell?: Program;
   /** Sealed values by the name of the variable. */
@@ -136,6 +137,15 @@ export interface Program {
   readonly sealedWords?: Readonly<Record<string, string>>;
   /** The scheduler sets no PROCESS_HOST and PROCESS_PORT, so it keeps running when other processes come and go. */
   readonly ownEnviron?: true;
+}
+
+export interface ReleaseJob extends Program {
+  /** It begins with `CRON_TZ=NAME ` if the job has a time zone. A leader of version 0.2.0 then does not start it. */
+  readonly at: string;
+  /** Of one attempt. Absent: no limit. */
+  readonly timeoutMs?: number;
+  /** The number of further attempts after a failure. Absent: 0. */
+  readonly retries?: number;
 }
 
 export interface SecretFile {

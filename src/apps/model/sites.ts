@@ -6,6 +6,8 @@ export interface RouterRole {
   readonly sites: Readonly<Record<string, Site>>;
   /** The message of each paused app. */
   readonly paused: Readonly<Record<string, string>>;
+  /** The word of the page, for the apps of `paused` that are stopped or start again. */
+  readonly states?: Readonly<Record<string, 'stopped' | 'starting'>>;
   /** For each app with static files: those of the newest release, then those of the one before for an hour. */
   readonly files: Readonly<Record<string, readonly Pick<Release, 'image' | 'static'>[]>>;
 }

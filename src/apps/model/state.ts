@@ -4,9 +4,10 @@
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Removal, VolumeOrder } from '../storage/model/orders.ts';
 import type { BackupStop, VolumeState } from '../storage/model/state.ts';
-import type { AppView, JobView, UpdateView } from './api.ts';
+import type { AppView, JobAction, UpdateView } from './api.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
 import type { FeedbackState, RegressionState } from './feedback.ts';
+import type { ActiveRun, EndedRun, JobState } from './job-state.ts';
 import type { Mark } from './mark.ts';
 import { sandboxOf } from './names.ts';
 import type { Release, VolumeStorage } from './release.ts';
@@ -120,6 +121,12 @@ export interface AppState {
   readonly release?: number;
   /** The release that `distrust` has stopped. It stays in `specs` for its addresses and volumes, until another one serves. */
   readonly stopped?: number;
+  /** Somebody has run `apps stop`. Unlike with `stopped`, the app keeps its `release`. */
+  readonly halt?: NonNullable<AppView['stopped']>;
+  /** During a halt, by name: the instances with `files`. They return to their hosts at the start. */
+  readonly parked?: Table<InstanceState>;
+  /** From `apps start` until its instances are ready. It `serves` once all hosts have applied `mark`. */
+  readonly starting?: { readonly since: number; readonly mark?: Mark; readonly serves?: true };
   /** The release to which `rollback` returns. */
   readonly previous?: number;
   readonly since?: number;
@@ -158,6 +165,8 @@ export interface AppState {
   readonly instances: Table<InstanceState>;
   readonly processes: Table<ProcessState>;
   readonly jobs: Table<JobState>;
+  /** The detached runs that have ended, newest first. */
+  readonly detached?: readonly EndedRun[];
   readonly doors: Table<number>;
   /** The numbers for the `ports` of instances, by `PROCESS:PORT/PROTOCOL`. */
   readonly side_doors?: Table<number>;
@@ -191,22 +200,28 @@ export interface AppState {
   readonly delegated?: Table<readonly string[]>;
 }
 
+export type KeptActionName =
+  | 'deploy'
+  | 'rollback'
+  | 'scale'
+  | 'restart'
+  | 'pause'
+  | 'resume'
+  | 'remove'
+  | 'lock'
+  | 'unlock'
+  | 'distrust'
+  | 'stop'
+  | 'start'
+  | JobAction['action'];
+
 export interface KeptAction {
   /** That of the app after the action. It is also the id of an update that the action has begun. */
   readonly revision: number;
   readonly at: number;
-  readonly action:
-    | 'deploy'
-    | 'rollback'
-    | 'scale'
-    | 'restart'
-    | 'pause'
-    | 'resume'
-    | 'remove'
-    | 'lock'
-    | 'unlock'
-    | 'distrust';
+  readonly action: KeptActionName;
   readonly by?: string;
+  /** Or the job. */
   readonly process?: string;
   readonly instances?: number;
   /** The scheduler has removed a stage. */
@@ -293,7 +308,7 @@ export interface KeptFiles {
   readonly leaving?: Mark;
 }
 
-export interface InstanceState {
+export interface InstanceState extends ActiveRun {
   readonly kind?: 'job' | 'prepare' | 'once' | 'run';
   readonly process: string;
   readonly release: number;
@@ -362,14 +377,6 @@ export interface ProcessState {
   readonly port?: number;
   /** The last answer below 500 to the check of the serving release. It does not change during an update. */
   readonly answer?: { readonly status: number; readonly location?: string; readonly routed?: true };
-}
-
-export interface JobState {
-  /** `offset` is that of the job's time zone at the time `next`. */
-  readonly timer: { readonly at: string; readonly next?: number; readonly offset?: number };
-  readonly last?: NonNullable<JobView['last']>;
-  readonly failures?: number;
-  readonly unplaced?: Table<string>;
 }
 
 /** Null: the scheduler does not use stellwerk/apps. */

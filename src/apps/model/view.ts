@@ -4,7 +4,8 @@ import { advice, adviceText, stellwerk } from '../../base/advice.ts';
 import { lostVolumes } from '../storage/model/volume-view.ts';
 import type { Evidence } from '../storage/model/ways-out.ts';
 import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView } from './api.ts';
-import { jobTimesOf } from './job-times.ts';
+import { jobRunViews, jobViews } from './job-view.ts';
+import { jobWarnings } from './job-warnings.ts';
 import { addressOf } from './moved.ts';
 import type { Release } from './release.ts';
 import { scalingView } from './scaling-view.ts';
@@ -33,6 +34,8 @@ export interface AppDetails {
   readonly lostHosts?: readonly string[];
   /** This host has known no leader for the length of a lease. */
   readonly lacksLeases?: boolean;
+  /** For a list of all apps. */
+  readonly isBrief?: boolean;
   readonly changes?: (release: KeptRelease) => readonly string[] | undefined;
 }
 
@@ -63,17 +66,14 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     settled: isSettled(app),
     removing: app.removing ?? false,
     paused: app.paused ?? null,
+    ...(app.halt && { stopped: app.halt }),
+    ...(app.starting && { starting: true }),
     ...(app.lock && { lock: app.lock }),
     urls,
     certificates,
     processes: processViews(state, app, details),
-    jobs: Object.entries(app.jobs).map(([name, { timer, last }]) => ({
-      name,
-      ...jobTimesOf(timer.at),
-      next: timer.next ?? null,
-      running: Object.values(app.instances).some(({ process, leaving }) => process === name && !leaving),
-      last: last ?? null,
-    })),
+    jobs: jobViews(app),
+    jobRuns: jobRunViews(app).filter(({ end }) => end === null || !details.isBrief),
     runs,
     releases: app.releases.map((release) => releaseView(app, release, details.changes?.(release))),
     updates: app.updates.map(({ id, release, from, outcome, steps, failure = null, successor = null }) => ({
@@ -87,6 +87,7 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     })),
     warnings: [
       ...appWarnings(app, { hosts: state.hosts, ...details.evidence }).map(({ text }) => text),
+      ...jobWarnings(app).map(({ text }) => text),
       ...details.warnings,
     ],
   };
@@ -161,6 +162,7 @@ function processViews(
       wanted,
       ready: instances.filter(({ state }) => state === 'ready' || state === 'finished').length,
       ...(settings?.once && { once: settings.instances === 0 ? 'disabled' : oneOffState(app, name) }),
+      ...(app.halt && { stopped: true }),
       scaled: scaled === undefined ? null : { by: scaled.by, manifest: scaled.manifest ?? null },
       ...(settings?.autoscale && { scaling: scalingView(app, name, settings.autoscale) }),
       door: app.doors[name] ?? null,
@@ -173,7 +175,7 @@ function processViews(
       }),
       instances,
       unplaced,
-      ...sleepView(app, name),
+      ...(!app.halt && sleepView(app, name)),
       ...(answer &&
         answer.status >= 300 &&
         release === app.release &&
@@ -214,8 +216,8 @@ function releaseState(
 }
 
 export interface AppWarning {
-  readonly kind: 'volume-lost' | 'job-failing' | 'app-regression' | 'app-stopped';
-  /** `APP`, `APP/PROCESS`, `APP/JOB`, or `APP/VOLUME` for a stopped app */
+  readonly kind: 'volume-lost' | 'app-regression' | 'app-stopped';
+  /** `APP`, `APP/PROCESS`, or `APP/VOLUME` for a stopped app */
   readonly subject: string;
   readonly text: string;
   /** The part of `text` that is true without the evidence. Absent: all of it. */
@@ -231,26 +233,11 @@ export function appWarnings(app: AppState, evidence: Evidence = {}): readonly Ap
       summary,
     }),
   );
-  const jobs = Object.entries(app.jobs).flatMap(
-    ([name, { failures = 0, last, unplaced, timer }]): readonly AppWarning[] => {
-      const subject = `${app.name}/${name}`;
-      const { timezone } = jobTimesOf(timer.at);
-      if (timezone !== undefined && timer.next === undefined) {
-        const text = `The job ${subject} does not start, because the leader does not know the time zone ${timezone}. Upgrade Stellwerk and Node.js on all hosts.`;
-        return [{ kind: 'job-failing', subject, text }];
-      }
-      if (failures < 2 && unplaced === undefined) return [];
-      const what = unplaced
-        ? `is due, but no host can take it (${reasonsText(unplaced)})`
-        : `has failed ${failures} times in a row. The last run ${last?.text}`;
-      return [{ kind: 'job-failing', subject, text: `The job ${subject} ${what}.` }];
-    },
-  );
   const { process, text } = app.regression ?? {};
   const risen: readonly AppWarning[] = text
     ? [{ kind: 'app-regression', subject: `${app.name}/${process}`, text }]
     : [];
-  return [...stopWarnings(app), ...lost, ...jobs, ...risen];
+  return [...stopWarnings(app), ...lost, ...risen];
 }
 
 function stopWarnings(app: AppState): readonly AppWarning[] {
@@ -267,10 +254,4 @@ function stopWarnings(app: AppState): readonly AppWarning[] {
 function stageWords(name: string): readonly string[] {
   const stage = stageOf(name)?.stage;
   return stage === undefined ? [] : ['--stage', stage];
-}
-
-export function reasonsText(byHost: Readonly<Record<string, string>>): string {
-  return Object.entries(byHost)
-    .map(([host, reason]) => `${host}: ${reason}`)
-    .join('; ');
 }

@@ -8,6 +8,7 @@ local doors = require 'stellwerk/apps/doors'
 local failover = require 'stellwerk/apps/failover'
 local fallback = require 'stellwerk/apps/fallback'
 local feedback = require 'stellwerk/apps/feedback'
+local halt = require 'stellwerk/apps/halt'
 local images = require 'stellwerk/apps/images'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
@@ -20,6 +21,7 @@ local restarts = require 'stellwerk/apps/restarts'
 local roles = require 'stellwerk/apps/roles'
 local rounds = require 'stellwerk/apps/round'
 local sleep = require 'stellwerk/apps/sleep'
+local timetable = require 'stellwerk/apps/timetable'
 local transfer = require 'stellwerk/apps/transfer'
 local tunnels = require 'stellwerk/apps/tunnels'
 local update = require 'stellwerk/apps/update'
@@ -48,10 +50,16 @@ function apps.schedule(input)
     if not app.removed then
       instances.follow_volumes(round, app)
       jobs.step(round, app)
-      autoscale.step(round, app)
-      feedback.step(round, app)
-      repeat replace.step(round, app) until not update.step(round, app)
-      restarts.step(round, app)
+      halt.follow_start(round, app)
+      timetable.step(round, app)
+      if app.halt then
+        halt.step(round, app)
+      else
+        autoscale.step(round, app)
+        feedback.step(round, app)
+        repeat replace.step(round, app) until not update.step(round, app)
+        restarts.step(round, app)
+      end
       releases.prune(round, app)
       sleep.allow(round, app)
     end

@@ -6,6 +6,7 @@ import avoid from './apps/avoid.lua';
 import backups from './apps/backups.lua';
 import capabilities from './apps/capabilities.lua';
 import connections from './apps/connections.lua';
+import controls from './apps/controls.lua';
 import copies from './apps/copies.lua';
 import damage from './apps/damage.lua';
 import domains from './apps/domains.lua';
@@ -15,6 +16,7 @@ import failover from './apps/failover.lua';
 import fallback from './apps/fallback.lua';
 import feedback from './apps/feedback.lua';
 import guards from './apps/guards.lua';
+import halt from './apps/halt.lua';
 import handover from './apps/handover.lua';
 import hostnames from './apps/hostnames.lua';
 import images from './apps/images.lua';
@@ -41,6 +43,7 @@ import restarts from './apps/restarts.lua';
 import roles from './apps/roles.lua';
 import round from './apps/round.lua';
 import router from './apps/router.lua';
+import runs from './apps/runs.lua';
 import saving from './apps/saving.lua';
 import secrets from './apps/secrets.lua';
 import shape from './apps/shape.lua';
@@ -51,6 +54,7 @@ import sleep from './apps/sleep.lua';
 import stages from './apps/stages.lua';
 import stored from './apps/stored.lua';
 import time from './apps/time.lua';
+import timetable from './apps/timetable.lua';
 import transfer from './apps/transfer.lua';
 import tunnels from './apps/tunnels.lua';
 import update from './apps/update.lua';
@@ -69,6 +73,7 @@ const steps = {
   backups,
   capabilities,
   connections,
+  controls,
   copies,
   damage,
   domains,
@@ -78,6 +83,7 @@ const steps = {
   fallback,
   feedback,
   guards,
+  halt,
   handover,
   hostnames,
   images,
@@ -104,6 +110,7 @@ const steps = {
   roles,
   round,
   router,
+  runs,
   saving,
   secrets,
   shape,
@@ -114,6 +121,7 @@ const steps = {
   stages,
   stored,
   time,
+  timetable,
   transfer,
   tunnels,
   update,

@@ -17,7 +17,7 @@ import type { ProgramInput } from './program/input.ts';
 import { refuseNewKeys } from './program/newer-keys.ts';
 import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
 import { inheritedVolumes, warnOfJob } from './program/sharing.ts';
-import { prepareTimeOf, startTimesOf } from './program/times.ts';
+import { prepareTimeOf, runLimitsOf, startTimesOf } from './program/times.ts';
 import { routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
 import { keptBy } from './sources/mode.ts';
@@ -192,7 +192,8 @@ async function addPrograms(
   );
   const jobs = jobInputs.map(([input, times]) => {
     const at = startTimesOf(input, times);
-    return [input, { ...addJob(input, mounts), at }] as const;
+    const limits = runLimitsOf(input);
+    return [input, { ...addJob(input, mounts), at, ...limits }] as const;
   });
   const prepare = prepareInput && addJob(prepareInput, mounts);
   const shell = shellInput && addShell(shellInput, mounts);

@@ -1,4 +1,4 @@
-/** The refusal of something that hosts of version 0.2.0 lack. */
+/** The refusal of something that older hosts lack. */
 export function upgradeText(what: string, outdatedHosts: readonly string[]): string {
   return `${what} needs a newer version of Stellwerk on ${outdatedHosts.join(', ')}; upgrade all hosts first`;
 }

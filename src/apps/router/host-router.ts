@@ -19,7 +19,7 @@ import { locationsOf, type Routing } from './routing.ts';
 import { writeSampleFiles } from './samples.ts';
 import { linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
 
-export interface RouterTarget extends Pick<RouterRole, 'paused' | 'files'> {
+export interface RouterTarget extends Pick<RouterRole, 'paused' | 'states' | 'files'> {
   readonly routing: Routing;
   readonly isDrained: boolean;
 }
@@ -75,7 +75,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     for (const name of routerFolders) mkdirSync(routerPath(settings, name), { recursive: true, mode: 0o700 });
     logs.follow(locations);
     writePasswords(routerPath(settings, 'passwords'), wanted.routing.passwords);
-    writePauses(routerPath(settings, 'pause'), wanted.paused, wanted.isDrained);
+    writePauses(routerPath(settings, 'pause'), wanted, wanted.isDrained);
     missingImages = linkStaticFiles(settings, locations, wanted.files);
     written = wanted;
   }

@@ -9,13 +9,18 @@ import type { RouterRole } from '../model/sites.ts';
 const drainedFile = '_drained';
 
 /** Makes `folder` show which apps are paused and whether the host is drained. */
-export function writePauses(folder: string, paused: RouterRole['paused'], isDrained: boolean): void {
+export function writePauses(
+  folder: string,
+  { paused, states = {} }: Pick<RouterRole, 'paused' | 'states'>,
+  isDrained: boolean,
+): void {
   const files = new Map<string, string>(isDrained ? [[drainedFile, '']] : []);
   for (const [app, given] of Object.entries(paused)) {
     if (!appNamePattern.test(app)) continue;
     const message = String(given);
-    files.set(`${app}.html`, pageOf(`${app} is paused`, message));
-    files.set(`${app}.json`, `${JSON.stringify({ error: `${app} is paused`, message })}\n`);
+    const title = `${app} is ${(['stopped', 'starting'] as const).find((each) => each === states[app]) ?? 'paused'}`;
+    files.set(`${app}.html`, pageOf(title, message));
+    files.set(`${app}.json`, `${JSON.stringify({ error: title, message })}\n`);
     files.set(app, '');
   }
   // Pages outlast their mark until the next call, because a request may have just seen the mark.

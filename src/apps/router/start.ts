@@ -67,12 +67,12 @@ export function startRouter(options: RouterOptions): Router {
     }
     const role = options.role();
     if (role === null || role === seen.role) return;
-    const { sites = {}, paused = {}, files = {}, drained = false } = role;
+    const { sites = {}, paused = {}, states = {}, files = {}, drained = false } = role;
     const before = seen.text;
-    seen = { ...seen, role, text: JSON.stringify([sites, paused, files, drained]) };
+    seen = { ...seen, role, text: JSON.stringify([sites, paused, states, files, drained]) };
     if (seen.text === before) return;
     routing = routingOf(sites);
-    host?.want({ routing, paused, files, isDrained: drained });
+    host?.want({ routing, paused, states, files, isDrained: drained });
     certificates.want(routing.servers);
   }
 

@@ -2,6 +2,7 @@
 
 import { isKind } from '../../agent/problems/kinds/all.ts';
 import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
+import { readyText } from '../../apps/model/process-text.ts';
 import { mayRun } from '../../apps/model/sighting.ts';
 import { placesOf } from '../../apps/storage/model/writers.ts';
 import { exits } from '../../client/exits.ts';
@@ -16,6 +17,7 @@ import { KillWatch } from './kill-watch.ts';
 import { knownState } from './lost-volumes.ts';
 import { appNamed, appsView, appView, overviewOf, sendAction, usageOf } from './requests.ts';
 import { confirmRestart } from './restart-losses.ts';
+import { lateLines, spreadAction } from './spread-action.ts';
 import { placeText, shortfallLines } from './status-text.ts';
 
 export async function scale(
@@ -38,6 +40,11 @@ export async function scale(
     }
   }
   const code = await settle(session, { app, revision, names, deadline });
+  if (before.stopped)
+    session.print(
+      { app, stopped: true },
+      `${app} is stopped. The change takes effect with:  stellwerk apps start ${app}`,
+    );
   return names.length < counts.size ? exits.partly : code;
 }
 
@@ -72,31 +79,24 @@ export async function restart(
   return settle(session, { app, revision, names: processes.map((each) => each.name), deadline, isOld });
 }
 
-const renderMs = 15_000;
-
 /** `message` is null to resume. */
 export async function setPause({ cluster, print }: Session, app: string, message: string | null): Promise<number> {
   const paused = message !== null;
-  const { revision } = await sendAction(cluster, app, paused ? { action: 'pause', message } : { action: 'resume' });
-  const lateHosts = async (): Promise<readonly string[]> => {
-    const hasArrived = ((await appView(cluster, app))?.revision ?? 0) >= revision;
-    const { nodes, schedule } = await overviewOf(cluster);
-    return nodes
-      .filter(({ liveness }) => liveness !== 'dead')
-      .filter((node) => !hasArrived || node.renderedHash !== schedule?.hash || node.failedRoles.includes('router'))
-      .map(({ hostname }) => hostname);
-  };
-  const late = await poll(renderMs, lateHosts, (hosts) => hosts.length === 0);
-  const resumed =
-    !paused && (await appView(cluster, app))?.release === null
-      ? `${app} is no longer paused, but no release serves. See:  stellwerk status ${app}`
-      : `${app} gets requests again.`;
+  const { late, view } = await spreadAction(cluster, app, paused ? { action: 'pause', message } : { action: 'resume' });
   print(
     { app, paused, late },
-    paused ? `${app} is paused: requests get status 503. To end it:  stellwerk apps resume ${app}` : resumed,
-    ...(late.length === 0 ? [] : [`Not applied yet on ${late.join(', ')}. See:  stellwerk status --all`]),
+    paused
+      ? `${app} is paused: requests get status 503. To end it:  stellwerk apps resume ${app}`
+      : resumedText(app, view),
+    ...lateLines(late),
   );
   return late.length === 0 ? exits.fine : exits.partly;
+}
+
+function resumedText(app: string, view: AppView | null): string {
+  if (view?.stopped) return `${app} is no longer paused, but it is stopped. To start it:  stellwerk apps start ${app}`;
+  if (view?.release === null) return `${app} is no longer paused, but no release serves. See:  stellwerk status ${app}`;
+  return `${app} gets requests again.`;
 }
 
 export interface RemoveOptions extends WaitOptions {
@@ -222,9 +222,10 @@ export async function settle(
   const usage = isDone ? null : await usageOf(cluster, app, 60);
   for (const each of chosen(view)) {
     const { name, ready, wanted, unplaced } = each;
+    const count = each.stopped ? readyText(each) : `${ready} of ${wanted} ready`;
     print(
       { app, process: name, done: isComplete(each), ready, wanted, unplaced },
-      ...(unplaced === null ? [`${app}/${name}: ${ready} of ${wanted} ready   ${placeText(each)}`.trimEnd()] : []),
+      ...(unplaced === null ? [`${app}/${name}: ${count}   ${placeText(each)}`.trimEnd()] : []),
       ...shortfallLines(app, each, usage),
       ...(each.lacksVolume ? view.warnings : []),
       ...unstopped(each).map(

@@ -18,6 +18,8 @@ export function instanceOf(app: AppView, part: string | undefined, host: string 
   const matching = all.filter((each) => `${each.name}.`.startsWith(`${wanted}.`) && each.host === (host ?? each.host));
   const found = matching.find(({ state, isAgentDown }) => state === 'ready' && !isAgentDown) ?? matching[0];
   if (found !== undefined) return found;
+  if (app.stopped && all.length === 0)
+    throw new Error(`${app.name} is stopped; use stellwerk run, or start it: stellwerk apps start ${app.name}`);
   const others = all.map((each) => `${each.name} on ${each.host}`).join(', ');
   throw new Error(
     `${app.name}/${wanted} does not run on ${host ?? 'any host'}; ${others === '' ? 'use stellwerk run' : `there are: ${others}`}`,

@@ -1,6 +1,7 @@
 // What `stellwerk status` prints about all apps of a cluster.
 import { ungrouped } from '../../agent/problems/causes.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
+import { hasFailed } from '../../apps/model/job-view.ts';
 import { busiestOf, totalReadyText } from '../../apps/model/process-text.ts';
 import { aligned } from '../../terminal/table.ts';
 import { durationText, maxDetailed } from '../cluster/status/text.ts';
@@ -46,7 +47,7 @@ export function appTableLines(apps: readonly MeasuredApp[], now: number): readon
 }
 
 function needsAttention(app: MeasuredApp, now: number): boolean {
-  const hasFailedJob = app.jobs.some(({ last }) => last?.ok === false);
+  const hasFailedJob = app.jobs.some(hasFailed);
   const isFailing = app.processes.some(({ instances }) =>
     instances.some(({ state }) => state === 'failing' || state === 'lost'),
   );
@@ -54,11 +55,11 @@ function needsAttention(app: MeasuredApp, now: number): boolean {
 }
 
 function rowOf(app: MeasuredApp, now: number): readonly string[] {
-  const { name, release, since, urls, usage } = app;
+  const { name, release, since, stopped, urls, usage } = app;
   return [
     name,
     release === null ? '-' : `r${release}`,
-    durationText(now - (since ?? now)),
+    durationText(now - (stopped?.since ?? since ?? now)),
     totalReadyText(app) || '-',
     `${urls[0] ?? '-'}${urls.length > 1 ? ` +${urls.length - 1}` : ''}`,
     trafficText(busiestOf(usage)),

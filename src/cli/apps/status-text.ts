@@ -3,7 +3,6 @@ import type {
   AppView,
   CertificateView,
   IdleVolumeView,
-  JobView,
   ProcessUsage,
   ProcessView,
   UsageView,
@@ -14,10 +13,11 @@ import { readyText, reservationText } from '../../apps/model/process-text.ts';
 import { scalingNotes } from '../../apps/model/scaling-view.ts';
 import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { formatBytes, formatDuration } from '../../base/quantities.ts';
+import { formatBytes } from '../../base/quantities.ts';
 import { timeText } from '../../base/time-text.ts';
 import { aligned } from '../../terminal/table.ts';
 import { durationText } from '../cluster/status/text.ts';
+import { detachedRows, lastText, nextText } from './jobs/text.ts';
 import type { MeasuredApp } from './requests.ts';
 
 const mebibyte = 1024 * 1024;
@@ -29,7 +29,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
   const title =
     release === null
       ? `${name}: no release serves`
-      : `${name} r${release}, since ${durationText(now - (since ?? now))}`;
+      : `${name} r${release}, ${app.stopped ? 'stopped' : `since ${durationText(now - (since ?? now))}`}`;
   const expiry = Math.min(...app.certificates.flatMap(({ notAfter }) => notAfter ?? []));
   return [
     [title, ...app.urls, ...(Number.isFinite(expiry) ? [`certificate until ${dateText(expiry)}`] : [])].join('   '),
@@ -40,10 +40,13 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
         placeText(each),
         trafficText(usage?.processes[each.name]),
       ]),
-      ...app.jobs.map((job) => [job.name, jobText(job, now)]),
+      ...app.jobs.map((job) => [job.name, `${lastText(app, job, now)}   ${nextText(job, now)}`.trimEnd()]),
+      ...detachedRows(app, now),
     ]),
     ...[...notesOf(app, now), ...(app.hints ?? [])].map((note) => `  ${note}`),
-    ...processes.flatMap((each) => scalingNotes(name, each, (ms) => clockText(ms, now))).map((note) => `  ${note}`),
+    ...(app.stopped ? [] : processes)
+      .flatMap((each) => scalingNotes(name, each, (ms) => clockText(ms, now)))
+      .map((note) => `  ${note}`),
     ...processes.flatMap((each) => sleepLines(each, (ms) => clockText(ms, now))).map((line) => `  ${line}`),
     ...processes.flatMap((each) => shortfallLines(name, each, usage)),
     ...changeLines(app),
@@ -57,11 +60,14 @@ function changeLines({ release, releases }: AppView): readonly string[] {
 
 /** Everything about an app that is unusual, apart from its instances. */
 export function notesOf(app: AppView, now: number): readonly string[] {
-  const { paused, lock, processes, updates } = app;
+  const { paused, stopped, lock, processes, updates } = app;
   const [update] = updates;
   const step = update?.steps.at(-1);
   return [
     app.removing && 'is being removed',
+    stopped &&
+      `stopped by ${stopped.by} at ${timeText(stopped.since).slice(0, 16)}. To start it:  stellwerk apps start ${app.name}`,
+    app.starting && 'is starting after a stop',
     paused && `paused since ${clockText(paused.since, now)}${paused.message && `: ${paused.message}`}`,
     lock && `locked by ${lock.by} since ${clockText(lock.since, now)}: ${lock.reason}`,
     update?.outcome === 'running' &&
@@ -101,7 +107,8 @@ export function table(rows: readonly (readonly string[])[]): readonly string[] {
 }
 
 function countText(process: ProcessView): string {
-  const { scaled, scaling } = process;
+  const { scaled, scaling, stopped } = process;
+  if (stopped) return readyText(process);
   if (scaled === null) return readyText(process) + (scaling && scaling.max > 1 ? ` (${instancesText(scaling)})` : '');
   const written = scaling ? instancesText(scaling) : scaled.manifest;
   const manifest = written === null ? '' : `; stellwerk.yaml says ${written}`;
@@ -139,25 +146,6 @@ export function trafficText(usage: ProcessUsage | undefined): string {
 
 function figure(value: number): string {
   return value.toFixed(value > 0 && value < 10 ? 1 : 0);
-}
-
-function jobText({ running, last, next, timezone }: JobView, now: number): string {
-  const before =
-    last === null
-      ? 'has not run yet'
-      : `last ${clockText(last.start, now)}, ${formatDuration(last.end - last.start)}, ${last.ok ? 'done' : last.text}`;
-  return `${running ? 'runs now' : before}${next === null ? '' : `   next ${clockText(next, now)}${zoneText(next, timezone)}`}`;
-}
-
-/** The other times are those of this machine, so the time in the job's own zone follows. */
-function zoneText(ms: number, timeZone: string | undefined): string {
-  if (timeZone === undefined) return '';
-  try {
-    return ` (${new Date(ms).toLocaleTimeString('en-GB', { timeZone, timeStyle: 'short' })} in ${timeZone})`;
-  } catch {
-    // This Node.js is older than that of the leader.
-    return '';
-  }
 }
 
 /** Local time, with the date if it is a day or more away. */

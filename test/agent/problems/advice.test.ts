@@ -56,7 +56,12 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'app-stopped': [app],
   'app-degraded': [{ ...app, ready: 0 }],
   'app-regression': [app],
-  'job-failing': [app],
+  'job-failing': [
+    { ...app, job: 'report' },
+    { ...app, job: 'report', cause: { run: 17 } },
+  ],
+  'job-missed': [{ ...app, job: 'report' }],
+  'job-skipped': [{ ...app, job: 'report', cause: { run: 17 } }],
   'volume-lost': [app],
   'copy-behind': [app],
   'copy-missing': [app],

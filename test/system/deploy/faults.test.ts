@@ -135,6 +135,31 @@ jobs:
       expect(minutes).toEqual(minutes.map((_, index) => (minutes[0] ?? 0) + index));
     });
 
+    it('cancels a run, keeps a detached one through the loss of the leader, and stops and starts the app', async () => {
+      const run = (words: string, ...more: readonly string[]) =>
+        shop.cluster.run([...words.split(' '), '--to', shop.cluster.entry.addr, ...more], { to: [] });
+      const output = async (words: string, ...more: readonly string[]) => {
+        const running = run(words, ...more);
+        await succeed(running);
+        return (await running).stdout;
+      };
+      const runs = async () => (await shop.cluster.app('clock')).jobRuns ?? [];
+      for (const words of ['suspend clock/slow', 'suspend clock/tick', 'cancel clock/slow', 'cancel clock/tick'])
+        await output(`jobs ${words}`);
+      expect(await output('jobs run clock/tick')).toMatch(/^tick \d+\n$/);
+      await output('run --detach clock', 'sh', '-c', 'echo began; sleep 600');
+      const leader = await shop.cluster.leader();
+      await leader.kill('agent');
+      await shop.cluster.leader();
+      await leader.start('agent');
+      await expect.poll(async () => (await run('jobs logs clock/run')).stdout, patiently).toBe('began\n');
+      await output('apps stop clock');
+      expect((await runs()).filter(({ job }) => job === 'run')).toMatchObject([{ outcome: 'cancelled' }]);
+      expect(await run('jobs run clock/tick')).toMatchObject({ code: 1 });
+      await output('apps start clock');
+      expect(await output('jobs list clock')).toMatch(/slow.*suspended.*\n.*tick.*done.*suspended/);
+    });
+
     it('replaces the instances of a host that is switched off', async () => {
       const { host } = await first();
       const load = shop.cluster.load(

@@ -1,5 +1,6 @@
 import './apps.css';
 import type { AllUsageView, AppView, UsageView } from '../../../src/apps/model/api.ts';
+import { hasFailed } from '../../../src/apps/model/job-view.ts';
 import { busiestOf, readyText, totalReadyText } from '../../../src/apps/model/process-text.ts';
 import { usePoll } from '../cantal/poll.ts';
 import type { Problem } from '../client/api.ts';
@@ -65,11 +66,7 @@ interface EntryProps {
 }
 
 function isHealthy({ app, problems }: EntryProps): boolean {
-  return (
-    stateOf(app, problems).tone === 'good' &&
-    app.warnings.length === 0 &&
-    !app.jobs.some(({ last }) => last?.ok === false)
-  );
+  return stateOf(app, problems).tone === 'good' && app.warnings.length === 0 && !app.jobs.some(hasFailed);
 }
 
 function BriefEntry({ app, usage }: EntryProps) {

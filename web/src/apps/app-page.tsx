@@ -19,7 +19,7 @@ import { AppLog } from './app-log.tsx';
 import { Certificates } from './certificates.tsx';
 import { Headline, Warnings } from './headline.tsx';
 import { Instances, Unplaced } from './instances.tsx';
-import { Jobs } from './jobs.tsx';
+import { JobRuns, Jobs } from './jobs.tsx';
 import { problemsOf } from './problems.ts';
 import { Processes } from './processes.tsx';
 import { Releases } from './releases.tsx';
@@ -82,7 +82,8 @@ function Sections({ app, overview, now }: { app: AppView; overview: Overview; no
       {problems.length > 0 && <Problems problems={problems} overview={overview} now={now} />}
       <section class="role-head" aria-label="State">
         <Headline app={app} problems={problems} now={now} />
-        {app.urls.length > 0 && <Pause app={app} now={now} />}
+        <Stop app={app} now={now} />
+        {app.urls.length > 0 && !app.stopped && <Pause app={app} now={now} />}
         <Lock app={app} now={now} />
         <Warnings app={app} />
       </section>
@@ -105,11 +106,36 @@ function Sections({ app, overview, now }: { app: AppView; overview: Overview; no
       <Releases app={app} now={now} />
       <Instances app={app} now={now} />
       <Variables app={app} now={now} />
-      <Jobs jobs={app.jobs} now={now} />
+      <Jobs app={app} now={now} />
+      <JobRuns app={app} now={now} />
       <Volumes app={app} now={now} />
       <Certificates certificates={app.certificates} now={now} />
       {(app.processes.length + app.jobs.length > 0 || update?.failure) && <AppLog app={app.name} />}
     </>
+  );
+}
+
+function Stop({ app: { name, stopped, release }, now }: { app: AppView; now: number }) {
+  if (stopped === undefined && release === null) return null;
+  return (
+    <div class="inline app-pause">
+      {stopped === undefined ? (
+        <AppButton
+          app={name}
+          action={{ action: 'stop' }}
+          title="Stop app"
+          subject={name}
+          confirm={`Stop ${name}? Its processes and jobs end, and all requests get status 503 until you start it. Its volumes stay. Other written files are lost as at a restart.`}
+        />
+      ) : (
+        <>
+          <span>
+            Stopped by {stopped.by} <Moment ms={stopped.since} now={now} />
+          </span>
+          <AppButton app={name} action={{ action: 'start' }} title="Start app" subject={name} kind="primary" />
+        </>
+      )}
+    </div>
   );
 }
 

@@ -24,6 +24,8 @@ function scheduledState(app: AppView): State {
   if (update?.outcome === 'running')
     return { tone: 'warn', text: `${update.failure === null ? 'deploying' : 'taking back'} r${update.release}` };
   if (app.release === null) return { tone: 'bad', text: 'not deployed' };
+  if (app.stopped) return { tone: 'idle', text: 'stopped' };
+  if (app.starting) return { tone: 'warn', text: 'starting' };
   if (app.paused !== null) return { tone: 'warn', text: 'paused' };
   const short = app.processes.filter(({ ready, wanted }) => ready < wanted);
   const down = short.find(({ ready }) => ready === 0);

@@ -9,7 +9,7 @@ export const hiddenValue = '(hidden)';
 /** In a release, a process config, a location of the router or a stored secret. The names below them stay. */
 const valueKeys: ReadonlySet<string> = new Set([
   ...['environ', 'environTemplates', 'variables', 'checkCommand', 'variants', 'basicAuth', 'headers'],
-  ...['secrets', 'sealed', 'sealedWords', 'secret-environ', 'secret-words'],
+  ...['secrets', 'sealed', 'sealedWords', 'secret-environ', 'secret-words', 'argv'],
 ]);
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -39,8 +39,9 @@ function mapped(fields: object, change: (value: unknown, key: string) => unknown
   return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, change(value, key)]));
 }
 
-function appIn({ app, sandbox, name, revision }: Fields, reader: Reader): string | null {
+function appIn({ app, sandbox, name, revision, role, action }: Fields, reader: Reader): string | null {
   if (typeof app === 'string' && reader.isApp(app)) return app;
+  if (action === 'run-detached' && typeof role === 'string') return role;
   if (typeof sandbox === 'string') return appOfSandbox(sandbox);
   return typeof name === 'string' && typeof revision === 'number' && reader.isApp(name) ? name : null;
 }

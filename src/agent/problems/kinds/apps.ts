@@ -5,6 +5,12 @@ interface OfApp {
   readonly app: string;
 }
 
+interface OfJob extends OfApp {
+  readonly job: string;
+  /** The run that has caused it. Absent: the job cannot start. */
+  readonly cause?: { readonly run: number | undefined } | undefined;
+}
+
 interface BackupTask {
   /** The subcommand of `backups` that performs it. */
   readonly action: 'run' | 'verify' | 'prune';
@@ -16,6 +22,9 @@ interface BackupTask {
 const afterMs = 10_000;
 
 const seeApp = ({ app }: OfApp) => advice`See ${stellwerk('status', app)} and ${stellwerk('logs', app)}`;
+
+const runOf = ({ app, job, cause }: OfJob): string => `${app}/${job}${cause?.run === undefined ? '' : `.${cause.run}`}`;
+const runJob = ({ app, job }: OfJob) => stellwerk('jobs', 'run', `${app}/${job}`);
 
 const ofCopy = {
   severity: 'warning',
@@ -55,11 +64,30 @@ export const appKinds = {
     advice: seeApp,
     manual: 'the errors of an app have [risen after an update](deploy-scaling.md#errors-after-an-update)',
   }),
-  'job-failing': kind<OfApp>({
+  'job-failing': kind<OfJob>({
     severity: 'warning',
     page: 'app',
-    advice: seeApp,
-    manual: 'a job has failed twice in a row, or no host can take it',
+    advice: (job) =>
+      job.cause === undefined
+        ? advice`See ${stellwerk('status', job.app)}`
+        : advice`Read its log with ${stellwerk('jobs', 'logs', runOf(job))} and correct the cause. Then start it again: ${runJob(job)}`,
+    manual:
+      'a [job](jobs.md#problems) that runs hourly or less often has failed, another one has failed twice in a row, or no host can take it',
+  }),
+  'job-missed': kind<OfJob>({
+    severity: 'warning',
+    page: 'app',
+    advice: (job) => advice`To make up for it: ${runJob(job)}`,
+    manual: 'a start of a job was not possible within an hour',
+  }),
+  'job-skipped': kind<OfJob>({
+    severity: 'warning',
+    // A new leader needs a moment to learn that the run has ended.
+    afterMs,
+    page: 'app',
+    advice: (job) =>
+      advice`Read its log with ${stellwerk('jobs', 'logs', runOf(job))} and limit such runs with timeout in stellwerk.yaml. To end this one: ${stellwerk('jobs', 'cancel', runOf(job))}`,
+    manual: 'a run of a job has held up two starts, or one for an hour',
   }),
   'app-host': kind({
     severity: 'error',

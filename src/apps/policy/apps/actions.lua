@@ -1,8 +1,10 @@
 --- Applies the buttons of apps and of the role `hosts`. A handler returns its answer; an `error` has changed nothing.
 local connections = require 'stellwerk/apps/connections'
+local controls = require 'stellwerk/apps/controls'
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local guards = require 'stellwerk/apps/guards'
+local halt = require 'stellwerk/apps/halt'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
@@ -78,6 +80,7 @@ end
 local of_app = {}
 
 function of_app.deploy(round, app, button, sender)
+  if app.halt then return halt.refusal(app) end
   local wish = button.release
   -- The same release can take addresses that it did not take before.
   local is_known = not button.takeFrom or (releases.update(app) or {}).takes
@@ -105,6 +108,7 @@ function of_app.deploy(round, app, button, sender)
 end
 
 function of_app.rollback(round, app, button, sender)
+  if app.halt then return halt.refusal(app) end
   local update = releases.update(app)
   -- While a rollback runs, another one without a number is a repetition.
   local number = button.to or update and (update.careful and update.from or not update.careful and update.release)
@@ -153,6 +157,7 @@ function of_app.scale(_, app, button)
 end
 
 function of_app.restart(_, app, button)
+  if app.halt then return halt.refusal(app) end
   local _, refused = process_of(app, button.process)
   if button.process and refused then return refused end
   for _, instance in pairs(app.instances) do
@@ -188,7 +193,7 @@ function of_app.remove(round, app, button)
   updates.cancel(round, app, nil)
   app.removed, app.release, app.previous, app.since, app.paused, app.old_files = nil, nil, nil, nil, nil, nil
   app.removing, app.wipe, app.scaled, app.delegated = true, button.volumes == true or nil, {}, nil
-  app.lock = nil
+  app.lock, app.halt, app.starting, app.parked = nil, nil, nil, nil
   connections.forget(round, app)
   return {}
 end
@@ -229,6 +234,9 @@ local function lease(ms)
   end
 end
 of_app['keep-run'], of_app['end-run'] = lease(run_lease_ms), lease(0)
+of_app['run-detached'], of_app['run-job'], of_app['cancel-job'] = controls.detached(of_app.run), controls.run, controls.cancel
+of_app['suspend-job'], of_app['resume-job'] = controls.suspend, controls.resume
+of_app.stop, of_app.start = halt.stop, halt.start
 
 local function on_hosts(round, button)
   if button.action == 'connection' then
@@ -261,7 +269,8 @@ local of_removed_app = { remove = true, move = true, survey = true, ['rename-vol
 
 local kept_actions = 5
 local of_timeline = { deploy = true, rollback = true, scale = true, restart = true, pause = true, resume = true, remove = true,
-  lock = true, unlock = true, distrust = true }
+  lock = true, unlock = true, distrust = true, stop = true, start = true,
+  ['run-detached'] = true, ['run-job'] = true, ['cancel-job'] = true, ['suspend-job'] = true, ['resume-job'] = true }
 
 --- Keeps who did what, until the hosts have added it to their timeline.
 ---@param app table
@@ -274,7 +283,7 @@ local function keep_action(app, button)
     at = app.changed,
     action = button.action,
     by = text_of(button.by, nil),
-    process = has_process and text_of(button.process, nil) or nil,
+    process = has_process and text_of(button.process, nil) or button.action:find '%-job$' and text_of(button.job, nil) or nil,
     instances = button.action == 'scale' and math.tointeger(button.instances) or nil,
   })
   app.actions[kept_actions + 1] = nil
@@ -299,6 +308,7 @@ local function on_app(round, name, button, roles)
   if action == 'connection' then return of_app.connection(round, app, button) end
   if action == 'plan' then
     local planned, guarded = plan.of(round, app, button.release, tonumber(button.bytes or 0) or 0, sender), guards.refusal(round, app, button)
+    guarded = app.halt and halt.refusal(app).error or guarded
     if guarded then planned.refusal, planned.retry = guarded, nil end
     return planned
   end
@@ -307,7 +317,7 @@ local function on_app(round, name, button, roles)
   if not answer.error then
     round.apps[name], app.revision, app.changed = app, app.revision + 1, math.max(round.now, app.changed + 1)
     answer.revision = app.revision
-    if of_timeline[action] then keep_action(app, button) end
+    if of_timeline[action] and not answer.repeated then keep_action(app, button) end
   end
   return answer
 end

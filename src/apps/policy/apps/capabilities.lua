@@ -33,11 +33,13 @@ local capabilities = {}
 ---| 'test-door'
 ---| 'tunnel'
 ---| 'ui'
+---| 'app-stops'
 ---| 'app-variables'
 ---| 'backup-stops'
 ---| 'connections'
 ---| 'disk'
 ---| 'distrust'
+---| 'job-control'
 ---| 'kept-files'
 ---| 'key-changes'
 ---| 'lasting-hostnames'
@@ -81,11 +83,13 @@ local levels = {
   ['test-door'] = 2,
   ['tunnel'] = 2,
   ['ui'] = 2,
+  ['app-stops'] = 3,
   ['app-variables'] = 3,
   ['backup-stops'] = 3,
   ['connections'] = 3,
   ['disk'] = 3,
   ['distrust'] = 3,
+  ['job-control'] = 3,
   ['kept-files'] = 3,
   ['key-changes'] = 3,
   ['lasting-hostnames'] = 3,

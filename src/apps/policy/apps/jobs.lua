@@ -6,6 +6,7 @@ local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local priority = require 'stellwerk/apps/priority'
 local releases = require 'stellwerk/apps/releases'
+local runs = require 'stellwerk/apps/runs'
 local sharing = require 'stellwerk/apps/sharing'
 local jobs = {}
 
@@ -64,12 +65,11 @@ local function is_abandoned(app, instance)
 end
 
 local function follow(round, app, instance)
-  local job = instance.kind == 'job' and app.jobs[instance.process]
   if instance.kind == 'job' and drill.is_on(round) then return instances.retire(round, app, instance) end
   if instance.pending and instance.lost and not instance.on_leader then
     -- It has not started, so another host takes it.
     app.instances[instances.name(instance)] = nil
-    if job then job.timer.next = instance.since end
+    if runs.has_history(instance) then runs.withdraw(round, app, instance) end
     return
   end
   if is_abandoned(app, instance) then return instances.retire(round, app, instance) end
@@ -78,13 +78,9 @@ local function follow(round, app, instance)
     if instance.kind == 'once' then instance.since = round.now end
   end
   local result = result_of(round, app, instance) or overdue(round, app, instance)
-  instance.result = result
+  if runs.has_history(instance) then runs.follow(round, app, instance, result) else instance.result = result end
   local is_distrusted = (releases.find(app, instance.release) or {}).distrusted
-  if result or app.removing or is_distrusted or instance.expires and round:reached(instance.expires) then instances.retire(round, app, instance) end
-  if result and job then
-    job.last = { start = instance.since, ['end'] = round.now, ok = result.ok, text = result.text }
-    job.failures = not result.ok and (job.failures or 0) + 1 or nil
-  end
+  if instance.result or app.removing or is_distrusted or instance.expires and round:reached(instance.expires) then instances.retire(round, app, instance) end
 end
 
 --- Adds the time zones of the release's jobs to a set, and returns it.
@@ -99,21 +95,7 @@ end
 function jobs.step(round, app)
   for _, instance in pairs(app.instances) do
     if instance.kind and not instance.leaving then follow(round, app, instance) end
-  end
-  local before = app.jobs
-  app.jobs = {}
-  for name, program in pairs(app.release and releases.spec(app, app.release).jobs or {}) do
-    local job = before[name] or {}
-    local timer, is_due = cron.step(job.timer, program.at, round.now, round.input.timezones)
-    job.unplaced = nil
-    if is_due and drill.is_on(round) then
-      timer = cron.step(nil, program.at, round.now, round.input.timezones)
-    elseif is_due and not jobs.running(app, name) then
-      local started, reasons = jobs.start(round, app, 'job', name, app.release)
-      if started then timer = cron.step(nil, program.at, round.now, round.input.timezones) else job.unplaced = reasons end
-    end
-    if timer.next then round:reached(timer.next) end
-    job.timer, app.jobs[name] = timer, job
+    if instance.leaving and not instance.result and runs.has_history(instance) then runs.abort(round, app, instance) end
   end
 end
 

@@ -1,4 +1,5 @@
 --- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
+local capabilities = require 'stellwerk/apps/capabilities'
 local connections = require 'stellwerk/apps/connections'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
@@ -32,6 +33,10 @@ local function door_problem(round, spec)
   local count = #func.keys(spec.processes)
   for _, app in pairs(round.apps) do count = count + #func.keys(app.doors) end
   return count > doors.count and ('A cluster has at most %d processes with a port.'):format(doors.count) or nil
+end
+
+local function needs_job_control(spec)
+  return func.filter(func.values(spec.jobs), function(job) return job.timeoutMs or job.retries end)[1] ~= nil
 end
 
 local function disk_problem(round, bytes, warnings)
@@ -121,6 +126,8 @@ local function awaits_report(round)
   return false
 end
 
+plan.awaits_report = awaits_report
+
 --- Returns `{ [refusal, retry], release, urls, processes, warnings, unused, [takes, replaces] }`. `bytes` is the size of the new images.
 -- apps/domains describes `sender`.
 function plan.of(round, app, spec, bytes, sender)
@@ -132,6 +139,8 @@ function plan.of(round, app, spec, bytes, sender)
     result.refusal = ('The settings and secrets of a release may have at most %d KiB.'):format(most_bytes >> 10)
   elseif #func.keys(jobs.add_zones(spec, {})) > most_zones then
     result.refusal = ('The jobs of a release may have at most %d time zones.'):format(most_zones)
+  elseif needs_job_control(spec) and not capabilities.have_all(round.state.hosts, 'job-control') then
+    result.refusal = 'The keys timeout and retries of a job need version 0.4.0 on all hosts. Upgrade them first.'
   elseif round.host_count == 0 then
     result.refusal = 'No host is set up for apps. Run stellwerk setup on each host.'
   elseif app.removing then

@@ -65,7 +65,7 @@ function regression.step(round, press)
   for _, app in pairs(round.apps) do
     local update, known = app.updates[1], app.regression
     app.regression = nil
-    local is_watched = is_needed and update and update.outcome == 'done' and update.careful and update.from and app.release == update.release
+    local is_watched = is_needed and not app.halt and update and update.outcome == 'done' and update.careful and update.from and app.release == update.release
     for name in pairs(is_watched and releases.spec(app, app.release).processes or {}) do
       local is_known = known and known.update == update.id and known.process == name
       if (is_known or not app.regression) and rise_of(round, app, name) then

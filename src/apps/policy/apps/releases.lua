@@ -143,6 +143,7 @@ function releases.prune(round, app)
   if update then used[update.release], used[update.from or 0] = true, true end
   if app.old_files and app.old_files.expires <= round.now then app.old_files = nil end
   for _, instance in pairs(app.instances) do used[instance.release] = true end
+  for _, instance in pairs(app.parked or {}) do used[instance.release] = true end
   local kept, specs, left = json.array {}, {}, { [true] = kept_served, [false] = kept_failed }
   for _, release in ipairs(app.releases) do
     local number, served = release.number, release.served ~= nil
@@ -160,6 +161,7 @@ function releases.prune(round, app)
   if app.wipe and (next(app.volumes) or has_copies(round, app)) then return end
   -- The record stays. It locates the volumes, and keeps an old schedule from restoring the app.
   app.removed, app.removing, app.wipe, app.releases, app.updates = true, nil, nil, json.array {}, json.array {}
+  app.detached = nil
   round:note(app, 'removed')
 end
 

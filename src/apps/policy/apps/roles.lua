@@ -57,6 +57,7 @@ local function process_config(round, app, instance)
     kind = instance.kind and 'Job',
     image = program.image,
     config = program.config,
+    argv = instance.argv,
     environ = environ,
     ['secret-environ'] = next(sealed) and sealed,
     ['secret-files'] = secrets.files(spec, program),
@@ -83,6 +84,18 @@ local function add_app(round, app, schedule, why)
       schedule.nodes[instance.host], node.roles[app.name] = node, node.roles[app.name] or { processes = {} }
       node.roles[app.name].processes[name] = process_config(round, app, instance)
       why:placed(app.name, instance.host, ('%s.%d: %s'):format(instance.process, instance.index, instance.reason))
+    end
+  end
+  for name, instance in pairs(app.parked or {}) do
+    -- A host keeps the written files of an entry without instances.
+    local node = round.hosts[instance.host] and (schedule.nodes[instance.host] or { roles = {} })
+    if node then
+      schedule.nodes[instance.host], node.roles[app.name] = node, node.roles[app.name] or { processes = {} }
+      local processes = node.roles[app.name].processes
+      if not processes[name] then
+        processes[name] = process_config(round, app, instance)
+        processes[name].instances = 0
+      end
     end
   end
   for name, process in pairs(app.processes) do

@@ -65,6 +65,11 @@ function router.role(round)
       if next(spec.static) then files[#files + 1] = { image = spec.image, static = spec.static } end
     end
     role.files[name], role.paused[name] = files[1] and files, app.paused and app.paused.message or is_stopped and '' or nil
+    local state = app.halt and 'stopped' or app.starting and not app.starting.serves and not app.paused and 'starting'
+    if state then
+      role.states = role.states or {}
+      role.states[name], role.paused[name] = state, role.paused[name] or ''
+    end
   end
   return role
 end

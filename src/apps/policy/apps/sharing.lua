@@ -86,7 +86,8 @@ function sharing.separation(app, spec)
       for _, volume in ipairs(group and (group.members[2] or spec.jobs[name]) and group.volumes or {}) do
         local other = app.volumes[volume]
         if other and other ~= home then
-          return ('The release needs the volumes "%s" and "%s" on one host, but they are on %s and %s. Move one of them first: see stellwerk volumes move --help.')
+          return ('The release needs the volumes "%s" and "%s" on one host, but they are on %s and %s. '
+            .. 'Move one of them first: see stellwerk volumes move --help.')
             :format(first, volume, home, other)
         end
       end

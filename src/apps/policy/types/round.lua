@@ -8,6 +8,7 @@
 ---@field hosts? table<string, HostFacts>
 ---@field images? table<string, string[]>
 ---@field time_scale? number
+---@field timezones? table<string, any>
 
 --- A host of the cluster, whether or not it is set up for apps.
 ---@class Host
@@ -54,6 +55,9 @@
 ---@field retry? boolean The same action may succeed in a moment.
 ---@field note? string
 ---@field revision? integer
+---@field repeated? true The action had taken effect before, so it is no event.
+---@field run? number
+---@field container? string
 ---@field host? string
 ---@field order? string The token of the order that the action has given.
 ---@field moving? string[] The volumes that have begun to move.

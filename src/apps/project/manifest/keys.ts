@@ -20,7 +20,7 @@ import { scalingKeys } from './scaling-keys.ts';
 import { secretKeys } from './secret-keys.ts';
 import { stagesKey } from './stages-key.ts';
 import { storageKey } from './storage-key.ts';
-import { prepareWithinKey, timezoneKey } from './time-keys.ts';
+import { prepareWithinKey, retriesKey, timeoutKey, timezoneKey } from './time-keys.ts';
 import * as values from './values.ts';
 import { volumeUse } from './volume-use.ts';
 
@@ -350,6 +350,8 @@ export const jobOnlyKeys = {
     example: '"0 4 * * *"',
   }),
   timezone: timezoneKey,
+  timeout: timeoutKey,
+  retries: retriesKey,
   volumes: {
     ...processOnlyKeys.volumes,
     description:

@@ -1,6 +1,5 @@
 // The keys `instances`, `priority` and `rebalance`.
 import { isMap } from 'yaml';
-import { parseHumanDuration } from '../../../config/duration.ts';
 import { mapping, optional, record, required } from '../../../config/record.ts';
 import {
   boolean,
@@ -17,7 +16,7 @@ import {
 import { maxPriority } from '../../model/autoscale.ts';
 import { maxInstances } from '../../model/release.ts';
 import { key } from './declaration.ts';
-import { durationText, processName, variablePattern, withoutNulls } from './values.ts';
+import { durationText, longDuration, processName, variablePattern, withoutNulls } from './values.ts';
 
 const count = integer({ min: 0, max: maxInstances }, 'a count');
 const positiveCount = integer({ min: 1, max: maxInstances }, 'a count');
@@ -30,11 +29,6 @@ const rate = scalar('a rate such as 50/s or 1000/min', (value) => {
 const percentage = scalar('a percentage from 1% to 10000%, such as 70%', (value) => {
   const percent = Number(/^(\d+(?:\.\d+)?) ?%$/.exec(value)?.[1]);
   return percent >= 1 && percent <= 10_000 ? percent : null;
-});
-
-const idleTime = scalar('a duration from 1s to 7d with its unit, such as 15min or 2h', (value) => {
-  const parsed = parseHumanDuration(value);
-  return 'ms' in parsed && parsed.ms >= 1_000 && parsed.ms <= 7 * 86_400_000 ? parsed.ms : null;
 });
 
 const metric = record('a metric with its target', {
@@ -52,7 +46,7 @@ const range = record('a range of instances', {
   requests: optional(rate, null),
   cpu: optional(percentage, null),
   metric: optional(metric, null),
-  'sleep-after': optional(idleTime, null),
+  'sleep-after': optional(longDuration, null),
 });
 
 export type InstanceRange = ValueOf<typeof range>;

@@ -1,8 +1,9 @@
-// The keys `timezone` of a job and `prepare-within`.
-import { checked, text } from '../../../config/schema.ts';
+// The keys `timezone`, `timeout` and `retries` of a job, and `prepare-within`.
+import { checked, integer, text } from '../../../config/schema.ts';
 import { closest } from '../../../config/suggest.ts';
+import { maxRetries } from '../../model/release.ts';
 import { key } from './declaration.ts';
-import { duration, durationText } from './values.ts';
+import { duration, durationText, longDuration } from './values.ts';
 
 /** Node.js also accepts offsets, and abbreviations with a surprising meaning: BST is Bangladesh. */
 const namePattern = /^(?:[A-Za-z]+(?:\/[\w+-]+){1,2}|UTC|GMT|[CEMW]ET|[A-Z][a-z]{3,}|[CEMP]ST\d[CEMP]DT)$/;
@@ -28,8 +29,25 @@ function checkZone(value: string): { readonly value: string } | { readonly probl
 export const timezoneKey = key({
   type: checked(text, checkZone),
   default: 'UTC',
-  description: 'The [time zone](deploy.md#time-zones) of `at`, as an IANA name. It does not set `TZ` for the program.',
+  description: 'The [time zone](jobs.md#time-zones) of `at`, as an IANA name. It does not set `TZ` for the program.',
   example: 'Europe/Berlin',
+});
+
+export const timeoutKey = key({
+  type: longDuration,
+  default: null,
+  defaultText: 'no limit',
+  description:
+    'The time after which a run [is stopped](jobs.md#time-limit-and-retries) and counts as failed, at most `7d`.',
+  example: '30min',
+  show: durationText,
+});
+
+export const retriesKey = key({
+  type: integer({ min: 0, max: maxRetries }, 'a count'),
+  default: 0,
+  description: `How often a failed run [is repeated](jobs.md#time-limit-and-retries), at most ${maxRetries}.`,
+  example: '2',
 });
 
 export const prepareWithinKey = key({

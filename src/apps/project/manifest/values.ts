@@ -62,6 +62,11 @@ export function duration(min: '0s' | '1s'): Schema<number> {
   });
 }
 
+export const longDuration = scalar('a duration from 1s to 7d with its unit, such as 15min or 2h', (value) => {
+  const parsed = parseHumanDuration(value);
+  return 'ms' in parsed && parsed.ms >= 1_000 && parsed.ms <= 7 * 86_400_000 ? parsed.ms : null;
+});
+
 export function bytes(min: string): Schema<number> {
   return scalar(`a size of at least ${min}, such as 256Mi or 2Gi`, (value) => parseBytes(value, min));
 }

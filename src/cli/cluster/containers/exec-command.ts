@@ -1,4 +1,5 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
+import type { AppView } from '../../../apps/model/api.ts';
 import { stageApp } from '../../../apps/model/stages.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
@@ -14,6 +15,7 @@ interface ProgramOptions extends ClusterOptions, StageOptions {
   readonly host?: string;
   readonly release?: number;
   readonly terminal?: boolean;
+  readonly detach?: boolean;
 }
 
 type Verb = 'exec' | 'run';
@@ -54,9 +56,13 @@ export function runCommand(): Command {
       'The container gets no requests, and is removed when the program ends.',
       'It mounts the live volumes of the main process, usually "web". What the program changes or deletes there is changed for the app.',
       ...commonText,
+      'With --detach, the program has no input and needs no connection. "stellwerk jobs" shows its log and its result, and cancels it. Its arguments are stored in the cluster, so pass no secrets in them.',
     ],
     exitStatus,
-    examples: [['stellwerk run -t shop ./manage.py shell', 'Open a console that can reach the database of the app.']],
+    examples: [
+      ['stellwerk run -t shop ./manage.py shell', 'Open a console that can reach the database of the app.'],
+      ['stellwerk run --detach shop ./manage.py reindex', 'Start a long task, and close the laptop.'],
+    ],
   });
 }
 
@@ -64,7 +70,12 @@ export function runCommand(): Command {
 function optionsOf(verb: Verb): Command {
   const command = withStage(withCluster(new Command(`stellwerk ${verb}`)));
   if (verb === 'exec') command.option('--host <host>', 'the container on this host');
-  else command.option('--release <rN>', 'a kept release instead of the one that serves', releaseNumber);
+  else
+    command
+      .option('--release <rN>', 'a kept release instead of the one that serves', releaseNumber)
+      .addOption(
+        new Option('-d, --detach', 'end once the program has started, and let it continue').conflicts('terminal'),
+      );
   return command.option('-t, --terminal', 'give the program a terminal').passThroughOptions();
 }
 
@@ -109,24 +120,44 @@ async function isName({ cluster }: Session, word: string, stage: string | undefi
 
 async function execute(
   verb: Verb,
-  { cluster }: Session,
+  session: Session,
   name: string,
   argv: readonly string[],
-  { host, release, terminal = false }: ProgramOptions,
+  { host, release, terminal = false, detach }: ProgramOptions,
 ): Promise<number> {
   const [{ exec }, { instanceOf, runOnce }] = await Promise.all([
     import('./exec.ts'),
     import('../../apps/programs.ts'),
   ]);
-  const program = { argv, terminal, complain: (text: string) => complain(verb, text) };
+  const { cluster } = session;
   const [head = '', part] = name.split('/');
   const view = await appsView(cluster, head);
-  if (verb === 'run') return runOnce(cluster, appNamed(view, name).name, release, program);
   const app = view.apps?.find((each) => each.name === head);
-  return exec(cluster, {
-    ...(app === undefined ? { container: name, host } : instanceOf(app, part, host)),
-    ...program,
-  });
+  const program = { argv, terminal, complain: (text: string) => complain(verb, text + mistakenName(text, app, argv)) };
+  if (verb === 'exec')
+    return exec(cluster, {
+      ...(app === undefined ? { container: name, host } : instanceOf(app, part, host)),
+      ...program,
+    });
+  const named = appNamed(view, name).name;
+  if (!detach) return runOnce(cluster, named, release, program);
+  // The two options may stand on different sides of the name.
+  if (terminal) throw new UsageError('a detached run has no terminal; omit -t');
+  const { runDetached } = await import('../../apps/jobs/run.ts');
+  return runDetached(session, view, named, { ...program, release });
+}
+
+/** A further line if the missing program has the name of a process or job. A program of that name comes first. */
+export function mistakenName(failure: string, app: AppView | undefined, [word, ...rest]: readonly string[]): string {
+  if (app === undefined || !failure.includes(`execve: ${word}: No such file`)) return '';
+  const name = word?.replace(/\.\d+$/, '');
+  if (app.jobs.some((each) => each.name === word))
+    return `\n${word} is a job of ${app.name}. To start it:  stellwerk jobs run ${app.name}/${word}`;
+  if (!app.processes.some((each) => each.name === name)) return '';
+  const words = rest[0] === '--' ? rest.slice(1) : rest;
+  const program =
+    words.length > 0 && words.every((each) => /^[\w./:=@%+,-]+$/.test(each)) ? words.join(' ') : 'PROGRAM';
+  return `\n${name} is a process of ${app.name}. To run a program in it:  stellwerk exec ${app.name}/${word} ${program}`;
 }
 
 /** Options may also appear between the name and the program. */

@@ -34,7 +34,7 @@ export function logsCommand(): Command {
     .description('Print the output of containers on all hosts, with host and instance in front of each line')
     .argument('[name]', 'APP[/PROCESS[.N]] or SANDBOX[/PROCESS[.N]] (default: the app of the project folder)')
     .option('-f, --follow', 'continue with new lines until interrupted', false)
-    .option('-n, --lines <number>', `number of lines to begin with, at most ${maxLines}`, count, 100)
+    .option('-n, --lines <number>', `number of lines to begin with, at most ${maxLines}`, lineCount, 100)
     .option('--since <time>', `only lines from this time on: ${timeForms}`, sinceTime)
     .addOption(new Option('--until <time>', 'only lines up to this time').argParser(untilTime).conflicts('follow'))
     .option('--grep <pattern>', 'only lines that match this regular expression, from all files that the hosts keep')
@@ -73,7 +73,7 @@ export function logsCommand(): Command {
   });
 }
 
-function count(text: string): number {
+export function lineCount(text: string): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && number <= maxLines) return number;
   throw new InvalidArgumentError(`Expected a number up to ${maxLines}.`);

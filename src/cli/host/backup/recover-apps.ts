@@ -192,11 +192,13 @@ export async function awaitApps(cluster: Cluster, withinMs: number, say: (line: 
     progress.show(`waiting for ${awaited.map(({ name }) => name).join(', ') || 'the router'}`);
     return awaited.length === 0 && isRendered;
   }).finally(progress.clear);
-  for (const { name, release, urls, lacking, warnings, paused } of apps) {
+  for (const { name, release, urls, lacking, warnings, paused, stopped } of apps) {
     const missing = lacking.map((each) => each.name).join(', ');
     const fault = release === null ? 'has no release that serves' : `lacks instances of ${missing}`;
     if (release !== null && lacking.length === 0)
-      say(`${name} ${paused ? 'is paused' : 'serves'}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`);
+      say(
+        `${name} ${stopped ? 'is stopped' : paused ? 'is paused' : 'serves'}${urls.length > 0 ? `: ${urls.join(', ')}` : '.'}`,
+      );
     else say([`${name} ${fault}. See:  stellwerk status ${name}`, ...warnings].join('\n').replaceAll('\n', '\n  '));
   }
   if (!isRendered) say('This host has not applied the schedule. See:  stellwerk status');

@@ -7,6 +7,7 @@ cron.key = 'stellwerk/cron'
 local minute_ms, day_minutes = 60000, 1440
 --- A start that is later than this is dropped.
 local catch_up_ms = 3600000
+cron.catch_up_ms = catch_up_ms
 --- The longest time without a 29 February.
 local most_days = 8 * 366
 

@@ -1,0 +1,76 @@
+// What people see of jobs and their runs.
+import type { JobRunView, JobView } from './api.ts';
+import { detachedJob, type EndedRun, type JobState } from './job-state.ts';
+import { jobTimesOf } from './job-times.ts';
+import { type AppState, type InstanceState, specOf } from './state.ts';
+
+export function jobViews(app: AppState): readonly JobView[] {
+  return Object.entries(app.jobs).map(([name, job]) => {
+    const { timer, last, upcoming, suspended, queued } = job;
+    const { timeoutMs, retries } = specOf(app, app.release)?.jobs[name] ?? {};
+    const isCancelled = historyOf(job).find(({ outcome }) => outcome !== 'missed')?.outcome === 'cancelled';
+    return {
+      name,
+      ...jobTimesOf(timer.at),
+      next: timer.next === undefined ? null : Math.max(timer.next, upcoming ?? 0),
+      ...(upcoming !== undefined && timer.next !== undefined && timer.next < upcoming && { due: timer.next }),
+      running: Object.values(app.instances).some(({ process, leaving }) => process === name && !leaving),
+      last: last === undefined ? null : { ...last, ...(isCancelled && { cancelled: true }) },
+      ...(suspended && { suspended }),
+      ...(queued && { queued }),
+      ...(timeoutMs !== undefined && { timeoutMs }),
+      ...(retries !== undefined && { retries }),
+    };
+  });
+}
+
+/** Newest first. A leader of version 0.3.0 records only the last run, without its number. */
+export function historyOf({ history = [], last }: JobState): readonly EndedRun[] {
+  if (last === undefined || history.some(({ end }) => end >= last.end)) return history;
+  return [{ start: last.start, end: last.end, outcome: last.ok ? 'done' : 'failed', text: last.text }, ...history];
+}
+
+/** Newest first. */
+export function jobRunViews({ instances, jobs, detached = [] }: AppState): readonly JobRunView[] {
+  return [
+    ...Object.values(instances)
+      .filter(({ kind, argv, leaving }) => (kind === 'job' || argv !== undefined) && !leaving)
+      .map(activeRun),
+    ...Object.entries(jobs).flatMap(([job, state]) => historyOf(state).map((run) => ({ job, ...run }))),
+    ...detached.map((run) => ({ job: detachedJob, ...run })),
+  ].sort((a, b) => b.start - a.start || (b.run ?? 0) - (a.run ?? 0));
+}
+
+function activeRun(instance: InstanceState): JobRunView {
+  const { process, index, release, host, since, began = since, was_ready, attempt, by, token, argv } = instance;
+  return {
+    job: process,
+    run: index,
+    release,
+    host,
+    start: began,
+    end: null,
+    outcome: was_ready ? 'running' : 'starting',
+    text: activityOf(instance),
+    ...(attempt !== undefined && { attempt }),
+    ...(by !== undefined && { by }),
+    ...(token !== undefined && { token }),
+    ...(argv !== undefined && { argv }),
+  };
+}
+
+function activityOf({ lost, held, was_ready, detail }: InstanceState): string {
+  if (lost !== undefined) return 'is out of reach';
+  if (held) return 'waits for its volume';
+  return was_ready ? 'is running' : (detail ?? 'is starting');
+}
+
+/** `nightly.17`, as `logs` and `jobs` take it. */
+export function runName({ job, run }: Pick<JobRunView, 'job' | 'run'>): string {
+  return run === undefined ? job : `${job}.${run}`;
+}
+
+/** A cancelled run is no reason for attention. */
+export function hasFailed({ last }: JobView): boolean {
+  return last !== null && !last.ok && !last.cancelled;
+}

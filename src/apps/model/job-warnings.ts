@@ -1,0 +1,66 @@
+// Decides when a job needs attention.
+import { isFailure, type JobState } from './job-state.ts';
+import { jobTimesOf } from './job-times.ts';
+import { historyOf } from './job-view.ts';
+import { reasonsText } from './process-text.ts';
+import type { AppState } from './state.ts';
+
+export interface JobWarning {
+  readonly kind: 'job-failing' | 'job-missed' | 'job-skipped';
+  readonly job: string;
+  readonly text: string;
+  /** The run that has failed or that holds up the others. `run` is unknown under a leader of version 0.3.0. */
+  readonly cause?: { readonly run: number | undefined };
+  readonly sinceMs?: number;
+}
+
+type Found = Omit<JobWarning, 'job'> | null;
+
+/** A little less than an hour, because a run starts after its time. */
+const rareGapMs = 55 * 60_000;
+
+/** The warnings of a stopped app return when it starts. */
+export function jobWarnings(app: AppState): readonly JobWarning[] {
+  return Object.entries(app.halt ? {} : app.jobs).flatMap(([name, job]) => {
+    const title = `The job ${app.name}/${name}`;
+    const found = [obstacle(title, job) ?? failure(title, job), skipped(title, job, app, name) ?? missed(title, job)];
+    return found.flatMap((each) => (each === null ? [] : { ...each, job: name }));
+  });
+}
+
+function obstacle(title: string, { timer, unplaced, suspended }: JobState): Found {
+  const { timezone } = jobTimesOf(timer.at);
+  if (timezone !== undefined && timer.next === undefined && suspended === undefined) {
+    const text = `${title} does not start, because the leader does not know the time zone ${timezone}. Upgrade Stellwerk and Node.js on all hosts.`;
+    return { kind: 'job-failing', text };
+  }
+  if (unplaced === undefined) return null;
+  return { kind: 'job-failing', text: `${title} is due, but no host can take it (${reasonsText(unplaced)}).` };
+}
+
+function failure(title: string, job: JobState): Found {
+  const { failures = 0 } = job;
+  const last = failures === 0 ? undefined : historyOf(job).find(({ outcome }) => isFailure(outcome));
+  if (last === undefined || (failures === 1 && !isRare(job, last.start))) return null;
+  const once = last.attempt === undefined ? '. Its run' : ` in ${last.attempt} attempts. The last one`;
+  const text = `${title} has failed${failures > 1 ? ` ${failures} times in a row. The last run` : once} ${last.text}.`;
+  return { kind: 'job-failing', text, cause: { run: last.run }, sinceMs: last.end };
+}
+
+/** Whether no start follows within the hour that could make up for a failure, or confirm it. */
+function isRare({ timer }: JobState, startMs: number): boolean {
+  const hasOneMinute = /^(?:@|\d+ )/.test(jobTimesOf(timer.at).at);
+  return hasOneMinute || (timer.next ?? Number.POSITIVE_INFINITY) - startMs >= rareGapMs;
+}
+
+function skipped(title: string, job: JobState, { instances }: AppState, name: string): Found {
+  const active = Object.values(instances).find(({ kind, process }) => kind && process === name);
+  if (!job.skipped || active === undefined) return null;
+  const text = `${title} skips its starts, because its run on ${active.host} has not ended.`;
+  return { kind: 'job-skipped', text, cause: { run: active.index } };
+}
+
+function missed(title: string, { missed }: JobState): Found {
+  if (missed === undefined) return null;
+  return { kind: 'job-missed', text: `${title} has missed a start, because ${missed.reason}.`, sinceMs: missed.at };
+}

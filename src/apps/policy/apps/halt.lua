@@ -1,0 +1,169 @@
+--- `apps stop` and `apps start`. A stopped app keeps its release and everything that follows from it, and has no instances.
+local after = require 'stellwerk/apps/after'
+local capabilities = require 'stellwerk/apps/capabilities'
+local func = require 'stellwerk/func'
+local instances = require 'stellwerk/apps/instances'
+local place = require 'stellwerk/apps/place'
+local releases = require 'stellwerk/apps/releases'
+local runs = require 'stellwerk/apps/runs'
+local wanted = require 'stellwerk/apps/wanted'
+local halt = {}
+
+--- Beyond its own time to drain and stop, an instance holds up others for this long. Its host may be stuck.
+local patience_ms = 60000
+
+--- The answer to an action that would start instances or jobs of a stopped app, or nil.
+---@param app AppState
+---@return Answer?
+function halt.refusal(app)
+  return app.halt and { error = ('%s was stopped by %s. Start it first: stellwerk apps start %s'):format(app.name, app.halt.by, app.name) }
+end
+
+---@param round Round
+---@param app AppState
+---@param button { by: any }
+---@return Answer
+function halt.stop(round, app, button)
+  if app.halt then return { repeated = true } end
+  ---@type UpdateState?
+  local update = releases.update(app)
+  if update then
+    local way_back = app.release and not update.failure and (', or end it: stellwerk rollback %s'):format(app.name) or '.'
+    return { error = ('r%d of %s is being deployed. Wait for that%s'):format(update.release, app.name, way_back) }
+  end
+  if not app.release then return { error = ('No release of %s serves, so there is nothing to stop.'):format(app.name) } end
+  -- An older leader would start the app again.
+  if not capabilities.have_all(round.state.hosts, 'app-stops') then return { error = 'This needs version 0.4.0 on all hosts. Upgrade them first.' } end
+  local by = type(button.by) == 'string' and #button.by <= 100 and button.by or 'unknown'
+  app.halt, app.starting = { by = by, since = round.now }, nil
+  for _, instance in pairs(app.instances) do
+    if runs.has_history(instance) and not instance.result then instance.cancel = ('was cancelled, because %s has stopped the app'):format(by) end
+    instance.expires = instance.expires and round.now
+  end
+  return {}
+end
+
+--- Whether the instance runs, or may be expected to end soon.
+---@param round Round
+---@param app AppState
+---@param instance InstanceState
+---@return boolean
+local function is_present(round, app, instance)
+  if instance.lost or instance.finished then return false end
+  if not instance.leaving then return not instance.kind end
+  ---@type ReleaseProcess
+  local program = instances.program(app, instance)
+  local drain_ms = not instance.kind and program.update.drainMs or 0
+  return not round:reached(instance.leaving.since + drain_ms + (program.stopWithinMs or 0) + patience_ms)
+end
+
+--- Whether other programs may need the process: it has a volume, or `after` names it.
+---@param spec Release
+---@param name string
+---@return boolean
+local function is_backing(spec, name) return spec.processes[name] ~= nil and (spec.processes[name].volumes[1] ~= nil or after.is_awaited(spec, name)) end
+
+--- Whether a program that may need the process has not ended. A worker must be able to save its last results.
+---@param round Round
+---@param app AppState
+---@param spec Release
+---@param name string
+---@return boolean
+local function is_needed(round, app, spec, name)
+  for _, other in pairs(is_backing(spec, name) and app.instances or {}) do
+    local comes_first = other.kind or not is_backing(spec, other.process) or after.ancestors(spec, other.process)[name]
+    if comes_first and is_present(round, app, other) then return true end
+  end
+  return false
+end
+
+--- Whether the written files of a parked instance still fit its volumes. As for a running one, a restore, a move or a
+-- rename discards them.
+---@param app AppState
+---@param instance InstanceState
+---@return boolean
+local function may_return(app, instance)
+  for _, name in ipairs(instances.program(app, instance).volumes) do
+    if app.volumes[name] ~= instance.host or (app.identities[name] or {}).claim then return false end
+  end
+  return app.release ~= nil
+end
+
+--- What remains of an instance with `keep-files` while it does not run.
+---@param instance InstanceState
+---@param files KeptFiles
+---@return InstanceState
+local function parked_copy(instance, files)
+  return { process = instance.process, release = instance.release, index = instance.index, host = instance.host, since = instance.since,
+    reason = instance.reason, hostname_stem = instance.hostname_stem, files = { id = files.id, run = files.run } }
+end
+
+--- Takes the place of the steps that start and replace instances.
+---@param round Round
+---@param app AppState
+function halt.step(round, app)
+  ---@type Release?, table<string, InstanceState>
+  local spec, parked = releases.spec(app, app.release), app.parked or {}
+  for name, instance in pairs(app.instances) do
+    if not (instance.kind or instance.leaving) and not (spec and is_needed(round, app, spec, instance.process)) then
+      if instance.files and not (instance.finished or instance.replace) then parked[name] = parked_copy(instance, instance.files) end
+      -- It serves until the routers show their page.
+      instances.retire(round, app, instance, 'routes')
+    end
+  end
+  for _, name in ipairs(func.keys(parked)) do
+    if not may_return(app, parked[name]) then parked[name] = nil end
+  end
+  app.parked = next(parked) and parked or nil
+  local before = app.processes
+  app.processes = {}
+  for name in pairs(spec and spec.processes or {}) do
+    local known = before[name] or {}
+    app.processes[name] = { release = app.release, wanted = 0, listens = known.listens, port = known.port, answer = known.answer }
+  end
+  for _, size in pairs(app.sizes or {}) do size.held, size.limit, size.yields, size.resumes = nil, nil, nil, nil end
+end
+
+---@param round Round
+---@param app AppState
+---@return Answer
+function halt.start(round, app)
+  if not app.halt then return { repeated = true } end
+  for name in pairs(app.parked or {}) do
+    if app.instances[name] and is_present(round, app, app.instances[name]) then return { error = app.name .. ' is still stopping.', retry = true } end
+  end
+  for name, instance in pairs(app.parked or {}) do
+    -- It returns even if others have taken its room, because no other host has its files.
+    if not app.instances[name] and may_return(app, instance) then
+      app.instances[name], instance.since = instance, round.now
+      instance.lost = not round:host(instance.host).alive and round.now or nil
+      place.reserve(round:host(instance.host), instances.room(app, instance), 1)
+      instances.await(round, app, instance, (instances.program(app, instance).after or {})[1])
+    end
+  end
+  app.halt, app.parked, app.starting = nil, nil, { since = round.now }
+  return {}
+end
+
+--- Ends `starting` when all instances are ready or have had their time. Visitors get through before that, as soon as
+-- all hosts know an instance of each process with a route.
+---@param round Round
+---@param app AppState
+function halt.follow_start(round, app)
+  ---@type AppState.starting?, Release?
+  local starting, spec = app.starting, releases.spec(app, app.release)
+  if not starting then return end
+  local can_serve, is_complete, limit_ms = true, true, 0
+  for name, process in pairs(spec and spec.processes or {}) do
+    local count = wanted.count(round, app, spec, name)
+    local ready = #func.filter(func.values(app.instances), function(each) return each.process == name and each.ready and not each.leaving end)
+    can_serve = can_serve and (ready > 0 or count == 0 or not wanted.is_routed(spec, name))
+    is_complete = is_complete and ready >= count
+    if count > 0 then limit_ms = math.max(limit_ms, process.update.readyWithinMs) end
+  end
+  starting.mark = starting.mark or can_serve and round:mark() or nil
+  starting.serves = starting.serves or starting.mark and instances.is_applied(round, starting.mark) or nil
+  if is_complete and starting.serves or round:reached(starting.since + limit_ms) then app.starting = nil end
+end
+
+return halt

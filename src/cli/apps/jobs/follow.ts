@@ -1,0 +1,58 @@
+// Follows a run and its retries until they have ended.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { AppView, JobRunView } from '../../../apps/model/api.ts';
+import { runName } from '../../../apps/model/job-view.ts';
+import { formatDuration } from '../../../base/quantities.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { plainText } from '../../../terminal/plain.ts';
+import { appView } from '../requests.ts';
+import { type RunLog, runLog } from './run-log.ts';
+
+export interface Followed {
+  readonly app: string;
+  readonly json: boolean;
+  readonly isMeant: (run: JobRunView) => boolean;
+  /** Whether a further run that is meant will start. */
+  readonly hasSuccessor?: (view: AppView) => boolean;
+}
+
+const lookMs = 500;
+
+/** Prints the output, and returns the last run. Null: the cluster no longer knows it. */
+export async function followRuns(cluster: Cluster, followed: Followed): Promise<JobRunView | null> {
+  const { app, json, isMeant, hasSuccessor = () => false } = followed;
+  const logs = new Map<number | undefined, RunLog | null>();
+  let hasLog = true;
+  for (; ; await sleep(lookMs)) {
+    const view = await appView(cluster, app, '');
+    const runs = view?.jobRuns?.filter(isMeant) ?? [];
+    const goesOn = view !== null && hasSuccessor(view);
+    for (const run of runs.toReversed()) {
+      const log = logs.has(run.run) ? logs.get(run.run) : runLog(cluster, app, run, json);
+      if (!log) continue;
+      // The run continues without its log, for example while an agent restarts.
+      const printed = await log.printNew().catch((error: Error) => error);
+      if (printed instanceof Error && hasLog) note(`The output is not available at the moment: ${printed.message}`);
+      hasLog = !(printed instanceof Error);
+      if ('isCut' in printed && printed.isCut) note(`Some lines of ${runName(run)} are left out.`);
+      if (run.end !== null && !hasLog) note(`For the rest of it:  stellwerk jobs logs ${app}/${runName(run)}`);
+      logs.set(run.run, run.end === null ? log : null);
+      if (run.end !== null && (goesOn || run !== runs[0])) note(`${endText(app, run)} Another attempt follows.`);
+    }
+    const [newest = null] = runs;
+    if (!goesOn && newest?.end !== null) return newest;
+  }
+}
+
+/** A sentence about a run that has ended. */
+export function endText(app: string, run: JobRunView): string {
+  const { outcome, text, start, end } = run;
+  const name = `${app}/${runName(run)}`;
+  if (outcome === 'done') return `${name} is done after ${formatDuration((end ?? start) - start)}.`;
+  return `${name} ${text}.`;
+}
+
+/** Standard output belongs to the program. */
+export function note(text: string): void {
+  process.stderr.write(plainText([text]));
+}

@@ -1,0 +1,50 @@
+// Prints the output of one run.
+import { type LogAnswer, type LogLine, maxLines } from '../../../agent/logs/api.ts';
+import type { JobRunView } from '../../../apps/model/api.ts';
+import { runName } from '../../../apps/model/job-view.ts';
+import { sandboxOf } from '../../../apps/model/names.ts';
+import { accepted } from '../../../client/agent.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { printedLines } from '../../cluster/containers/follow-logs.ts';
+import { harmless } from '../../cluster/containers/logs.ts';
+
+export type LoggedRun = Pick<JobRunView, 'job' | 'run' | 'host'> & Partial<Pick<JobRunView, 'start'>>;
+
+export interface RunLog {
+  /** Prints the lines that it has not printed yet. Returns the notes of the host, and whether older lines were left out. */
+  printNew(): Promise<Pick<LogAnswer, 'notes'> & { readonly isCut: boolean }>;
+  isEmpty(): boolean;
+}
+
+export function runLog(cluster: Cluster, app: string, run: LoggedRun, json: boolean, lines = maxLines): RunLog {
+  const printed = printedLines();
+  return {
+    isEmpty: () => printed.since() === null,
+    async printNew() {
+      // A leader of version 0.3.0 does not record the number of a run, so only its time selects the lines.
+      const since = printed.since() ?? (run.run === undefined ? run.start : undefined);
+      const limit = printed.since() === null ? lines : maxLines;
+      const query = new URLSearchParams({
+        lines: `${limit}`,
+        ...(run.host !== undefined && { host: run.host }),
+        ...(since !== undefined && { since: `${since}` }),
+      });
+      const answer = accepted(await cluster.get(`/v1/logs/${sandboxOf(app)}/${runName(run)}?${query}`)) as LogAnswer;
+      printed.again();
+      const fresh = answer.lines.filter((line) => printed.isNew(line));
+      const shown = fresh.filter((line) => !isMark(line)).map((line) => `${lineText(line, json)}\n`);
+      process.stdout.write(shown.join(''));
+      return { notes: answer.notes, isCut: fresh.length >= limit };
+    },
+  };
+}
+
+/** lithos puts these around each run. */
+function isMark({ text, instance }: LogLine): boolean {
+  return text.startsWith('----- ') && instance !== null && text.includes(instance);
+}
+
+function lineText(line: LogLine, json: boolean): string {
+  if (json) return JSON.stringify(line);
+  return process.stdout.isTTY ? harmless(line.text) : line.text;
+}
