@@ -189,6 +189,8 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
     throw new Error(
       `${app} is locked by ${view.lock.by}: ${view.lock.reason}\nTo release the lock: stellwerk apps unlock ${app}`,
     );
+  if (view?.stopped)
+    throw new Error(`${app} was stopped by ${view.stopped.by}. Start it first: stellwerk apps start ${app}`);
   const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
   if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
     await store(session, changes, known);

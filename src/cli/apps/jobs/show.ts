@@ -1,8 +1,8 @@
 // `jobs list`, `jobs history` and `jobs logs`.
 import { isFailure } from '../../../apps/model/job-state.ts';
 import { hasFailed, runName } from '../../../apps/model/job-view.ts';
-import { exits } from '../../../client/exits.ts';
 import { timeText } from '../../../base/time-text.ts';
+import { exits } from '../../../client/exits.ts';
 import type { Session } from '../../remote/session.ts';
 import { allApps, appNamed, appsView } from '../requests.ts';
 import { endText, followRuns, note } from './follow.ts';

@@ -3,8 +3,8 @@ import type { AppView, JobRunView, JobView } from '../../../apps/model/api.ts';
 import { detachedJob, isFailure } from '../../../apps/model/job-state.ts';
 import { runName } from '../../../apps/model/job-view.ts';
 import { formatDuration } from '../../../base/quantities.ts';
-import { aligned } from '../../../terminal/table.ts';
 import { timeText } from '../../../base/time-text.ts';
+import { aligned } from '../../../terminal/table.ts';
 
 /** `status` names a failed detached run for this long. */
 const recentMs = 86_400_000;
