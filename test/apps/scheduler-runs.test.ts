@@ -305,3 +305,23 @@ it('a release with timeout is refused while a host has an older version', async 
   shop.host('h3').more = { level: 2 };
   expect(await shop.round(shop.upload(withReport({ timeoutMs: 1_000 })))).toMatchObject([refusal('version 0.4.0')]);
 });
+
+it('a suspension outlasts the distrust of the release and the next deployment', async () => {
+  const shop = await jobShop();
+  await shop.act('suspend-job');
+  await shop.act('distrust', { releases: [1] });
+  expect(shop.view.release).toBeNull();
+  await shop.deploy(withReport({}, {}, 'b'));
+  expect(shop.view.jobs).toMatchObject([{ suspended: { by: 'anna' } }]);
+});
+
+it('a failure counts if a run by hand replaces its retry and is cancelled', async () => {
+  const shop = await jobShop({ retries: 1 });
+  shop.reported = failed;
+  await shop.act('run-job');
+  expect(shop.kinds).toEqual([]);
+  shop.reported = running;
+  const { run } = await shop.act('run-job');
+  await shop.act('cancel-job', { run });
+  expect(shop.kinds).toEqual(['job-failing']);
+});

@@ -1,17 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { allOf, programLine } from '../../src/cli/program/command-lines.ts';
 import { formerNames, isFormerName } from '../../src/cli/program/names.ts';
 import { packageRoot } from '../../src/native/load.ts';
 
 const program = await programLine('stellwerk');
 const stellwerk = join(packageRoot(), 'bin/stellwerk.js');
-const folder = mkdtempSync(join(tmpdir(), 'former-'));
-afterAll(() => rmSync(folder, { recursive: true }));
 
 function commandOf(name: string): Command | undefined {
   let command: Command | undefined = program;
@@ -68,9 +65,8 @@ describe('the command line', () => {
 });
 
 describe('a former form that would take a verb as a new name', () => {
-  mkdirSync(join(folder, 'host/etc/verwalter'), { recursive: true });
-  writeFileSync(join(folder, 'host/etc/verwalter/verwalter.yaml'), '{}\n');
-  const backup = (name: string): readonly string[] => [process.execPath, stellwerk, 'backup', name, '--root', 'host'];
+  // This target is refused when the command connects, which shows whether it gets that far.
+  const allowList = [stellwerk, 'allow', 'list', '--to', 'ftp://host'];
   /** Answers the first question on a terminal. */
   const onTerminal = (words: readonly string[], answer: string) => {
     const script = `
@@ -80,21 +76,17 @@ def read(fd):
     if b'[y/N]' in data: os.write(fd, b'${answer}\\r')
     return data
 sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:], read)))`;
-    return spawnSync('python3', ['-c', script, ...words], { cwd: folder, encoding: 'utf8', timeout: 20_000 });
+    return spawnSync('python3', ['-c', script, ...words], { encoding: 'utf8', timeout: 20_000 });
   };
 
   it('asks on a terminal, and names the other command', () => {
-    const { status, stdout } = onTerminal(backup('status'), 'n');
-    expect([status, stdout]).toEqual([1, expect.stringContaining('stellwerk backups status')]);
-    expect(readdirSync(folder)).not.toContain('status');
-    expect(onTerminal(backup('status'), 'y').status).toBe(0);
-    expect(readdirSync(folder)).toContain('status');
+    const { status, stdout } = onTerminal([process.execPath, ...allowList], 'n');
+    expect([status, stdout]).toEqual([1, expect.stringMatching(/stellwerk users list.*nothing was changed/s)]);
+    expect(onTerminal([process.execPath, ...allowList], 'y').stdout).toContain('ftp://host: expected');
   });
 
   it('only warns in a script', () => {
-    const [node = '', ...words] = backup('list');
-    const { status, stderr } = spawnSync(node, words, { cwd: folder, encoding: 'utf8' });
-    expect([status, stderr]).toEqual([0, expect.stringContaining('"list" is taken as the name of a new file')]);
-    expect(readdirSync(folder)).toContain('list');
+    const { stderr } = spawnSync(process.execPath, allowList, { encoding: 'utf8' });
+    expect(stderr).toMatch(/"list" is taken as the name of a person.*ftp:\/\/host: expected/s);
   });
 });

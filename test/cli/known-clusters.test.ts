@@ -3,8 +3,8 @@ import { clusterOf } from '../../src/apps/project/stages/select.ts';
 import {
   afterContact,
   afterSetup,
-  hasLeft,
   nothingKnown,
+  standingOf,
   withCluster,
   withoutCluster,
 } from '../../src/cli/remote/clusters/known.ts';
@@ -57,21 +57,26 @@ it('no other cluster becomes the current one by a removal', () => {
 
 describe('a host that answers', () => {
   it.each([
-    ['has left if it knows only strangers', view('2', ['2', '8']), true],
-    ['has not left if it knows a former member', view('2', ['2', '3', '8']), false],
-    ['has not left if it is the only survivor', view('2', ['2']), false],
-    ['has not left if it was reinstalled and has joined again', view('9', ['1', '9']), false],
-  ])('%s', (_, seen, left) => {
-    expect(hasLeft(prod, seen)).toBe(left);
+    ['a member if it knows a former member', view('2', ['2', '3', '8']), 'member'],
+    ['a member if it was reinstalled and has joined again', view('9', ['1', '9']), 'member'],
+    ['doubtful without a leader', view('2', ['1', '2', '3'], null), 'doubtful'],
+    ['doubtful if it is alone', view('2', ['2']), 'doubtful'],
+    ['a stranger if it knows only strangers', view('2', ['2', '8']), 'stranger'],
+    ['a stranger if it was reinstalled as a cluster of its own', view('9', ['9']), 'stranger'],
+  ])('is %s', (_, seen, standing) => {
+    expect(standingOf(prod, seen)).toBe(standing);
   });
 
-  it('comes first from then on, unless it has no leader', () => {
+  it('is a member of a cluster that has grown from that host alone', () => {
+    expect(standingOf({ ...prod, members: ['1'] }, view('1', ['1', '2']))).toBe('member');
+  });
+
+  it('comes first from then on', () => {
     expect(afterContact(prod, 'a2', view('2', ['2', '3']))).toEqual({
       ...prod,
       hosts: ['a2', 'a1', 'a3'],
       members: ['2', '3'],
     });
-    expect(afterContact(prod, 'a2', view('2', ['2'], null))).toEqual(prod);
   });
 });
 

@@ -37,6 +37,11 @@ describe('a mistyped command', () => {
     expect([status, stdout]).toEqual([code, '']);
   });
 
+  it.each(['backup status', 'hosts backup verify'])('is assumed in "%s", whose file is a verb of backups', (line) => {
+    const { status, stderr } = run(`stellwerk ${line}`);
+    expect([status, stderr]).toEqual([2, expect.stringContaining('did you mean "stellwerk backups ')]);
+  });
+
   it('is not assumed if cantal has values with that name', () => {
     writeFileSync(join(folder, 'tops.meta'), '');
     expect(run('cantal tops').stderr).not.toContain('did you mean');

@@ -31,9 +31,22 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
       .flatMap(({ name, processes }) => processes.map((each) => ({ ...each, name: `${name}/${each.name}` })))
       .filter(({ ready, wanted }) => ready < wanted)
       .map(({ name, ready, wanted }) => error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`)),
+    // Versions differ in when a failed run is a problem, so an upgrade would seem to cause an earlier failure.
+    ...apps.flatMap(({ name: app, jobs = [] }) =>
+      jobs
+        .filter(({ last }) => last?.ok === false)
+        .map(({ name }) => ({
+          key: `job ${app}/${name}`,
+          text: `the last run of the job ${app}/${name} has failed`,
+          isWarning: true,
+        })),
+    ),
     // Older agents do not group problems, and a group can change while its members stay.
     ...ungrouped(problems)
-      .filter((problem) => !isKind(problem, 'version-difference') && !isKind(problem, 'keys-changing'))
+      .filter(
+        (problem) =>
+          !(['version-difference', 'keys-changing', 'job-failing'] as const).some((kind) => isKind(problem, kind)),
+      )
       .map(({ kind, severity, message, host, sandbox, role }) => ({
         key: [kind, severity, host, sandbox, role].join(' '),
         text: `${host === null ? '' : `${host}: `}${message} (${kind})`,

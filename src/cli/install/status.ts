@@ -1,6 +1,6 @@
 import type { OverviewNode } from '../../agent/overview/api.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
-import type { AppView, ProcessView, StorageView } from '../../apps/model/api.ts';
+import type { AppView, JobView, ProcessView, StorageView } from '../../apps/model/api.ts';
 import { isObject } from '../../base/json.ts';
 
 /** The fields of `stellwerk status --json` that all versions since 0.2.0 print. */
@@ -13,6 +13,7 @@ export interface ClusterStatus {
     Partial<Pick<Problem, 'app' | 'silencedUntil'>>)[];
   readonly apps: readonly (Pick<AppView, 'name' | 'removing'> & {
     readonly processes: readonly Pick<ProcessView, 'name' | 'wanted' | 'ready'>[];
+    readonly jobs?: readonly Pick<JobView, 'name' | 'last'>[];
     /** Since version 0.3.0. */
     readonly storage?: readonly Pick<StorageView, 'name' | 'host' | 'copies'>[];
   })[];

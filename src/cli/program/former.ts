@@ -7,13 +7,12 @@ import { type FormerName, formerNames } from './names.ts';
 /** What these forms make of their first argument, and the command that lists such things. */
 const creations: Partial<Record<FormerName, readonly [what: string, listing: string]>> = {
   allow: ['a person', 'users list'],
-  backup: ['a new file', 'backups status'],
   link: ['this site', 'sites list'],
   secret: ['an app', 'secrets list'],
   silence: ['an alert', 'alerts list'],
 };
 
-const verbs = ['list', 'ls', 'status', 'show', 'help', 'add', 'set', 'import', 'remove', 'setup', 'run', 'restore'];
+const verbs = ['list', 'ls', 'status', 'show', 'help', 'add', 'set', 'import', 'remove'];
 
 export function isUsualVerb(word: string): boolean {
   return verbs.includes(word);

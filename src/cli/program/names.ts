@@ -25,7 +25,7 @@ const nouns = {
   backups: 'setup, status, run, restore, …',
   domains: 'delegate a path to another app',
   hosts: 'drain, reboot, upgrade, remove, disk, …',
-  users: 'add, change, remove',
+  users: 'add, change, remove, distrust a stolen key',
   alerts: 'silence',
   sites: 'link data centres: name, join, leave, key, …',
   clusters: 'add, use, rename, remove: those that this computer knows',

@@ -18,7 +18,7 @@ export const tasks: readonly Task[] = [
   {
     title: 'Prepare servers',
     kamal: 'server bootstrap',
-    also: ['bootstrap', 'install'],
+    also: ['bootstrap', 'install', 'hosts add', 'clusters create'],
     command: 'stellwerk setup root@HOST',
   },
   {

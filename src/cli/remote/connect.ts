@@ -4,7 +4,7 @@ import { AgentUnreachable } from '../../client/exits.ts';
 import { localAgent } from '../../client/target.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { changeKnown } from './clusters/file.ts';
-import { afterContact, hasLeft, type KnownCluster, type View } from './clusters/known.ts';
+import { afterContact, type KnownCluster, standingOf, type View } from './clusters/known.ts';
 import type { Destination } from './targets.ts';
 
 /** With `announces`, standard error names the cluster. The caller closes the connection. */
@@ -38,12 +38,13 @@ function judgeOf(known: KnownCluster, { written }: Destination): Judge {
     // The command meets the same refusal, and explains it.
     if (status !== 200) return true;
     const view = value as View;
-    if (!hasLeft(known, view)) remember(known.name, target, view);
-    else if (!written.includes(target))
-      throw new AgentUnreachable(
-        `${target}: this host now has other members than the cluster ${known.name}. To name its present hosts:  stellwerk clusters add ${known.name} HOST…`,
-      );
-    return view.leaderId !== null;
+    const standing = standingOf(known, view);
+    if (standing === 'member') remember(known.name, target, view);
+    if (standing !== 'stranger') return standing === 'member';
+    if (written.includes(target)) return true;
+    throw new AgentUnreachable(
+      `${target}: this host is no longer in the cluster that this computer knows as ${known.name}. To name its present hosts:  stellwerk clusters add ${known.name} HOST…`,
+    );
   };
 }
 

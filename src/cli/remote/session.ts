@@ -31,7 +31,11 @@ export function onCluster(
   run: (session: Session) => Promise<number>,
   preference?: Preference,
 ): Promise<void> {
-  return attempt(name, () => inSession(options, run, preference, !reading.test(name)));
+  return attempt(name, () => inSession(options, run, preference, isChanging(name)));
+}
+
+export function isChanging(name: string): boolean {
+  return !reading.test(name);
 }
 
 /**

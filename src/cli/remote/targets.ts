@@ -1,6 +1,7 @@
 // Decides which agents a command uses.
 
 import { plainNamePattern } from '../../apps/model/names.ts';
+import { stageOf } from '../../apps/model/stages.ts';
 import type { AppIdentity } from '../../apps/project/candidates.ts';
 import { clusterOf } from '../../apps/project/stages/select.ts';
 import { UsageError } from '../../client/exits.ts';
@@ -64,19 +65,22 @@ export function expanded(listed: readonly string[], known: Known): Omit<Destinat
 export interface Wish {
   readonly to?: string | undefined;
   readonly stage?: string | undefined;
+  /** The app of the first argument, which may be a stage such as shop_staging. */
+  readonly namedApp?: string | undefined;
 }
 
 /** `ofProject` replaces `cluster` of the project in this folder. Throws a UsageError. */
 export async function destinationOf(
-  { to, stage }: Wish,
+  wish: Wish,
   preference: Preference,
   ofProject: readonly string[] = [],
 ): Promise<Destination> {
+  const { to } = wish;
   if (to !== undefined) {
     const known = named(knownFor([to]), to);
     return { targets: known?.hosts ?? [], ...(known && { known }), written: [], isEvident: known === undefined };
   }
-  const { listed, note } = ofProject.length > 0 ? { listed: ofProject, note: null } : await choiceOf(preference, stage);
+  const { listed, note } = ofProject.length > 0 ? { listed: ofProject, note: null } : await choiceOf(preference, wish);
   if (note !== null) process.stderr.write(plainText([note]));
   if (listed.length > 0) return { ...expanded(listed, knownFor(listed)), isEvident: note !== null };
   const here = { targets: [], written: [], isEvident: note !== null || !hasKnown() };
@@ -100,9 +104,11 @@ function knownFor(words: readonly string[]): Known {
   }
 }
 
-async function choiceOf(preference: Preference, stage: string | undefined): Promise<Choice> {
+async function choiceOf(preference: Preference, { stage, namedApp = '' }: Wish): Promise<Choice> {
+  const own = stageOf(namedApp);
   const listed = await currentProject().then(
-    (project) => (project === null ? [] : clusterOf(project, stage)),
+    (project) =>
+      project === null ? [] : clusterOf(project, stage ?? (own?.app === project.name ? own.stage : undefined)),
     (error: UsageError) => error,
   );
   const agentMatters =

@@ -81,6 +81,14 @@ describe('the health of a cluster', () => {
     ]);
   });
 
+  it('has no new fault if a later version reports a job that had failed before', () => {
+    const last = { start: 1, end: 2, ok: false, text: 'ended with code 3' };
+    const apps = [{ name: 'shop', removing: false, processes: [], jobs: [{ name: 'report', last }] }];
+    const after = faults({ apps, problems: [{ ...problem, kind: 'job-failing' }] });
+    expect(newFaults(after, faults({ apps }))).toEqual([]);
+    expect(newFaults(after, [])).toMatchObject([{ key: 'job shop/report' }]);
+  });
+
   it('does not suffer from different versions', () => {
     expect(faults({ problems: [{ ...problem, kind: 'version-difference' }] })).toEqual([]);
   });

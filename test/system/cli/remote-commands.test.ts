@@ -141,6 +141,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
       store({ hosts: [login] });
       const folder = project('staged', `cluster: ${closedPort}\nstages: {staging: {cluster: prod}}\n`);
       expect(await remembering(['secrets', '--stage', 'staging'], folder)).toMatchObject({ code: 0 });
+      expect(await remembering(['events', 'staged_staging'], folder)).toMatchObject({ code: 0 });
       expect(await remembering(['secrets'], folder)).toMatchObject({ code: 3 });
     });
 

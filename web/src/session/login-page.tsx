@@ -52,7 +52,8 @@ export function LoginPage() {
           )}
         </p>
         <p class="muted hint">
-          An administrator creates tokens with <code>stellwerk users add NAME</code> or in the token file of the agent.
+          An administrator creates tokens with <code>stellwerk users add NAME</code>, or for a known person with{' '}
+          <code>stellwerk users change NAME --new-token</code>.
         </p>
       </form>
     </main>

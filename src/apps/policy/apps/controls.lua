@@ -90,7 +90,8 @@ function controls.run(round, app, button)
   if not instance then
     return { error = place.text(releases.spec(app, app.release).jobs[name], reasons), retry = (lacks_image or plan.awaits_report(round)) and true or nil }
   end
-  instance.by, instance.token, job.queued = sender_of(button), button.token, nil
+  instance.by, instance.token = sender_of(button), button.token
+  runs.give_up(job)
   return { run = instance.index, host = instance.host }
 end
 

@@ -108,6 +108,10 @@ function timetable.step(round, app)
   ---@type table<string, JobState>, Release?
   local before, spec = app.jobs, releases.spec(app, app.release)
   app.jobs = {}
+  -- A distrusted app has no release until its next deployment, which must not end a suspension.
+  for name, job in pairs(not spec and app.stopped and before or {}) do
+    app.jobs[name] = job.suspended and { timer = { at = job.timer.at }, suspended = job.suspended } or nil
+  end
   for name, program in pairs(spec and spec.jobs or {}) do
     local job = before[name] or { timer = { at = program.at } }
     if drill.is_on(round) then job = in_drill(round, job, program.at) else step(round, app, name, job, program.at) end

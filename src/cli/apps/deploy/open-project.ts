@@ -17,7 +17,7 @@ export interface OpenedProject {
   readonly compose?: ComposeDeployment;
 }
 
-/** The session and the project are those of production, also with a `stage`. */
+/** The session and the project are those of production, also with a `stage`. The cluster is that of the stage. */
 export async function openProject(
   connect: Connect,
   named: string | undefined,

@@ -5,7 +5,7 @@ import { attempt } from '../../../client/exits.ts';
 import { lineCount } from '../../cluster/containers/logs.ts';
 import { nameOf, noun } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions, withWaiting } from '../../remote/options.ts';
-import { inSession, onCluster, type Session } from '../../remote/session.ts';
+import { inSession, isChanging, onCluster, type Session } from '../../remote/session.ts';
 import { exitStatus, forApp } from '../commands.ts';
 import { type StageOptions, withStage } from '../stage-option.ts';
 import { cancel, setSuspension } from './change.ts';
@@ -43,7 +43,9 @@ function withJob<Options extends RemoteOptions>(
     .action((first: string | undefined, second: string | undefined, options: Options & StageOptions) =>
       attempt(nameOf(command), async () => {
         const name = parseName([first ?? [], second ?? []].flat());
-        return inSession(options, async (session) => run(session, await select(session, name, options.stage), options));
+        const act = async (session: Session): Promise<number> =>
+          run(session, await select(session, name, options.stage), options);
+        return inSession(options, act, 'project', isChanging(nameOf(command)));
       }),
     );
 }

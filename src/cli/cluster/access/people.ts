@@ -83,7 +83,9 @@ export async function change(
   const { remove, stolen, addKey, removeKey, expected } = options;
   if (expected === 'new' && former !== undefined)
     throw new Error(
-      `${name} may already use the cluster. For other rights, keys or a new token, see:  stellwerk users change --help`,
+      keyFile === undefined
+        ? `${name} may already use the cluster. For a new token:  stellwerk users change ${name} --new-token`
+        : `${name} may already use the cluster. For a further key:  stellwerk users change ${name} --add-key ${keyFile}`,
     );
   if (former === undefined && (expected === 'known' || addKey !== undefined))
     throw new Error(

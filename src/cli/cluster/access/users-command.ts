@@ -61,7 +61,12 @@ export function usersCommand(): Command {
     { expected: 'known' },
   ).option('--new-token', 'print a new token, and refuse the former one', false);
   const remove = verb('remove', 'Refuse the token and the keys of a person', { text: [stillValid] }, { remove: true });
-  const distrust = verb('distrust', 'Distrust what the keys that were removed last have signed', {}, { stolen: true });
+  const distrust = verb(
+    'distrust',
+    'Distrust what the keys that were removed last have signed',
+    { text: ['If the person may still use the cluster, it also replaces their token.'] },
+    { stolen: true },
+  );
   return noun('users', 'List, add, change and remove the people who may use the cluster', [
     verb('list', 'List the people with their rights and keys', {}, {}),
     withRights(add.argument('[key]', keysHelp)),

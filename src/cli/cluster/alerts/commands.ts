@@ -31,6 +31,7 @@ const exitStatus = [
 export function alertsCommand(): Command {
   const command = noun('alerts', 'List the alerts of the cluster, and silence them', [listCommand(), silenceCommand()]);
   return withNotes(command, {
+    text: ['Without a verb, it takes the options of list: --to, --token-file, --as and --json.'],
     examples: [['stellwerk receivers add URL', 'Send the alerts to a chat, a phone or by mail.']],
   });
 }

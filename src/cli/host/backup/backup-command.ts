@@ -8,7 +8,7 @@ import { isBelow } from '../../../apps/storage/backup/state/manifest.ts';
 import { withRecords } from '../../../apps/storage/backup/state/volumes.ts';
 import { writeBackup } from '../../../apps/storage/backup/state/write.ts';
 import { version } from '../../../base/version.ts';
-import { attempt, exits } from '../../../client/exits.ts';
+import { attempt, exits, UsageError } from '../../../client/exits.ts';
 import { nameOf } from '../../program/noun.ts';
 import { askPassphrase } from './passphrase.ts';
 
@@ -39,6 +39,9 @@ export function backupCommand(): Command {
 }
 
 async function backup(given: string, options: Options): Promise<number> {
+  const { backupsCommand } = await import('../../apps/backups/command.ts');
+  if (backupsCommand().commands.some((command) => command.name() === given))
+    throw new UsageError(`did you mean "stellwerk backups ${given}"? For a file with this name, write ./${given}`);
   const file = resolve(given);
   const base = resolve(options.root);
   if (existsSync(file)) throw new Error(`${given} exists already`);

@@ -78,16 +78,19 @@ function freeName(known: Known): string {
 export type View = Pick<Overview, 'self' | 'leaderId'> & { readonly nodes: readonly { readonly id: string }[] };
 
 /**
- * Whether the host has joined another cluster since the last contact. A host that is alone gets the benefit of the
- * doubt, because that is also what the only survivor of an outage looks like.
+ * `member`: it answers for the cluster. `doubtful`: it does only if no other host can, because it has no leader or is alone.
+ * That is how the only survivor of an outage looks. `stranger`: it belongs to another cluster now.
  */
-export function hasLeft({ members }: KnownCluster, { self, nodes }: View): boolean {
-  const [before, now] = [members, nodes.map(({ id }) => id)].map((ids) => ids.filter((id) => id !== self));
-  return Boolean(before?.length && now?.length && !now.some((id) => before.includes(id)));
+export type Standing = 'member' | 'doubtful' | 'stranger';
+
+export function standingOf({ members }: KnownCluster, { self, nodes, leaderId }: View): Standing {
+  const before = members.filter((id) => id !== self);
+  const now = nodes.map(({ id }) => id).filter((id) => id !== self);
+  if (before.length === 0 || now.some((id) => before.includes(id))) return leaderId === null ? 'doubtful' : 'member';
+  return now.length === 0 && members.includes(self) ? 'doubtful' : 'stranger';
 }
 
-/** `host` has answered for the cluster. Without a leader, its view may be incomplete. */
-export function afterContact(cluster: KnownCluster, host: string, { nodes, leaderId }: View): KnownCluster {
-  if (leaderId === null) return cluster;
+/** `host` has answered as a member. */
+export function afterContact(cluster: KnownCluster, host: string, { nodes }: View): KnownCluster {
   return { ...cluster, hosts: [...new Set([host, ...cluster.hosts])], members: nodes.map(({ id }) => id).sort() };
 }

@@ -19,7 +19,7 @@ export function cpCommand(): Command {
     attempt('cp', async () => {
       const request = copyRequest(source, destination, process.platform === 'win32');
       const { copy } = await import('./copy.ts');
-      return inSession(options, (session) => copy(session, request, options));
+      return inSession(options, (session) => copy(session, request, options), 'project', true);
     }),
   );
   return withNotes(command, {
