@@ -35,6 +35,8 @@ export interface Seen {
 
 export function patienceAfter(before: Patience, { firing, active, delivered }: Seen, round: number): Patience {
   const symptoms = groupByCause(firing).flatMap((group) => (causesOf(group.cause.kind).isLoss ? group.symptoms : []));
+  // Only the leader sees most problems of apps, so their absence means nothing while there is none.
+  const isLeaderless = firing.some(({ kind }) => kind === 'no-leader');
   return {
     first: new Map(firing.map(groupIdOf).map((id) => [id, before.first.get(id) ?? round])),
     explained: new Map([
@@ -43,7 +45,7 @@ export function patienceAfter(before: Patience, { firing, active, delivered }: S
     ]),
     active: new Map(
       delivered.flatMap(({ id, app }) =>
-        app ? [[id, active.has(id) ? round : (before.active.get(id) ?? round)]] : [],
+        app ? [[id, isLeaderless || active.has(id) ? round : (before.active.get(id) ?? round)]] : [],
       ),
     ),
   };

@@ -104,7 +104,7 @@ async function start(session: Session, app: string, { deadline }: WaitOptions): 
   const after = (await appView(cluster, app)) ?? before;
   if (after.release === null) {
     print({ app, stopped: false, done: false }, `No release of ${app} serves. See:  stellwerk status ${app}`);
-    return exits.partly;
+    return before.stopped ? exits.partly : exits.notFine;
   }
   const names = after.processes.filter(({ once }) => once === undefined).map(({ name }) => name);
   // A schedule that has not arrived here still shows the stop.

@@ -3,7 +3,7 @@ import { type Cluster, type ClusterOptions, connectCluster, type Judge } from '.
 import { AgentUnreachable } from '../../client/exits.ts';
 import { localAgent } from '../../client/target.ts';
 import { plainText } from '../../terminal/plain.ts';
-import { changeKnown } from './clusters/file.ts';
+import { changeKnown, readKnown } from './clusters/file.ts';
 import { afterContact, type KnownCluster, standingOf, type View } from './clusters/known.ts';
 import type { Destination } from './targets.ts';
 
@@ -22,9 +22,13 @@ export async function connectTo(
   );
   const [target = ''] = cluster.targets();
   const isSpare = known !== undefined && target !== targets[0];
-  const place = target === localAgent ? 'that of this host' : target;
-  if (isSpare) tell(`Cluster: ${known.name} (${target}, because ${targets[0]} cannot answer for it)`);
-  else if (announces && !isEvident) tell(`Cluster: ${known === undefined ? place : `${known.name} (${target})`}`);
+  const reason = isSpare ? `, because ${targets[0]} cannot answer for it` : '';
+  const place = known ? `${known.name} (${target}${reason})` : target === localAgent ? 'that of this host' : target;
+  // Without --to, a command that a message advises could act on an app of the same name in the current cluster.
+  const reminds =
+    process.stderr.isTTY && known !== undefined && options.to === known.name && known.name !== readKnown().current;
+  if (reminds) tell(`Cluster: ${place}. Advised commands need --to ${known.name} too.`);
+  else if (isSpare || (announces && !isEvident)) tell(`Cluster: ${place}`);
   return cluster;
 }
 
