@@ -321,7 +321,7 @@ it('a failure counts if a run by hand replaces its retry and is cancelled', asyn
   await shop.act('run-job');
   expect(shop.kinds).toEqual([]);
   shop.reported = running;
-  const { run } = await shop.act('run-job');
+  const { run } = (await shop.act('run-job')) as { run: number };
   await shop.act('cancel-job', { run });
   expect(shop.kinds).toEqual(['job-failing']);
 });

@@ -359,7 +359,7 @@ export const tasks: readonly Task[] = [
     title: 'Log in to a cluster',
     heroku: 'login',
     fly: 'auth login',
-    also: ['auth', 'context'],
+    also: ['auth'],
     command: 'stellwerk clusters add NAME ssh://deploy@HOST',
   },
   {

@@ -45,6 +45,7 @@ export function unknownVerbText(command: Command, [word = '-', ...rest]: readonl
 
 /** Follows commander's message for an option that other tools have. */
 export function optionHint(command: Command, message: string): string {
+  if (/unknown option '--tail\b/.test(message)) return 'Use --lines N for the last lines, and --follow for new ones.\n';
   const takesApp = ['app', 'name'].includes(command.registeredArguments[0]?.name() ?? '');
   return takesApp && /unknown option '(-a|--app)\b/.test(message) ? 'Name the app as the first argument.\n' : '';
 }

@@ -3,7 +3,7 @@ import { type Cluster, type ClusterOptions, connectCluster, type Judge } from '.
 import { AgentUnreachable } from '../../client/exits.ts';
 import { localAgent } from '../../client/target.ts';
 import { plainText } from '../../terminal/plain.ts';
-import { changeKnown, readKnown } from './clusters/file.ts';
+import { changeKnown } from './clusters/file.ts';
 import { afterContact, type KnownCluster, standingOf, type View } from './clusters/known.ts';
 import type { Destination } from './targets.ts';
 
@@ -13,7 +13,7 @@ export async function connectTo(
   destination: Destination,
   announces: boolean,
 ): Promise<Cluster> {
-  const { targets, known, isEvident } = destination;
+  const { targets, known, isEvident, detour } = destination;
   const { to: _to, ...others } = options;
   const cluster = await connectCluster(
     targets.length > 0 ? others : options,
@@ -21,15 +21,17 @@ export async function connectTo(
     known && judgeOf(known, destination),
   );
   const [target = ''] = cluster.targets();
-  const isSpare = known !== undefined && target !== targets[0];
-  const reason = isSpare ? `, because ${targets[0]} cannot answer for it` : '';
-  const place = known ? `${known.name} (${target}${reason})` : target === localAgent ? 'that of this host' : target;
-  // Without --to, a command that a message advises could act on an app of the same name in the current cluster.
-  const reminds =
-    process.stderr.isTTY && known !== undefined && options.to === known.name && known.name !== readKnown().current;
-  if (reminds) tell(`Cluster: ${place}. Advised commands need --to ${known.name} too.`);
-  else if (isSpare || (announces && !isEvident)) tell(`Cluster: ${place}`);
+  const text = clusterText(destination, target);
+  // An advised command could otherwise act on an app of the same name in another cluster.
+  if (detour !== undefined && process.stderr.isTTY) tell(`${text}. Add --to ${detour} to advised commands.`);
+  else if ((announces && !isEvident) || (known !== undefined && target !== targets[0])) tell(text);
   return cluster;
+}
+
+function clusterText({ targets, known, stage }: Destination, target: string): string {
+  const title = stage === undefined ? 'Cluster' : `Cluster of ${stage}`;
+  if (known === undefined) return `${title}: ${target === localAgent ? 'that of this host' : target}`;
+  return `${title}: ${known.name} (${target}${target === targets[0] ? '' : `, because ${targets[0]} cannot answer for it`})`;
 }
 
 function tell(line: string): void {

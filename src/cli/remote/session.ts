@@ -48,7 +48,8 @@ export async function inSession(
   preference: Preference = 'project',
   announces = process.stderr.isTTY === true,
 ): Promise<number> {
-  const cluster = await connectTo(options, await destinationOf(options, preference), announces);
+  const destination = await destinationOf(options, preference);
+  const cluster = await connectTo(options, destination, announces);
   const { stage } = options;
   async function appOr(named: string | undefined): Promise<string> {
     const name = named ?? (await currentProject())?.name;
@@ -73,6 +74,11 @@ export async function inSession(
         );
       },
     });
+  } catch (error) {
+    // "There is no app" may be true only of this cluster.
+    if (!announces && destination.known !== undefined && error instanceof Error)
+      error.message += `\nThe cluster is ${destination.known.name}.`;
+    throw error;
   } finally {
     cluster.close();
   }

@@ -51,6 +51,10 @@ export interface Destination {
   readonly written: readonly string[];
   /** A note has told the user about it, or there is no choice. */
   readonly isEvident: boolean;
+  /** Set if a command without options would go elsewhere: the value for its --to. */
+  readonly detour?: string;
+  /** The stage whose own cluster this is. */
+  readonly stage?: string;
 }
 
 /** Replaces the name of a cluster with its hosts. The addresses of a known cluster get its other hosts as spares. */
@@ -77,12 +81,18 @@ export async function destinationOf(
 ): Promise<Destination> {
   const { to } = wish;
   if (to !== undefined) {
-    const known = named(knownFor([to]), to);
-    return { targets: known?.hosts ?? [], ...(known && { known }), written: [], isEvident: known === undefined };
+    const all = knownFor([to]);
+    const known = named(all, to);
+    if (known === undefined) return { targets: [], written: [], isEvident: true };
+    return { targets: known.hosts, known, written: [], isEvident: false, ...(to !== all.current && { detour: to }) };
   }
   const { listed, note } = ofProject.length > 0 ? { listed: ofProject, note: null } : await choiceOf(preference, wish);
   if (note !== null) process.stderr.write(plainText([note]));
-  if (listed.length > 0) return { ...expanded(listed, knownFor(listed)), isEvident: note !== null };
+  if (listed.length > 0) {
+    const stage = await stageWith(listed, wish);
+    const ofStage = stage !== undefined && { stage, detour: listed[0] ?? '' };
+    return { ...expanded(listed, knownFor(listed)), isEvident: note !== null, ...ofStage };
+  }
   const here = { targets: [], written: [], isEvident: note !== null || !hasKnown() };
   // Scripts on a host rely on its agent.
   if (here.isEvident || (await hasLocalAgent())) return here;
@@ -92,6 +102,13 @@ export async function destinationOf(
   if (known.clusters.length === 0) return here;
   const names = known.clusters.map(({ name }) => name).join(', ');
   throw new UsageError(`name one of ${names} with --to, or choose it for all commands:  stellwerk clusters use NAME`);
+}
+
+/** The stage of the command, if `listed` is not the cluster of production. */
+async function stageWith(listed: readonly string[], { stage, namedApp = '' }: Wish): Promise<string | undefined> {
+  const name = stage ?? stageOf(namedApp)?.stage;
+  const project = name === undefined ? null : await currentProject().catch(() => null);
+  return project === null || project.cluster.join() === listed.join() ? undefined : name;
 }
 
 /** A damaged file stops only the commands that may name a cluster in it. */

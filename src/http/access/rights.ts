@@ -43,7 +43,7 @@ export function refusalFor(grant: Grant | undefined, app: string | null | undefi
   if (grant === undefined || mayAct(grant, app ?? null)) return null;
   if (grant.role === 'view')
     return 'this needs the right to act; an administrator grants it with "stellwerk users change"';
-  return `this token may act on ${grant.schedulerRoles?.join(', ')} only`;
+  return `you may act on ${grant.schedulerRoles?.join(', ')} only`;
 }
 
 export function outputRefusal(grant: Grant | undefined, app: string | null | undefined): string | null {
@@ -53,7 +53,7 @@ export function outputRefusal(grant: Grant | undefined, app: string | null | und
       ? 'this needs the right to read logs or to act; an administrator grants it with "stellwerk users change"'
       : refusalFor(grant, app);
   const apps = grant.logs === 'all' ? visibleApps(grant) : [...(grant.schedulerRoles ?? []), ...grant.logs];
-  return `this token may read the logs of ${apps.join(', ')} only`;
+  return `you may read the logs of ${apps.join(', ')} only`;
 }
 
 export function sightRefusal(grant: Grant): string {

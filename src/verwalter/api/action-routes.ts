@@ -76,7 +76,7 @@ export function deadlineOf({ query, deadline }: Pick<HttpRequest, 'query' | 'dea
 function roleProblem({ grant, body }: HttpRequest, policy: Policy, schedule: JsonObject | undefined): string | null {
   const allowed = grant?.schedulerRoles ?? null;
   if (allowed === null) return null;
-  const may = `this token may act on ${allowed.join(', ')} only`;
+  const may = `you may act on ${allowed.join(', ')} only`;
   if (!isObject(body) || !isObject(body.button) || Object.keys(body).length !== 1) {
     return `${may}: {"button": {"role": …}} and nothing else`;
   }

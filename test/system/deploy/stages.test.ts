@@ -221,7 +221,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
       headers: { authorization: `Bearer ${token}` },
     });
     const [answer] = await once(socket, 'message').finally(() => socket.terminate());
-    expect(JSON.parse(String(answer))).toEqual({ failed: 'this token may act on shop_ only' });
+    expect(JSON.parse(String(answer))).toEqual({ failed: 'you may act on shop_ only' });
     await succeed(inJob('stellwerk releases promote pr-7 staging'));
     await step('Remove');
     expect([await ask('staging'), await rows('staging')]).toEqual(['v2 test', 10]);

@@ -1,6 +1,8 @@
 // `jobs run` and `run --detach`.
+
 import { randomBytes } from 'node:crypto';
 import type { AppsView, AppView, JobAction, JobRunView } from '../../../apps/model/api.ts';
+import { hintsFor } from '../../../apps/model/hints.ts';
 import { runName } from '../../../apps/model/job-view.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import type { Session } from '../../remote/session.ts';
@@ -35,6 +37,8 @@ export async function runJob(session: Session, selection: Selection, { detach, j
   if (last === null) throw new Error(`the result is unknown, because ${app}/${job} has been removed`);
   if (json) session.print({ app, ...last }, endText(app, last));
   else note(endText(app, last));
+  const end = { app, name: job, end: last.text, output: [], program: undefined, processes: [] };
+  for (const hint of last.outcome === 'failed' ? hintsFor(end) : []) note(`hint: ${hint}`);
   return last.outcome === 'done' ? exits.fine : exits.notFine;
 }
 

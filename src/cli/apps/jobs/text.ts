@@ -1,4 +1,5 @@
 // What commands print about jobs and their runs.
+import { hiddenValue } from '../../../agent/access/reading/hide-values.ts';
 import type { AppView, JobRunView, JobView } from '../../../apps/model/api.ts';
 import { detachedJob, isFailure } from '../../../apps/model/job-state.ts';
 import { runName } from '../../../apps/model/job-view.ts';
@@ -24,7 +25,11 @@ export function lastText({ jobRuns = [] }: AppView, { name, running, last }: Job
 }
 
 function activeText({ start, host, text, attempt }: JobRunView, now: number): string {
-  return `${text} since ${momentText(start, now)} on ${host}${attempt === undefined ? '' : `, attempt ${attempt}`}`;
+  // The start is the only time that is known, and a run may have been out of reach for less than that.
+  const started = momentText(start, now);
+  const state =
+    text === 'is running' ? `${text} since ${started} on ${host}` : `${text} on ${host}, started at ${started}`;
+  return `${state}${attempt === undefined ? '' : `, attempt ${attempt}`}`;
 }
 
 /** A time that has passed is never called the next one. */
@@ -64,6 +69,7 @@ export function detachedRows({ jobRuns = [] }: AppView, now: number): readonly (
 }
 
 function programText({ argv = [] }: JobRunView): string {
+  if (argv[0] === hiddenValue) return hiddenValue;
   const text = argv.join(' ').replace(/\s+/g, ' ');
   return `(${text.length > 60 ? `${text.slice(0, 57)}...` : text})`;
 }

@@ -146,7 +146,9 @@ export async function change(
     print({ name, ...rights, token: fresh.token, untold }, fresh.token);
     tell(
       `This is the token of ${name} (${rightsOf(rights)}). It cannot be shown again.${former ? ' The former token is no longer valid.' : ''}`,
-      `For the command line, ${name} writes this line to ~/.config/stellwerk/tokens: ${name} ${fileRole(rights)} TOKEN`,
+      keys.length > 0
+        ? `The command line needs only the key. ${name} begins with:  stellwerk clusters add NAME ssh://deploy@HOST`
+        : `For the command line, ${name} writes this line to ~/.config/stellwerk/tokens: ${name} ${fileRole(rights)} TOKEN`,
     );
   }
   const distrusted = stolen ? await distrust(cluster, name, question) : null;

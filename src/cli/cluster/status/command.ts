@@ -133,7 +133,10 @@ function appText(
     ...section('Problems of the cluster:', cluster),
     ...(others === 0 ? [] : [`Other apps have ${counted(others, 'problem')}. See:  stellwerk status --all`, '']),
     ...apps.flatMap((app) => [
-      ...appLines(app, now),
+      ...appLines(
+        { ...app, warnings: app.warnings.filter((text) => !own.some(({ message }) => message === text)) },
+        now,
+      ),
       ...notes.map((note) => `  ${note}`),
       '',
       'releases',
