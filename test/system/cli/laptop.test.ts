@@ -159,7 +159,7 @@ Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
       cluster.run(['forward', 'shop/web']),
     ]);
     expect(refusals.map(({ code, output }) => `${code} ${output}`)).toEqual([
-      expect.stringMatching(/^1 .*role act or admin/),
+      expect.stringMatching(/^1 .*needs the right to act/),
       expect.stringMatching(/^1 .*may act on shop only/),
       expect.stringMatching(/^1 .*shop has no process "db"; it has: web/),
       expect.stringMatching(/^1 .*not forwarded over an unencrypted connection/),
@@ -177,7 +177,7 @@ Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
     expect(page).toMatch(/^location: \/app\?name=shop\r\n.*<script/ms);
     expect(JSON.parse(await browse(`${origin}/v1/session`))).toMatchObject({ name: 'vera', role: 'view' });
     const own = ['-H', `origin: ${origin}`];
-    expect(await browse(...own, '--json', '{}', `${origin}/v1/action`)).toContain('role act or admin');
+    expect(await browse(...own, '--json', '{}', `${origin}/v1/action`)).toContain('needs the right to act');
     const upgrade = ['connection: upgrade', 'upgrade: websocket', 'sec-websocket-version: 13'];
     const socket = [...upgrade, `sec-websocket-key: ${'A'.repeat(22)}==`].flatMap((header) => ['-H', header]);
     const follower = onLaptop(['curl', '-sN', '-b', at('cookies'), ...own, ...socket, `${origin}/v1/sync/follow`]);
