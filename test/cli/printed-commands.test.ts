@@ -28,6 +28,10 @@ const noCommand = /^(?:stellwerk [a-z, ]+ \d\b|stellwerk (_|help\b)|verwalter st
 /** These are run on hosts, which may have a version without the successor. */
 const runOnHosts = /^src\/cli\/install\/\S+: stellwerk (allow|invite|drain|undrain|silence)\b.*a former form/;
 
+/** What someone who only deploys apps gets to read. */
+const ofApps =
+  /^src\/(cli\/(apps|remote|cluster\/(containers|status))|client|apps\/(changes|host|model|policy|project))\//;
+
 /** What is wrong with the commands in a text. */
 function faultsIn(template: string): readonly string[] {
   const text = template.replace(/\{\{.*?\}\}/g, hole);
@@ -116,17 +120,32 @@ function takesArgument(command: Command, word: string): boolean {
   return command.registeredArguments.length > 0 && !word.startsWith('_');
 }
 
-it('the command line accepts each command in the texts of the source', { timeout: 60_000 }, () => {
+function textsOfSource() {
   const files = ['src', 'web/src'].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name)),
   );
-  const texts = files.flatMap((file) => {
+  return files.flatMap((file) => {
     const language = /\.(tsx?|lua)$/.exec(file)?.[1] as 'ts' | 'tsx' | 'lua' | undefined;
     const source = language === undefined ? '' : readFileSync(join(root, file), 'utf8');
-    if (language === undefined || !programNames.some((name) => source.includes(name))) return [];
+    if (language === undefined || !(ofApps.test(file) || programNames.some((name) => source.includes(name)))) return [];
     const found = language === 'lua' ? textsOfLua(source) : textsOfTypeScript(source, language);
     return found.map((text) => ({ file, text }));
   });
+}
+
+let texts: ReturnType<typeof textsOfSource>;
+beforeAll(() => {
+  texts = textsOfSource();
+}, 60_000);
+
+it('the sentences for people who deploy apps have no internal terms', () => {
+  const internal = /(?<![\w/.@-])(doors?|keeper|placer|sandbox|the tree)(?![\w/-])|\/\.stellwerk\//;
+  // A text that begins with # is a file on the hosts.
+  const sentences = texts.filter(({ file, text }) => ofApps.test(file) && /^[^#]\S* \S+ /.test(text));
+  expect(sentences.filter(({ text }) => internal.test(text))).toEqual([]);
+});
+
+it('the command line accepts each command in the texts of the source', { timeout: 60_000 }, () => {
   const withCommands = texts
     .filter(({ text }) => text.includes('stellwerk '))
     .map(({ file }) => file.split('.').at(-1));

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { whyNotOrdered } from '../../src/apps/certificates/authority.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../src/apps/model/api.ts';
 import { Report } from '../../src/cli/apps/deploy/report.ts';
 import { UpdatePrinter } from '../../src/cli/apps/deploy/update-printer.ts';
@@ -72,4 +73,16 @@ it('prints times that add up to the total, whatever the clock of the leader show
   await printer.result(app, update);
   const times = write.mock.calls.flatMap(([text]) => /(\d\.\d) s\.?\n/.exec(String(text))?.[1] ?? []);
   expect(times).toEqual(['0.4', '0.5', '1.0', '1.0', '0.1', '3.0']);
+});
+
+it.each([
+  [['serving'], true],
+  [['serving', 'served'], false],
+])('with --acme off and the releases %j, it mentions the certificate: %s', async (states, isMentioned) => {
+  const printed: string[] = [];
+  const report = { print: (_event: object, texts: string[]) => printed.push(...texts), totalMs: 0 };
+  const certificates = [{ domain: 'shop.test', notAfter: null, problem: whyNotOrdered('shop.test', undefined) }];
+  const served = { ...view, processes: [], paused: null, certificates, releases: states.map((state) => ({ state })) };
+  await new UpdatePrinter({} as never, 'shop', report as never).result(served as never, { outcome: 'done' } as never);
+  expect(printed[0]?.includes('no certificate')).toBe(isMentioned);
 });

@@ -175,7 +175,7 @@ async function setBinding({ keyId, sealed, remove }: JsonObject, options: RouteO
   const { url, roots } = options.settings()?.acme ?? {};
   const account = options.account();
   if (url === undefined || account === null)
-    throw new RequestFailure(409, 'this host has no certificate authority (stellwerk setup --acme URL)');
+    throw new RequestFailure(409, 'this host has no certificate authority (stellwerk setup --acme URL HOST…)');
   const binding = { authority: url, keyId, sealed };
   const { connectTo } = await import('./order.ts');
   await connectTo({ ...options, url, rootsFile: roots, account, mayContinue: () => true }, { binding }).catch(

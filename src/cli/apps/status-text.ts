@@ -1,4 +1,4 @@
-import { noAuthority } from '../../apps/certificates/authority.ts';
+import { isAcmeOff } from '../../apps/certificates/authority.ts';
 import type {
   AppView,
   CertificateView,
@@ -74,7 +74,7 @@ export function notesOf(app: AppView, now: number): readonly string[] {
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
     update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
     ...app.certificates
-      .filter(({ notAfter, problem }) => (notAfter === null ? problem !== noAuthority : problem !== null))
+      .filter(({ notAfter, problem }) => (notAfter === null ? !isAcmeOff(problem) : problem !== null))
       .map(certificateText),
     ...app.warnings.flatMap((warning) => warning.split('\n').map((line, index) => (index === 0 ? line : `  ${line}`))),
     ...processes.flatMap(checkAnswerLines),
@@ -164,7 +164,7 @@ export function certificateText(certificate: CertificateView): string {
 export function certificateState({ source, notAfter, problem }: CertificateView): string {
   const state =
     notAfter === null
-      ? `no certificate${problem === noAuthority ? '' : ' yet'}`
+      ? `no certificate${isAcmeOff(problem) ? '' : ' yet'}`
       : `${source === 'own' ? 'own ' : ''}certificate until ${dateText(notAfter)}`;
   return `${state}${problem === null ? '' : `; ${problem}`}`;
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { UsageView } from '../../../src/apps/model/api.ts';
+import type { AppView, UsageView } from '../../../src/apps/model/api.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import type { SampleOptions } from '../../support/sample.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -215,6 +215,19 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     // Chromium ignores this header without TLS. The 401 is that of the login page.
     const complaints = watched.complaints.filter((text) => !text.includes('Cross-Origin-Opener-Policy'));
     expect(complaints).toEqual([expect.stringContaining('401')]);
+  });
+
+  it('suspends and runs a job, and stops and starts the app', async () => {
+    await visit('/app?name=shop');
+    await row('Jobs', 'report').getByRole('button', { name: 'Suspend' }).click();
+    await shows(row('Jobs', 'report'), /suspended by/);
+    await confirm(row('Jobs', 'report'), 'Run now');
+    const runs = async () => (await cluster.entry.get<AppView>('/v1/apps/shop')).jobRuns;
+    await expect.poll(async () => (await runs())?.find(({ by }) => by)?.outcome, patience).toBe('done');
+    await confirm(section('State'), 'Stop app');
+    await serves('stopped');
+    await page.getByRole('button', { name: 'Start app' }).click();
+    await serves('v2');
   });
 
   it('says so if there is no such app', async () => {

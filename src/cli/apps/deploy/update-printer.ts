@@ -1,5 +1,5 @@
 import { type LogAnswer, type LogLine, maxLines } from '../../../agent/logs/api.ts';
-import { noAuthority } from '../../../apps/certificates/authority.ts';
+import { isAcmeOff } from '../../../apps/certificates/authority.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../../apps/model/api.ts';
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { parseInstance } from '../../../apps/model/names.ts';
@@ -158,9 +158,7 @@ function missingInstances({ name, processes }: AppView): readonly string[] {
 function remarkOn({ name, paused, certificates, releases }: AppView): string {
   if (paused !== null) return ` The app is paused; visitors reach it after: stellwerk apps resume ${name}`;
   const isFirst = (): boolean => !releases.some(({ state }) => state === 'served');
-  const missing = certificates.find(
-    ({ notAfter, problem }) => notAfter === null && (problem !== noAuthority || isFirst()),
-  );
+  const missing = certificates.find(({ notAfter, problem }) => notAfter === null && (!isAcmeOff(problem) || isFirst()));
   if (missing === undefined) return '';
   if (missing.problem !== null) return ` ${missing.domain} has no certificate: ${missing.problem}`;
   return ' A certificate is ordered; https and the redirect follow by themselves.';

@@ -26,17 +26,17 @@ const exitStatus: NonNullable<CommandNotes['exitStatus']> = [
   ['255', 'the connection was lost'],
 ];
 const commonText = [
-  'In a project folder, a first word that names no app or sandbox is the program. Options then come before it.',
+  'In a project folder, a first word that names no app is the program. Options then come before it.',
   'If this command ends or loses its connection, the program gets SIGHUP, and SIGKILL after 2 s.',
 ];
 
 export function execCommand(): Command {
   const command = optionsOf('exec')
-    .description('Run a program in a running container, if its sandbox allows it')
+    .description('Run a program in a running instance')
     .argument('<name>', 'APP[/PROCESS[.N]] or SANDBOX/PROCESS[.N]; without N, any running instance');
   return withNotes(withProgram('exec', command), {
     text: [
-      'The program has the user, the environment, the limits and the restrictions of the container. The root-owned file of the sandbox must contain "allow-exec: true". The token needs the role act for an app, and admin for other sandboxes.',
+      'The program has the user, the environment, the limits and the restrictions of the container. You need the right to act on the app. Other containers need an administrator, and "allow-exec: true" in their file in /etc/lithos/sandboxes.',
       ...commonText,
     ],
     exitStatus,

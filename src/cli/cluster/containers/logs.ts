@@ -57,7 +57,7 @@ export function logsCommand(): Command {
     );
   const json = 'print each line as a JSON object: time in ms since 1970, host, instance, text';
   return withNotes(withRemoteOptions(command, { json }), {
-    text: ['Programs may print secrets. Therefore this needs a token with the role act or admin, on every host.'],
+    text: ['Programs may print secrets. Therefore this needs the right to act on the app, or to read its logs.'],
     exitStatus: [
       ['0', 'success'],
       ['1', 'there is no such container, or the agent refused the request'],
@@ -65,7 +65,7 @@ export function logsCommand(): Command {
       ['3', 'no agent answered'],
     ],
     examples: [
-      ['stellwerk logs shop -f', 'Follow all containers of the app or sandbox "shop".'],
+      ['stellwerk logs shop -f', 'Follow all containers of the app "shop".'],
       ['stellwerk logs shop --release r8', 'Find out why release 8 has failed.'],
       ['stellwerk logs shop/web.0 --since 1h', 'Print what the instance has written within an hour.'],
       ['stellwerk logs shop --grep "timeout|refused" --since 02:00 --until 04:00 -t', 'Search a part of last night.'],

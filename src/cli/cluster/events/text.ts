@@ -12,8 +12,9 @@ export function eventLines(events: readonly ClusterEvent[]): readonly string[] {
       ...(since === undefined ? [] : [`after ${durationText(at - since)}`]),
       ...(by === null ? [] : [`by ${by}`]),
     ];
+    const sentence = (details.length > 0 ? text.replace(/\.$/, '') : text).replaceAll('\n', ' ');
     return [
-      [timeText(at), app ?? host ?? '', kind, [text.replaceAll('\n', ' '), ...details].join(', ')],
+      [timeText(at), app ?? host ?? '', kind, [sentence, ...details].join(', ')],
       ...changes.map((change) => ['', '', '', `  ${change}`]),
     ];
   });
