@@ -134,7 +134,7 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/recovery.md', re
       const output = await follow(all.slice(0, upload), ['web2', 'web3']);
       expect(output).not.toContain('apps cannot reach other hosts');
       expect(output).toContain('The change is made, but wiki r1 needs');
-      await machine('web1').until('stellwerk status blog | grep "blog r1 needs /apps/blog/"');
+      await machine('web1').until('stellwerk status blog | grep "blog r1 needs an image"');
       expect(await on('web1', 'cd /srv/notes; stellwerk deploy')).toContain('notes r1 has its images again');
       // The routers still lack the files of blog, which must not hold back another app.
       await on('web1', 'cd /srv/notes; echo VERSION=v2 > settings; stellwerk deploy');

@@ -221,7 +221,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       await host.kill('agent');
       await expect.poll(status, rarely).toContain(`Only the agent of ${host.name} is down`);
       await succeed(asked('forget', host.name, '--force'));
-      await expect.poll(status, rarely).toContain(`forget --undo ${host.name}`);
+      await expect.poll(status, rarely).toContain(`hosts remove --undo ${host.name}`);
       await succeed(asked('forget', '--undo', host.name));
       expect(await run('move db', 1)).toContain('still answers');
       await expect.poll(status, rarely).toContain(`Only the agent of ${host.name} is down`);
