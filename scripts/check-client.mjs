@@ -64,9 +64,9 @@ describe(`the client on ${process.platform} ${process.arch}`, () => {
 
   it('prints its version, and loads each command for apps and clusters', async () => {
     assert.equal((await ends(0, `${program} --version`)).trim(), `stellwerk ${version}`);
-    const [overview] = (await ends(0, `${program} --help`)).split('This host');
+    const [overview] = (await ends(0, `${program} help --all`)).split('This host');
     const names = [...overview.matchAll(/^ {2}([a-z]+) {2}/gm)].map(([, name]) => name);
-    assert.ok(names.includes('deploy') && names.includes('upgrade'), overview);
+    assert.ok(names.includes('deploy') && names.includes('hosts'), overview);
     for (const name of names) assert.match(await ends(0, `${program} ${name} --help`), new RegExp(`stellwerk ${name}`));
   });
 

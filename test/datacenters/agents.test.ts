@@ -203,7 +203,7 @@ test('stellwerk link names, links, changes the key, survives a restart, forgets 
 
   expect((await link(fra, '')).output).toContain('not linked');
   const named = await link(fra, 'fra');
-  expect(named.output).toContain(`--join ${linkAddr(f1)}`);
+  expect(named.output).toContain(`join --name NAME ${linkAddr(f1)}`);
   expect(await link(ams, `ams --join ${linkAddr(f1)}`, 'secret')).toEqual({
     code: 1,
     output: expect.stringContaining('hex digits'),
