@@ -55,6 +55,7 @@ export function deployCommand(): Command {
     ...releaseNotes,
     text: [
       'The program comes from the first of: "image" or "build" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, index.html of a static site, a Compose file, a Dockerfile, source code for which "stellwerk init" can write one.',
+      'Settings are keys of stellwerk.yaml, such as "http: shop.example.com", "environ: {MODE: live}", "memory: 1Gi", "instances: {min: 1, max: 5}" and "volumes: {/data: data}". A worker or a database is an entry of "processes", with "run" or "image".',
       'A release that does not start or causes errors is rolled back. Once the cluster has accepted a release, interrupting this command does not stop the update.',
     ],
     examples: [
