@@ -12,7 +12,7 @@ const programs = new Map<string, Command>();
 
 beforeAll(async () => {
   for (const name of programNames) programs.set(name, await programLine(name));
-}, 60_000);
+});
 
 const programPattern = new RegExp(`(?<![\\w/.@-])(${programNames.join('|')}) `, 'g');
 /** A command ends at a wide gap, at punctuation and at an operator of the shell. */
@@ -31,6 +31,17 @@ const runOnHosts = /^src\/cli\/install\/\S+: stellwerk (allow|invite|drain|undra
 /** What someone who only deploys apps gets to read. */
 const ofApps =
   /^src\/(cli\/(apps|remote|cluster\/(containers|status))|client|apps\/(changes|host|model|policy|project))\//;
+
+const internal = /(?<![\w/.@-])(doors?|keeper|placer|sandbox|the tree)(?![\w/-])|\/\.stellwerk\//;
+
+/** Parsing is slow, so other files are left out. */
+function mayMatter(file: string, source: string): boolean {
+  const hasTerm = (line: string): boolean => /^[^/*-]*['`]/.test(line) && internal.test(line);
+  return (
+    programNames.some((name) => source.includes(`${name} `) || source.includes(`${name}(`)) ||
+    (ofApps.test(file) && source.split('\n').some(hasTerm))
+  );
+}
 
 /** What is wrong with the commands in a text. */
 function faultsIn(template: string): readonly string[] {
@@ -127,7 +138,7 @@ function textsOfSource() {
   return files.flatMap((file) => {
     const language = /\.(tsx?|lua)$/.exec(file)?.[1] as 'ts' | 'tsx' | 'lua' | undefined;
     const source = language === undefined ? '' : readFileSync(join(root, file), 'utf8');
-    if (language === undefined || !(ofApps.test(file) || programNames.some((name) => source.includes(name)))) return [];
+    if (language === undefined || !mayMatter(file, source)) return [];
     const found = language === 'lua' ? textsOfLua(source) : textsOfTypeScript(source, language);
     return found.map((text) => ({ file, text }));
   });
@@ -136,10 +147,9 @@ function textsOfSource() {
 let texts: ReturnType<typeof textsOfSource>;
 beforeAll(() => {
   texts = textsOfSource();
-}, 60_000);
+});
 
 it('the sentences for people who deploy apps have no internal terms', () => {
-  const internal = /(?<![\w/.@-])(doors?|keeper|placer|sandbox|the tree)(?![\w/-])|\/\.stellwerk\//;
   // A text that begins with # is a file on the hosts.
   const sentences = texts.filter(({ file, text }) => ofApps.test(file) && /^[^#]\S* \S+ /.test(text));
   expect(sentences.filter(({ text }) => internal.test(text))).toEqual([]);
