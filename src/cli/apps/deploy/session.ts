@@ -6,7 +6,6 @@ import { type StageWishes, stageOf } from '../../../apps/model/stages.ts';
 import { ManifestError } from '../../../apps/project/failure.ts';
 import { appNameProblem } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
-import { accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, attempt, exits, UsageError } from '../../../client/exits.ts';
@@ -14,6 +13,7 @@ import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import { connectTo } from '../../remote/connect.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import { destinationOf } from '../../remote/targets.ts';
+import { keptRelease } from '../kept-release.ts';
 import { appView, patiently } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
 import { hintAtData } from '../volume/rollback.ts';
@@ -89,8 +89,8 @@ export async function secretsOf({ cluster, app }: Session): Promise<SecretsView>
   return offered(reply, 'apps') as SecretsView;
 }
 
-export async function storedRelease({ cluster, app }: Session, number: number): Promise<Release> {
-  return accepted(await patiently(() => cluster.get(`/v1/apps/${app}/releases/${number}`))) as Release;
+export function storedRelease({ cluster, app }: Session, number: number): Promise<Release> {
+  return keptRelease(cluster, app, number);
 }
 
 /** Null: the app has none. `view` saves a request. */
