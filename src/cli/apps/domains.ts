@@ -7,7 +7,7 @@ import { nameOf, noun } from '../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { exitStatus, forApp } from './commands.ts';
-import { measuredApps, sendAction } from './requests.ts';
+import { allApps, appNamed, appsView, sendAction } from './requests.ts';
 import { certificateState } from './status-text.ts';
 
 export function domainsCommand(): Command {
@@ -25,7 +25,7 @@ export function domainsCommand(): Command {
 }
 
 async function list({ cluster, print }: Session, only: string | null): Promise<number> {
-  const { apps } = await measuredApps(cluster, only, 60, false);
+  const apps = only === null ? await allApps(cluster) : [appNamed(await appsView(cluster, only), only)];
   const domains = apps.flatMap(({ name, urls, certificates }) =>
     urls.map((url) => ({ url, app: name, certificate: certificateFor(url, certificates) })),
   );
