@@ -1,6 +1,7 @@
 import { request } from 'node:http';
 import type { Socket } from 'node:net';
 import { parseJson } from '../../base/json.ts';
+import { keptConnections, metClosedConnection } from '../../base/kept-connections.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import type { LocalBlockage } from '../paths/api.ts';
@@ -61,13 +62,15 @@ export class TreeBusy extends Error {}
 
 /** Long enough for a busy host, yet limits the wait for a hung tree. */
 const answerTimeoutMs = 5_000;
+/** The agent sends these in each pass, and a repetition does no harm. Any other request has a connection of its own. */
+const routine: ReadonlySet<string> = new Set(['/v1/status', '/v1/copies', '/v1/checks', '/v1/doors']);
 
 /** A client for `tree.sock`. Calls reject with a readable message that names the socket. */
 export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): TreeClient {
   const ask = (method: string, path: string, body?: unknown): Promise<unknown> =>
     new Promise((resolve, reject) => {
-      // A new connection each time: the tree may just have closed an idle one.
-      const asked = request({ socketPath, method, path, timeout: timeoutMs, agent: false }, (reply) => {
+      const agent = routine.has(path) && keptConnections();
+      const asked = request({ socketPath, method, path, timeout: timeoutMs, agent }, (reply) => {
         const chunks: Buffer[] = [];
         reply.on('data', (chunk: Buffer) => chunks.push(chunk));
         reply.on('error', reject);
@@ -82,7 +85,9 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
         });
       });
       asked.on('timeout', () => asked.destroy(new TreeBusy(`tree at ${socketPath}: no answer for ${timeoutMs} ms`)));
-      asked.on('error', (error: NodeJS.ErrnoException) => reject(explain(socketPath, error)));
+      asked.on('error', (error: NodeJS.ErrnoException) =>
+        metClosedConnection(asked, error) ? resolve(ask(method, path, body)) : reject(explain(socketPath, error)),
+      );
       asked.end(JSON.stringify(body));
     });
   return {

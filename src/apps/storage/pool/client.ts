@@ -2,6 +2,7 @@
 import { type IncomingMessage, request } from 'node:http';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { keptConnections, metClosedConnection } from '../../../base/kept-connections.ts';
 import { type Keeper, KeeperError, type KeeperErrorCode } from './api.ts';
 
 /** Has the JSON of `Exported.meta`, encoded as in a URL. */
@@ -35,7 +36,8 @@ function post(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const path = `/v1/${method}?${new URLSearchParams({ arguments: JSON.stringify(values) })}`;
-    const asked = request({ socketPath, method: 'POST', path, headers: { te: 'trailers' }, agent: false }, (reply) => {
+    const agent = method === 'list' && keptConnections();
+    const asked = request({ socketPath, method: 'POST', path, headers: { te: 'trailers' }, agent }, (reply) => {
       if (reply.statusCode === 200) return resolve(reply);
       text(reply)
         .then(failureOf)
@@ -51,7 +53,9 @@ function post(
             `the volume service does not run at ${socketPath}; see "systemctl status stellwerk-keeper"`,
           )
         : new KeeperError('failed', `the volume service at ${socketPath}: ${message}`);
-    asked.on('error', (error) => reject(explained(error)));
+    asked.on('error', (error) =>
+      metClosedConnection(asked, error) ? resolve(post(socketPath, method, values)) : reject(explained(error)),
+    );
     if (body === undefined) return void asked.end();
     // The keeper may answer without reading the stream, so the stream is sent only when it asks for it.
     asked.setHeader('expect', '100-continue');
