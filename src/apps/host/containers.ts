@@ -13,6 +13,7 @@ import { type CheckedProcess, commandOf, instanceFacts, isAdmitted, needsNoPort,
 import { portWaitMs, preferredWaitMs } from './port-wait.ts';
 import { runCommand } from './run-command.ts';
 import { sleepFacts } from './sleep.ts';
+import type { VerdictSender } from './verdict-sender.ts';
 
 /** An instance that the schedule assigns to this host. */
 export interface LocalInstance {
@@ -75,6 +76,7 @@ function byName({ containers }: TreeStatus): ReadonlyMap<string, ContainerStatus
 export async function tendDoors(
   tree: Pick<TreeClient, 'status' | 'putDoors' | 'putChecks' | 'exec' | 'logCheck'>,
   checker: Checker,
+  sender: VerdictSender,
   locals: readonly LocalInstance[],
   table: DoorTable | null,
 ): Promise<TreeStatus> {
@@ -96,7 +98,7 @@ export async function tendDoors(
   });
   const isNew = status.doors.version !== table.version;
   if (isNew) await tree.putDoors(table);
-  await tree.putChecks(Object.fromEntries(verdicts));
+  await sender.send(tree.putChecks, Object.fromEntries(verdicts), status.startTimeMs, performance.now());
   const changesDoor = verdicts.some(([name, { ok }]) => ok !== (containers.get(name)?.network?.door === 'open'));
   return isNew || changesDoor ? tree.status() : status;
 }

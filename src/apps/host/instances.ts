@@ -10,6 +10,7 @@ import { checkMetrics, containerFacts, type LocalInstance, tendDoors } from './c
 import type { InstanceFacts } from './facts.ts';
 import { readinessChanges, withPorts } from './port-facts.ts';
 import { routineProbe } from './routine-probe.ts';
+import { VerdictSender } from './verdict-sender.ts';
 
 export interface TreeAnswer {
   /** Null: the tree does not answer. */
@@ -27,6 +28,7 @@ export function knowsInstances(state: AppsState | null, containers: readonly { r
 export class Instances {
   readonly #tree: () => TreeClient;
   readonly #checker: Checker;
+  readonly #sender = new VerdictSender();
 
   constructor(tree: () => TreeClient, onChange: () => void) {
     this.#tree = tree;
@@ -35,7 +37,7 @@ export class Instances {
 
   async tendDoors(locals: readonly LocalInstance[], table: DoorTable | null): Promise<TreeAnswer> {
     try {
-      const status = await tendDoors(this.#tree(), this.#checker, locals, table);
+      const status = await tendDoors(this.#tree(), this.#checker, this.#sender, locals, table);
       const hasPattern = status.patterns?.includes(sandboxOf(''));
       return {
         status,
