@@ -7,6 +7,7 @@ import { repeater } from '../../../base/repeater.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import type { AppFacts } from '../../host/facts.ts';
 import type { StorageContext } from '../context.ts';
+import { groundsOfStorage } from '../grounds.ts';
 import { systemClock } from './clock.ts';
 import { replicationParts } from './parts.ts';
 import { encryptedChannel } from './wire.ts';
@@ -20,10 +21,17 @@ export function startReplication(context: StorageContext) {
   const { verwalter, cluster: peers, http, tree, keeper, state, onChange, stops, warn } = context;
   const wake = (): void => loop.wake();
   const isConfirmed = (): boolean => verwalter.status().scheduleStatus === 'ok';
+  /** A pass leaves out most of its work while the schedule is unconfirmed, which it is for a moment before each new one. */
+  let hasMissedWork = false;
+  const mayWork = (): boolean => {
+    hasMissedWork ||= !isConfirmed();
+    return isConfirmed();
+  };
   const channel = encryptedChannel(context.keys, context.connector);
   const file = join(context.storageDir, 'lease-votes.json');
   const { storage, office, routes, stop } = replicationParts({
-    ...{ peers, http, channel, keeper, state, isConfirmed, wake, onChange },
+    ...{ peers, http, channel, keeper, state, wake, onChange },
+    isConfirmed: mayWork,
     clock: systemClock,
     tree: tree.client,
     folders: () => context.folders(),
@@ -42,12 +50,15 @@ export function startReplication(context: StorageContext) {
     }, warn);
   const [loop, leaseLoop] = [every(() => storage.pass()), every(() => office.pass())];
   let hash: string | undefined;
+  let grounds: string | undefined;
   const follow = (): void => {
-    // Every round is a change, and the keeper need not be asked after each.
-    const now = isConfirmed() ? verwalter.schedule()?.hash : undefined;
-    if (now !== hash) wake();
-    hash = now;
     leaseLoop.wake();
+    const before = hash;
+    hash = isConfirmed() ? verwalter.schedule()?.hash : undefined;
+    if (hash === undefined || hash === before) return;
+    const now = groundsOfStorage(state(), Object.keys(storage.list?.volumes ?? {}));
+    if (now !== grounds || hasMissedWork) wake();
+    [grounds, hasMissedWork] = [now, false];
   };
   wake();
   leaseLoop.wake();
