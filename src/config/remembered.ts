@@ -9,14 +9,14 @@ const maxFiles = 8;
  * excludes schemas with `userId`.
  */
 export function remembered<T>(parse: Parser<T>): Parser<T> {
-  const known = new Map<string, { readonly bytes: Uint8Array; readonly result: T }>();
+  const known = new Map<string, { readonly result: T }>();
   return (file, bytes) => {
-    const last = known.get(file);
-    const isSame = last !== undefined && Buffer.compare(last.bytes, bytes) === 0;
-    const entry = isSame ? last : { bytes: Uint8Array.from(bytes), result: parse(file, bytes) };
+    // The file of a pattern has another content for each sandbox.
+    const key = `${file}\0${Buffer.from(bytes).toString('latin1')}`;
+    const entry = known.get(key) ?? { result: parse(file, bytes) };
     // A map keeps the order of insertion, so its first key is the least recently used.
-    known.delete(file);
-    known.set(file, entry);
+    known.delete(key);
+    known.set(key, entry);
     if (known.size > maxFiles) known.delete(known.keys().next().value as string);
     return entry.result;
   };

@@ -23,6 +23,12 @@ it('parses a file again only if its content has changed, also within the same bu
   expect(parsed).toEqual(['a', 'b', 'a']);
 });
 
+it('keeps several contents of one file', () => {
+  const { parsed, parse } = counting();
+  for (const name of ['shop', 'blog', 'shop', 'blog']) expect(parse('app@', Buffer.from(name))).toBe(`app@: ${name}`);
+  expect(parsed).toHaveLength(2);
+});
+
 it('forgets the files that were used least recently', () => {
   const { parsed, parse } = counting();
   const bytes = Buffer.from('text');

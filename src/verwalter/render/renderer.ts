@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '../../base/json.ts';
-import { templateFolder } from '../configuration/template-folders.ts';
+import { includedTemplates, templateFolder } from '../configuration/template-folders.ts';
 import { type DeploymentLog, openIndexedLog, type RoleLog } from '../log/indexed-log.ts';
 import type { LogKeep } from '../log/retention.ts';
 import type { Schedule } from '../schedule/schedule.ts';
@@ -155,7 +155,9 @@ export function startRenderer(options: RendererOptions): Renderer {
 
   const readTree = (template: string): TemplateTree => {
     const folder = templateFolder(options.configDir, template);
-    const read = readTemplateTree(folder, trees.get(folder));
+    const known = trees.get(folder);
+    // Only an upgrade changes the included templates, and that restarts the agent.
+    const read = known && folder.startsWith(`${includedTemplates()}/`) ? known : readTemplateTree(folder, known);
     if (trees.size >= maxTrees && !trees.has(folder)) trees.clear();
     trees.set(folder, read);
     treesOfRound.set(template, read);
