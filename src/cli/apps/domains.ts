@@ -14,7 +14,9 @@ export function domainsCommand(): Command {
   const listing = withRemoteOptions(forApp('list', 'List the addresses of the apps with their certificates'))
     .option('--all', 'all apps, also in a project folder', false)
     .action((named: string | undefined, options: RemoteOptions & { readonly all: boolean }) =>
-      onCluster('domains list', options, async (session) => list(session, await session.appOrAll(named, options.all))),
+      onCluster('domains list', options, async (session) =>
+        listDomains(session, await session.appOrAll(named, options.all)),
+      ),
     );
   const verbs = [withNotes(listing, { exitStatus: exitStatus('success') }), delegateCommand()];
   return withNotes(noun('domains', 'List the domains of the apps, and share them between apps', verbs), {
@@ -24,7 +26,10 @@ export function domainsCommand(): Command {
   });
 }
 
-async function list({ cluster, print }: Session, only: string | null): Promise<number> {
+export async function listDomains(
+  { cluster, print }: Pick<Session, 'cluster' | 'print'>,
+  only: string | null,
+): Promise<number> {
   const apps = only === null ? await allApps(cluster) : [appNamed(await appsView(cluster, only), only)];
   const domains = apps.flatMap(({ name, urls, certificates }) =>
     urls.map((url) => ({ url, app: name, certificate: certificateFor(url, certificates) })),
@@ -39,10 +44,10 @@ async function list({ cluster, print }: Session, only: string | null): Promise<n
   return exits.fine;
 }
 
+/** The address begins with http:// until its certificate exists. */
 function certificateFor(url: string, certificates: readonly CertificateView[]): CertificateView | null {
-  const host = /^https:\/\/([^/:]+)/.exec(url)?.[1] ?? '';
-  const named = (name: string): CertificateView | undefined => certificates.find(({ domain }) => domain === name);
-  return named(host) ?? named(host.replace(/^[^.]+/, '*')) ?? null;
+  const host = /^https?:\/\/([^/:]+)/.exec(url)?.[1];
+  return certificates.find(({ domain }) => domain === host) ?? null;
 }
 
 export function delegateCommand(): Command {
