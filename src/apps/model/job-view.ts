@@ -71,6 +71,6 @@ export function runName({ job, run }: Pick<JobRunView, 'job' | 'run'>): string {
 }
 
 /** A cancelled run is no reason for attention. */
-export function hasFailed({ last }: JobView): boolean {
+export function hasFailed({ last }: Pick<JobView, 'last'>): boolean {
   return last !== null && !last.ok && !last.cancelled;
 }

@@ -19,9 +19,10 @@ export type MoveOutcome =
 
 const askEveryMs = 200;
 
-export function moveText({ to, phase, bytes }: NonNullable<StorageView['moving']>): string {
-  if (phase === 'promote') return `starting on ${to}`;
+export function moveText({ to, phase, bytes }: NonNullable<StorageView['moving']>, isAppStopped: boolean): string {
+  if (phase === 'promote') return isAppStopped ? `switching to ${to}` : `starting on ${to}`;
   const sent = bytes === 0 ? '' : `; ${formatBytes(bytes)} sent`;
+  if (isAppStopped) return `copying to ${to}${sent}`;
   return phase === 'copy' ? `copying to ${to} while it runs${sent}` : `stopped; sending the rest to ${to}${sent}`;
 }
 
@@ -30,7 +31,7 @@ export async function followMove(
   cluster: Cluster,
   { app, revision, volumes, host }: StartedMove,
   deadlineMs: number,
-  onProgress: (moving: NonNullable<StorageView['moving']>) => void,
+  onProgress: (moving: NonNullable<StorageView['moving']>, isAppStopped: boolean) => void,
 ): Promise<MoveOutcome> {
   let last = { text: '', atMs: performance.now() };
   while (performance.now() - last.atMs < deadlineMs) {
@@ -47,7 +48,7 @@ export async function followMove(
     }
     if (moving !== null && JSON.stringify(moving) !== last.text) {
       last = { text: JSON.stringify(moving), atMs: performance.now() };
-      onProgress(moving);
+      onProgress(moving, view.stopped !== undefined);
     }
     await sleep(askEveryMs);
   }

@@ -94,10 +94,10 @@ async function transfer(
 ): Promise<number> {
   const { app, host } = move;
   let told = { phase: '', atMs: 0 };
-  const outcome = await followMove(cluster, move, deadlineMs, (moving) => {
+  const outcome = await followMove(cluster, move, deadlineMs, (moving, isAppStopped) => {
     if (moving.phase === told.phase && performance.now() - told.atMs < reportEveryMs) return;
     told = { phase: moving.phase, atMs: performance.now() };
-    print({ app, ...moving }, `${app}/${name}: ${moveText(moving)}`);
+    print({ app, ...moving }, `${app}/${name}: ${moveText(moving, isAppStopped)}`);
   });
   if (outcome.kind === 'moved') return exits.fine;
   if (outcome.kind === 'failed') throw new Error(`${app}/${name} has not moved; ${outcome.text}`);

@@ -1,6 +1,7 @@
 // Decides whether a cluster is as healthy as before an upgrade.
 import { ungrouped } from '../../agent/problems/causes.ts';
 import { isKind } from '../../agent/problems/kinds/all.ts';
+import { hasFailed } from '../../apps/model/job-view.ts';
 import type { ClusterStatus } from './status.ts';
 
 export interface Fault {
@@ -33,13 +34,11 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
       .map(({ name, ready, wanted }) => error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`)),
     // Versions differ in when a failed run is a problem, so an upgrade would seem to cause an earlier failure.
     ...apps.flatMap(({ name: app, jobs = [] }) =>
-      jobs
-        .filter(({ last }) => last?.ok === false)
-        .map(({ name }) => ({
-          key: `job ${app}/${name}`,
-          text: `the last run of the job ${app}/${name} has failed`,
-          isWarning: true,
-        })),
+      jobs.filter(hasFailed).map(({ name }) => ({
+        key: `job ${app}/${name}`,
+        text: `the last run of the job ${app}/${name} has failed`,
+        isWarning: true,
+      })),
     ),
     // Older agents do not group problems, and a group can change while its members stay.
     ...ungrouped(problems)
