@@ -94,10 +94,17 @@ function nameOf(command: Command): string {
   return command.parent?.parent ? `${nameOf(command.parent)} ${command.name()}` : command.name();
 }
 
+/** A command line for each former name of a remote command. */
+export const formerRemoteLines: readonly string[] = [
+  ...['allow', 'allow dora', 'allow dora --remove', 'certificate', 'delegate shop shop.test/blog blog'],
+  ...['drain web1', 'undrain web1', 'forget web1', 'forward shop/db', 'invite', 'link', 'move shop/web web1'],
+  ...['notify', 'pause shop', 'resume shop', 'promote staging', 'remove shop', 'secret shop', 'silence disk-full'],
+  ...['top', 'volume list'],
+];
+
 export const remoteCommands: readonly RemoteCommand[] = allOf(await programLine('stellwerk'))
   .filter(({ commands }) => commands.length === 0)
   .map((command) => ({ command, name: nameOf(command) }))
-  // A former form runs the code of its successor.
   .filter(({ name }) => !isFormerName(name.split(' ')[0] ?? ''))
   .filter(({ name }) => !localCommands.some((local) => `${name} `.startsWith(`${local} `)))
   .map(({ command, name }) => ({

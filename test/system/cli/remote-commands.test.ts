@@ -3,11 +3,12 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AlertsAnswer } from '../../../src/agent/alerts/api.ts';
-import { remoteCommands } from '../../cli/remote-samples.ts';
+import { formerRemoteLines, remoteCommands } from '../../cli/remote-samples.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { sshdSettings } from '../../support/sshd.ts';
+import { isThorough } from '../../support/thorough.ts';
 import { until } from '../../support/until.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
@@ -70,21 +71,34 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
   });
   afterAll(() => cluster.stop());
 
-  it.each(remoteCommands)('$name reads the project and explains a refused connection', async (each) => {
-    const folder = project('closed', `cluster: ${closedPort}\n`);
-    const { code, output } = await run([...each.name.split(' '), ...each.args], folder);
-    expect(output).toContain(`ECONNREFUSED ${closedPort}\nNo agent listens at that address`);
+  const lines = [
+    ...remoteCommands.map(({ name, args, unreachable }) => ({
+      name,
+      words: [...name.split(' '), ...args],
+      unreachable,
+    })),
+    ...formerRemoteLines.map((name) => ({ name, words: name.split(' '), unreachable: 3 })),
+  ];
+
+  it.each(lines)('$name reads the project, and explains a refused connection and a failed login', async (each) => {
+    const { code, output } = await run(each.words, project('closed', `cluster: [${closedPort}, ${login}:9]\n`));
+    for (const text of [`ECONNREFUSED ${closedPort}`, `${login}:9: ssh has ended with status 255`])
+      expect(output).toContain(text);
+    expect(output).toMatch(/\nNo agent listens at that address.*\nssh could not log in/s);
     expect(code).toBe(each.unreachable);
   });
 
-  // The verbs of a noun share the code for this.
-  const oneOfEach = [...new Map(remoteCommands.map((each) => [each.name.split(' ')[0], each])).values()];
-  it.each(oneOfEach)('$name prefers --to to the project, and explains a failed login', async (each) => {
-    const folder = project('closed', `cluster: ${closedPort}\n`);
-    const { code, output } = await run([...each.name.split(' '), '--to', `${login}:9`, ...each.args], folder);
-    expect(output).toContain(`${login}:9: ssh has ended with status 255\nssh could not log in`);
-    expect(code).toBe(each.unreachable);
-  });
+  // All commands choose their hosts in `chooseTargets`. These reach it in different ways.
+  const ways = ['deploy', 'status', 'exec', 'alerts list', 'hosts drain', 'sync push', 'verwalter explain', 'allow'];
+  it.each(lines.filter(({ name }) => isThorough || ways.includes(name)))(
+    '$name prefers --to to the project',
+    async ({ name, words, unreachable }) => {
+      const given = words.toSpliced(name === 'exec' || name === 'run' ? 1 : words.length, 0, '--to', `${login}:9`);
+      const { code, output } = await run(given, project('closed', `cluster: ${closedPort}\n`));
+      expect(output).toContain(`${login}:9: ssh has ended with status 255\nssh could not log in`);
+      expect(code).toBe(unreachable);
+    },
+  );
 
   it('print JSON through the ssh login that the project names', async () => {
     const shop = project('shop', `cluster: [${closedPort}, ${login}]\n`);
