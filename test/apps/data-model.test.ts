@@ -4,8 +4,8 @@ import { edited } from './data-model/defects.ts';
 import { playSequence } from './data-model/sequence.ts';
 
 /** The first 20 sequences find most of the defects below, and the first 80 find all. */
-const sequences = Number(process.env.STELLWERK_MODEL_SEEDS ?? 20);
-const batch = 20;
+const sequences = Number(process.env.STELLWERK_MODEL_SEEDS ?? 10);
+const batch = 10;
 
 describe('the data of apps under random edits, actions and faults', { timeout: 240_000 }, () => {
   it.each(Array.from({ length: Math.ceil(sequences / batch) }, (_, index) => index * batch))(

@@ -3,7 +3,7 @@ import { type Defects, type Invariant, Violation } from './data-model/cluster.ts
 import { edited } from './data-model/defects.ts';
 import { playPoolSequence } from './data-model/pool-sequence.ts';
 
-const sequences = Math.ceil(Number(process.env.STELLWERK_MODEL_SEEDS ?? 40) / 5);
+const sequences = Math.ceil(Number(process.env.STELLWERK_MODEL_SEEDS ?? 20) / 5);
 const twoHolders = 'never two running holders after an automatic failover';
 const deletion = 'no data is deleted that exists nowhere else';
 

@@ -4,7 +4,7 @@ import type { Defects } from './data-model/cluster.ts';
 import { edited } from './data-model/defects.ts';
 import { playScaling, type ScalingInvariant, ScalingViolation } from './data-model/scaling-sequence.ts';
 
-const sequences = isThorough ? 40 : 2;
+const sequences = isThorough ? 40 : 1;
 
 describe('a range of instances under random loads, elections and faults', { timeout: 240_000 }, () => {
   it.each(Array.from({ length: sequences }, (_, seed) => seed))('keeps all invariants with seed %d', async (seed) => {

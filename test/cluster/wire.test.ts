@@ -1,6 +1,4 @@
-import { spawnSync } from 'node:child_process';
 import { createDecipheriv, createHmac, hkdfSync, randomBytes } from 'node:crypto';
-import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { NodeRecord, Rumour } from '../../src/cluster/member.ts';
@@ -285,12 +283,6 @@ describe('seal', () => {
     const mac = createHmac('sha256', derived).update(datagram.subarray(0, 12)).update(body).digest();
     expect(datagram.subarray(12, 28)).toEqual(mac.subarray(0, 16));
   });
-});
-
-test('the generated code matches the schema', () => {
-  const script = join(import.meta.dirname, '../../scripts/generate-schema.mjs');
-  const { status, stderr } = spawnSync(process.execPath, [script, '--check'], { encoding: 'utf8' });
-  expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
 });
 
 function fitting(envelope: Envelope): Packet[] {

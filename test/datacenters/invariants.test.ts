@@ -57,7 +57,7 @@ describe('the invariants of linked data centres', () => {
   test('hold for random plans', () => {
     const lines: string[] = [];
     expect(
-      playSeeds(1, isThorough ? 5 : 2, { from: 2, to: 4 }, (line) => lines.push(line)),
+      playSeeds(1, isThorough ? 5 : 1, { from: 2, to: 4 }, (line) => lines.push(line)),
       lines.join('\n'),
     ).toBe(0);
   });

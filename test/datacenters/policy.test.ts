@@ -157,7 +157,7 @@ describe('verwalter simulate with data centres', () => {
   }
 
   test('a link that keeps flapping causes one takeover in each site', async () => {
-    const hours = isThorough ? 1 : 0.4;
+    const hours = isThorough ? 1 : 0.2;
     const cuts = Array.from(
       { length: 30 * hours },
       (_, index) => `- !Link { at: ${2 + 2 * index}m, for: 70s, from: fra, to: ams }`,

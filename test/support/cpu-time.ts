@@ -22,7 +22,8 @@ function sample(): void {
   lastMs = nowMs;
 }
 
-const timer = setInterval(sample, 2_000).unref();
+// A reading opens several files for each thread of each daemon.
+const timer = setInterval(sample, 5_000).unref();
 
 // biome-ignore lint/correctness/noEmptyPattern: Vitest requires a pattern for the fixtures.
 afterAll(({}, file) => {

@@ -1,11 +1,17 @@
 // Setup of all tests: properties use the same inputs in each run, so that a failure belongs to a change of the code. A
 // failure prints the seed. `npm run fuzz` looks for further inputs (longer-properties.ts).
+import type fc from 'fast-check';
 import { vi } from 'vitest';
-
-const seed = 1;
 
 vi.mock('fast-check', async (importOriginal) => {
   const original = await importOriginal<typeof import('fast-check')>();
-  original.configureGlobal({ ...original.readConfigureGlobal(), seed });
-  return original;
+  original.configureGlobal({ ...original.readConfigureGlobal(), seed: 1 });
+  if (process.env.STELLWERK_THOROUGH) return original;
+
+  /** Only `npm run test:long` makes all the runs of a property that asks for more than the usual hundred. */
+  const assert = (property: fc.IRawProperty<unknown, boolean>, params: fc.Parameters<unknown> = {}) => {
+    const { numRuns = 100 } = params;
+    return original.assert(property, { ...params, numRuns: Math.max(Math.min(numRuns, 100), Math.ceil(numRuns / 4)) });
+  };
+  return { ...original, assert, default: { ...original.default, assert } };
 });

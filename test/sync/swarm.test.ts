@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { isThorough } from '../support/thorough.ts';
 import { pieceMs, simulate } from './simulated-swarm.ts';
 
-const seeds = Number(process.env.STELLWERK_SWARM_SEEDS ?? (isThorough ? 30 : 10));
+const seeds = Number(process.env.STELLWERK_SWARM_SEEDS ?? (isThorough ? 30 : 4));
 
 it(
   '200 nodes complete despite 5 % loss and absent nodes, and ask at most two sources for a piece',

@@ -164,7 +164,7 @@ export class AppHost extends Host {
 
   /** Does the work of stellwerk-sync.socket: starts one placer at a time, as root. */
   async #listenForPlacer(): Promise<void> {
-    const words = [...this.program, 'sync', 'place', '--config-dir', this.path('config')];
+    const words = [process.execPath, this.script, 'sync', 'place', '--config-dir', this.path('config')];
     let previous: Promise<unknown> = Promise.resolve();
     this.#placerSocket = createServer({ pauseOnConnect: true }, (socket) => {
       previous = previous.then(() => {

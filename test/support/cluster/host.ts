@@ -132,7 +132,11 @@ export class Host {
 
   /** The words that run a daemon of the installed `stellwerk` on the host. */
   protected get program(): readonly string[] {
-    return [...node, this.#checkout === null ? script : this.path('installed/bin/stellwerk.js')];
+    return [...node, this.script];
+  }
+
+  protected get script(): string {
+    return this.#checkout === null ? script : this.path('installed/bin/stellwerk.js');
   }
 
   /**

@@ -19,7 +19,7 @@ import { stellwerk } from '../../support/cluster/host.ts';
 import { downloadEnv } from '../../support/node.ts';
 import { follow, type Running, succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
-import { longOnly } from '../../support/thorough.ts';
+import { isThorough, longOnly } from '../../support/thorough.ts';
 import { missingForRootless, withOwnMounts } from '../vagga/host.ts';
 
 const obstacle = clusterObstacle();
@@ -127,10 +127,10 @@ async function changeBreakAndRollBack({ app, file, options = [], damage, code = 
   deployed.push(app);
 }
 
-describe.skipIf(noCluster)('on three hosts', () => {
+describe.skipIf(noCluster)('on several hosts', () => {
   beforeAll(() => {
     // Deleting twelve copies of Debian from a disk can take minutes.
-    cluster = new DeployCluster(3, freemem() > 16 * 2 ** 30 ? 'memory' : undefined);
+    cluster = new DeployCluster(isThorough ? 3 : 2, freemem() > 16 * 2 ** 30 ? 'memory' : undefined);
     return cluster.start();
   }, slow.timeout);
   afterAll(() => cluster?.stop(), slow.timeout);
@@ -161,7 +161,8 @@ describe.skipIf(noCluster)('on three hosts', () => {
       const files = readdirSync(cluster.sample('draft', { manifest: 'instances: 3' }), { recursive: true });
       const plan = await output('draft', 'deploy', '--plan');
       expect(plan).toMatch(/memory: 512Mi +# default\n.*instances: 3 +# stellwerk.yaml:1\n/s);
-      expect(plan).toContain('draft would get r1 at http://draft.apps.test\n  web   3 of 3   web1 1, web2 1, web3 1');
+      expect(plan).toContain('draft would get r1 at http://draft.apps.test\n  web   3 of 3   web1 ');
+      for (const { name } of cluster.hosts) expect(plan).toMatch(new RegExp(`3 of 3 .*${name} [12]`));
       expect(readdirSync(path('draft'), { recursive: true })).toEqual(files);
       await expectNothingSent('draft');
     });
@@ -376,8 +377,8 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
 
   it('the examples keep working while each of them is moved by a drain', slow, async () => {
     const processes = async (app: string) => (await cluster.app(app)).processes;
-    // Each example has at least two instances on three hosts, so two drains affect all.
-    for (const { name } of cluster.hosts.slice(0, 2)) {
+    // Each example has instances on at least two hosts, so these drains affect all.
+    for (const { name } of cluster.hosts.slice(0, -1)) {
       const ended = await cluster.run(['drain', name]);
       const all = (await Promise.all(deployed.map(processes))).flat();
       const pinned = all.filter(({ volumes }) => volumes.some(({ host }) => host === name));
