@@ -19,7 +19,7 @@ const rounds = Number(process.env.COMPOSE_ROUNDS ?? 5);
 /** Of the health checks. Docker waits this long before the first one. */
 const interval = process.env.COMPOSE_INTERVAL ?? '1s';
 /** Longer than an idle placer lives and than the router waits between reloads, as between real deployments. */
-const restMs = 41_000;
+const restMs = 11_000;
 const figures = ['first start of five services', 'one changed service'] as const;
 
 /** web waits for api, which waits for db and redis, as does worker. Only web has the `version`. */

@@ -15,7 +15,7 @@ import { manifestOf, startBackend } from './service.ts';
 
 const [files, fileBytes] = [1200, 50_000];
 /** Longer than an idle placer lives and than the router waits between reloads, as between real deployments. */
-const restMs = 41_000;
+const restMs = 11_000;
 const kinds = [
   { figure: `first deployment of ${(files * fileBytes) / 1e6} MB, until the first answer`, maxValue: 5 },
   { figure: 'next deployment, one file changed, until its first answer', maxValue: 3 },

@@ -7,11 +7,8 @@ import { packageRoot } from '../../native/load.ts';
 import { type Caller, Channel } from '../channel.ts';
 import { type MoverSettings, maxLocalBytes, type PlacerProtocol } from '../protocols.ts';
 
-/**
- * The placer ends with its connection, so it costs nothing while nothing changes. Its start costs more than its work for a
- * small upload, so it stays for the next one of a series.
- */
-const idleMs = 40_000;
+/** The placer ends with its connection, so it costs nothing while nothing changes. */
+const idleMs = 10_000;
 
 /** Connects to the placer, or starts it, whenever it is needed. */
 export class PlacerLink implements Caller<PlacerProtocol> {
