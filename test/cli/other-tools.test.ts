@@ -1,10 +1,12 @@
+import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { nameDoubt } from '../../src/cli/apps/deploy/name-doubt.ts';
 import { commandLine } from '../../src/cli/program/command-lines.ts';
 import { isCommandName } from '../../src/cli/program/names.ts';
 import { withVerbFirst } from '../../src/cli/program/noun.ts';
 import { spellingsOf, tasks, taskText } from '../../src/cli/program/other-tools.ts';
-import { optionHint, unknownCommandText, unknownVerbText } from '../../src/cli/program/typos.ts';
+import { optionHint, taskHint, unknownCommandText, unknownVerbText } from '../../src/cli/program/typos.ts';
+import { stellwerk } from '../support/cluster/host.ts';
 
 /** Null: the words are a command of Stellwerk. */
 async function answerTo(line: string): Promise<string | null> {
@@ -16,7 +18,7 @@ describe('the spelling of another tool', () => {
   it('leads to its task, or is a command of Stellwerk', async () => {
     const wrong = [];
     for (const spelling of tasks.flatMap(spellingsOf)) {
-      const answer = await answerTo(spelling);
+      const answer = (await answerTo(spelling)) ?? (taskHint(spelling.split(' ')) || null);
       const first = tasks.find((task) =>
         spellingsOf(task).some((each) => each.replaceAll(':', ' ') === spelling.replaceAll(':', ' ')),
       );
@@ -37,6 +39,22 @@ describe('the spelling of another tool', () => {
     ['undrian web1', 'did you mean hosts undrain?'],
   ])('%s gets the answer: %s', async (line, text) => {
     expect(await answerTo(line)).toContain(text);
+  });
+
+  it.each([
+    ['scale count 3', 'stellwerk scale web=3'],
+    ['scale memory 512', 'Set "memory" in stellwerk.yaml'],
+    ['volumes snapshots create shop/data', 'stellwerk volumes snapshot\n'],
+  ])('%s fails with the hint: %s', (line, text) => {
+    const [program = '', ...words] = [...stellwerk, ...line.split(' ')];
+    expect(spawnSync(program, words, { encoding: 'utf8' })).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining(text),
+    });
+  });
+
+  it('gives no hint after a failure of the command that it names', () => {
+    expect([taskHint(['secrets', 'set', 'KEY']), taskHint(['scale', 'web=x'])]).toEqual(['', '']);
   });
 
   it('gets a hint if it names the app with an option', async () => {

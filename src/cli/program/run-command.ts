@@ -3,7 +3,7 @@ import { allOf, commandLine } from './command-lines.ts';
 import { type CommandName, isProgramName } from './names.ts';
 import { withVerbFirst } from './noun.ts';
 import { endWithReader } from './output.ts';
-import { cantalTypoText, optionHint, unknownVerbText, withoutFutileHelp } from './typos.ts';
+import { cantalTypoText, optionHint, taskHint, unknownVerbText, withoutFutileHelp } from './typos.ts';
 
 /** Commands that continue without a reader of their output, because they run a cluster or a daemon. */
 const runsOn: ReadonlySet<CommandName> = new Set(['agent', 'cantal-agent', 'quickstart']);
@@ -16,7 +16,7 @@ export async function runCommand(name: CommandName, args: readonly string[]): Pr
   // Usage errors exit with 2; commander's default is 1.
   for (const each of allOf(command)) {
     each.exitOverride(({ exitCode, message }) => {
-      process.stderr.write(optionHint(each, message));
+      if (exitCode !== 0) process.stderr.write(optionHint(each, message) + taskHint([name, ...args]));
       process.exit(exitCode === 0 ? 0 : 2);
     });
   }
@@ -29,4 +29,6 @@ export async function runCommand(name: CommandName, args: readonly string[]): Pr
   }
   if (name === 'cantal') process.stderr.write(cantalTypoText(command, parsed[0] ?? ''));
   await command.parseAsync(parsed, { from: 'user' });
+  // `run` and `exec` pass on the exit code of a program, whose name is no spelling of a task.
+  if (process.exitCode && name !== 'run' && name !== 'exec') process.stderr.write(taskHint([name, ...args]));
 }

@@ -43,6 +43,13 @@ export function unknownVerbText(command: Command, [word = '-', ...rest]: readonl
   return `${start}${meant === null ? '' : `; did you mean ${meant}?`}\n${forName}For the verbs, run: stellwerk ${noun} --help\n`;
 }
 
+/** Follows the failure of a command that has taken the spelling of another tool as its arguments, such as `scale count 3`. */
+export function taskHint(words: readonly string[]): string {
+  const task = taskOf(words, 2);
+  if (task === undefined) return '';
+  return `${task.command} `.startsWith(`stellwerk ${words.slice(0, 2).join(' ')} `) ? '' : `${taskText(task)}\n`;
+}
+
 /** Follows commander's message for an option that other tools have. */
 export function optionHint(command: Command, message: string): string {
   if (/unknown option '--tail\b/.test(message)) return 'Use --lines N for the last lines, and --follow for new ones.\n';
