@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { readIfThere } from '../../src/lithos/instance/state-dirs.ts';
 import { nativeFile } from '../../src/native/load.ts';
 import { until } from '../support/until.ts';
 import { makeRoot, ownMaps } from './root.ts';
@@ -69,8 +70,8 @@ export function knotRun() {
       existsSync(join(state, 'status')) ? (JSON.parse(readFileSync(join(state, 'status'), 'utf8')) as Reported) : null,
     /** The program's output, without the lines that the knot adds. */
     output(file = join(state, 'out')): string {
-      if (!existsSync(file)) return '';
-      return readFileSync(file, 'utf8').replace(/^\S+Z: ----- .* -----\n/gm, '');
+      // A rotation can rename the file at any moment.
+      return (readIfThere(file) ?? '').replace(/^\S+Z: ----- .* -----\n/gm, '');
     },
     until<T>(what: string, look: () => T | false | null | undefined): Promise<T> {
       return until(look, { what, intervalMs: 5, tell: () => ({ status: run.status(), output: run.output() }) });
