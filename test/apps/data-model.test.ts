@@ -3,7 +3,7 @@ import { type Defects, type Invariant, Violation } from './data-model/cluster.ts
 import { edited } from './data-model/defects.ts';
 import { playSequence } from './data-model/sequence.ts';
 
-/** The first 20 sequences find most of the defects below, and the first 80 find all. */
+/** The first 80 sequences find all the defects below. `npm run test:long` plays 5000. */
 const sequences = Number(process.env.STELLWERK_MODEL_SEEDS ?? 10);
 const batch = 10;
 

@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import type { InstanceFacts } from '../../src/apps/host/facts.ts';
 import type { Release, ReleaseJob } from '../../src/apps/model/release.ts';
@@ -8,6 +9,7 @@ import { ready, Shop } from './scheduled.ts';
 export const running = { ready: true } as const;
 export const succeeded = { result: { ok: true, text: 'ended with code 0' } } as const;
 export const failed = { result: { ok: false, text: 'ended with code 3' } } as const;
+export const refusal = (text: string) => ({ error: expect.stringContaining(text) });
 
 /** Three hosts of this version. The clock of the model begins at 08:00. */
 export class JobShop extends Shop {

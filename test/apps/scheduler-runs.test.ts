@@ -2,11 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { hideValues } from '../../src/agent/access/reading/hide-values.ts';
 import { appEvents } from '../../src/agent/events/of-apps.ts';
 import { appLines } from '../../src/cli/apps/status-text.ts';
-import { failed, JobShop, jobShop, running, succeeded, withReport } from './job-shop.ts';
+import { failed, JobShop, jobShop, refusal, running, succeeded, withReport } from './job-shop.ts';
 
 const nightly = { at: '5 8 * * *' };
 const timeout = 60_000;
-const refusal = (text: string) => ({ error: expect.stringContaining(text) });
 const eventsOf = (shop: JobShop) => appEvents(shop.state.apps.shop!).filter(({ kind }) => kind === 'job');
 
 describe('a failed job', { timeout }, () => {
@@ -41,7 +40,7 @@ describe('a failed job', { timeout }, () => {
     const shop = await jobShop({ ...nightly, retries: 2 });
     shop.reported = failed;
     await shop.pass(4.8);
-    while (shop.outcomes[0] !== 'failed') await shop.round();
+    for (let rounds = 0; rounds < 1_000 && shop.outcomes[0] !== 'failed'; rounds++) await shop.round();
     expect([shop.kinds, shop.view.jobs[0]?.queued?.attempt]).toEqual([[], 2]);
     shop.loseLeader();
     await shop.pass(5);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { RouterRole } from '../../src/apps/model/sites.ts';
 import { appLines, hasProblem } from '../../src/cli/apps/status-text.ts';
 import { processOf } from '../support/model-cluster.ts';
-import { type JobShop, jobShop, running, withReport } from './job-shop.ts';
+import { type JobShop, jobShop, refusal, running, withReport } from './job-shop.ts';
 import { ready } from './scheduled.ts';
 
 type Nodes = Record<string, { roles: { shop?: { processes: Record<string, Record<string, unknown>> } } }>;
@@ -15,7 +15,6 @@ const stack = {
     db: processOf('a', { volumes: ['data'] }),
   },
 };
-const refusal = (text: string) => ({ error: expect.stringContaining(text) });
 const routerOf = (shop: JobShop) => (shop.parents[0] as unknown as { roles: { router: RouterRole } }).roles.router;
 
 describe('a stopped app', { timeout: 60_000 }, () => {

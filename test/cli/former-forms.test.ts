@@ -85,8 +85,8 @@ sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:], read)))`;
     expect(onTerminal([process.execPath, ...allowList], 'y').stdout).toContain('ftp://host: expected');
   });
 
-  it('only warns in a script', () => {
-    const { stderr } = spawnSync(process.execPath, allowList, { encoding: 'utf8' });
-    expect(stderr).toMatch(/"list" is taken as the name of a person.*ftp:\/\/host: expected/s);
+  it.each(['allow', 'link', 'secret', 'silence'])('%s only warns in a script', (name) => {
+    const { stderr } = spawnSync(process.execPath, allowList.with(1, name), { encoding: 'utf8' });
+    expect(stderr).toMatch(/"list" is taken as the name of .*ftp:\/\/host: expected/s);
   });
 });

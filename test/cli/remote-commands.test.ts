@@ -19,17 +19,20 @@ describe('the definition of a remote command', () => {
     );
   });
 
-  it.each(remoteCommands)('$name has the shared options and is documented', ({ name, command }) => {
-    const option = (long: string) => command.options.find((each) => each.long === long);
-    const help = 'use withRemoteOptions, or add the command to localCommands in remote-samples.ts';
-    expect(option('--to')?.description, help).toMatch(/ssh:\/\/USER@HOST.*cluster of stellwerk\.yaml/);
-    expect(option('--json') !== undefined, '--json').toBe(!rawStreams.includes(name));
-    for (const long of ['--token-file', '--as'])
-      expect(option(long) !== undefined, long).toBe(!signedUploads.includes(name));
-    const row = page.split('\n').find((line) => /^\|.*\| that of this host/.test(line)) ?? '';
-    const isListed = [name, name.split(' ')[0]].some((each) => row.includes(`\`${each}\``));
-    expect(isListed, 'its row in docs/commands.md').toBe(option('--to')?.description.includes('this host'));
-  });
+  it.each(remoteCommands)(
+    '$name has the shared options, and the manual says whether it prefers this host',
+    ({ name, command }) => {
+      const option = (long: string) => command.options.find((each) => each.long === long);
+      const help = 'use withRemoteOptions, or add the command to localCommands in remote-samples.ts';
+      expect(option('--to')?.description, help).toMatch(/ssh:\/\/USER@HOST.*cluster of stellwerk\.yaml/);
+      expect(option('--json') !== undefined, '--json').toBe(!rawStreams.includes(name));
+      for (const long of ['--token-file', '--as'])
+        expect(option(long) !== undefined, long).toBe(!signedUploads.includes(name));
+      const row = page.split('\n').find((line) => /^\|.*\| that of this host/.test(line)) ?? '';
+      const isListed = [name, name.split(' ')[0]].some((each) => row.includes(`\`${each}\``));
+      expect(isListed, 'its row in docs/commands.md').toBe(option('--to')?.description.includes('this host'));
+    },
+  );
 });
 
 describe('without --to', () => {

@@ -6,9 +6,10 @@ import { vi } from 'vitest';
 vi.mock('fast-check', async (importOriginal) => {
   const original = await importOriginal<typeof import('fast-check')>();
   original.configureGlobal({ ...original.readConfigureGlobal(), seed: 1 });
-  if (process.env.STELLWERK_THOROUGH) return original;
+  const asksForMore = ['STELLWERK_THOROUGH', 'STELLWERK_RUNS', 'PROPERTY_RUNS', 'FC_RUNS'];
+  if (asksForMore.some((name) => process.env[name])) return original;
 
-  /** Only `npm run test:long` makes all the runs of a property that asks for more than the usual hundred. */
+  /** Makes a quarter of the runs of a property, but at least the usual hundred. */
   const assert = (property: fc.IRawProperty<unknown, boolean>, params: fc.Parameters<unknown> = {}) => {
     const { numRuns = 100 } = params;
     return original.assert(property, { ...params, numRuns: Math.max(Math.min(numRuns, 100), Math.ceil(numRuns / 4)) });

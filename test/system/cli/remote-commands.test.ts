@@ -3,9 +3,11 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AlertsAnswer } from '../../../src/agent/alerts/api.ts';
+import { selfSigned } from '../../apps/self-signed.ts';
 import { formerRemoteLines, remoteCommands } from '../../cli/remote-samples.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
+import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { sshdSettings } from '../../support/sshd.ts';
 import { isThorough } from '../../support/thorough.ts';
@@ -141,6 +143,8 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
       expect(await remembering(['users', 'add', 'cara'])).toMatchObject({ code: 1 });
       // Another right leaves the token valid, so none is printed.
       expect(await remembering(['users', 'change', 'cara', '--apps', 'shop'])).toMatchObject({ code: 0, stdout: '' });
+      const { stdout: token } = await remembering(['users', 'change', 'cara', '--new-token']);
+      expect([token, token === added.stdout]).toEqual([expect.stringMatching(/^\S{20,}\n$/), false]);
       expect(await remembering(['users', 'remove', 'cara'])).toMatchObject({ code: 0 });
     });
 
@@ -180,6 +184,30 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     expect(key).toMatch(/^\w{32,}$/);
     expect(JSON.stringify(await link())).not.toContain(key);
     await link('--off');
+  });
+
+  it('replace the key of a site, and unlink it', async () => {
+    const sites = (...words: readonly string[]) => json(cluster.home, 'sites', ...words, '--to', cluster.entry.addr);
+    const first = await sites('name', 'fra');
+    const second = await sites('key', '--new');
+    expect([second.keyCount, second.key === first.key]).toEqual([2, false]);
+    expect(await sites('key', '--drop-old')).toMatchObject({ keyCount: 1 });
+    expect(await sites('key')).toMatchObject({ key: second.key });
+    expect(await sites('off')).toMatchObject({ name: null, keyCount: 0 });
+  });
+
+  it('add, list and remove certificates and secrets', async () => {
+    const output = async (...words: readonly string[]) =>
+      (await succeed(run([...words, '--to', cluster.entry.addr]))).stdout;
+    for (const [name, text] of Object.entries(selfSigned('DNS:own.test'))) writeFileSync(at(name), text);
+    await output('certificates', 'add', 'own.test', 'certificate', 'key');
+    expect(await output('certificates', 'list')).toMatch(/^own\.test .*own certificate until/m);
+    await output('certificates', 'remove', 'own.test');
+    expect(await output('certificates', 'list')).not.toContain('own.test');
+    writeFileSync(at('values.env'), 'FIRST=1\nSECOND=2\n');
+    await output('secrets', 'import', 'blog', '--from', 'values.env');
+    await output('secrets', 'remove', 'blog', 'FIRST');
+    expect((await output('secrets', 'list', 'blog')).match(/FIRST|SECOND/g)).toEqual(['SECOND']);
   });
 
   it.each([

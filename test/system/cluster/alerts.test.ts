@@ -107,7 +107,8 @@ it.skipIf(noMailServer)('stellwerk receivers stores receivers for all hosts, and
   expect(await add(mail(mailLogin), ...roots, '--min-severity', 'critical')).toContain('The receiver smtp is stored');
   expect((await mails.nextMail()).headers.subject).toBe('Test message of Stellwerk from n3');
   await add(`http://127.0.0.1:${await freePort()}/hidden-path`, '--heartbeat', '--no-test');
-  await stellwerk('receivers', 'link', 'https://ui.example.com');
+  // The released form of the command.
+  await stellwerk('notify', 'link', 'https://ui.example.com');
 
   configure(1, 'mail.alerts.yaml', "rules:\n  mailed: {expr: 'vector(1)', message: mailed, severity: critical}\n");
   // These agents also report that they have no leader.
@@ -119,7 +120,8 @@ it.skipIf(noMailServer)('stellwerk receivers stores receivers for all hosts, and
   const stored = readFileSync(join(agents.folder, '1/storage/records.json'), 'utf8');
   expect(stored).toContain('notify/smtp');
   expect([list, stored, await stellwerk('alerts', '--json')].join()).not.toMatch(/hidden-path|p%40ss|p@ss/);
-  for (const name of ['smtp', 'heartbeat']) await stellwerk('receivers', 'remove', name);
+  await stellwerk('receivers', 'remove', 'smtp');
+  await stellwerk('notify', 'remove', 'heartbeat');
   expect(await stellwerk('receivers', 'test')).toMatch(/^\S+chat.webhook.yaml: accepted\n$/);
 });
 

@@ -147,6 +147,10 @@ jobs:
       for (const words of ['suspend clock/slow', 'suspend clock/tick', 'cancel clock/slow', 'cancel clock/tick'])
         await output(`jobs ${words}`);
       expect(await output('jobs run clock/tick')).toMatch(/^tick \d+\n$/);
+      expect(await output('jobs logs clock/tick --follow')).toMatch(/^tick \d+\n$/);
+      await output('jobs run clock/slow --detach');
+      await output('jobs cancel clock/slow');
+      expect(await output('jobs history clock/slow')).toMatch(/^RUN .*\nslow\.\d+ .* cancelled/);
       await output('run --detach clock', 'sh', '-c', 'echo began; sleep 600');
       const leader = await shop.cluster.leader();
       await leader.kill('agent');
@@ -158,6 +162,7 @@ jobs:
       expect(await run('jobs run clock/tick')).toMatchObject({ code: 1 });
       await output('apps start clock');
       expect(await output('jobs list clock')).toMatch(/slow.*suspended.*\n.*tick.*done.*suspended/);
+      expect(await output('jobs resume clock/tick')).toContain('clock/tick follows its schedule');
     });
 
     it('replaces the instances of a host that is switched off', async () => {

@@ -260,6 +260,12 @@ end`,
         expect((await away()[0]!.http('http://notes.apps.test/', { timeout: 120_000 })).status).toBe(503);
         const kinds = async () => (await cluster.entry.overview()).problems.map(({ kind, app }) => `${app} ${kind}`);
         await expect.poll(kinds, patiently).toContain('notes instance-failing');
+        const [whole, own] = [
+          await cluster.run(['status', 'shop']),
+          await cluster.run(['status', 'shop', '--app-only']),
+        ];
+        expect([whole.code, own.code], own.output).toEqual([1, 0]);
+        expect(own.stdout).toMatch(/^Other apps have \d problems?\./m);
       });
 
       it('answers a request from the successor if its host is lost while it sleeps', async () => {

@@ -306,7 +306,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     ]);
     expect(refused.output).toContain('may not upload');
 
-    const { output } = await allow('ben', '--stolen');
+    const { output } = await succeed(cluster.as('ada', 'users distrust', ['ben']));
     expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
     expect(output).toContain('stellwerk secrets remove blog_x EVIL');
     expect((await cluster.run(['allow', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');
