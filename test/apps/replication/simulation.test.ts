@@ -3,7 +3,7 @@ import { isThorough } from '../../support/thorough.ts';
 import { mistakes } from './broken.ts';
 import { runCluster } from './run.ts';
 
-const seeds = isThorough ? 1_000 : 8;
+const seeds = isThorough ? 1_000 : 20;
 
 describe('copies and leases under lost messages, partitions, restarts and full disks', { timeout: 3_600_000 }, () => {
   it(`keep all invariants with ${seeds} seeds`, async () => {
