@@ -12,6 +12,7 @@ import { scannerSource } from '../../src/cantal/scanner-source.ts';
 import { createScanner } from '../../src/native/scanner.ts';
 import { freePort } from '../support/free-port.ts';
 import { skipped } from '../support/skipped.ts';
+import { until } from '../support/until.ts';
 
 const patience = { timeout: 30_000, interval: 20 };
 const own = { app: 'shop', process: 'web', index: '0' };
@@ -166,6 +167,25 @@ uptime 1
     await expect.poll(() => ask('release'), patience).toEqual([{ labels, value: 2 }]);
   });
 
+  it('does not take a wait for the processor as the cost of an answer', async () => {
+    let [answers, isDue] = [0, false];
+    const port = await exporter((_, response) => {
+      isDue = ++answers === 1;
+      response.end('a 1\n');
+    });
+    scraping([
+      {
+        ...targetAt(port),
+        get labels() {
+          if (isDue) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+          isDue = false;
+          return own;
+        },
+      },
+    ]);
+    await expect.poll(() => answers, patience).toBeGreaterThan(1);
+  });
+
   const program = 'prometheus-node-exporter';
   const isInstalled = spawnSync(program, ['--version']).error === undefined;
   it.skipIf(skipped(isInstalled, 'a real exporter', `${program} is missing`))('reads node_exporter', async () => {
@@ -175,7 +195,12 @@ uptime 1
     onTestFinished(() => void child.kill());
     const { ask, problem } = scraping([targetAt(port)]);
     const sameMemory = 'node_memory_MemTotal_bytes == on () cantal_memory_mem_total_bytes';
-    await expect.poll(() => ask(sameMemory), patience).toHaveLength(1);
+    const found = () => ({
+      exitCode: child.exitCode,
+      problem: problem(),
+      values: ask('{__name__=~".*(MemTotal|mem_total)_bytes"}'),
+    });
+    await until(() => ask(sameMemory).length === 1, { what: 'the same total memory', tell: found });
     expect([problem(), ask('count(go_gc_duration_seconds{quantile="0.5"})').length]).toEqual([undefined, 1]);
   });
 });

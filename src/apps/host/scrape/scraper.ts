@@ -80,11 +80,14 @@ export class Scraper {
       return null;
     }
     const answer = 'problem' in at ? at : await requestText(at, this.#limits.timeoutMs);
-    const startMs = performance.now();
+    const [startMs, usage] = [performance.now(), process.cpuUsage()];
     const subject = 'problem' in at ? '' : `GET ${at.path} on port ${at.port} `;
     if (typeof answer === 'string') this.#read(scrape, answer, subject);
     else this.#note(scrape, [], subject + answer.problem);
-    return Math.max(this.#limits.everyMs, Math.min(longestPauseMs, (performance.now() - startMs) / maxShareOfTime));
+    // The elapsed time includes waits for a processor on a busy host, and the CPU time includes other threads.
+    const { user, system } = process.cpuUsage(usage);
+    const costMs = Math.min(performance.now() - startMs, (user + system) / 1000);
+    return Math.max(this.#limits.everyMs, Math.min(longestPauseMs, costMs / maxShareOfTime));
   }
 
   #read(scrape: Scrape, text: string, subject: string): void {
