@@ -62,7 +62,7 @@ export class LinkPort {
 
   /** Created with the first connection, because most nodes have no link and TLS takes a megabyte. */
   #secureContext(): SecureContext {
-    this.#context ??= createSecureContext({ ...tlsServerOptions([]), ca: [] });
+    this.#context ??= createSecureContext(tlsServerOptions([]));
     return this.#context;
   }
 

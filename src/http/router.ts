@@ -56,9 +56,8 @@ export function router(routes: readonly Route[]): Router {
     return allow.size > 0 ? { kind: 'method', allow: [...allow] } : { kind: 'none' };
   };
 
-  const exact = new Map(
-    routes.map(({ path }) => [path, { GET: find('GET', path, null), POST: find('POST', path, null) }]),
-  );
+  /** Filled at the first request for a path, because finding all of them would delay the start. */
+  const exact = new Map(routes.map(({ path }): [string, Partial<Record<'GET' | 'POST', Match>>] => [path, {}]));
 
   return {
     match(method, path) {
@@ -66,7 +65,11 @@ export function router(routes: readonly Route[]): Router {
       const asked = method === 'HEAD' ? 'GET' : method;
       // An exact match takes precedence over a match without the suffix.
       const named = exact.get(path);
-      if (named !== undefined) return asked === 'GET' || asked === 'POST' ? named[asked] : find(asked, path, null);
+      if (named !== undefined) {
+        if (asked !== 'GET' && asked !== 'POST') return find(asked, path, null);
+        named[asked] ??= find(asked, path, null);
+        return named[asked];
+      }
       const suffixed = splitSuffix(path);
       if (suffixed === null) return find(asked, path, null);
       if (suffixed.format !== null) {

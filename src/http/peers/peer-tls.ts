@@ -30,7 +30,9 @@ const protocol = {
   ciphers: 'TLS_AES_128_GCM_SHA256',
   // All supported versions of Node.js have it. Their defaults differ, and some are slow.
   ecdhCurve: 'X25519',
-} as const;
+  // Without it, Node.js parses its built-in certificates, which takes a tenth of the start of an agent.
+  ca: [],
+} satisfies TlsOptions;
 
 function derive(key: Uint8Array, purpose: string, bytes: number): Buffer {
   return Buffer.from(hkdfSync('sha256', key, '', `stellwerk peer tls 1 ${purpose}`, bytes));
@@ -58,8 +60,7 @@ let clientContext: SecureContext | undefined;
 /** Uses the first key of the cluster, which also signs the requests. The first call takes a megabyte. */
 export function tlsClientOptions(key: Uint8Array): ConnectionOptions {
   const { identity, psk } = sharedKey(key);
-  // The empty `ca` avoids parsing the built-in certificates.
-  clientContext ??= createSecureContext({ ...protocol, ca: [] });
+  clientContext ??= createSecureContext(protocol);
   return {
     secureContext: clientContext,
     // Explicit, because an environment variable can change the default.
