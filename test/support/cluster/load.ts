@@ -1,4 +1,5 @@
 import { Agent } from 'node:http';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ask } from './request.ts';
 
 export interface LoadOptions {
@@ -76,8 +77,13 @@ export function startLoad({ ips, url, rate, connections = 256, longestMs = 1_800
   }
 
   const startMs = performance.now();
+  let isStopped = false;
   const timer = setInterval(
-    () => {
+    async () => {
+      // This process may have waited seconds for a processor. It first takes note of the idle connections that a reload of
+      // nginx has closed meanwhile, which takes two turns of the event loop.
+      for (let turn = 0; turn < 3; turn++) await nextTurn();
+      if (isStopped) return;
       const elapsedMs = performance.now() - startMs;
       if (elapsedMs > longestMs) return clearInterval(timer);
       while (report.sent < (elapsedMs * rate) / 1000) {
@@ -91,6 +97,7 @@ export function startLoad({ ips, url, rate, connections = 256, longestMs = 1_800
   return {
     report,
     async stop() {
+      isStopped = true;
       clearInterval(timer);
       await Promise.all(pending);
       agent.destroy();

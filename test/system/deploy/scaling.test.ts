@@ -75,12 +75,15 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
       it('gives a host that returns its share, and then shrinks with the requests', async () => {
         const { name } = shop.cluster.host(2);
         await underWrk(1, async () => {
-          await shop.ready(4);
+          // On a busy machine the requests vary, and an instance that is added for them would go to the host without a move.
+          await output('scale', 'shop', 'web=4');
           await output('drain', name);
           await expect.poll(hosts, patiently).not.toContain(name);
           await output('undrain', name);
           const share = async () => (await hosts()).filter((host) => host === name).length;
           await expect.poll(share, { ...patiently, timeout: 150_000 }).toBe(2);
+          await output('scale', 'shop', 'web=auto');
+          await shop.ready(4);
           await shop.deploy({ manifest: ranged('{ min: 2, max: 4, requests: 80/s }') });
           await expect.poll(async () => (await hosts()).length, { timeout: 400_000, interval: 1_000 }).toBeLessThan(4);
           await shop.drained();

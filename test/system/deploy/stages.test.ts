@@ -53,7 +53,8 @@ tls: off
 storage: {db: {copies: 0}}
 check: /cgi-bin/page
 instances: 1
-${quick}
+# A request that is under way at a promotion needs the drain.
+update: {watch: 0s, drain: 10s}
 processes: {db: {${quick}}}
 stages:
   "*": {environ: {MODE: test}}
