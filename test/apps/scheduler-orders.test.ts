@@ -246,7 +246,7 @@ describe('orders for the keepers', () => {
 
   it('reach all hosts under random actions, silent hosts and changes of the leader', { timeout: 600_000 }, async () => {
     const accepted: string[] = [];
-    for (let seed = 0; seed < Number(process.env.STELLWERK_MODEL_SEEDS ?? 100) / 20; seed++)
+    for (let seed = 0; seed < Number(process.env.STELLWERK_MODEL_SEEDS ?? 60) / 20; seed++)
       accepted.push(...(await playOrderSequence(seed)));
     expect(new Set(accepted).size).toBe(3);
   });

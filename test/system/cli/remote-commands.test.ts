@@ -201,7 +201,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
       (await succeed(run([...words, '--to', cluster.entry.addr]))).stdout;
     for (const [name, text] of Object.entries(selfSigned('DNS:own.test'))) writeFileSync(at(name), text);
     await output('certificates', 'add', 'own.test', 'certificate', 'key');
-    expect(await output('certificates', 'list')).toMatch(/^own\.test .*own certificate until/m);
+    expect(await output('certificates', 'list')).toMatch(/^own\.test: own certificate until/);
     await output('certificates', 'remove', 'own.test');
     expect(await output('certificates', 'list')).not.toContain('own.test');
     writeFileSync(at('values.env'), 'FIRST=1\nSECOND=2\n');
