@@ -103,6 +103,8 @@ describe('a job that does not end', { timeout }, () => {
     shop.reported = running;
     await shop.pass(6);
     const host = shop.host(shop.hostsOf('report')[0]);
+    const isOverdue = () => Object.values(shop.state.apps.shop!.instances).some(({ overdue }) => overdue);
+    for (let rounds = 0; rounds < 1_000 && !isOverdue(); rounds++) await shop.round();
     host.isStuck = true;
     await shop.pass(5);
     expect([shop.outcomes, shop.starts.size]).toEqual([['timeout'], 1]);
@@ -112,6 +114,19 @@ describe('a job that does not end', { timeout }, () => {
     expect([shop.outcomes, shop.hostsOf('report')]).toEqual([['timeout', 'timeout'], []]);
     expect(shop.problems[0]?.message).toContain('was stopped after 2 min (limit: timeout)');
     expect(eventsOf(shop)).toHaveLength(2);
+  });
+
+  it('is not repeated if it has ended in time, but the report of that is late', async () => {
+    const shop = await jobShop({ ...nightly, timeoutMs: 120_000, retries: 1 });
+    shop.reported = running;
+    await shop.pass(6);
+    const host = shop.host(shop.hostsOf('report')[0]);
+    host.isStuck = true;
+    await shop.pass(5);
+    [host.isStuck, shop.reported] = [false, succeeded];
+    await shop.round();
+    await shop.pass(5);
+    expect([shop.outcomes, shop.starts.size]).toEqual([['done'], 1]);
   });
 
   it('is not blamed by a leader that has no report of its host yet', async () => {

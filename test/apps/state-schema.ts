@@ -270,6 +270,7 @@ const instance = record<InstanceState>({
   ...originFields,
   argv: optional(list(text)),
   began: optional(number),
+  overdue: optional(mark),
   cancel: optional(text),
   interrupted: flag,
   hostname_stem: optional(text),

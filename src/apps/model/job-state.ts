@@ -1,5 +1,7 @@
 // What the scheduler stores about jobs and their runs. A detached run counts as a run of the job `run`.
 
+import type { Mark } from './mark.ts';
+
 export const detachedJob = 'run';
 
 export interface JobState {
@@ -44,6 +46,8 @@ export interface ActiveRun extends RunOrigin {
   readonly argv?: readonly string[];
   /** When its host was told to start it. `timeout` counts from here. */
   readonly began?: number;
+  /** Its `timeout` has passed. Only a report that its host makes after this mark shows that it has not ended before. */
+  readonly overdue?: Mark;
   /** It is to be cancelled, with this text as its result. */
   readonly cancel?: string;
   /** It has a result although its program has not ended, so the next run waits until its host has stopped it. */

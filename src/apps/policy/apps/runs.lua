@@ -86,7 +86,7 @@ end
 ---@param outcome RunOutcome
 ---@param text string
 local function finish(round, app, instance, outcome, text)
-  instance.result, instance.cancel = { ok = outcome == 'done', text = text }, nil
+  instance.result, instance.cancel, instance.overdue = { ok = outcome == 'done', text = text }, nil, nil
   instance.interrupted = not (instances.facts(round, app, instance) or {}).result or nil
   ---@type EndedRun
   local entry = { run = instance.index, release = instance.release, host = instance.host, start = instance.began or instance.since,
@@ -123,8 +123,10 @@ function runs.follow(round, app, instance, result)
     finish(round, app, instance, 'cancelled', instance.cancel)
   elseif result then
     finish(round, app, instance, result.ok and 'done' or instance.lost and 'unknown' or 'failed', result.text)
-  elseif program.timeoutMs and instance.began and round:reached(instance.began + program.timeoutMs) and facts and facts.instances then
-    -- Without the report of its host, a new leader would blame a run that has ended in time.
+  elseif program.timeoutMs and instance.began and round:reached(instance.began + program.timeoutMs) then
+    -- An earlier report would blame a run that has ended in time, and a retry would repeat its work.
+    instance.overdue = instance.overdue or round:mark()
+    if not (facts and facts.instances and facts.applied.roles >= instance.overdue.serial) then return end
     finish(round, app, instance, 'timeout', ('was stopped after %s (limit: timeout)'):format(duration_text(program.timeoutMs)))
   end
 end

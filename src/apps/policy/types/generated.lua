@@ -7,6 +7,8 @@
 ---@field argv? string[]
 --- When its host was told to start it. `timeout` counts from here.
 ---@field began? number
+--- Its `timeout` has passed. Only a report that its host makes after this mark shows that it has not ended before.
+---@field overdue? Mark
 --- It is to be cancelled, with this text as its result.
 ---@field cancel? string
 --- It has a result although its program has not ended, so the next run waits until its host has stopped it.
