@@ -5,6 +5,12 @@ import { appView, Refusal, sendAction } from '../../apps/requests.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 
+function runsOn(view: AppView | null, host: string): readonly string[] {
+  return (view?.runs ?? []).flatMap((run) =>
+    run.host === host && !['lost', 'finished'].includes(run.state) ? run.name : [],
+  );
+}
+
 /**
  * Moves the volumes of the processes on a host, one group after the other, so that only one of them is stopped at a
  * time. Those that cannot leave stay as they are. Returns whether any has moved.
@@ -22,10 +28,18 @@ export async function moveVolumes(
     for (const { name: process, volumes } of storage === undefined ? [] : processes) {
       const volume = volumes.find((each) => each.host === host)?.name;
       if (volume === undefined || tried.has(volume)) continue;
-      const now = (await appView(cluster, app))?.storage?.find(({ name }) => name === volume);
-      if (now?.host !== host) continue;
+      const view = await appView(cluster, app);
+      if (view?.storage?.find(({ name }) => name === volume)?.host !== host) continue;
       const say = (text: string, facts: object): void =>
         print({ host, app, process, ...facts }, `${app}/${process}: ${text}`);
+      // The move would stop a run that has the volume.
+      if (runsOn(view, host).length > 0) {
+        say(`its data waits for the end of ${runsOn(view, host).join(', ')}`, { waits: true });
+        const look = async () => runsOn(await appView(cluster, app), host);
+        const late = await poll(deadlineMs, look, (names) => names.length === 0);
+        if (late.length > 0)
+          say(`the deadline has passed; a move stops ${late.join(', ')} if it has the volume`, { late });
+      }
       const answer = await sendAction(cluster, app, { action: 'move', process, careful: true, lossless: true }).catch(
         (error) => {
           if (!(error instanceof Refusal)) throw error;
@@ -41,8 +55,8 @@ export async function moveVolumes(
       if (outcome.kind === 'failed') say(outcome.text, { failure: outcome.text });
       if (outcome.kind !== 'moved') continue;
       hasMoved = true;
-      const isReady = (view: AppView | null): boolean =>
-        view?.processes.every(
+      const isReady = (now: AppView | null): boolean =>
+        now?.processes.every(
           (each) => each.ready >= each.wanted || !each.volumes.some(({ name }) => move.volumes.includes(name)),
         ) ?? true;
       await poll(deadlineMs, () => appView(cluster, app), isReady);
