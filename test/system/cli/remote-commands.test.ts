@@ -136,6 +136,8 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
 
     it('work in any folder, and name the cluster only for a change', async () => {
       expect(await remembering(['clusters', 'add', 'prod', login])).toMatchObject({ code: 0 });
+      const again = await remembering(['clusters', 'add', 'two', login]);
+      expect([again.code, again.output]).toEqual([1, expect.stringContaining('clusters rename prod two')]);
       const listed = await remembering(['hosts']);
       expect([listed.stdout, listed.output]).toEqual([expect.stringMatching(/^web1 .* leader/m), listed.stdout]);
       const added = await remembering(['users', 'add', 'cara', '--role', 'view']);

@@ -104,12 +104,25 @@ async function add(command: Command): Promise<readonly string[]> {
   const stranger = hosts.find((_, at) => !nodes.some(({ id }) => id === views[at]?.self));
   if (stranger !== undefined) throw new Error(`${stranger} is not in the cluster of ${hosts[0]}; nothing was changed`);
   const before = readKnown();
+  const same = before.clusters.find((each) => each.name !== name && nodes.some(({ id }) => each.members.includes(id)));
+  if (same?.hosts.some((host) => hosts.includes(host)))
+    throw new Error(
+      `this computer knows that cluster as ${same.name}, so nothing was changed\n` +
+        `To change its name:  stellwerk clusters rename ${same.name} ${name}\n` +
+        `To change its hosts:  stellwerk clusters add ${same.name} HOST…`,
+    );
   const known = changeKnown((now) => withCluster(now, { name, hosts, members: nodes.map(({ id }) => id).sort() }));
   const lacking = nodes.filter(({ id }) => !views.some(({ self }) => self === id)).map(({ hostname }) => hostname);
-  const emptied = before.clusters.filter((each) => named(known, each.name) === undefined);
+  const losers = before.clusters.filter(
+    (each) => each.name !== name && each.hosts.some((host) => hosts.includes(host)),
+  );
   return [
     `This computer knows the cluster ${name}: ${hosts.join(', ')}`,
-    ...emptied.map((each) => `It replaces the name ${each.name}, which had these hosts.`),
+    ...losers.map((each) =>
+      named(known, each.name) === undefined
+        ? `It replaces the name ${each.name}, which had these hosts. Change the projects that name it in "cluster".`
+        : `The cluster ${each.name} no longer has ${each.hosts.filter((host) => hosts.includes(host)).join(', ')}.`,
+    ),
     ...(lacking.length === 0 ? [] : [`To let commands use ${lacking.join(', ')} too, repeat this with all hosts.`]),
     await currentText(known),
   ];
