@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { secretNamePattern } from '../../../apps/model/names.ts';
 import { decodeText } from '../../../base/text-file.ts';
 import { UsageError } from '../../../client/exits.ts';
-import { askPassphrase } from '../../host/backup/passphrase.ts';
+import { askHidden } from '../../host/backup/passphrase.ts';
 import { parseDotenv } from './dotenv.ts';
 
 /** Every node holds the sealed values of all apps in its schedule. */
@@ -18,7 +18,11 @@ const silenceMs = 2_000;
 
 /** One value, from the terminal or from standard input. */
 export async function readValue(name: string): Promise<string> {
-  if (process.stdin.isTTY) return askPassphrase(`${name}: `, false);
+  if (process.stdin.isTTY) {
+    const typed = await askHidden(`${name}: `);
+    if (typed === '') throw new Error(`no value was entered, so ${name} is unchanged`);
+    return typed;
+  }
   const bytes = await readAll(process.stdin, maxValueBytes, tooLong);
   if (!isUtf8(bytes) || bytes.includes(0))
     throw new UsageError('the value is not UTF-8 text; encode it, for example with base64');

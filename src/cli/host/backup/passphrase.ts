@@ -14,7 +14,7 @@ export async function askPassphrase(prompt: string, repeat: boolean): Promise<st
   return first;
 }
 
-function askHidden(prompt: string): Promise<string> {
+export function askHidden(prompt: string): Promise<string> {
   const { stdin, stderr } = process;
   return new Promise((resolve, reject) => {
     let text = '';
