@@ -22,6 +22,8 @@ export async function moveVolumes(
   deadlineMs: number,
 ): Promise<boolean> {
   let hasMoved = false;
+  /** All runs share one deadline. */
+  const endMs = performance.now() + deadlineMs;
   for (const { name: app, processes, storage } of apps) {
     const tried = new Set<string>();
     // A leader of version 0.2.0 cannot move data.
@@ -34,9 +36,9 @@ export async function moveVolumes(
         print({ host, app, process, ...facts }, `${app}/${process}: ${text}`);
       // The move would stop a run that has the volume.
       if (runsOn(view, host).length > 0) {
-        say(`its data waits for the end of ${runsOn(view, host).join(', ')}`, { waits: true });
+        say(`its data waits for the end of ${runsOn(view, host).join(', ')}`, { awaited: runsOn(view, host) });
         const look = async () => runsOn(await appView(cluster, app), host);
-        const late = await poll(deadlineMs, look, (names) => names.length === 0);
+        const late = await poll(endMs - performance.now(), look, (names) => names.length === 0);
         if (late.length > 0)
           say(`the deadline has passed; a move stops ${late.join(', ')} if it has the volume`, { late });
       }

@@ -7,6 +7,9 @@ interface DrainLine extends Partial<Pick<Work, 'name' | 'app'>> {
   /** The host for the data of `process`, or the new hosts of `name`. */
   readonly to?: string | readonly string[];
   readonly failure?: string;
+  /** The runs for which the data of `process` waits, and those that have missed the deadline. */
+  readonly awaited?: readonly string[];
+  readonly late?: readonly string[];
   readonly empty?: boolean;
   readonly left?: readonly Work[];
 }
@@ -17,7 +20,10 @@ const read = (line: string): DrainLine | null => jsonIn(line);
 export function drainProgress(line: string): string | null {
   const event = read(line);
   if (event === null) return line;
-  const { app, process, name, to, failure } = event;
+  const { app, process, name, to, failure, awaited, late } = event;
+  if (awaited !== undefined) return `${app}/${process} waits for the end of ${awaited.join(', ')}`;
+  if (process !== undefined && late !== undefined)
+    return `${app}/${process}: the deadline has passed; a move stops ${late.join(', ')} if it has the volume`;
   if (failure !== undefined) return `${app}/${process}: ${failure}`;
   if (typeof to === 'string') return `${app}/${process} moves to ${to} with its data`;
   return to === undefined ? null : `${name} has left${to.length === 0 ? '' : ` for ${to.join(', ')}`}`;

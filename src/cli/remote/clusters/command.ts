@@ -104,8 +104,11 @@ async function add(command: Command): Promise<readonly string[]> {
   const stranger = hosts.find((_, at) => !nodes.some(({ id }) => id === views[at]?.self));
   if (stranger !== undefined) throw new Error(`${stranger} is not in the cluster of ${hosts[0]}; nothing was changed`);
   const before = readKnown();
-  const same = before.clusters.find((each) => each.name !== name && nodes.some(({ id }) => each.members.includes(id)));
-  if (same?.hosts.some((host) => hosts.includes(host)))
+  const losers = before.clusters.filter(
+    (each) => each.name !== name && each.hosts.some((host) => hosts.includes(host)),
+  );
+  const same = losers.find(({ members }) => nodes.some(({ id }) => members.includes(id)));
+  if (same !== undefined)
     throw new Error(
       `this computer knows that cluster as ${same.name}, so nothing was changed\n` +
         `To change its name:  stellwerk clusters rename ${same.name} ${name}\n` +
@@ -113,9 +116,6 @@ async function add(command: Command): Promise<readonly string[]> {
     );
   const known = changeKnown((now) => withCluster(now, { name, hosts, members: nodes.map(({ id }) => id).sort() }));
   const lacking = nodes.filter(({ id }) => !views.some(({ self }) => self === id)).map(({ hostname }) => hostname);
-  const losers = before.clusters.filter(
-    (each) => each.name !== name && each.hosts.some((host) => hosts.includes(host)),
-  );
   return [
     `This computer knows the cluster ${name}: ${hosts.join(', ')}`,
     ...losers.map((each) =>
