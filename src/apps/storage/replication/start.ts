@@ -24,8 +24,9 @@ export function startReplication(context: StorageContext) {
   /** A pass leaves out most of its work while the schedule is unconfirmed, which it is for a moment before each new one. */
   let hasMissedWork = false;
   const mayWork = (): boolean => {
-    hasMissedWork ||= !isConfirmed();
-    return isConfirmed();
+    if (isConfirmed()) return true;
+    hasMissedWork = true;
+    return false;
   };
   const channel = encryptedChannel(context.keys, context.connector);
   const file = join(context.storageDir, 'lease-votes.json');

@@ -35,8 +35,9 @@ export async function moveVolumes(
       const say = (text: string, facts: object): void =>
         print({ host, app, process, ...facts }, `${app}/${process}: ${text}`);
       // The move would stop a run that has the volume.
-      if (runsOn(view, host).length > 0) {
-        say(`its data waits for the end of ${runsOn(view, host).join(', ')}`, { awaited: runsOn(view, host) });
+      const awaited = runsOn(view, host);
+      if (awaited.length > 0) {
+        say(`its data waits for the end of ${awaited.join(', ')}`, { awaited });
         const look = async () => runsOn(await appView(cluster, app), host);
         const late = await poll(endMs - performance.now(), look, (names) => names.length === 0);
         if (late.length > 0)
