@@ -200,7 +200,11 @@ uptime 1
       problem: problem(),
       values: ask('{__name__=~".*(MemTotal|mem_total)_bytes"}'),
     });
-    await until(() => ask(sameMemory).length === 1, { what: 'the same total memory', tell: found });
+    await until(() => ask(sameMemory).length === 1, {
+      what: 'the same total memory',
+      limitMs: patience.timeout,
+      tell: found,
+    });
     expect([problem(), ask('count(go_gc_duration_seconds{quantile="0.5"})').length]).toEqual([undefined, 1]);
   });
 });

@@ -85,8 +85,13 @@ sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:], read)))`;
     expect(onTerminal([process.execPath, ...allowList], 'y').stdout).toContain('ftp://host: expected');
   });
 
-  it.each(['allow', 'link', 'secret', 'silence'])('%s only warns in a script', (name) => {
+  it.each([
+    ['allow', 'a person'],
+    ['link', 'this site'],
+    ['secret', 'an app'],
+    ['silence', 'an alert'],
+  ])('%s only warns in a script', (name, what) => {
     const { stderr } = spawnSync(process.execPath, allowList.with(1, name), { encoding: 'utf8' });
-    expect(stderr).toMatch(/"list" is taken as the name of .*ftp:\/\/host: expected/s);
+    expect(stderr).toMatch(new RegExp(`"list" is taken as the name of ${what}.*ftp://host: expected`, 's'));
   });
 });

@@ -161,8 +161,10 @@ describe.skipIf(noCluster)('on several hosts', () => {
       const files = readdirSync(cluster.sample('draft', { manifest: 'instances: 3' }), { recursive: true });
       const plan = await output('draft', 'deploy', '--plan');
       expect(plan).toMatch(/memory: 512Mi +# default\n.*instances: 3 +# stellwerk.yaml:1\n/s);
-      expect(plan).toContain('draft would get r1 at http://draft.apps.test\n  web   3 of 3   web1 ');
-      for (const { name } of cluster.hosts) expect(plan).toMatch(new RegExp(`3 of 3 .*${name} [12]`));
+      const places = isThorough ? 'web1 1, web2 1, web3 1' : '(web1 2, web2 1|web1 1, web2 2)';
+      expect(plan).toMatch(
+        new RegExp(`draft would get r1 at http://draft\\.apps\\.test\\n {2}web {3}3 of 3 {3}${places}`),
+      );
       expect(readdirSync(path('draft'), { recursive: true })).toEqual(files);
       await expectNothingSent('draft');
     });
