@@ -1,6 +1,7 @@
 // The HTTP server of the sample project. sample.ts describes its settings and paths.
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -25,6 +26,7 @@ struct Socket {
 struct Answer {
   int status;
   string body;
+  string headers = "";
 };
 
 string setting(const string& name, const string& fallback = "") {
@@ -65,11 +67,16 @@ sockaddr_in addressOf(const string& ip, int port) { return {AF_INET, htons(port)
 string tryConnection(string target) {
   if (target.find(':') == string::npos) target = setting(target + "_HOST") + ":" + setting(target + "_PORT");
   const sockaddr_in address = addressOf(after(target, "", ":"), number(after(target, ":", "")));
-  const Socket peer;
-  const timeval limit{2, 0};
-  setsockopt(peer.fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-  if (connect(peer.fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) return "connected";
-  return errno == EINPROGRESS ? "timeout" : strerror(errno);
+  // With SO_SNDTIMEO, connect(2) reports a timeout even for an open connection if the thread gets a processor too late.
+  const Socket peer(socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0));
+  int error = connect(peer.fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 ? 0 : errno;
+  if (error == EINPROGRESS) {
+    pollfd wait{peer.fd, POLLOUT, 0};
+    if (poll(&wait, 1, 2000) != 1) return "timeout";
+    socklen_t size = sizeof error;
+    getsockopt(peer.fd, SOL_SOCKET, SO_ERROR, &error, &size);
+  }
+  return error == 0 ? "connected" : strerror(error);
 }
 
 Answer answer(const string& head) {
@@ -86,8 +93,9 @@ Answer answer(const string& head) {
     for (char** each = environ; *each != nullptr; each++) all += string(*each) + "\n";
     return {200, all};
   }
-  if (access("/tmp/down", F_OK) == 0 || (!needs.empty() && tryConnection(needs) != "connected"))
-    return {500, setting("VERSION")};
+  if (access("/tmp/down", F_OK) == 0) return {500, setting("VERSION")};
+  if (const string result = needs.empty() ? "connected" : tryConnection(needs); result != "connected")
+    return {500, setting("VERSION"), "X-Failure: " + setting("LITHOS_NAME") + " to " + needs + ": " + result + "\r\n"};
   if (path != "/health" && access("/tmp/broken", F_OK) == 0) return {500, setting("VERSION")};
   if (path != "/health" && access("/tmp/slow", F_OK) == 0) sleepMs(600);
   const int status = path == "/health" ? 200 : number(setting("STATUS", "200"));
@@ -117,9 +125,9 @@ void serve(int fd) {
       }
       return;
     }
-    const auto [status, body] = answer(head);
+    const auto [status, body, ownHeaders] = answer(head);
     writeAll(fd, "HTTP/1.1 " + std::to_string(status) + " Sample\r\nContent-Length: " + std::to_string(body.size()) +
-                     "\r\n" + headers + (head.starts_with("HEAD ") ? "" : body));
+                     "\r\n" + ownHeaders + headers + (head.starts_with("HEAD ") ? "" : body));
     if (header("connection") == "close" || head.find(" HTTP/1.0\r\n") != string::npos) return;
   }
 }

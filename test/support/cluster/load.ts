@@ -24,6 +24,8 @@ export interface Outcome {
   readonly ms: number;
   /** The status, or the error of the connection. */
   readonly result: number | string;
+  /** Why the sample could not reach what it needs. */
+  readonly cause?: string;
 }
 
 export interface LoadReport {
@@ -67,7 +69,8 @@ export function startLoad({ ips, url, rate, connections = 256, longestMs = 1_800
       : ask(ip, `${url}${url.includes('?') ? '&' : '?'}id=${id}`, { agent, method, body: 'order' })
     ).catch((error: NodeJS.ErrnoException) => error.code ?? error.message);
     const result = typeof answer === 'string' ? answer : answer.status;
-    const outcome: Outcome = { id, method, ip, at, ms: Date.now() - at, result };
+    const cause = typeof answer === 'string' ? undefined : answer.headers['x-failure'];
+    const outcome: Outcome = { id, method, ip, at, ms: Date.now() - at, result, ...(cause && { cause: `${cause}` }) };
     if (outcome.ms > delayedMs) delayed.push(outcome);
     if (typeof answer === 'string' || result !== 200) failures.push(outcome);
     else {

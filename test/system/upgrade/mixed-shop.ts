@@ -105,7 +105,8 @@ export class MixedShop {
     }
     expect(await containers()).toEqual(before);
     expect(load.report.sent).toBeGreaterThan(0);
-    expect(load.report.failures).toEqual([]);
+    const { failures, delayed } = load.report;
+    expect(failures, `${delayed.length} requests were delayed: ${JSON.stringify(failures)}`).toEqual([]);
   }
 
   async #expectRendered(afterMs: number): Promise<void> {
