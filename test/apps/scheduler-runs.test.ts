@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hideValues } from '../../src/agent/access/reading/hide-values.ts';
 import { appEvents } from '../../src/agent/events/of-apps.ts';
+import { remember } from '../../src/agent/problems/memory.ts';
 import { appLines } from '../../src/cli/apps/status-text.ts';
 import { failed, JobShop, jobShop, refusal, running, succeeded, withReport } from './job-shop.ts';
 
@@ -51,6 +52,23 @@ describe('a failed job', { timeout }, () => {
     expect(shop.problems).toMatchObject([{ message: expect.stringContaining('has failed in 3 attempts') }]);
   });
 
+  it('dates its problem from the first failure in a row, so that a new leader names the same time', async () => {
+    const shop = await jobShop(nightly);
+    const sinceAfter = async (reported: typeof failed | typeof succeeded) => {
+      shop.reported = reported;
+      await shop.act('run-job');
+      return shop.problems[0]?.sinceMs;
+    };
+    const first = await sinceAfter(failed);
+    const { memory } = remember(new Map(), shop.problems, { hostname: 'h1', nowMs: shop.nowMs });
+    expect([await sinceAfter(failed), await sinceAfter(succeeded)]).toEqual([first, undefined]);
+    const again = await sinceAfter(failed);
+    expect(again).toBeGreaterThan(first!);
+    expect(remember(memory, shop.problems, { hostname: 'h1', nowMs: shop.nowMs }).problems).toMatchObject([
+      { since: again, subject: 'shop/report' },
+    ]);
+  });
+
   it('counts although the next regular start ends its retries', async () => {
     const shop = await jobShop({ at: '* * * * *', retries: 10 });
     shop.reported = failed;
@@ -65,6 +83,7 @@ describe('a failed job', { timeout }, () => {
     shop.host(shop.hostsOf('report')[0]).isDead = true;
     await shop.pass(5);
     expect([shop.starts.size, shop.outcomes, shop.kinds]).toEqual([1, ['unknown'], ['job-failing']]);
+    expect(shop.problems[0]?.advice).toMatch(/or still run on h\d\. .* If it is safe to repeat: /);
   });
 
   it('stays in a history of bounded length', async () => {

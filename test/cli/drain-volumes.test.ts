@@ -2,36 +2,49 @@ import { expect, it, vi } from 'vitest';
 import { moveVolumes } from '../../src/cli/cluster/nodes/drain-volumes.ts';
 import { drainProgress } from '../../src/cli/install/reboot/drain-result.ts';
 
-/** The job runs until the app has been read this often. Returns the output, and the runs at the request of the move. */
-async function drain(looks: number, deadlineMs: number) {
+/** Two apps with a volume on web1. Each look after the request of a move shows the next of these states. */
+async function drain(steps: readonly object[], deadlineMs: number) {
   const volumes = [{ name: 'data', host: 'web1' }];
-  const runs = [{ name: 'compact.4', host: 'web1', state: 'ready' }];
-  const shop = { name: 'shop', processes: [{ name: 'web', volumes }], storage: volumes, runs };
-  let [count, atMove] = [0, -1];
-  const get = async () => {
-    if (++count > looks) runs.length = 0;
-    return { status: 200, value: { ...shop, apps: [shop] } };
+  const apps = ['shop', 'wiki'].map((name) => ({ name, processes: [{ name: 'web', volumes }], storage: volumes }));
+  const [waits, moves] = [[] as number[], new Map<string, object[]>()];
+  const get = async (path: string) => {
+    const left = moves.get(path);
+    const moving = left?.shift();
+    const host = left && !moving ? 'web2' : 'web1';
+    return {
+      status: 200,
+      value: { revision: 1, processes: [], storage: [{ name: 'data', host, moving: moving ?? null }] },
+    };
   };
-  const post = async () => {
-    atMove = runs.length;
-    return { status: 200, value: { revision: 1 } };
+  const post = async (_: string, { button }: { button: { role: string; waitMs: number } }) => {
+    waits.push(button.waitMs);
+    moves.set(`/v1/apps/${button.role}`, [...steps]);
+    return { status: 200, value: { revision: 1, moving: ['data'], host: 'web2' } };
   };
   const print = vi.fn();
-  await moveVolumes({ cluster: { get, post, user: 'ada' }, print } as never, 'web1', [shop] as never, deadlineMs);
-  const ofReboot = print.mock.calls.map(([facts]) => drainProgress(JSON.stringify(facts)));
-  return { atMove, ofReboot, lines: print.mock.calls.map(([, line]) => line) };
+  await moveVolumes({ cluster: { get, post, user: 'ada' }, print } as never, 'web1', apps as never, deadlineMs);
+  const ofShop = print.mock.calls.filter(([{ app }]) => app === 'shop').slice(1);
+  return {
+    waits,
+    lines: ofShop.map(([, line]) => line),
+    ofReboot: ofShop.map(([facts]) => drainProgress(JSON.stringify(facts))),
+  };
 }
 
-it('a drain moves a volume only after the running job of its app has ended', async () => {
-  expect(await drain(2, 60_000)).toEqual({
-    atMove: 0,
-    ofReboot: ['shop/web waits for the end of compact.4'],
-    lines: ['shop/web: its data waits for the end of compact.4'],
-  });
+const waiting = (bytes: number) => ({ phase: 'copy', bytes, awaited: ['compact.4'] });
+
+it('a drain names the job for which a move waits, and the one that it stops, once each', async () => {
+  const stopping = ['stop', 'promote'].map((phase) => ({ phase, late: ['compact.4'] }));
+  const { lines, ofReboot } = await drain([waiting(0), waiting(1), ...stopping], 60_000);
+  expect(lines).toEqual([
+    'shop/web: the move waits for the end of compact.4',
+    'shop/web: the move stops compact.4, which has not ended in time',
+  ]);
+  expect(ofReboot).toEqual(lines);
 });
 
-it('a drain names the job that it stops after the deadline', async () => {
-  const { atMove, lines, ofReboot } = await drain(Number.POSITIVE_INFINITY, 0);
-  expect([atMove, lines.at(-1)]).toEqual([1, expect.stringContaining('a move stops compact.4')]);
-  expect(ofReboot.at(-1)).toBe(lines.at(-1));
+it('the moves of a drain share one deadline for their jobs', async () => {
+  const [first, second] = (await drain([waiting(0)], 60_000)).waits;
+  expect(first).toBe(60_000);
+  expect(second).toBeLessThan(59_900);
 });

@@ -78,6 +78,7 @@ export function remember(
         since: seen.firstMs,
         output: finding.output ?? [],
         advice: finding.advice,
+        ...(app !== null && host === null && finding.subject !== undefined && { subject: finding.subject }),
         ...(finding.nextStartAt !== undefined && { nextStartAt: finding.nextStartAt }),
         ...(finding.lostHosts?.length ? { lostHosts: finding.lostHosts } : {}),
         ...(finding.from !== undefined && { from: finding.from }),

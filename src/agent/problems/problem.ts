@@ -27,6 +27,8 @@ export interface Problem {
   readonly output: readonly string[];
   /** What to do. */
   readonly advice: string;
+  /** Tells apart the problems of one kind that an app has as a whole, such as those of two jobs. */
+  readonly subject?: string;
   /** When an instance that keeps failing starts again. Absent: it does not wait. */
   readonly nextStartAt?: number;
   /** For a blocked path to `host`: the host at its other end. */
@@ -99,6 +101,7 @@ function readProblem(value: unknown): readonly Problem[] {
       since,
       output: textsIn(output),
       advice: typeof advice === 'string' ? advice : '',
+      ...(typeof places.subject === 'string' && { subject: places.subject }),
       ...(typeof places.nextStartAt === 'number' && { nextStartAt: places.nextStartAt }),
       ...(places.lostHosts !== undefined && { lostHosts: textsIn(places.lostHosts) }),
       ...(typeof places.from === 'string' && { from: places.from }),

@@ -102,6 +102,8 @@ export interface MoveAction {
   readonly careful?: boolean;
   /** Refuses to continue a lost volume with a copy. */
   readonly lossless?: boolean;
+  /** How long the move may wait for running jobs and runs that have the volumes. Then it stops them. Default: 0. */
+  readonly waitMs?: number;
 }
 
 /**
@@ -268,7 +270,15 @@ export interface StorageView {
   /** Why it has fewer copies than it should, as a sentence with the fix. */
   readonly hint: string | null;
   /** `bytes` have been sent in the present transfer. */
-  readonly moving: { readonly to: string; readonly phase: 'copy' | 'stop' | 'promote'; readonly bytes: number } | null;
+  readonly moving: {
+    readonly to: string;
+    readonly phase: 'copy' | 'stop' | 'promote';
+    readonly bytes: number;
+    /** The runs for which the move waits. */
+    readonly awaited?: readonly string[];
+    /** The runs that it has stopped. */
+    readonly late?: readonly string[];
+  } | null;
   /** Why the last move has failed. */
   readonly stayed: { readonly to: string; readonly text: string; readonly at: number } | null;
   /** It has continued from a copy, which had the writes up to `upTo`. */

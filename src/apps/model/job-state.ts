@@ -10,6 +10,8 @@ export interface JobState {
   readonly last?: { readonly start: number; readonly end: number; readonly ok: boolean; readonly text: string };
   /** In a row. A run and its retries count once. */
   readonly failures?: number;
+  /** When the first of these failures has ended. */
+  readonly failing?: number;
   readonly unplaced?: Readonly<Record<string, string>>;
   /** Newest first. */
   readonly history?: readonly EndedRun[];

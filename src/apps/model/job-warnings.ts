@@ -9,9 +9,16 @@ export interface JobWarning {
   readonly kind: 'job-failing' | 'job-missed' | 'job-skipped';
   readonly job: string;
   readonly text: string;
-  /** The run that has failed or that holds up the others. `run` is unknown under a leader of version 0.3.0. */
-  readonly cause?: { readonly run: number | undefined };
+  readonly cause?: JobCause;
   readonly sinceMs?: number;
+}
+
+/** The run that has failed or that holds up the others. */
+export interface JobCause {
+  /** Unknown under a leader of version 0.3.0. */
+  readonly run: number | undefined;
+  /** Its host, if that was lost before it reported a result. */
+  readonly lostOn?: string;
 }
 
 type Found = Omit<JobWarning, 'job'> | null;
@@ -44,7 +51,8 @@ function failure(title: string, job: JobState): Found {
   if (last === undefined || (failures === 1 && !isRare(job, last.start))) return null;
   const once = last.attempt === undefined ? '. Its run' : ` in ${last.attempt} attempts. The last one`;
   const text = `${title} has failed${failures > 1 ? ` ${failures} times in a row. The last run` : once} ${last.text}.`;
-  return { kind: 'job-failing', text, cause: { run: last.run }, sinceMs: last.end };
+  const cause = { run: last.run, ...(last.outcome === 'unknown' && last.host && { lostOn: last.host }) };
+  return { kind: 'job-failing', text, cause, sinceMs: job.failing ?? last.end };
 }
 
 /** Whether no start follows within the hour that could make up for a failure, or confirm it. */

@@ -200,7 +200,7 @@ export function moveCommand(): Command {
   );
   return withNotes(command, {
     text: [
-      'The data is copied while the process runs. Then the process stops, the rest is sent, and it starts on the new host. The move continues if the command is interrupted; a move to the present host cancels it.',
+      'The data is copied while the process runs. Then the process stops, the rest is sent, and it starts on the new host. Running jobs with these volumes may finish first, until the deadline. The move continues if the command is interrupted; a move to the present host cancels it.',
       'A lost volume continues from its copy, and the command states up to when data is present. A current folder that you have restored or copied to the host comes first. The data on the old host is not deleted.',
     ],
     exitStatus: exitStatus('the process is ready on the new host', 'it is assigned to the new host, but not ready'),

@@ -8,7 +8,7 @@ import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
 import { confirmLoss, moveLoss } from './data-loss.ts';
-import { followMove, moveText, type StartedMove } from './follow-move.ts';
+import { followMove, moveText, runsText, type StartedMove } from './follow-move.ts';
 import { awayHostOf, holdingsOf, knownState, lostAmong, mayStillRunText, waysLines } from './lost-volumes.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
 import { warn } from './volume/requests.ts';
@@ -62,6 +62,7 @@ export async function move(
     process: name,
     ...(host !== undefined && { host }),
     careful: !force,
+    waitMs: deadline,
     ...(data && { data }),
   };
   const answer = await sendAction(cluster, app, action).catch(async (error: unknown) => {
@@ -94,10 +95,13 @@ async function transfer(
 ): Promise<number> {
   const { app, host } = move;
   let told = { phase: '', atMs: 0 };
-  const outcome = await followMove(cluster, move, deadlineMs, (moving, isAppStopped) => {
-    if (moving.phase === told.phase && performance.now() - told.atMs < reportEveryMs) return;
-    told = { phase: moving.phase, atMs: performance.now() };
-    print({ app, ...moving }, `${app}/${name}: ${moveText(moving, isAppStopped)}`);
+  const outcome = await followMove(cluster, move, deadlineMs, {
+    onProgress(moving, isAppStopped) {
+      if (moving.phase === told.phase && performance.now() - told.atMs < reportEveryMs) return;
+      told = { phase: moving.phase, atMs: performance.now() };
+      print({ app, ...moving }, `${app}/${name}: ${moveText(moving, isAppStopped)}`);
+    },
+    onRuns: (runs) => print({ app, to: host, ...runs }, `${app}/${name}: ${runsText(runs)}`),
   });
   if (outcome.kind === 'moved') return exits.fine;
   if (outcome.kind === 'failed') throw new Error(`${app}/${name} has not moved; ${outcome.text}`);

@@ -19,6 +19,7 @@ import { lackIn } from '../../client/capabilities.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
+import { sayOnInterrupt } from '../remote/interrupt.ts';
 
 export type ActionResult = Exclude<ActionAnswer, { readonly error: string }>;
 
@@ -42,13 +43,35 @@ const roundSeconds = 15;
 
 /**
  * Sends an action of an app or of the role `hosts`, and repeats it while the leader changes or asks for it. Throws the
- * scheduler's refusal, or AgentUnreachable if there is no leader.
+ * scheduler's refusal, or AgentUnreachable if there is no leader. From then on, Ctrl-C says that the change continues.
  */
 export async function sendAction(
   cluster: Pick<Cluster, 'get' | 'post' | 'user'>,
   role: string,
   action: AppAction | HostsAction,
   patienceMs = usualPatienceMs,
+): Promise<ActionResult> {
+  if (passing.has(action.action)) return answerTo(cluster, role, action, patienceMs);
+  const see = `See:  stellwerk status${role === 'hosts' ? '' : ` ${role}`}`;
+  const before = sayOnInterrupt(`The cluster may have accepted the change, and then completes it. ${see}`);
+  try {
+    const answer = await answerTo(cluster, role, action, patienceMs);
+    sayOnInterrupt(`The cluster has accepted the change, and continues without this command. ${see}`);
+    return answer;
+  } catch (error) {
+    if (error instanceof Refusal) sayOnInterrupt(before);
+    throw error;
+  }
+}
+
+/** Actions whose effect ends with the command. */
+const passing: ReadonlySet<string> = new Set(['survey', 'run', 'keep-run', 'end-run']);
+
+async function answerTo(
+  cluster: Pick<Cluster, 'get' | 'post' | 'user'>,
+  role: string,
+  action: AppAction | HostsAction,
+  patienceMs: number,
 ): Promise<ActionResult> {
   const body = { button: { role, by: cluster.user, ...action } };
   const endMs = performance.now() + patienceMs;

@@ -5,12 +5,15 @@ import { plainText } from '../../terminal/plain.ts';
 import { appNames } from '../apps/requests.ts';
 import type { StageOptions } from '../apps/stage-option.ts';
 import { connectTo } from './connect.ts';
+import { withInterruptMessage } from './interrupt.ts';
 import type { Preference, RemoteOptions } from './options.ts';
 import { currentProject, destinationOf } from './targets.ts';
 
 /** What a command works with. */
 export interface Session {
   readonly cluster: Cluster;
+  /** The name under which this computer remembers the cluster. */
+  readonly knownAs?: string | undefined;
   /** The app of the project folder, if it is deployed. With --stage, it never stands for anything but that stage. */
   ownApp(): Promise<string | null>;
   /** The given name, else null for `all`, else `ownApp`. */
@@ -63,8 +66,9 @@ export async function inSession(
     return names.find((each) => each === name) ?? null;
   }
   try {
-    return await run({
+    const session: Session = {
       cluster,
+      knownAs: destination.known?.name,
       ownApp,
       appOr,
       appOrAll: async (named, all) => ((named ?? stage) !== undefined ? appOr(named) : all ? null : ownApp()),
@@ -73,7 +77,8 @@ export async function inSession(
           options.json ? `${JSON.stringify({ ...facts, text: lines.join('\n') })}\n` : plainText(lines),
         );
       },
-    });
+    };
+    return await withInterruptMessage(() => run(session));
   } catch (error) {
     // "There is no app" may be true only of this cluster.
     if (!announces && destination.known !== undefined && error instanceof Error)

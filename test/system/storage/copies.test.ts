@@ -56,7 +56,8 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
           volumes: { '/data': 'data' },
         },
       };
-      const text = stringify({ tls: 'off', processes, ...more }, { aliasDuplicateObjects: false });
+      const jobs = { tidy: { run: ['/bin/busybox', 'sleep', '600'], at: '@yearly', volumes: { '/data': 'data' } } };
+      const text = stringify({ tls: 'off', processes, jobs, ...more }, { aliasDuplicateObjects: false });
       ensureText(join(cluster.home, 'ledger/stellwerk.yaml'), text);
       return run('deploy');
     }
@@ -233,8 +234,15 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it('leaves a host without a pool and returns to it by tar', async () => {
-      await underWrites(() => run('move db web3'));
+    it('waits for its job, also after Ctrl-C, and leaves a host without a pool and returns to it by tar', async () => {
+      await run('jobs run tidy --detach');
+      const move = cluster.run(['move', 'ledger/db', 'web3'], { to: [cluster.host('web3').addr] });
+      await expect.poll(move.output, patiently).toContain('the move waits for the end of tidy.');
+      move.child.kill('SIGINT');
+      expect((await move).stderr).toContain('Interrupted. The cluster has accepted the change, and continues');
+      expect(await run('jobs history tidy')).toContain('is running');
+      await underWrites(() => run('jobs cancel tidy').then(() => run('move db web3')));
+      expect((await home()).name).toBe('web3');
       expect((await volume()).hint).toContain('no snapshots and no copy on web3');
       expect(await underWrites(() => run('drain web3'))).toContain('web3 is empty');
       await run('undrain web3');

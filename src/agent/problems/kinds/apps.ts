@@ -1,3 +1,4 @@
+import type { JobCause } from '../../../apps/model/job-warnings.ts';
 import { advice, stellwerk } from '../../../base/advice.ts';
 import { kind } from './declaration.ts';
 
@@ -8,7 +9,7 @@ interface OfApp {
 interface OfJob extends OfApp {
   readonly job: string;
   /** The run that has caused it. Absent: the job cannot start. */
-  readonly cause?: { readonly run: number | undefined } | undefined;
+  readonly cause?: JobCause | undefined;
 }
 
 interface BackupTask {
@@ -67,15 +68,20 @@ export const appKinds = {
   'job-failing': kind<OfJob>({
     severity: 'warning',
     page: 'app',
-    advice: (job) =>
-      job.cause === undefined
-        ? advice`See ${stellwerk('status', job.app)}`
-        : advice`Read its log with ${stellwerk('jobs', 'logs', runOf(job))} and correct the cause. Then start it again: ${runJob(job)}`,
+    isOutage: true,
+    advice(job) {
+      if (job.cause === undefined) return advice`See ${stellwerk('status', job.app)}`;
+      const [{ lostOn }, log] = [job.cause, stellwerk('jobs', 'logs', runOf(job))];
+      return lostOn === undefined
+        ? advice`Read its log with ${log} and correct the cause. Then start it again: ${runJob(job)}`
+        : advice`It may have done a part or all of its work, or still run on ${lostOn}. While that host answers, ${log} shows how far it got. If it is safe to repeat: ${runJob(job)}`;
+    },
     manual:
       'a [job](jobs.md#problems) that runs hourly or less often has failed, another one has failed twice in a row, or no host can take it',
   }),
   'job-missed': kind<OfJob>({
     severity: 'warning',
+    isOutage: true,
     page: 'app',
     advice: (job) => advice`To make up for it: ${runJob(job)}`,
     manual: 'a start of a job was not possible within an hour',

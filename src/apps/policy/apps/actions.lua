@@ -215,6 +215,8 @@ function of_app.run(round, app, button, sender)
   local unreachable = connections.refusal(round, app, spec, sender, {})
   if unreachable then return { error = unreachable } end
   if not spec.shell then return refusal('The image of r%d cannot run programs.', number) end
+  refused = transfer.refusal(app, spec.shell)
+  if refused then return refused end
   variables.load_release(round, app, number, spec)
   local instance, reasons, lacks_image = jobs.start(round, app, 'run', 'run', number)
   if not instance then return { error = place.text(spec.shell, reasons), retry = lacks_image } end

@@ -10,6 +10,7 @@ local place = require 'stellwerk/apps/place'
 local plan = require 'stellwerk/apps/plan'
 local releases = require 'stellwerk/apps/releases'
 local runs = require 'stellwerk/apps/runs'
+local transfer = require 'stellwerk/apps/transfer'
 local controls = {}
 
 --- The words are part of the schedule. A run with volumes reserves no room, so nothing else limits their number.
@@ -85,10 +86,13 @@ function controls.run(round, app, button)
   elseif active then
     return { error = ('%s is already running on %s. To end that run: stellwerk jobs cancel %s.%d'):format(title, active.host, title, active.index) }
   end
+  local program = releases.spec(app, app.release).jobs[name]
+  answer = transfer.refusal(app, program)
+  if answer then return answer end
   ---@type InstanceState?, table<string, string>, any
   local instance, reasons, lacks_image = jobs.start(round, app, 'job', name, app.release)
   if not instance then
-    return { error = place.text(releases.spec(app, app.release).jobs[name], reasons), retry = (lacks_image or plan.awaits_report(round)) and true or nil }
+    return { error = place.text(program, reasons), retry = (lacks_image or plan.awaits_report(round)) and true or nil }
   end
   instance.by, instance.token = sender_of(button), button.token
   runs.give_up(job)
@@ -128,7 +132,7 @@ function controls.suspend(round, app, button)
   local refused, was_suspended = older_hosts(round), job.suspended and true
   if refused then return refused end
   job.suspended = job.suspended or { by = sender_of(button), since = round.now }
-  job.failures, job.missed, job.queued = nil, nil, job.queued and not job.queued.attempt and job.queued or nil
+  job.failures, job.failing, job.missed, job.queued = nil, nil, nil, job.queued and not job.queued.attempt and job.queued or nil
   return { repeated = was_suspended }
 end
 

@@ -123,7 +123,7 @@ local function hand_over(round, app, spec, first)
     local host = round:host(name)
     local can_take = state == 'current' and not promote.obstacle(app, group, host)
     if can_take and not host.facts.shutting_down then
-      transfer.begin(round, app, names, host, true)
+      transfer.begin(round, app, names, host, { hurried = true })
       return
     end
   end

@@ -8,6 +8,7 @@ local priority = require 'stellwerk/apps/priority'
 local releases = require 'stellwerk/apps/releases'
 local runs = require 'stellwerk/apps/runs'
 local sharing = require 'stellwerk/apps/sharing'
+local transfer = require 'stellwerk/apps/transfer'
 local jobs = {}
 
 --- A program on a lost host may still run, so the next start waits this long for the host.
@@ -38,9 +39,24 @@ function jobs.running(app, name)
   return nil
 end
 
+--- Why the run cannot keep its volume.
+---@param app AppState
+---@param instance InstanceState
+---@return string
+local function volume_text(app, instance)
+  local program = instances.program(app, instance)
+  local home = place.home(app, program)
+  if home and home ~= instance.host then return 'its volume has moved to ' .. home end
+  if place.lost_volume(app, program) then return 'its volume is lost' end
+  local moving = transfer.closed_volume(app, program)
+  return moving and 'its volume was being moved to ' .. app.identities[moving].moving.to or 'its volume was being replaced'
+end
+
 local function result_of(round, app, instance)
   local facts = instances.facts(round, app, instance) or {}
-  if not facts.result and instances.loses_volume(app, instance) then return { ok = false, text = 'was stopped, because its volume is lost or has moved' } end
+  if not facts.result and instances.loses_volume(app, instance) then
+    return { ok = false, text = ('%s, because %s'):format(instance.held and 'has not started' or 'was stopped', volume_text(app, instance)) }
+  end
   if instance.lost then
     local reason = round:host(instance.host).silent and 'the agent of its host was down' or 'its host was lost'
     return round:reached(instance.lost + lost_ms) and { ok = false, text = 'has no result, because ' .. reason } or nil

@@ -19,6 +19,7 @@ local move = {}
 ---@field data? 'copy'|'empty'|'any' Accepts doubtful or damaged copies, starts empty, or starts empty only where there is no copy.
 ---@field careful? boolean Refuses to leave the data behind on a living host.
 ---@field lossless? boolean Refuses to continue a lost volume with a copy.
+---@field waitMs? any How long the move may wait for the runs that have the volumes.
 
 --- The programs that have the volumes, and all that share any with them. A volume that no serving program uses stands for itself.
 ---@param app AppState
@@ -227,6 +228,10 @@ local function copy_elsewhere(round, app, program, name, host)
   return nil
 end
 
+---@param button MoveButton
+---@return number?
+local function patience_of(button) return type(button.waitMs) == 'number' and button.waitMs or nil end
+
 --- The answer if the volumes are on their way already. A move to their present host cancels that.
 ---@param round Round
 ---@param app AppState
@@ -240,7 +245,13 @@ local function while_moving(round, app, names, host, button)
   if button.data or host.name ~= moving.to and host.name ~= moving.from then
     return { error = ('The volume "%s" is moving to %s. To cancel that, move it to %s.'):format(names[1], moving.to, moving.from) }
   end
-  if host.name == moving.to then return { host = host.name, moving = names } end
+  if host.name == moving.to then
+    for _, name in ipairs(names) do
+      local own = app.identities[name].moving
+      if own then own.patience = patience_of(button) or own.patience end
+    end
+    return { host = host.name, moving = names }
+  end
   if moving.done then return { error = ('The move to %s is ending.'):format(moving.to), retry = true } end
   transfer.cancel(round, app, names, 'the move was cancelled')
   return { note = ('The move to %s is cancelled.'):format(moving.to) }
@@ -297,7 +308,7 @@ function move.apply(round, app, button)
     if is_lost then
       answer = from_copies(round, app, program, affected, host, button)
     elseif (button.careful or not button.host) and not button.data and host.name ~= home and not transfer.obstacle(round, app, names) then
-      transfer.begin(round, app, names, host)
+      transfer.begin(round, app, names, host, { patience = patience_of(button) })
       answer = { host = host.name, moving = names }
     end
     if answer then

@@ -60,6 +60,13 @@ local function successor(instance, at, attempt)
   return { at = at, attempt = attempt, first = instance.first or instance.index, by = instance.by, token = instance.token }
 end
 
+--- Counts the last run as a failure.
+---@param job JobState
+local function add_failure(job)
+  if not job.failures then job.failing = job.last and job.last['end'] end
+  job.failures = (job.failures or 0) + 1
+end
+
 ---@param round Round
 ---@param app AppState
 ---@param job JobState
@@ -69,14 +76,14 @@ local function count(round, app, job, instance, outcome)
   ---@type ReleaseJob, number
   local program, attempt = instances.program(app, instance), instance.attempt or 1
   if outcome == 'done' then
-    job.failures = nil
+    job.failures, job.failing = nil, nil
     if job.missed and instance.since > job.missed.noticed then job.missed = nil end
   elseif (outcome == 'failed' or outcome == 'timeout') and attempt <= (program.retries or 0) then
     -- A run with an unknown outcome gets no retry: it may still be running.
     local pause_ms = math.min(first_pause_ms << (attempt - 1), longest_pause_ms)
     job.queued = successor(instance, round.now + time.scaled(round, pause_ms), attempt + 1)
   elseif outcome ~= 'cancelled' or attempt > 1 then
-    job.failures = (job.failures or 0) + 1
+    add_failure(job)
   end
 end
 
@@ -159,7 +166,7 @@ end
 --- Drops the queued run. If that was a retry, the failure before it now counts.
 ---@param job JobState
 function runs.give_up(job)
-  if job.queued and job.queued.attempt then job.failures = (job.failures or 0) + 1 end
+  if job.queued and job.queued.attempt then add_failure(job) end
   job.queued = nil
 end
 

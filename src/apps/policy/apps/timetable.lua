@@ -4,30 +4,31 @@ local drill = require 'stellwerk/apps/drill'
 local jobs = require 'stellwerk/apps/jobs'
 local releases = require 'stellwerk/apps/releases'
 local runs = require 'stellwerk/apps/runs'
+local transfer = require 'stellwerk/apps/transfer'
 local timetable = {}
 
 --- Why the start that was due has not happened, as far as the last round knew.
 ---@param job JobState
----@param active InstanceState?
+---@param hindrance string?
 ---@return string
-local function reason_of_miss(job, active)
+local function reason_of_miss(job, hindrance)
   if job.unplaced then return 'no host could take it' end
-  return job.upcoming and active and 'the previous run had not ended' or 'the cluster was down or had no leader'
+  return job.upcoming and hindrance or 'the cluster was down or had no leader'
 end
 
 --- Advances the timer, and returns whether a start is due.
 ---@param round Round
 ---@param job JobState
 ---@param at string
----@param active InstanceState?
+---@param hindrance string?
 ---@return boolean
-local function advance(round, job, at, active)
+local function advance(round, job, at, hindrance)
   local planned = job.timer.at == at and job.timer.next
   local timer, is_due = cron.step(planned and job.timer or nil, at, round.now, round.input.timezones)
   job.timer = timer
   if planned and planned <= round.now and job.timer.next ~= planned then
     job.skipped = job.upcoming and true
-    runs.miss(round, job, planned, reason_of_miss(job, active))
+    runs.miss(round, job, planned, reason_of_miss(job, hindrance))
   end
   return is_due
 end
@@ -74,13 +75,15 @@ end
 ---@param at string
 local function step(round, app, name, job, at)
   local active, is_off, is_due = runs.active(app, name), job.suspended or app.halt, false
+  local is_moving = transfer.closed_volume(app, releases.spec(app, app.release).jobs[name])
+  local hindrance = active and 'the previous run had not ended' or is_moving and 'its volume was being moved' or nil
   -- Without a time, the job causes no rounds, and makes up no start when it is switched on again.
-  if is_off then job.timer = { at = at } else is_due = advance(round, job, at, active) end
+  if is_off then job.timer = { at = at } else is_due = advance(round, job, at, hindrance) end
   -- A regular start takes the place of the remaining retries.
   if job.queued and (app.halt or job.queued.attempt and (is_off or is_due)) then runs.give_up(job) end
   job.unplaced, job.upcoming = nil, nil
   -- After `apps start`, a job would not find its database yet.
-  local may_start = not active and not app.starting
+  local may_start = not hindrance and not app.starting
   if job.queued then
     if may_start then start_queued(round, app, name, job, job.queued) end
   elseif is_due and may_start and start(round, app, name, job) then

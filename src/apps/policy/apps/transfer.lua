@@ -4,6 +4,7 @@ local capabilities = require 'stellwerk/apps/capabilities'
 local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
+local json = require 'stellwerk/json'
 local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
 local silence = require 'stellwerk/apps/silence'
@@ -36,14 +37,14 @@ end
 ---@param app AppState
 ---@param names string[]
 ---@param host Host
----@param hurried true? The source shuts down.
-function transfer.begin(round, app, names, host, hurried)
+---@param pace { hurried: true?, patience: number? }
+function transfer.begin(round, app, names, host, pace)
   local token = ('%x-%x'):format(round.now // 1, math.random(0, 0xffffff))
   for _, name in ipairs(names) do
     local identity = app.identities[name]
     identity.stayed = nil
     identity.moving = { token = token, from = identity.host, to = host.name, phase = 'copy', count = #names, entered = round.now }
-    identity.moving.hurried = hurried
+    identity.moving.hurried, identity.moving.patience = pace.hurried, pace.patience
   end
   round:note(app, ('the volume "%s" moves to %s'):format(table.concat(names, '", "'), host.name))
 end
@@ -56,6 +57,27 @@ function transfer.interrupts(app)
     if identity.moving and identity.moving.phase ~= 'copy' then return true end
   end
   return false
+end
+
+--- A volume of the program whose move would stop a new run, or nil.
+---@param app AppState
+---@param program Placeable
+---@return string?
+function transfer.closed_volume(app, program)
+  for _, name in ipairs(program.volumes or {}) do
+    local moving = (app.identities[name] or {}).moving
+    if moving and (moving.phase ~= 'copy' or moving.runs) then return name end
+  end
+  return nil
+end
+
+--- The answer to a request for a run that has to wait for a move, or nil.
+---@param app AppState
+---@param program Placeable
+---@return Answer?
+function transfer.refusal(app, program)
+  local name = transfer.closed_volume(app, program)
+  return name and { error = ('The volume "%s" is being moved. Try again when that has ended.'):format(name), retry = true } or nil
 end
 
 ---@param round Round
@@ -129,6 +151,25 @@ local function enter(round, app, names, phase, moving)
   end
 end
 
+--- Notes the runs that have the volumes. Returns whether the move waits for them. The source keeps sending meanwhile.
+---@param round Round
+---@param app AppState
+---@param names string[]
+---@param moving MoveState
+---@return boolean
+local function awaits_runs(round, app, names, moving)
+  local found, since = json.array {}, moving.runs and moving.runs.since or round.now
+  for _, instance in pairs(app.instances) do
+    local is_active = instance.kind and not instance.result and not instance.leaving
+    if is_active and volumes.shared({ volumes = names }, instances.program(app, instance))[1] then
+      found[#found + 1] = ('%s.%d'):format(instance.process, instance.index)
+    end
+  end
+  for _, name in ipairs(names) do app.identities[name].moving.runs = found[1] and { names = func.copy(found), since = since } or nil end
+  local is_hurried = moving.hurried or (round:host(moving.from).facts or {}).shutting_down
+  return found[1] ~= nil and not is_hurried and not round:reached(since + (moving.patience or 0))
+end
+
 --- A phase returns the reason for which the move fails, or nil.
 ---@type table<string, fun(round: Round, app: AppState, names: string[], moving: MoveState): string?>
 local phases = {}
@@ -137,6 +178,8 @@ function phases.copy(round, app, names, moving)
   local sent, failure = sent_by_source(round, app, names, moving)
   ---@type Host, Release?
   local target, spec = round:host(moving.to), releases.spec(app, app.release)
+  -- An update can take long, and jobs may start during it.
+  for _, name in ipairs(releases.update(app) and names or {}) do app.identities[name].moving.runs = nil end
   if not sent or releases.update(app) or not target.facts then return failure end
   local group = promote.group(spec, names)
   if #func.filter(group.volumes, function(name) return app.volumes[name] ~= nil end) > #names then
@@ -149,7 +192,7 @@ function phases.copy(round, app, names, moving)
       return round:reached(moving.entered + 10 * silence_ms) and ('the image of %s has not arrived on %s'):format(member, target.name) or nil
     end
   end
-  enter(round, app, names, 'stop', moving)
+  if not awaits_runs(round, app, names, moving) then enter(round, app, names, 'stop', moving) end
   return nil
 end
 

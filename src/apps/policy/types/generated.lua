@@ -540,6 +540,8 @@
 ---@field last? JobState.last
 --- In a row. A run and its retries count once.
 ---@field failures? number
+--- When the first of these failures has ended.
+---@field failing? number
 ---@field unplaced? table<string, string>
 --- Newest first.
 ---@field history? EndedRun[]
@@ -700,8 +702,16 @@
 ---@field entered number
 --- The source shuts down, so the target has little time to read its copy.
 ---@field hurried? true
+--- How long the phase `copy` may wait for the runs that have the volumes, once nothing else delays it.
+---@field patience? number
+--- The runs for which the phase `copy` waits. In later phases, those that the move has stopped.
+---@field runs? MoveState.runs
 --- The move cannot be undone any more. The programs start when all hosts know that.
 ---@field done? Mark
+
+---@class MoveState.runs
+---@field names string[]
+---@field since number
 
 ---@class NumberRange
 ---@field first number

@@ -7,7 +7,7 @@ import type { CopyView, StorageView } from '../../model/api.ts';
 import { mayRun } from '../../model/sighting.ts';
 import { type AppState, type AppsState, identityOf, storageOf } from '../../model/state.ts';
 import type { BackupsView } from '../backup/api.ts';
-import type { VolumeState } from './state.ts';
+import type { MoveState, VolumeState } from './state.ts';
 
 export interface StorageWarning {
   readonly kind: 'copy-behind' | 'copy-missing';
@@ -42,11 +42,15 @@ export function storageViews(
       failover: storageOf(app, name)?.failover ?? 'manual',
       copies: Object.entries(copies).map(copyOn),
       hint: identity === undefined ? null : shortfall(state, app, name, identity),
-      moving: moving === undefined ? null : { to: moving.to, phase: moving.phase, bytes: sent[moving.to]?.bytes ?? 0 },
+      moving: moving === undefined ? null : movingView(moving, sent[moving.to]?.bytes ?? 0),
       stayed,
       recovered: recovered === undefined ? null : { from: recovered.from, upTo: recovered.up_to, at: recovered.at },
     };
   });
+}
+
+function movingView({ to, phase, runs }: MoveState, bytes: number): StorageView['moving'] {
+  return { to, phase, bytes, ...(runs && (phase === 'copy' ? { awaited: runs.names } : { late: runs.names })) };
 }
 
 function shortfall(state: AppsState, app: AppState, name: string, identity: VolumeState): string | null {
@@ -136,7 +140,11 @@ export function storageHints(app: AppState, views: readonly StorageView[], nowMs
     ...(update?.unsaved === undefined ? [] : [`The update to r${update.release} has taken ${update.unsaved}`]),
     ...views.flatMap(({ name, host, hint, recovered, moving }) => [
       ...(hint === null || isAsked(app, name) ? [] : [hint]),
-      ...(moving === null ? [] : [`The volume "${name}" is moving to ${moving.to}.`]),
+      ...(moving === null
+        ? []
+        : [
+            `The volume "${name}" is moving to ${moving.to}${moving.awaited ? `, and waits for the end of ${moving.awaited.join(', ')}` : ''}.`,
+          ]),
       ...(recovered !== null && nowMs - recovered.at < recentMs
         ? [
             `The volume "${name}" of ${recovered.from} continues from its copy on ${host}. ${presenceText(recovered.upTo)}`,

@@ -178,6 +178,10 @@ export interface MoveState {
   readonly entered: number;
   /** The source shuts down, so the target has little time to read its copy. */
   readonly hurried?: true;
+  /** How long the phase `copy` may wait for the runs that have the volumes, once nothing else delays it. */
+  readonly patience?: number;
+  /** The runs for which the phase `copy` waits. In later phases, those that the move has stopped. */
+  readonly runs?: { readonly names: readonly string[]; readonly since: number };
   /** The move cannot be undone any more. The programs start when all hosts know that. */
   readonly done?: Mark;
 }

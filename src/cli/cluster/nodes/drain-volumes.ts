@@ -1,29 +1,29 @@
 import { stderr } from 'node:process';
 import type { AppView } from '../../../apps/model/api.ts';
-import { followMove } from '../../apps/follow-move.ts';
+import { followMove, runsText } from '../../apps/follow-move.ts';
 import { appView, Refusal, sendAction } from '../../apps/requests.ts';
+import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
+import { interruptedText } from './drain-work.ts';
 
-function runsOn(view: AppView | null, host: string): readonly string[] {
-  return (view?.runs ?? []).flatMap((run) =>
-    run.host === host && !['lost', 'finished'].includes(run.state) ? run.name : [],
-  );
+export interface Moves {
+  readonly hasMoved: boolean;
+  /** How long the moves have waited for runs. All runs share one deadline. */
+  readonly awaitedMs: number;
 }
 
 /**
  * Moves the volumes of the processes on a host, one group after the other, so that only one of them is stopped at a
- * time. Those that cannot leave stay as they are. Returns whether any has moved.
+ * time. Those that cannot leave stay as they are.
  */
 export async function moveVolumes(
   { cluster, print }: Session,
   host: string,
   apps: readonly AppView[],
   deadlineMs: number,
-): Promise<boolean> {
-  let hasMoved = false;
-  /** All runs share one deadline. */
-  const endMs = performance.now() + deadlineMs;
+): Promise<Moves> {
+  let [hasMoved, awaitedMs] = [false, 0];
   for (const { name: app, processes, storage } of apps) {
     const tried = new Set<string>();
     // A leader of version 0.2.0 cannot move data.
@@ -34,27 +34,20 @@ export async function moveVolumes(
       if (view?.storage?.find(({ name }) => name === volume)?.host !== host) continue;
       const say = (text: string, facts: object): void =>
         print({ host, app, process, ...facts }, `${app}/${process}: ${text}`);
-      // The move would stop a run that has the volume.
-      const awaited = runsOn(view, host);
-      if (awaited.length > 0) {
-        say(`its data waits for the end of ${awaited.join(', ')}`, { awaited });
-        const look = async () => runsOn(await appView(cluster, app), host);
-        const late = await poll(endMs - performance.now(), look, (names) => names.length === 0);
-        if (late.length > 0)
-          say(`the deadline has passed; a move stops ${late.join(', ')} if it has the volume`, { late });
-      }
-      const answer = await sendAction(cluster, app, { action: 'move', process, careful: true, lossless: true }).catch(
-        (error) => {
-          if (!(error instanceof Refusal)) throw error;
-          stderr.write(`${app}/${process} cannot leave with its data. ${error.message}\n`);
-          return null;
-        },
-      );
+      const waitMs = Math.round(Math.max(0, deadlineMs - awaitedMs));
+      const action = { action: 'move', process, careful: true, lossless: true, waitMs } as const;
+      const answer = await sendAction(cluster, app, action).catch((error) => {
+        if (!(error instanceof Refusal)) throw error;
+        stderr.write(`${app}/${process} cannot leave with its data. ${error.message}\n`);
+        return null;
+      });
+      sayOnInterrupt(interruptedText(host));
       if (answer?.moving === undefined || answer.host === undefined) continue;
       for (const each of answer.moving) tried.add(each);
       say(`its data moves to ${answer.host}`, { to: answer.host });
       const move = { app, revision: answer.revision, volumes: answer.moving, host: answer.host };
-      const outcome = await followMove(cluster, move, deadlineMs, () => {});
+      const outcome = await followMove(cluster, move, deadlineMs, { onRuns: (runs) => say(runsText(runs), runs) });
+      awaitedMs += outcome.awaitedMs;
       if (outcome.kind === 'failed') say(outcome.text, { failure: outcome.text });
       if (outcome.kind !== 'moved') continue;
       hasMoved = true;
@@ -65,5 +58,5 @@ export async function moveVolumes(
       await poll(deadlineMs, () => appView(cluster, app), isReady);
     }
   }
-  return hasMoved;
+  return { hasMoved, awaitedMs };
 }

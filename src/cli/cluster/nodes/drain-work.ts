@@ -98,6 +98,14 @@ export function restText(host: string, left: readonly Work[]): string {
   return `${subject} still there. --stop-rest stops ${object} until ${host} is back.`;
 }
 
+/** Only the command starts the moves of volumes. */
+export function interruptedText(host: string): string {
+  return [
+    `${host} stays drained, and its instances keep leaving. A volume moves only if its move has begun.`,
+    `Repeat the command to continue, or give ${host} work again:  stellwerk hosts undrain ${host}`,
+  ].join(' ');
+}
+
 /** These last until somebody acts, so a drain would only wait for its deadline. */
 const stalls = ['apps-dropped', 'schedule-lost'];
 

@@ -6,12 +6,14 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { allApps, overviewOf, sendAction } from '../../apps/requests.ts';
 import { shortfallLines } from '../../apps/status-text.ts';
+import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { moveVolumes } from './drain-volumes.ts';
 import {
   gainedHosts,
+  interruptedText,
   labelOf,
   openingText,
   processesOf,
@@ -31,6 +33,8 @@ export interface DrainOptions extends WaitOptions {
 const askEveryMs = 500;
 /** Stopped instances may first wait for their connections. */
 const stopMs = 90_000;
+/** Waiting for jobs can use up the deadline, and the host must still report what the moves have stopped. */
+const afterMovesMs = 10_000;
 /** A change of the drained hosts starts a round, at most 1 s after the last one. */
 const roundMs = 2_000;
 
@@ -38,12 +42,14 @@ export async function drain(session: Session, node: string, options: DrainOption
   const { cluster, print } = session;
   const apps = await allApps(cluster);
   const host = await change(cluster, { node, reason: options.reason });
+  sayOnInterrupt(interruptedText(host));
   const stall = stallText(host, await overviewOf(cluster), apps);
   if (stall !== null) throw new PartlyDone(stall);
   let left = await followMoves(session, host, apps, options);
   const stopped = options.stopRest ? (left ?? []).filter(({ app }) => app !== null).map(({ name }) => name) : [];
   if (stopped.length > 0) {
     await sendAction(cluster, 'hosts', { action: 'stop-rest', host });
+    sayOnInterrupt(interruptedText(host));
     left = await poll(
       stopMs,
       async () => workOf(cluster, host, await allApps(cluster)),
@@ -78,9 +84,14 @@ async function followMoves(
   const startMs = performance.now();
   const found = await workOf(cluster, host, before);
   const first = found ?? [];
-  const hasMoved = found !== null && !keepVolumes && (await moveVolumes(session, host, before, deadline));
+  const { hasMoved, awaitedMs } = await moveVolumes(
+    session,
+    host,
+    found === null || keepVolumes ? [] : before,
+    deadline,
+  );
   let left: readonly Work[] | null = hasMoved ? first.map((work) => ({ ...work, stays: null })) : found;
-  const endMs = performance.now() + deadline;
+  const endMs = performance.now() + Math.max(deadline - awaitedMs, Math.min(deadline, afterMovesMs));
   if (stopRest && !hasMoved && first.length > 0 && first.every(({ stays }) => stays !== null)) return first;
   print({ host, work: first }, openingText(host, first));
   const waiting = new Set(first.filter(({ app }) => app !== null));

@@ -1,15 +1,13 @@
 // Reads the output of `stellwerk hosts drain --json`, and decides whether the host may go down.
+import { type MoveRuns, runsText } from '../../apps/follow-move.ts';
 import type { Work } from '../../cluster/nodes/drain-work.ts';
 import { jsonIn } from '../status.ts';
 
-interface DrainLine extends Partial<Pick<Work, 'name' | 'app'>> {
+interface DrainLine extends Partial<Pick<Work, 'name' | 'app'>>, MoveRuns {
   readonly process?: string;
   /** The host for the data of `process`, or the new hosts of `name`. */
   readonly to?: string | readonly string[];
   readonly failure?: string;
-  /** The runs for which the data of `process` waits, and those that have missed the deadline. */
-  readonly awaited?: readonly string[];
-  readonly late?: readonly string[];
   readonly empty?: boolean;
   readonly left?: readonly Work[];
 }
@@ -21,9 +19,7 @@ export function drainProgress(line: string): string | null {
   const event = read(line);
   if (event === null) return line;
   const { app, process, name, to, failure, awaited, late } = event;
-  if (awaited !== undefined) return `${app}/${process} waits for the end of ${awaited.join(', ')}`;
-  if (process !== undefined && late !== undefined)
-    return `${app}/${process}: the deadline has passed; a move stops ${late.join(', ')} if it has the volume`;
+  if (process !== undefined && (awaited ?? late)) return `${app}/${process}: ${runsText(event)}`;
   if (failure !== undefined) return `${app}/${process}: ${failure}`;
   if (typeof to === 'string') return `${app}/${process} moves to ${to} with its data`;
   return to === undefined ? null : `${name} has left${to.length === 0 ? '' : ` for ${to.join(', ')}`}`;
