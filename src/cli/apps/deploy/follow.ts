@@ -4,6 +4,7 @@ import { formatDuration } from '../../../base/quantities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { confirm } from '../../../terminal/ask.ts';
+import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import { KillWatch } from '../kill-watch.ts';
 import { type ActionResult, appView, patiently, Refusal, sendAction } from '../requests.ts';
 import { changeLines, keptChanges } from './differences.ts';
@@ -45,6 +46,9 @@ export async function rollOut(wish: RollOut): Promise<number> {
     const { revision, release, update, note, unused = [] } = await sendConfirmed({ ...wish, action });
     for (const text of unused) report.warn(text);
     if (release === undefined || update === undefined) throw new Error(note ?? 'the scheduler has started no update');
+    sayOnInterrupt(
+      `The update to r${release} continues without this command. Follow it:  stellwerk status ${app} --watch`,
+    );
     report.print({ kind: 'accepted', app, release, note: note ?? null }, note === undefined ? [] : [note]);
     if (!wish.wait) {
       await printChanges(wish, await awaitUpdate(wish, { revision, release, update, id: null }));
@@ -60,7 +64,10 @@ export async function rollOut(wish: RollOut): Promise<number> {
         `${error.message}\nThe result of r${release} is unknown. See:  stellwerk status ${app}`,
       );
     });
-    if (code !== null) return code;
+    if (code !== null) {
+      sayOnInterrupt(null);
+      return code;
+    }
     report.warn(`The leader has changed and does not know of r${release}. The request is repeated.`);
     // A second rollback without a target could go back two releases.
     if (action.action === 'rollback') action = { ...action, to: release, careful: false };

@@ -5,6 +5,7 @@ import type { AppsView, AppView, JobAction, JobRunView } from '../../../apps/mod
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { runName } from '../../../apps/model/job-view.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
+import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { appView } from '../requests.ts';
@@ -28,6 +29,7 @@ export async function runJob(session: Session, selection: Selection, { detach, j
   note(
     `${app}/${runName(run)} on ${run.host}. It continues if this command ends; to end it:  stellwerk jobs cancel ${app}/${job}`,
   );
+  sayOnInterrupt(`${app}/${runName(run)} continues. To end it:  stellwerk jobs cancel ${app}/${job}`);
   const last = await followRuns(session.cluster, {
     app,
     json,
