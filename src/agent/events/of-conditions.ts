@@ -30,18 +30,21 @@ export function hostEvents({ hostname, members, absences, nowMs }: HostsSeen, la
     const named = all.filter((member) => member.hostname === host);
     const subject = `host ${host}`;
     const last = latest(subject);
+    // The problem `agent-down` reports a host that still answers.
+    const isGone = named.every(({ liveness }) => liveness === 'dead') && (absences?.get(host) ?? 'absent') === 'absent';
+    const ended = isGone ? endOfAgentDown(host, latest, nowMs) : [];
     if (last?.kind === 'host-lost') {
       const back = { at: nowMs, kind: 'host-returned', level: 'good', host, since: last.at } as const;
       const isBack = named.some(({ liveness }) => liveness === 'alive');
-      return isBack ? following(subject, latest, { ...back, text: `${host} has returned` }) : [];
+      return isBack ? following(subject, latest, { ...back, text: `${host} has returned` }) : ended;
     }
-    if (named.some(({ liveness }) => liveness !== 'dead')) return [];
-    // The problem `agent-down` reports a host that still answers.
-    if ((absences?.get(host) ?? 'absent') !== 'absent') return [];
-    const at = Math.max(...named.map(({ lastReportDirect }) => lastReportDirect ?? 0)) || nowMs;
+    if (!isGone) return [];
+    const heardMs = Math.max(...named.map(({ lastReportDirect }) => lastReportDirect ?? 0));
+    const at = (ended.length === 0 && heardMs) || nowMs;
     // This host may not have heard yet of a return that another one has recorded.
     if (last !== undefined && at < last.at && nowMs - last.at < 30_000) return [];
-    return following(subject, latest, { at, kind: 'host-lost', level: 'error', host, text: `${host} is lost` });
+    const lost = following(subject, latest, { at, kind: 'host-lost', level: 'error', host, text: `${host} is lost` });
+    return [...ended, lost];
   });
 }
 
@@ -80,9 +83,28 @@ export type Absences = ReadonlyMap<string, number>;
 const endsAfterMs = 15_000;
 
 /** The hosts, instances and symptoms of a failing app change while its problem lasts. */
+function broadSubjectOf(problem: Problem): string {
+  const group = appGroupOf(problem);
+  return group === null ? placeSubjectOf(problem) : `problem ${group}`;
+}
+
+function placeSubjectOf({ kind, app, host, sandbox, role, file }: Partial<Problem>): string {
+  return `problem ${[kind, app, host, sandbox, role, file].join(' ')}`;
+}
+
+/** Version 0.3.0 records one event for all jobs or volumes of an app, under the broad subject. */
 function subjectOf(problem: Problem): string {
-  const { kind, app, host, sandbox, role, file } = problem;
-  return `problem ${appGroupOf(problem) ?? [kind, app, host, sandbox, role, file].join(' ')}`;
+  const isPart = problem.subject !== undefined && appGroupOf(problem) === null;
+  return isPart ? `${broadSubjectOf(problem)} ${problem.subject}` : broadSubjectOf(problem);
+}
+
+/** A lost host reports nothing, so `problemEvents` would keep saying that only its agent is down. */
+function endOfAgentDown(host: string, latest: Latest, at: number): readonly EventRecord[] {
+  const subject = placeSubjectOf({ kind: 'agent-down', host });
+  const open = latest(subject);
+  if (open?.kind !== 'problem') return [];
+  const text = `The agent of ${host} was down, and now the whole host no longer answers`;
+  return [following(subject, latest, { at, kind: 'resolved', level: 'info', host, text, since: open.at })];
 }
 
 /** `open` are the events that have begun a problem without an end. */
@@ -95,12 +117,12 @@ export function problemEvents(
   const begun = [...new Map(heads.toReversed().map((each) => [subjectOf(each), each]))].flatMap(
     ([subject, problem]) => {
       const last = latest(subject);
-      if (last?.kind === 'problem') return [];
+      if (last?.kind === 'problem' || latest(broadSubjectOf(problem))?.kind === 'problem') return [];
       const { app, host, since, severity, message, instance, kind } = problem;
       const log = app === null ? instance : sandboxOf(app);
-      const alerts = firing.filter(
-        (each) => each.kind === kind && (app === null ? each.host === host : each.app === app),
-      );
+      const alerts = firing
+        .filter((each) => each.kind === kind && (app === null ? each.host === host : each.app === app))
+        .filter((each) => subject === broadSubjectOf(problem) || message.startsWith(each.message));
       return following(subject, latest, {
         // A problem that returns keeps the time of its first begin.
         at: since > (last?.at ?? 0) ? since : nowMs,
@@ -110,7 +132,8 @@ export function problemEvents(
       });
     },
   );
-  const present = new Set(problems.flatMap((each) => [each, ...each.symptoms]).map(subjectOf));
+  const all = problems.flatMap((each) => [each, ...each.symptoms]);
+  const present = new Set([...all.map(subjectOf), ...all.map(broadSubjectOf)]);
   const stillAbsent = new Map<string, number>();
   const ended = open.flatMap((record) => {
     const { subject = '', alerts = [], app, host, text } = record;

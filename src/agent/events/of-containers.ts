@@ -5,7 +5,7 @@ import { appContainerOf, programIn } from '../../apps/model/programs.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ContainerEnd, ContainerStatus, Kill } from '../../lithos/tree/status.ts';
-import { awaitsKeeper } from '../../lithos/tree/status.ts';
+import { awaitsKeeper, interruptedText } from '../../lithos/tree/status.ts';
 import { dayOf, type EventRecord, type Latest, recordOf } from './record.ts';
 
 export type Container = Pick<
@@ -107,6 +107,7 @@ function limitText({ sandbox, process }: Container, apps: AppsState | null): str
 }
 
 function endText({ failure, signal, exitCode }: ContainerEnd): string {
+  if (failure?.message === interruptedText) return `was ${interruptedText}`;
   if (failure !== null) return `could not start (${failure.message.slice(0, 300)})`;
   if (signal !== null) return `was ended by signal ${signal}`;
   return exitCode === null ? 'was killed' : `exited with code ${exitCode}`;

@@ -5,7 +5,7 @@ import { appContainerOf, programIn } from '../../apps/model/programs.ts';
 import type { Program } from '../../apps/model/release.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { awaitsKeeper, type ContainerEnd } from '../../lithos/tree/status.ts';
+import { awaitsKeeper, type ContainerEnd, interruptedText } from '../../lithos/tree/status.ts';
 import type { ContainerFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Failure } from './kinds/containers.ts';
@@ -131,6 +131,7 @@ function isFailure({ exitCode, signal, failure, oomKilled }: ContainerEnd): bool
 
 function endText(end: ContainerEnd | null, program: Program | undefined): string {
   if (end === null) return 'unknown reason';
+  if (end.failure?.message === interruptedText) return `it was ${interruptedText}`;
   if (end.failure !== null) return `it cannot be started: ${end.failure.message}`;
   if (end.oomKilled) return `it ${shortageText(program)}`;
   if (end.signal !== null) return `ended by signal ${end.signal}`;

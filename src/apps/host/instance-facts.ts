@@ -1,5 +1,5 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
-import { awaitsKeeper, type ContainerEnd, type ContainerStatus } from '../../lithos/tree/status.ts';
+import { awaitsKeeper, type ContainerEnd, type ContainerStatus, interruptedText } from '../../lithos/tree/status.ts';
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './check-series.ts';
 import type { InstanceFacts } from './facts.ts';
@@ -146,6 +146,7 @@ function reachablePorts(listens: readonly string[]): readonly number[] {
 
 /** The rest of a sentence that begins with "has ended". */
 export function endText(end: ContainerEnd | null, memoryLimit?: Program['memoryLimit']): string {
+  if (end?.failure?.message === interruptedText) return 'without a result, for example by a restart of its host';
   if (end?.failure) return `before its start: ${end.failure.message}`;
   if (end?.oomKilled) return memoryLimit === 'none' ? 'because its host ran out of memory' : 'at its memory limit';
   if (end?.signal) return `by signal ${end.signal}`;

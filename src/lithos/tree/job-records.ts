@@ -5,7 +5,7 @@ import { parseJson } from '../../base/json.ts';
 import { replaceFile, syncFolder } from '../../base/replace-file.ts';
 import { knotHolds, readIfThere, readStatus } from '../instance/state-dirs.ts';
 import { endOf } from '../supervise/step.ts';
-import { type ContainerEnd, failedEnd, parseEnd } from './status.ts';
+import { type ContainerEnd, failedEnd, interruptedText, parseEnd } from './status.ts';
 
 export function recordJob(record: string, end: ContainerEnd | null): void {
   const created = mkdirSync(dirname(record), { recursive: true, mode: 0o755 });
@@ -32,7 +32,7 @@ export function earlierEnd(record: string, dir: string, nowMs: number): Containe
   }
   const status = readStatus(dir);
   if (status?.phase === 'ended') return endOf(status, status.endedAtMs);
-  return failedEnd(record, 'interrupted before its result was recorded, for example by a restart of the host', nowMs);
+  return failedEnd(record, interruptedText, nowMs);
 }
 
 /** Removes the records of Jobs that have left their process config. */

@@ -8,6 +8,7 @@ import { Timeline } from '../../../src/agent/events/timeline.ts';
 import { type Problem, readProblems } from '../../../src/agent/problems/problem.ts';
 import type { Entry } from '../../../src/apps/certificates/catalog.ts';
 import type { AppState } from '../../../src/apps/model/state.ts';
+import { failedEnd, interruptedText } from '../../../src/lithos/tree/status.ts';
 import { ready, shopWith } from '../../apps/scheduled.ts';
 import { releaseOf } from '../../support/model-cluster.ts';
 
@@ -122,6 +123,11 @@ describe('the ends of containers', { timeout: 60_000 }, () => {
     expect(eventsAfter(web, { ...ended(0, null), phase: 'ended' })).toHaveLength(1);
   });
 
+  it('do not say that an interrupted job could not start', () => {
+    const [event] = eventsAfter({ ...web, phase: 'ended', lastEnd: failedEnd('', interruptedText, startMs) });
+    expect(event?.text).toMatch(/^web of r2 was interrupted before its result/);
+  });
+
   it('count a kill for lack of memory once, although the end reports it again', () => {
     const [killed, gone] = [{ ...web, oomKills: 1 }, ended(20, 1, { oomKilled: true })];
     for (const statuses of [[killed], [gone], [killed, gone], [killed, gone, null, gone], [killed, null, killed]])
@@ -187,6 +193,39 @@ describe('problems', () => {
       'problem 0',
       'resolved 30',
       'problem 70',
+    ]);
+  });
+
+  it('of two jobs of an app begin and end separately', () => {
+    const [a, b] = [problem('job-failing', { subject: 'shop/a' }), problem('job-failing', { subject: 'shop/b' })];
+    expect(eventsAfter(a, [...a, ...b], b, b, b, b)).toEqual(['problem 0', 'problem 0', 'resolved 20']);
+  });
+
+  it('are not repeated after version 0.3.0 has recorded them without a subject', () => {
+    const named = problem('job-failing', { subject: 'shop/a' });
+    expect(eventsAfter(problem('job-failing'), named, named, named, [], [], [])).toEqual(['problem 0', 'resolved 40']);
+  });
+
+  it('no longer say that only the agent is down once its host is lost', () => {
+    const timeline = new Timeline();
+    const seen = { firing: [], active: new Set<string>(), isVisible: () => false, nowMs: startMs };
+    const problems = problem('agent-down', { app: null, host: 'h2' });
+    timeline.merge(problemEvents({ ...seen, problems }, { open: [], absences: new Map() }, timeline.latest).records);
+    const members = [{ hostname: 'h2', liveness: 'dead', lastReportDirect: startMs }] as const;
+    for (const [index, absence] of (['serving', 'absent', 'absent'] as const).entries()) {
+      const absences = new Map([['h2', absence]]);
+      timeline.merge(
+        hostEvents({ hostname: 'h1', members, absences, nowMs: startMs + 60_000 * index }, timeline.latest),
+      );
+    }
+    expect(
+      timeline
+        .allLatest()
+        .map(({ kind, at }) => [kind, at - startMs])
+        .sort(),
+    ).toEqual([
+      ['host-lost', 60_000],
+      ['resolved', 60_000],
     ]);
   });
 

@@ -1,3 +1,4 @@
+import { interruptedText } from '../../../src/lithos/tree/status.ts';
 import type { ContainerEnd } from '../client/api.ts';
 import { formatAge } from '../common/format.ts';
 
@@ -26,9 +27,8 @@ const signals: Readonly<Record<number, string>> = {
 /** "exit 1", "SIGKILL", "not started: mount: mount: /proc: permission denied". */
 export function endCause(end: ContainerEnd): string {
   const { failure } = end;
-  if (failure !== null) {
-    return `not started: ${failure.message}`;
-  }
+  if (failure !== null)
+    return failure.message === interruptedText ? interruptedText : `not started: ${failure.message}`;
   if (end.signal !== null) return signals[end.signal] ?? `signal ${end.signal}`;
   if (end.exitCode !== null) return `exit ${end.exitCode}`;
   return 'ended';
