@@ -92,6 +92,14 @@ describe('the status of an app', () => {
     ]);
   });
 
+  it.each([{ stopped: { by: 'ada', since: now } }, { paused: { message: '', by: 'ada', since: now } }])(
+    'shows no share of errors while visitors get status 503: %j',
+    (state) => {
+      const app = { ...shop, ...state } as MeasuredApp;
+      expect([...appLines(app, now), ...topLines([app]), ...appListLines([app], now, [])].join()).not.toContain('%');
+    },
+  );
+
   it('does not blame the room if every host has another reason', () => {
     const unplaced = { web1: 'its agent is down', web2: 'the volume "data" is on web1' };
     expect(unplacedLines('shop', { ...full, unplaced }, 3, null)[0]).toBe(

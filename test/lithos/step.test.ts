@@ -342,6 +342,7 @@ describe('a requested restart', () => {
     expect(acts(step(asked.state, restart(5_001)).effects)).toEqual([]);
     const again = step(asked.state, ended(5_010, { signal: 15 }));
     expect(acts(again.effects)).toEqual([`start ${name}`]);
+    expect(again.effects).toContainEqual({ kind: 'say', level: 'info', text: `${name}: stopped as requested` });
     expect(counts(again.state)).toMatchObject({ started: 2, deaths: 1, failures: 0 });
   });
 

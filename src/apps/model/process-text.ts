@@ -22,6 +22,11 @@ export function totalReadyText({ processes, stopped }: AppView): string {
   return lasting.length === 0 ? '' : `${total('ready')} of ${total('wanted')}`;
 }
 
+/** Null while the router answers in place of the app. Those answers count as no errors, which would read as health. */
+export function shownTraffic({ stopped, paused }: AppView, usage: UsageView | null | undefined): UsageView | null {
+  return stopped || paused ? null : (usage ?? null);
+}
+
 /** The usage of the process with the most requests. */
 export function busiestOf(usage: UsageView | null | undefined): ProcessUsage | undefined {
   const rate = ({ requestsPerSecond }: ProcessUsage): number => requestsPerSecond.at(-1) ?? -1;

@@ -2,7 +2,7 @@
 import { ungrouped } from '../../agent/problems/causes.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
 import { hasFailed } from '../../apps/model/job-view.ts';
-import { busiestOf, totalReadyText } from '../../apps/model/process-text.ts';
+import { busiestOf, shownTraffic, totalReadyText } from '../../apps/model/process-text.ts';
 import { aligned } from '../../terminal/table.ts';
 import { durationText, maxDetailed } from '../cluster/status/text.ts';
 import { counted } from './deploy/report.ts';
@@ -62,6 +62,6 @@ function rowOf(app: MeasuredApp, now: number): readonly string[] {
     durationText(now - (stopped?.since ?? since ?? now)),
     totalReadyText(app) || '-',
     `${urls[0] ?? '-'}${urls.length > 1 ? ` +${urls.length - 1}` : ''}`,
-    trafficText(busiestOf(usage)),
+    trafficText(busiestOf(shownTraffic(app, usage))),
   ];
 }

@@ -9,7 +9,7 @@ import type {
 } from '../../apps/model/api.ts';
 import { idleVolumeLabels } from '../../apps/model/api.ts';
 import { instancesText } from '../../apps/model/autoscale.ts';
-import { readyText, reservationText } from '../../apps/model/process-text.ts';
+import { readyText, reservationText, shownTraffic } from '../../apps/model/process-text.ts';
 import { scalingNotes } from '../../apps/model/scaling-view.ts';
 import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { groupBy } from '../../base/group-by.ts';
@@ -38,7 +38,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
         each.name,
         countText(each),
         placeText(each),
-        trafficText(usage?.processes[each.name]),
+        trafficText(shownTraffic(app, usage)?.processes[each.name]),
       ]),
       ...app.jobs.map((job) => [job.name, `${lastText(app, job, now)}   ${nextText(job, now)}`.trimEnd()]),
       ...detachedRows(app, now),
@@ -238,11 +238,12 @@ export function unplacedLines(
 /** What `stellwerk apps top` prints. */
 export function topLines(apps: readonly MeasuredApp[]): readonly string[] {
   if (apps.length === 0) return ['No app is deployed. For the processes of a host: cantal top'];
-  const rows = apps.flatMap(({ name: app, processes, usage }) =>
-    [...new Set([...processes.map(({ name }) => name), ...Object.keys(usage?.processes ?? {})])].map((name) => {
+  const rows = apps.flatMap((measured) => {
+    const { name: app, processes, usage } = measured;
+    return [...new Set([...processes.map(({ name }) => name), ...Object.keys(usage?.processes ?? {})])].map((name) => {
       const process = processes.find((each) => each.name === name);
       const { memoryBytes = null, cores = null } = usage?.processes[name] ?? {};
-      const [rate = '-', errors = '-', time = '-'] = trafficCells(usage?.processes[name]);
+      const [rate = '-', errors = '-', time = '-'] = trafficCells(shownTraffic(measured, usage)?.processes[name]);
       return [
         `${app}/${name}`,
         process === undefined ? '-' : readyText(process),
@@ -250,8 +251,8 @@ export function topLines(apps: readonly MeasuredApp[]): readonly string[] {
         memoryBytes === null ? '-' : formatBytes(memoryBytes),
         cores?.toFixed(2) ?? '-',
       ];
-    }),
-  );
+    });
+  });
   const missing = [...new Set(apps.flatMap(({ usage }) => usage?.missing ?? []))];
   return [
     ...aligned([['PROCESS', 'READY', 'REQUESTS/S', 'ERRORS', 'TIME', 'MEMORY', 'CORES'], ...rows], {

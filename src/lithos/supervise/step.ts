@@ -394,7 +394,8 @@ function ended(state: State, name: string, status: KnotStatus | null, nowMs: num
     oomKills: (status?.oomKills ?? 0) > instance.oomKills ? 1 : 0,
   });
   const after = afterEnd(counted, { ...instance, lastEnd: end, ...crashed(instance, end.atMs, failed ? 1 : 0) }, nowMs);
-  const text = `${name}: ${describeEnd(end, status)}`;
+  const isStopped = instance.stopSentAtMs !== null && end.signal === sigterm;
+  const text = `${name}: ${isStopped ? 'stopped as requested' : describeEnd(end, status)}`;
   const released: readonly Effect[] = instance.holds.length === 0 ? [] : [{ kind: 'released', paths: instance.holds }];
   return {
     ...after,

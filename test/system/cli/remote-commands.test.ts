@@ -140,6 +140,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
       expect([again.code, again.output]).toEqual([1, expect.stringContaining('clusters rename prod two')]);
       const listed = await remembering(['hosts']);
       expect([listed.stdout, listed.output]).toEqual([expect.stringMatching(/^web1 .* leader/m), listed.stdout]);
+      expect((await remembering(['status'])).stdout).toMatch(/^cluster +prod\b/);
       const added = await remembering(['users', 'add', 'cara', '--role', 'view']);
       expect(added.output).toContain(`Cluster: prod (${login})\n`);
       expect(await remembering(['users', 'add', 'cara'])).toMatchObject({ code: 1 });

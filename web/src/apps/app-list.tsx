@@ -1,7 +1,7 @@
 import './apps.css';
 import type { AllUsageView, AppView, UsageView } from '../../../src/apps/model/api.ts';
 import { hasFailed } from '../../../src/apps/model/job-view.ts';
-import { busiestOf, readyText, totalReadyText } from '../../../src/apps/model/process-text.ts';
+import { busiestOf, readyText, shownTraffic, totalReadyText } from '../../../src/apps/model/process-text.ts';
 import { usePoll } from '../cantal/poll.ts';
 import type { Problem } from '../client/api.ts';
 import { Link } from '../navigation/link.tsx';
@@ -76,7 +76,9 @@ function BriefEntry({ app, usage }: EntryProps) {
         <Link href={appHref(app.name)}>{app.name}</Link>
       </h3>
       <Headline app={app} problems={[]} now={Date.now()} />
-      <p class="muted">{[totalReadyText(app), trafficOf(busiestOf(usage))].filter(Boolean).join(' · ')}</p>
+      <p class="muted">
+        {[totalReadyText(app), trafficOf(busiestOf(shownTraffic(app, usage)))].filter(Boolean).join(' · ')}
+      </p>
     </article>
   );
 }
@@ -95,7 +97,7 @@ function AppEntry({ app, usage, problems }: EntryProps) {
             <b>{process.name}</b>
             <span class={process.ready < process.wanted ? 'count missing' : undefined}>{readyText(process)}</span>
             <span>{hostsOf(process.instances)}</span>
-            <span class="muted">{trafficOf(usage?.processes[process.name])}</span>
+            <span class="muted">{trafficOf(shownTraffic(app, usage)?.processes[process.name])}</span>
           </p>
         ))}
         {app.jobs.map((job) => (

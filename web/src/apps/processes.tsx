@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { AppView, ProcessView, UsageView } from '../../../src/apps/model/api.ts';
 import { instancesText } from '../../../src/apps/model/autoscale.ts';
-import { memoryLimitOf, readyText } from '../../../src/apps/model/process-text.ts';
+import { memoryLimitOf, readyText, shownTraffic } from '../../../src/apps/model/process-text.ts';
 import { sleepRuleText } from '../../../src/apps/model/sleep-view.ts';
 import { formatBytes, formatCpu } from '../common/format.ts';
 import { AppButton } from './app-button.tsx';
@@ -26,7 +26,11 @@ export function Processes({ app, usage }: { app: AppView; usage: UsageView | nul
           ),
         },
         { title: 'CPU', cell: ({ used }) => formatCpu(used?.cores ?? null) },
-        { title: 'Last minute', kind: 'text', cell: ({ used }) => trafficOf(used) },
+        {
+          title: 'Last minute',
+          kind: 'text',
+          cell: ({ name }) => trafficOf(shownTraffic(app, usage)?.processes[name]),
+        },
         {
           title: 'Actions',
           kind: 'acts',

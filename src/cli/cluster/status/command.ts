@@ -15,7 +15,7 @@ import { appListLines } from '../../apps/status-list.ts';
 import { appLines, hasProblem, idleVolumeLines, releaseLines } from '../../apps/status-text.ts';
 import { writtenNotes, writtenOf } from '../../apps/written.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
-import { onCluster } from '../../remote/session.ts';
+import { onCluster, type Session } from '../../remote/session.ts';
 import { watch } from '../../remote/watch.ts';
 import { datacenterLines } from '../datacenters/text.ts';
 import { clusterText, type Drained, problemLines } from './text.ts';
@@ -35,10 +35,10 @@ export function statusCommand(): Command {
       .option('--app-only', 'let only the problems of the app decide the exit status', false)
       .option('--watch', 'print it again every 2 s', false),
   ).action((named: string | undefined, options: StatusOptions) =>
-    onCluster('status', options, async ({ cluster, appOrAll }) => {
-      const app = await appOrAll(named, options.all);
+    onCluster('status', options, async (session) => {
+      const app = await session.appOrAll(named, options.all);
       if (options.appOnly && app === null) throw new UsageError('--app-only needs the name of an app');
-      const look = () => statusOf(cluster, app, options);
+      const look = () => statusOf(session, app, options);
       if (options.watch) return watch(async () => (await look()).text, options.json);
       const { text, isFine } = await look();
       process.stdout.write(text);
@@ -57,7 +57,7 @@ export function statusCommand(): Command {
 }
 
 async function statusOf(
-  cluster: Cluster,
+  { cluster, knownAs }: Session,
   app: string | null,
   { json, appOnly }: StatusOptions,
 ): Promise<{ readonly text: string; readonly isFine: boolean }> {
@@ -85,7 +85,7 @@ async function statusOf(
     text: json
       ? `${JSON.stringify({ ...summaryOf(overview), drained, apps, idleVolumes, written, ...(datacenters === null ? {} : { datacenters }) })}\n`
       : (app === null
-          ? wholeText(overview, apps, troubledSites, drained)
+          ? wholeText({ ...overview, clusterName: titleOf(overview, knownAs) }, apps, troubledSites, drained)
           : appText(sorted, overview.now, apps, app, written ? writtenNotes(app, written) : [])) +
         plainText(idleVolumeLines(idleVolumes)) +
         plainText(datacenters === null ? [] : ['', ...datacenterLines(datacenters)]),
@@ -105,6 +105,13 @@ async function datacentersOf(cluster: Cluster): Promise<DatacentersView | null> 
 function needsAttention({ state, figures }: SiteView): boolean {
   if (state !== 'reachable' || figures === null) return state !== 'here' && state !== 'reachable';
   return figures.errors > 0 || figures.nodes.alive < figures.nodes.known;
+}
+
+/** Commands take the remembered name. The hosts and their backups use the cluster's own, which is rarely set. */
+function titleOf({ clusterName }: Overview, knownAs = clusterName): string {
+  return clusterName === knownAs || clusterName === 'default'
+    ? knownAs
+    : `${knownAs} (its hosts call it ${clusterName})`;
 }
 
 function wholeText(
