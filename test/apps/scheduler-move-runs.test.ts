@@ -3,6 +3,7 @@ import { storageViews } from '../../src/apps/storage/model/copy-view.ts';
 import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { programOf } from '../support/model-cluster.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
+import { releaseFrom } from './data-model/sequence.ts';
 
 /** The job `tidy` has the volume, and runs until it is cancelled. `dump` has it too, and ends at once. */
 class Cluster extends PoolCluster {
@@ -90,7 +91,18 @@ describe('a move of a volume that a job has', () => {
     expect([retry()?.host, cluster.results('tidy').length]).toEqual([to, 1]);
   });
 
-  it('lets the job go on when it is cancelled', async () => {
+  it('lets jobs start again while a deployment delays it', async () => {
+    const { cluster } = await duringJob({ waitMs: 600_000 });
+    await cluster.until(() => cluster.moving?.awaited);
+    await cluster.round(cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'second')));
+    await cluster.round();
+    expect([cluster.app?.updates[0]?.outcome, cluster.moving]).toEqual([
+      'running',
+      expect.not.objectContaining({ awaited: expect.anything() }),
+    ]);
+  });
+
+  it('spares the job if the move is cancelled', async () => {
     const { cluster, from, move } = await duringJob({ waitMs: 600_000 });
     await cluster.until(() => cluster.moving?.awaited);
     await move({ host: from.name });

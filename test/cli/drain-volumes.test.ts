@@ -38,7 +38,7 @@ it('a drain names the job for which a move waits, and the one that it stops, onc
   const { lines, ofReboot } = await drain([waiting(0), waiting(1), ...stopping], 60_000);
   expect(lines).toEqual([
     'shop/web: the move waits for the end of compact.4',
-    'shop/web: the move stops compact.4, which has not ended in time',
+    'shop/web: the move stops compact.4 without waiting any longer',
   ]);
   expect(ofReboot).toEqual(lines);
 });

@@ -40,6 +40,7 @@ export function hostEvents({ hostname, members, absences, nowMs }: HostsSeen, la
     }
     if (!isGone) return [];
     const heardMs = Math.max(...named.map(({ lastReportDirect }) => lastReportDirect ?? 0));
+    // With only its agent down, the host has run after its last report.
     const at = (ended.length === 0 && heardMs) || nowMs;
     // This host may not have heard yet of a return that another one has recorded.
     if (last !== undefined && at < last.at && nowMs - last.at < 30_000) return [];
@@ -113,11 +114,17 @@ export function problemEvents(
   { open, absences }: { readonly open: readonly EventRecord[]; readonly absences: Absences },
   latest: Latest,
 ): { readonly records: readonly EventRecord[]; readonly absences: Absences } {
+  // Under a leader of version 0.3.0, one problem without a subject stands for all.
+  const isPartOf = (record: EventRecord, problem: Problem): boolean =>
+    problem.subject === undefined &&
+    record.app !== null &&
+    record.subject?.startsWith(`${subjectOf(problem)} `) === true;
   const heads = problems.filter(({ kind }) => !declarationOf(kind)?.hasOwnEvent);
   const begun = [...new Map(heads.toReversed().map((each) => [subjectOf(each), each]))].flatMap(
     ([subject, problem]) => {
       const last = latest(subject);
       if (last?.kind === 'problem' || latest(broadSubjectOf(problem))?.kind === 'problem') return [];
+      if (open.some((record) => isPartOf(record, problem))) return [];
       const { app, host, since, severity, message, instance, kind } = problem;
       const log = app === null ? instance : sandboxOf(app);
       const alerts = firing
@@ -137,6 +144,7 @@ export function problemEvents(
   const stillAbsent = new Map<string, number>();
   const ended = open.flatMap((record) => {
     const { subject = '', alerts = [], app, host, text } = record;
+    if (all.some((problem) => isPartOf(record, problem))) return [];
     if (present.has(subject) || alerts.some((id) => active.has(id)) || !isVisible(record)) return [];
     const at = absences.get(subject) ?? nowMs;
     if (nowMs - at >= endsAfterMs)

@@ -2,6 +2,8 @@ import { isObject } from '../../base/json.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Overview } from '../overview/api.ts';
+import { isKind } from '../problems/kinds/all.ts';
+import type { Problem } from '../problems/problem.ts';
 import {
   type Absences,
   type HostsSeen,
@@ -80,7 +82,10 @@ export function watchCluster(options: ClusterWatchOptions): () => Promise<void> 
       app === null && host !== null
         ? isHeard(host) || !nodes.some(({ hostname }) => hostname === host)
         : answers.every(([name]) => isHeard(name)) && (app === null || leaderId !== null);
-    const seen = { problems, firing, active, isVisible, nowMs: nowMs() };
+    // Another host may not have noticed the loss yet.
+    const isOutdated = (each: Problem): boolean =>
+      isKind(each, 'agent-down') && options.absences().get(each.host ?? '') === 'absent';
+    const seen = { problems: problems.filter((each) => !isOutdated(each)), firing, active, isVisible, nowMs: nowMs() };
     const found = problemEvents(seen, { open, absences }, timeline.latest);
     absences = found.absences;
     replica.publish(found.records);

@@ -9,6 +9,7 @@ import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { canAsk } from '../../terminal/ask.ts';
 import { plainText } from '../../terminal/plain.ts';
+import { inSteps, partlyDoneText } from '../remote/interrupt.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { poll } from '../remote/watch.ts';
@@ -32,7 +33,8 @@ export async function scale(
   let revision = 0;
   for (const [name, instances] of counts) {
     try {
-      ({ revision } = await sendAction(session.cluster, app, { action: 'scale', process: name, instances }));
+      const send = () => sendAction(session.cluster, app, { action: 'scale', process: name, instances });
+      ({ revision } = await (name === [...counts.keys()].at(-1) ? send() : inSteps(partlyDoneText, send)));
       names.push(name);
     } catch (error) {
       if (names.length === 0) throw error;

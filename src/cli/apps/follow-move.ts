@@ -36,9 +36,14 @@ export function moveText({ to, phase, bytes }: Moving, isAppStopped: boolean): s
   return phase === 'copy' ? `copying to ${to} while it runs${sent}` : `stopped; sending the rest to ${to}${sent}`;
 }
 
+/** `name` is APP/PROCESS or APP/VOLUME. */
+export function continuingText(name: string, from: string): string {
+  return `The move of ${name} continues, and stops the jobs that have its volume at the deadline. To cancel it:  stellwerk volumes move ${name} ${from}`;
+}
+
 export function runsText({ awaited, late = [] }: MoveRuns): string {
   return awaited === undefined
-    ? `the move stops ${late.join(', ')}, which ${late.length === 1 ? 'has' : 'have'} not ended in time`
+    ? `the move stops ${late.join(', ')} without waiting any longer`
     : `the move waits for the end of ${awaited.join(', ')}`;
 }
 

@@ -4,11 +4,12 @@ import { presenceText } from '../../apps/storage/model/copy-view.ts';
 import { groupOf } from '../../apps/storage/model/ways-out.ts';
 import { exits } from '../../client/exits.ts';
 import { canAsk } from '../../terminal/ask.ts';
+import { sayOnInterrupt } from '../remote/interrupt.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
 import { confirmLoss, moveLoss } from './data-loss.ts';
-import { followMove, moveText, runsText, type StartedMove } from './follow-move.ts';
+import { continuingText, followMove, moveText, runsText, type StartedMove } from './follow-move.ts';
 import { awayHostOf, holdingsOf, knownState, lostAmong, mayStillRunText, waysLines } from './lost-volumes.ts';
 import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
 import { warn } from './volume/requests.ts';
@@ -73,7 +74,10 @@ export async function move(
   if (away !== undefined && away !== target) warn(mayStillRunText(away));
   if (note !== undefined) print({ app }, note);
   if (dataUpTo !== undefined) print({ app, host: target, dataUpTo }, presenceText(dataUpTo));
+  const from = view?.storage?.find((each) => moving?.includes(each.name))?.host;
+  const ofAction = from === undefined ? null : sayOnInterrupt(continuingText(`${app}/${name}`, from));
   const code = moving && (await transfer(session, name, { app, revision, volumes: moving, host: target }, deadline));
+  if (ofAction !== null) sayOnInterrupt(ofAction);
   if (code !== undefined && code !== exits.fine) return code;
   if (process === undefined) return exits.fine;
   return settle(session, {

@@ -43,7 +43,8 @@ const roundSeconds = 15;
 
 /**
  * Sends an action of an app or of the role `hosts`, and repeats it while the leader changes or asks for it. Throws the
- * scheduler's refusal, or AgentUnreachable if there is no leader. From then on, Ctrl-C says that the change continues.
+ * scheduler's refusal, or AgentUnreachable if there is no leader. Unless it is refused, a later Ctrl-C says that the change
+ * continues.
  */
 export async function sendAction(
   cluster: Pick<Cluster, 'get' | 'post' | 'user'>,

@@ -204,6 +204,7 @@ describe('problems', () => {
   it('are not repeated after version 0.3.0 has recorded them without a subject', () => {
     const named = problem('job-failing', { subject: 'shop/a' });
     expect(eventsAfter(problem('job-failing'), named, named, named, [], [], [])).toEqual(['problem 0', 'resolved 40']);
+    expect(eventsAfter(named, ...Array(4).fill(problem('job-failing')))).toEqual(['problem 0']);
   });
 
   it('no longer say that only the agent is down once its host is lost', () => {

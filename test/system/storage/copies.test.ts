@@ -239,7 +239,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       const move = cluster.run(['move', 'ledger/db', 'web3'], { to: [cluster.host('web3').addr] });
       await expect.poll(move.output, patiently).toContain('the move waits for the end of tidy.');
       move.child.kill('SIGINT');
-      expect((await move).stderr).toContain('Interrupted. The cluster has accepted the change, and continues');
+      expect((await move).stderr).toContain('Interrupted. The move of ledger/db continues');
       expect(await run('jobs history tidy')).toContain('is running');
       await underWrites(() => run('jobs cancel tidy').then(() => run('move db web3')));
       expect((await home()).name).toBe('web3');

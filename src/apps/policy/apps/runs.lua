@@ -63,7 +63,7 @@ end
 --- Counts the last run as a failure.
 ---@param job JobState
 local function add_failure(job)
-  if not job.failures then job.failing = job.last and job.last['end'] end
+  if not (job.failures and job.failing) then job.failing = job.last and job.last['end'] end
   job.failures = (job.failures or 0) + 1
 end
 

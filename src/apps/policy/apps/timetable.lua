@@ -81,7 +81,8 @@ local function step(round, app, name, job, at)
   if is_off then job.timer = { at = at } else is_due = advance(round, job, at, hindrance) end
   -- A regular start takes the place of the remaining retries.
   if job.queued and (app.halt or job.queued.attempt and (is_off or is_due)) then runs.give_up(job) end
-  job.unplaced, job.upcoming = nil, nil
+  -- A leader of version 0.3.0 ends the failures, but leaves their time.
+  job.unplaced, job.upcoming, job.failing = nil, nil, job.failures and job.failing
   -- After `apps start`, a job would not find its database yet.
   local may_start = not hindrance and not app.starting
   if job.queued then

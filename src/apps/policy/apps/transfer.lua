@@ -178,9 +178,14 @@ function phases.copy(round, app, names, moving)
   local sent, failure = sent_by_source(round, app, names, moving)
   ---@type Host, Release?
   local target, spec = round:host(moving.to), releases.spec(app, app.release)
-  -- An update can take long, and jobs may start during it.
-  for _, name in ipairs(releases.update(app) and names or {}) do app.identities[name].moving.runs = nil end
-  if not sent or releases.update(app) or not target.facts then return failure end
+  if not sent or releases.update(app) or not target.facts then
+    -- This can take long, so jobs may start again. A new leader gets its first reports within seconds.
+    local is_reported = target.facts and round:host(moving.from).facts
+    if moving.runs and (is_reported or round:reached(moving.runs.since + (moving.patience or 0))) then
+      for _, name in ipairs(names) do app.identities[name].moving.runs = nil end
+    end
+    return failure
+  end
   local group = promote.group(spec, names)
   if #func.filter(group.volumes, function(name) return app.volumes[name] ~= nil end) > #names then
     return 'a deployment has changed which volumes belong together'

@@ -1,4 +1,5 @@
 // Restores volumes from their backups into a running cluster.
+
 import { type AppsState, appsStateOf, identityOf } from '../../../apps/model/state.ts';
 import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
 import { setRulesOf } from '../../../apps/storage/backup/plan.ts';
@@ -10,6 +11,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
+import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
@@ -102,12 +104,14 @@ export async function restoreVolumes(
     snapshots[nameOf(volume)] = snapshot;
   }
   let revision = 0;
-  for (const [host, own] of groupBy(volumes, hostOf)) {
+  const byHost = groupBy(volumes, hostOf);
+  for (const [host, own] of byHost) {
     const action = {
       host,
       snapshots: Object.fromEntries(own.map(nameOf).map((name) => [name, snapshots[name] ?? ''])),
     };
-    revision = await promote(cluster, app, action, options.deadline);
+    const restore = (): Promise<number> => promote(cluster, app, action, options.deadline);
+    revision = await (host === [...byHost.keys()].at(-1) ? restore() : inSteps(partlyDoneText, restore));
     print({ app, ...action }, `Restored on ${host}: ${own.join(', ')}. Former files there are kept.`);
   }
   const names = ((await appView(cluster, app))?.processes ?? []).flatMap(({ name, volumes: used }) =>

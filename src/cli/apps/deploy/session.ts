@@ -11,6 +11,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, attempt, exits, UsageError } from '../../../client/exits.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import { connectTo } from '../../remote/connect.ts';
+import { withInterruptMessage } from '../../remote/interrupt.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import { destinationOf } from '../../remote/targets.ts';
 import { keptRelease } from '../kept-release.ts';
@@ -71,7 +72,7 @@ export function onRelease(
   };
   return attempt(name, async () => {
     try {
-      return await run(open);
+      return await withInterruptMessage(() => run(open));
     } catch (error) {
       const { message } = error as Error;
       const code = error instanceof PushFailure ? error.exitCode : null;

@@ -1,4 +1,5 @@
 // Makes snapshots the content of their volumes, and tells the user how to undo that.
+
 import type { AppView } from '../../../apps/model/api.ts';
 import { keptSince, type Moment, skewText, takenWith } from '../../../apps/storage/model/choose.ts';
 import { reasonText } from '../../../apps/storage/model/summary.ts';
@@ -7,6 +8,7 @@ import { groupBy } from '../../../base/group-by.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
@@ -84,10 +86,12 @@ export async function promote(
   const before = await volumesOn(cluster, app);
   const generations: Record<string, number> = {};
   let [revision, refusal]: [number, Error | null] = [0, null];
-  for (const [host, group] of groupBy(promotions, (each) => each.host)) {
+  const byHost = groupBy(promotions, (each) => each.host);
+  for (const [host, group] of byHost) {
     const snapshots = Object.fromEntries(group.map(({ name, snapshot }) => [name, snapshot]));
     try {
-      const answer = await sendAction(cluster, app, { action: 'promote', host, snapshots });
+      const send = () => sendAction(cluster, app, { action: 'promote', host, snapshots });
+      const answer = await (host === [...byHost.keys()].at(-1) ? send() : inSteps(partlyDoneText, send));
       revision = answer.revision;
       Object.assign(generations, answer.generations);
     } catch (error) {

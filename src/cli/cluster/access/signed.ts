@@ -1,9 +1,11 @@
 // The releases that depend on a key which a person loses.
+
 import { peoplePath, type SignedQuestion, type SignedView } from '../../../agent/access/people-api.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { sendAction } from '../../apps/requests.ts';
+import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 
 const longestMs = 120_000;
 
@@ -68,10 +70,15 @@ export async function distrust(
 ): Promise<{ readonly view: SignedView; readonly notes: readonly string[] }> {
   const view = await signedBy(cluster, name, question);
   const notes: string[] = [];
-  for (const [app, own] of groupBy(view.releases, (release) => release.app)) {
-    const { note } = await sendAction(cluster, app, { action: 'distrust', releases: own.map(({ number }) => number) });
-    if (note !== undefined) notes.push(note);
-  }
-  await signedBy(cluster, name, { ...question, remove: true });
+  await inSteps(partlyDoneText, async () => {
+    for (const [app, own] of groupBy(view.releases, (release) => release.app)) {
+      const { note } = await sendAction(cluster, app, {
+        action: 'distrust',
+        releases: own.map(({ number }) => number),
+      });
+      if (note !== undefined) notes.push(note);
+    }
+    await signedBy(cluster, name, { ...question, remove: true });
+  });
   return { view, notes };
 }

@@ -1,8 +1,8 @@
 import { stderr } from 'node:process';
 import type { AppView } from '../../../apps/model/api.ts';
-import { followMove, runsText } from '../../apps/follow-move.ts';
+import { continuingText, followMove, runsText } from '../../apps/follow-move.ts';
 import { appView, Refusal, sendAction } from '../../apps/requests.ts';
-import { sayOnInterrupt } from '../../remote/interrupt.ts';
+import { inSteps } from '../../remote/interrupt.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { interruptedText } from './drain-work.ts';
@@ -41,12 +41,13 @@ export async function moveVolumes(
         stderr.write(`${app}/${process} cannot leave with its data. ${error.message}\n`);
         return null;
       });
-      sayOnInterrupt(interruptedText(host));
       if (answer?.moving === undefined || answer.host === undefined) continue;
       for (const each of answer.moving) tried.add(each);
       say(`its data moves to ${answer.host}`, { to: answer.host });
       const move = { app, revision: answer.revision, volumes: answer.moving, host: answer.host };
-      const outcome = await followMove(cluster, move, deadlineMs, { onRuns: (runs) => say(runsText(runs), runs) });
+      const outcome = await inSteps(`${continuingText(`${app}/${process}`, host)}\n${interruptedText(host)}`, () =>
+        followMove(cluster, move, deadlineMs, { onRuns: (runs) => say(runsText(runs), runs) }),
+      );
       awaitedMs += outcome.awaitedMs;
       if (outcome.kind === 'failed') say(outcome.text, { failure: outcome.text });
       if (outcome.kind !== 'moved') continue;

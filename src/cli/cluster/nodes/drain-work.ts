@@ -101,7 +101,7 @@ export function restText(host: string, left: readonly Work[]): string {
 /** Only the command starts the moves of volumes. */
 export function interruptedText(host: string): string {
   return [
-    `${host} stays drained, and its instances keep leaving. A volume moves only if its move has begun.`,
+    `${host} stays drained, and its instances keep leaving. No further volume moves.`,
     `Repeat the command to continue, or give ${host} work again:  stellwerk hosts undrain ${host}`,
   ].join(' ');
 }

@@ -6,7 +6,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { allApps, overviewOf, sendAction } from '../../apps/requests.ts';
 import { shortfallLines } from '../../apps/status-text.ts';
-import { sayOnInterrupt } from '../../remote/interrupt.ts';
+import { inSteps } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
@@ -39,17 +39,19 @@ const afterMovesMs = 10_000;
 const roundMs = 2_000;
 
 export async function drain(session: Session, node: string, options: DrainOptions): Promise<number> {
+  const apps = await allApps(session.cluster);
+  const host = await change(session.cluster, { node, reason: options.reason });
+  return inSteps(interruptedText(host), () => empty(session, host, apps, options));
+}
+
+async function empty(session: Session, host: string, apps: readonly AppView[], options: DrainOptions): Promise<number> {
   const { cluster, print } = session;
-  const apps = await allApps(cluster);
-  const host = await change(cluster, { node, reason: options.reason });
-  sayOnInterrupt(interruptedText(host));
   const stall = stallText(host, await overviewOf(cluster), apps);
   if (stall !== null) throw new PartlyDone(stall);
   let left = await followMoves(session, host, apps, options);
   const stopped = options.stopRest ? (left ?? []).filter(({ app }) => app !== null).map(({ name }) => name) : [];
   if (stopped.length > 0) {
     await sendAction(cluster, 'hosts', { action: 'stop-rest', host });
-    sayOnInterrupt(interruptedText(host));
     left = await poll(
       stopMs,
       async () => workOf(cluster, host, await allApps(cluster)),
