@@ -29,3 +29,7 @@ export function formatDuration(ms: number): string {
   const shown = parts.slice(first, first + 2).filter(([count], index) => index === 0 || count > 0);
   return shown.map(([count, unit]) => `${count} ${unit}`).join(' ');
 }
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { jobEvents } from '../../src/agent/events/of-jobs.ts';
 import { storageViews } from '../../src/apps/storage/model/copy-view.ts';
 import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { programOf } from '../support/model-cluster.ts';
@@ -79,6 +80,9 @@ describe('a move of a volume that a job has', () => {
     expect(cluster.moving?.late).toContain(`tidy.${run}`);
     await cluster.until(() => cluster.moving === null);
     expect(cluster.results('tidy')).toEqual([`was stopped, because its volume was being moved to ${to}`]);
+    expect(jobEvents(cluster.app!).map(({ text }) => text)).toContainEqual(
+      expect.stringContaining(`tidy.${run} was stopped`),
+    );
   });
 
   it('starts the retry of a stopped job on the new host, and does not wait unless asked to', async () => {

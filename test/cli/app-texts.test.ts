@@ -6,7 +6,7 @@ import { instanceOf } from '../../src/cli/apps/programs.ts';
 import type { MeasuredApp } from '../../src/cli/apps/requests.ts';
 import { appListLines } from '../../src/cli/apps/status-list.ts';
 import { appLines, hasProblem, topLines, unplacedLines } from '../../src/cli/apps/status-text.ts';
-import { openingText, undrainedText, workOn } from '../../src/cli/cluster/nodes/drain-work.ts';
+import { movesFrom, openingText, restText, undrainedText, workOn } from '../../src/cli/cluster/nodes/drain-work.ts';
 
 const mebibyte = 2 ** 20;
 const now = new Date(2026, 0, 10, 12).getTime();
@@ -185,6 +185,34 @@ it('a drain waits for all containers but the router, and says which cannot leave
   expect(workOn('web2', containers, [{ ...shop, processes: [full] }])[1]?.stays).toBe(
     'no other host takes it (web1: 210 MiB free of 3.5 GiB)',
   );
+});
+
+it('a drain does not promise that stopped runs return', () => {
+  const work = workOn(
+    'web2',
+    [{ name: 'app@shop/run-r7-3.0', sandbox: 'app@shop', phase: 'running' }],
+    [{ ...shop, processes: [] }],
+  );
+  expect(restText('web2', work)).toBe('1 instance is still there. --stop-rest stops it for good.');
+});
+
+it('undrain names the moves that continue', () => {
+  const moving = { to: 'web1', phase: 'copy', bytes: 0 } as const;
+  const storage = [
+    {
+      name: 'data',
+      host: 'web2',
+      failover: 'manual',
+      copies: [],
+      hint: null,
+      stayed: null,
+      recovered: null,
+      moving,
+    } as const,
+  ];
+  expect(movesFrom('web2', [{ ...shop, storage }])).toEqual([
+    expect.stringContaining('stellwerk volumes move shop/data web2'),
+  ]);
 });
 
 it('undrain announces that instances may move to the host', () => {

@@ -8,10 +8,15 @@ import { type EventRecord, recordOf } from './record.ts';
 
 type Incident = JobRunView & { readonly end: number };
 
+/** The last case is a run that a move, a drain or the end of its release has stopped. */
+function isSchedulersEnd({ outcome, text }: Pick<JobRunView, 'outcome' | 'text'>): boolean {
+  return outcome === 'timeout' || outcome === 'unknown' || (outcome === 'failed' && text.startsWith('was stopped'));
+}
+
 export function jobIncidents({ jobs, detached = [] }: AppState): readonly Incident[] {
   return [
     ...Object.entries(jobs).flatMap(([job, { history = [] }]) =>
-      history.filter(({ outcome }) => outcome === 'timeout' || outcome === 'unknown').map((run) => ({ job, ...run })),
+      history.filter(isSchedulersEnd).map((run) => ({ job, ...run })),
     ),
     ...detached.filter(({ outcome }) => isFailure(outcome)).map((run) => ({ job: detachedJob, ...run })),
   ];

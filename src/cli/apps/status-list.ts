@@ -1,11 +1,12 @@
 // What `stellwerk status` prints about all apps of a cluster.
+
 import { ungrouped } from '../../agent/problems/causes.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
 import { hasFailed } from '../../apps/model/job-view.ts';
 import { busiestOf, shownTraffic, totalReadyText } from '../../apps/model/process-text.ts';
+import { counted } from '../../base/quantities.ts';
 import { aligned } from '../../terminal/table.ts';
 import { durationText, maxDetailed } from '../cluster/status/text.ts';
-import { counted } from './deploy/report.ts';
 import type { MeasuredApp } from './requests.ts';
 import { appLines, hasProblem, notesOf, trafficText } from './status-text.ts';
 
@@ -60,7 +61,7 @@ function rowOf(app: MeasuredApp, now: number): readonly string[] {
     name,
     release === null ? '-' : `r${release}`,
     durationText(now - (stopped?.since ?? since ?? now)),
-    totalReadyText(app) || '-',
+    [totalReadyText(app), app.paused && 'paused'].filter(Boolean).join(', ') || '-',
     `${urls[0] ?? '-'}${urls.length > 1 ? ` +${urls.length - 1}` : ''}`,
     trafficText(busiestOf(shownTraffic(app, usage))),
   ];

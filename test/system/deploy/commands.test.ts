@@ -129,6 +129,15 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       await until(async () => (await cluster.app('shop')).runs.length === 0);
     });
 
+    it('deploy says after Ctrl-C that its update continues', async () => {
+      const cwd = cluster.sample('slow', { manifest: 'instances: 1\nmemory: 32Mi\nupdate: { watch: 5min }\n' });
+      const deploying = cluster.run(['deploy', '--json'], { cwd });
+      await until(() => deploying.output().includes('"accepted"'), { limitMs: 120_000, tell: deploying.output });
+      deploying.child.kill('SIGINT');
+      expect((await deploying).stderr).toContain('Interrupted. The update to r1 continues');
+      await run(0, 'remove slow');
+    });
+
     it('scale holds until the manifest changes its number', async () => {
       expect(await run(0, 'scale web=6', anna)).toContain('shop/web: 6 of 6 ready   web1 2, web2 2, web3 2');
       await deployShop('v2', 4);

@@ -5,6 +5,7 @@ import type { AppView, ProcessView } from '../../../apps/model/api.ts';
 import { appOfSandbox, routerSandbox } from '../../../apps/model/names.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes } from '../../../base/quantities.ts';
+import { continuingText } from '../../apps/follow-move.ts';
 
 /** The instances of one process of an app on a host, or one container of another sandbox. */
 export interface Work {
@@ -14,6 +15,8 @@ export interface Work {
   readonly count: number;
   /** Why waiting will not help. */
   readonly stays: string | null;
+  /** A job or `stellwerk run`. Nothing starts it again after a stop. */
+  readonly isRun?: true;
 }
 
 /** What a drain waits for. The router stays, because clients still connect to this host. */
@@ -45,6 +48,7 @@ export function workOn(
       app: app?.name ?? null,
       count: length,
       stays: process && app ? obstacleOf(host, process, app) : null,
+      ...(app && !process && { isRun: true as const }),
     };
   });
 }
@@ -95,7 +99,10 @@ export function openingText(host: string, work: readonly Work[]): string {
 
 export function restText(host: string, left: readonly Work[]): string {
   const [subject, object] = countOf(left) === 1 ? ['1 instance is', 'it'] : [`${countOf(left)} instances are`, 'them'];
-  return `${subject} still there. --stop-rest stops ${object} until ${host} is back.`;
+  const runs = left.filter(({ isRun }) => isRun).map(({ name }) => name);
+  if (runs.length === left.length) return `${subject} still there. --stop-rest stops ${object} for good.`;
+  const forGood = runs.length === 0 ? '' : ` The runs of ${runs.join(' and ')} do not start again.`;
+  return `${subject} still there. --stop-rest stops ${object} until ${host} is back.${forGood}`;
 }
 
 /** Only the command starts the moves of volumes. */
@@ -125,4 +132,13 @@ export function undrainedText(host: string, started: readonly string[]): string 
     ...(started.length === 0 ? [] : [`${started.join(', ')} ${started.length === 1 ? 'runs' : 'run'} there.`]),
     'After a minute, instances without volumes may move there to spread the load.',
   ].join(' ');
+}
+
+/** Ending a drain does not cancel the moves that it has begun. */
+export function movesFrom(host: string, apps: readonly AppView[]): readonly string[] {
+  return apps.flatMap(({ name: app, storage = [] }) =>
+    storage
+      .filter((each) => each.host === host && each.moving !== null)
+      .map(({ name }) => continuingText(`${app}/${name}`, host)),
+  );
 }

@@ -15,6 +15,7 @@ import {
   gainedHosts,
   interruptedText,
   labelOf,
+  movesFrom,
   openingText,
   processesOf,
   restText,
@@ -167,7 +168,7 @@ export async function undrain({ cluster, print }: Session, node: string, { deadl
       .filter(isMissing)
       .flatMap((each) => [`${name}/${each.name} is not ready there.`, ...shortfallLines(name, each, null)]),
   );
-  print({ host, started }, undrainedText(host, started), ...missing);
+  print({ host, started }, undrainedText(host, started), ...movesFrom(host, apps), ...missing);
   return missing.length === 0 ? exits.fine : exits.partly;
 }
 
