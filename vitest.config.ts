@@ -4,10 +4,11 @@ import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config
 import { integrationFiles, isolatedFiles } from './scripts/test-suites.mjs';
 import { LongestFirst } from './test/support/longest-first.ts';
 
-// As esbuild's text loader: a Lua file is its text.
-const luaText = {
-  name: 'lua-text',
-  transform: (code: string, id: string) => (id.endsWith('.lua') ? `export default ${JSON.stringify(code)}` : undefined),
+// As esbuild's text loader: a Lua file or a shell script is its text.
+const sourceText = {
+  name: 'source-text',
+  transform: (code: string, id: string) =>
+    /\.(?:lua|sh)$/.test(id) ? `export default ${JSON.stringify(code)}` : undefined,
 };
 
 // `npm run fuzz` sets the variable.
@@ -55,7 +56,7 @@ type Project = TestProjectInlineConfiguration;
 function project(name: string, groupOrder: number, options: Project['test']): Project {
   const setupFiles = [properties, 'test/support/cpu-time.ts', 'test/support/current-file.ts'];
   const limits = { maxWorkers, expect, testTimeout: 240_000, hookTimeout: 120_000 };
-  return { plugins: [luaText], test: { name, setupFiles, sequence: { groupOrder }, ...limits, ...options } };
+  return { plugins: [sourceText], test: { name, setupFiles, sequence: { groupOrder }, ...limits, ...options } };
 }
 
 /** Files share their processes, because loading the modules again takes a second or more for each. */

@@ -18,7 +18,7 @@ function options(outdir) {
     bundle: true,
     platform: 'node',
     target: 'node20.19',
-    loader: { '.lua': 'text' },
+    loader: { '.lua': 'text', '.sh': 'text' },
     sourcemap: true,
     legalComments: 'none',
     logLevel: 'warning',

@@ -10,6 +10,7 @@ const checks = [
   'npm run --silent check:lua',
   'npm run --silent generate -- --check',
   'actionlint',
+  'shellcheck src/apps/databases/scripts/*.sh',
 ];
 
 const lock = await lockCheckout();

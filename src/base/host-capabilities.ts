@@ -42,6 +42,7 @@ export const capabilities = {
   'app-variables': { level: 3, what: 'the variables with the address of the app' },
   'backup-stops': { level: 3, what: 'stops for backups that the scheduler orders' },
   connections: { level: 3, what: 'the consent to connections between apps' },
+  databases: { level: 3, what: 'databases and references to secrets' },
   disk: { level: 3, what: 'the report of its disk' },
   distrust: { level: 3, what: 'the distrust of stolen keys' },
   'job-control': { level: 3, what: 'the control and the history of jobs' },

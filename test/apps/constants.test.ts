@@ -17,6 +17,10 @@ function members<Union extends string>(all: Readonly<Record<Union, 1>>): readonl
 const actions = members<AppAction['action']>({
   deploy: 1,
   expire: 1,
+  switch: 1,
+  'run-isolated': 1,
+  'run-bare': 1,
+  'keep-stopped': 1,
   rollback: 1,
   scale: 1,
   restart: 1,

@@ -19,6 +19,7 @@ const program: Complete<Program> = {
   stopWithinMs: 30_000,
   ownAddresses: ['DB_HOST'],
   environTemplates: { URL: `http://\${WEB_HOST}/` },
+  references: { URL: ['API_KEY'] },
   volumes: ['data'],
   user: 1000,
   memoryLimit: 2 ** 30,
@@ -33,6 +34,8 @@ const program: Complete<Program> = {
 
 const web: Complete<ReleaseProcess> = {
   ...program,
+  plainImage: 'a0',
+  database: { engine: 'postgres', version: '17', password: 'DB_PASSWORD' },
   instances: 2,
   autoscale: {
     min: 0,
@@ -112,7 +115,8 @@ const release: Complete<Release> = {
 type Effect = 'replaces' | 'through the image' | 'keeps';
 
 const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
-  image: 'replaces',
+  // Without `plainImage`, it replaces them.
+  image: 'keeps',
   pulled: 'through the image',
   config: 'replaces',
   architecture: 'through the image',
@@ -124,6 +128,9 @@ const processEffects: Readonly<Record<keyof ReleaseProcess, Effect>> = {
   stopWithinMs: 'through the image',
   ownAddresses: 'replaces',
   environTemplates: 'replaces',
+  references: 'replaces',
+  plainImage: 'replaces',
+  database: 'keeps',
   instances: 'keeps',
   autoscale: 'keeps',
   priority: 'keeps',

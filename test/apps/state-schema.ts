@@ -83,6 +83,7 @@ const programFields: Fields<Program> = {
   ),
   sealedWords: optional(table(text)),
   ownEnviron: flag,
+  references: optional(table(list(text))),
   pulled: optional(text),
 };
 
@@ -111,6 +112,10 @@ const releaseProcess = record<ReleaseProcess>({
   otherPorts: optional(list(number)),
   writableMounts: optional(list(text)),
   restart: optional(oneOf('on-failure')),
+  plainImage: optional(text),
+  database: optional(
+    record<At<ReleaseProcess, 'database'>>({ engine: text, version: optional(text), password: optional(text) }),
+  ),
   update: record({
     watchMs: number,
     readyWithinMs: number,
@@ -246,6 +251,7 @@ const update = record<UpdateState>({
   saving: optional(record<At<UpdateState, 'saving'>>({ label: text, volumes: list(text) })),
   unsaved: optional(text),
   with_data: flag,
+  switched: flag,
   token: optional(text),
   history: optional(text),
   takes: optional(table(taking)),
@@ -285,6 +291,8 @@ const instance = record<InstanceState>({
   reason: text,
   ready: flag,
   was_ready: flag,
+  of: optional(text),
+  bare: flag,
   finished: flag,
   sleep_after: optional(number),
   older_host: optional(text),
@@ -403,7 +411,15 @@ const app = record<AppState>({
   previous: optional(number),
   since: optional(number),
   stopped: optional(number),
-  halt: optional(record<At<AppState, 'halt'>>({ by: text, since: number })),
+  halt: optional(
+    record<At<AppState, 'halt'>>({
+      by: text,
+      since: number,
+      token: optional(text),
+      reason: optional(text),
+      expires: optional(number),
+    }),
+  ),
   parked: optional(table(instance)),
   starting: optional(record<At<AppState, 'starting'>>({ since: number, mark: optional(mark), serves: flag })),
   detached: optional(list(endedRun)),
@@ -432,6 +448,7 @@ const app = record<AppState>({
         at: number,
         action: oneOf(
           'deploy',
+          'switch',
           'rollback',
           'scale',
           'restart',

@@ -314,6 +314,8 @@ describe('a process', () => {
       secretEnviron: new Map(),
       secretFiles: new Map(),
       secretWords: new Map(),
+      secretReferences: new Map(),
+      bare: false,
       argv: [],
       door: null,
       reaches: [],

@@ -29,14 +29,15 @@ fi
 ${preparation}
 exec "$@"
 `;
-  return { name: 'entrypoint.sh', mode: 0o755, content };
+  return { name: 'usr/local/bin/docker-entrypoint.sh', mode: 0o755, content };
 }
 
 const createDatabase = `if [ ! -e "$PGDATA/PG_VERSION" ]; then
   echo "$POSTGRES_PASSWORD" > /tmp/password
   initdb --pwfile=/tmp/password --locale=C --no-sync
   rm /tmp/password
-  echo 'host all all all scram-sha-256' > "$PGDATA/pg_hba.conf"
+  [ -z "\${POSTGRES_DB:-}" ] || echo "CREATE DATABASE $POSTGRES_DB" | postgres --single -F template1 > /dev/null
+  printf '%s\\n' 'host all all 127.0.0.1/32 trust' 'host all all all scram-sha-256' > "$PGDATA/pg_hba.conf"
   printf '%s\\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" 'jit = off' >> "$PGDATA/postgresql.conf"
 fi`;
 
@@ -103,23 +104,24 @@ export function psqlImage(version: string): Promise<OneLayerImage> {
   return image('psql:17', { Cmd: ['psql'] }, [`/usr/lib/postgresql/${version}/bin/psql`]);
 }
 
-export function redisImage(): Promise<OneLayerImage> {
+/** `tools`: more programs. */
+export function redisImage(tools: readonly string[] = []): Promise<OneLayerImage> {
   const config = {
-    ...{ Entrypoint: ['/entrypoint.sh'], Cmd: ['redis-server'], WorkingDir: '/data' },
+    ...{ Entrypoint: ['docker-entrypoint.sh'], Cmd: ['redis-server'], WorkingDir: '/data' },
     ...{ Volumes: { '/data': {} }, ExposedPorts: { '6379/tcp': {} } },
   };
   // The official build accepts clients from other machines.
   const start = '[ "$1" != redis-server ] || set -- "$@" --protected-mode no';
   const more = [entryPoint('redis', '/data', start), { name: 'data', type: 'directory', mode: 0o755 } as const];
-  return image('redis:7', config, ['redis-server', 'redis-cli', 'setpriv'], more);
+  return image('redis:7', config, ['redis-server', 'redis-cli', 'setpriv', ...tools], more);
 }
 
-/** `version`: that of the installed PostgreSQL. */
-export function postgresImage(version: string): Promise<OneLayerImage> {
+/** `version`: that of the installed PostgreSQL. `tools`: more of its programs. */
+export function postgresImage(version: string, tools: readonly string[] = []): Promise<OneLayerImage> {
   const [home, share] = [`/usr/lib/postgresql/${version}`, `/usr/share/postgresql/${version}`];
   const data = '/var/lib/postgresql/data';
   const config = {
-    ...{ Entrypoint: ['/entrypoint.sh'], Cmd: ['postgres'], StopSignal: 'SIGINT' },
+    ...{ Entrypoint: ['docker-entrypoint.sh'], Cmd: ['postgres'], StopSignal: 'SIGINT' },
     ...{ Volumes: { [data]: {} }, ExposedPorts: { '5432/tcp': {} } },
     Env: [`PATH=${home}/bin:/usr/local/bin:/bin`, `PGDATA=${data}`],
   };
@@ -131,7 +133,7 @@ export function postgresImage(version: string): Promise<OneLayerImage> {
     );
   const more = [
     entryPoint('postgres', data, createDatabase),
-    ...withLibraries(binaries.map((name) => join(home, name))),
+    ...withLibraries([...binaries, ...tools.map((tool) => `bin/${tool}`)].map((name) => join(home, name))),
     ...shared.map((path) => copyOf(path)),
     ...[data.slice(1), 'usr/share/zoneinfo'].map((name) => ({ name, type: 'directory', mode: 0o755 }) as const),
   ];

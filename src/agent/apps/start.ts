@@ -39,6 +39,7 @@ import type { RecordStore } from '../records/store.ts';
 import { removalOf, removedKind } from '../removal/follow.ts';
 import { AppChanges } from './app-changes.ts';
 import { contentsRoutes } from './contents-routes.ts';
+import { databaseTrial } from './database-trial.ts';
 import { imageRoutes } from './image-routes.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
@@ -132,7 +133,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   let folders: AppFacts['volumes'];
   const storage = startStorage(
     options,
-    { settings, state, images, folders: () => folders, onChange: () => loop.wake() },
+    { settings, state, images, folders: () => folders, trial: databaseTrial(options), onChange: () => loop.wake() },
     { stops, warn },
   );
   const notes = clusterNotes({

@@ -72,7 +72,7 @@ function actionEvents(
   app: string,
   { at, action, by, process, instances, expired }: KeptAction,
 ): readonly EventRecord[] {
-  if (action === 'deploy' || action === 'rollback') return [];
+  if (action === 'deploy' || action === 'switch' || action === 'rollback') return [];
   const text = {
     scale:
       instances === undefined

@@ -19,10 +19,11 @@ export function updateWords(app: AppState, update: UpdateState): UpdateWords {
   const action = app.actions?.find(({ revision }) => revision === id);
   const kept = app.releases.find(({ number }) => number === release);
   // The numbers do not tell: an old release can be deployed again, and a rollback can return to a newer one.
-  const isRollback = action === undefined ? !careful && release !== from : action.action === 'rollback';
+  const isRollback =
+    action === undefined ? !careful && !update.switched && release !== from : action.action === 'rollback';
   const added = kept?.at === since ? kept : undefined;
   const by = action?.by ?? added?.by ?? null;
-  const way = `${from === undefined || from === release ? '' : `from r${from} `}to r${release}${update.with_data ? ' with its data' : ''}`;
+  const way = `${from === undefined || from === release ? '' : `from r${from} `}to r${release}${update.with_data && !update.switched ? ' with its data' : ''}`;
   const what = [kept?.commit?.slice(0, 7), kept?.note].filter(Boolean).join(' ');
   const success = isRollback
     ? `was rolled back ${way}${by ? `, by ${by}` : ''}`

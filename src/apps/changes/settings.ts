@@ -57,7 +57,7 @@ function setOf(names: readonly string[]): Table {
 
 /** These have a line of their own, or follow from a key that has one. */
 const coveredOfProgram = [
-  ...['pulled', 'writableMounts'],
+  ...['pulled', 'writableMounts', 'references', 'plainImage', 'database'],
   ...['image', 'config', 'memory', 'memoryLimit', 'cpu', 'instances', 'port', 'preferredPort', 'at', 'volumes'],
   ...['sealed', 'sealedWords', 'environTemplates', 'ownAddresses', 'user', 'stopWithinMs', 'checkRouted'],
   ...['executable', 'arguments', 'environ', 'cpuLimit', 'cpuShares'],

@@ -34,8 +34,27 @@ export type AppAction = { readonly by?: string } & (
   | { readonly action: 'restart'; readonly process?: string; readonly fresh?: true }
   | { readonly action: 'pause'; readonly message?: string }
   | { readonly action: 'resume' }
-  /** Of all processes and jobs. */
-  | { readonly action: 'stop' | 'start' }
+  /**
+   * Of all processes and jobs. A stop with a `token` ends unless `keep-stopped` arrives at least every two minutes. A
+   * start with one ends only that stop.
+   */
+  | { readonly action: 'stop' | 'start'; readonly token?: string; readonly reason?: string }
+  | { readonly action: 'keep-stopped'; readonly token: string }
+  /**
+   * The release serves at once in place of `from`, without `prepare` and without a way back. With `token`, it also ends
+   * that stop, and is refused if the app has run since.
+   */
+  | { readonly action: 'switch'; readonly release: string | number; readonly from: number; readonly token?: string }
+  /** Starts the program of a process so that only `exec` reaches it. It ends like `run`, and at the end of a stop. */
+  | {
+      readonly action: 'run-isolated';
+      readonly release: string | number;
+      readonly process: string;
+      readonly host: string;
+      readonly token: string;
+    }
+  /** Like `run`, but with the image and variables of a process, without its volumes, and without access to others. */
+  | { readonly action: 'run-bare'; readonly process: string }
   | JobAction
   /** Lets the app `to` claim `DOMAIN` or `DOMAIN/PATH` and the paths below it. */
   | { readonly action: 'delegate'; readonly address: string; readonly to: string; readonly remove?: boolean }
@@ -232,7 +251,13 @@ export interface AppView {
   readonly expiresAt?: number;
   readonly paused: { readonly message: string; readonly since: number } | null;
   /** Present from `apps stop` until `apps start`. */
-  readonly stopped?: { readonly by: string; readonly since: number };
+  readonly stopped?: {
+    readonly by: string;
+    readonly since: number;
+    /** Of a stop for a command. The app starts again at `expires`, unless that command still runs. */
+    readonly reason?: string;
+    readonly expires?: number;
+  };
   /** Present from `apps start` until its instances are ready or have had their time. */
   readonly starting?: true;
   /** Present while deployments are refused. */

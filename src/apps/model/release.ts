@@ -123,6 +123,8 @@ export interface Program {
   readonly ownAddresses?: readonly string[];
   /** Variables in whose values the scheduler replaces `${PROCESS_HOST}`, `${PROCESS_PORT}` and those of `appVariables`. */
   readonly environTemplates?: Readonly<Record<string, string>>;
+  /** For variables of `environTemplates`: the secrets that the tree fills in for `${NAME}` and `${NAME:url}`. */
+  readonly references?: Readonly<Record<string, readonly string[]>>;
   /** Names of its volumes. Version 0.2.0 accepts them only for a process. */
   readonly volumes?: readonly string[];
   /** Its user id in the container. Absent: it has no volumes, or a release of version 0.2.0. */
@@ -178,7 +180,20 @@ export interface PublishedPort {
   readonly target: number;
 }
 
+/** Only commands read it. */
+export interface DatabaseFacts {
+  /** `postgres`, `mariadb`, `mysql`, `valkey` or `redis`. */
+  readonly engine: string;
+  /** The part of the version that decides the format of the files, such as `17` or `8.4`. Absent: unknown. */
+  readonly version?: string;
+  /** It comes from the key `databases`, and this secret is its password. */
+  readonly password?: string;
+}
+
 export interface ReleaseProcess extends Program {
+  /** Its id in a release without the container configs of stages, if that differs. An instance of either may stay. */
+  readonly plainImage?: string;
+  readonly database?: DatabaseFacts;
   /** Absent: 2 if a route leads to it and there are several hosts, otherwise 1. */
   readonly instances?: number;
   /** With it, `instances` is its minimum, but at least 1. */

@@ -122,7 +122,7 @@ export interface AppState {
   /** The release that `distrust` has stopped. It stays in `specs` for its addresses and volumes, until another one serves. */
   readonly stopped?: number;
   /** Somebody has run `apps stop`. Unlike with `stopped`, the app keeps its `release`. */
-  readonly halt?: NonNullable<AppView['stopped']>;
+  readonly halt?: NonNullable<AppView['stopped']> & { readonly token?: string };
   /** During a halt, by name: the instances with `files`. They return to their hosts at the start. */
   readonly parked?: Table<InstanceState>;
   /** From `apps start` until its instances are ready. It `serves` once all hosts have applied `mark`. */
@@ -202,6 +202,7 @@ export interface AppState {
 
 export type KeptActionName =
   | 'deploy'
+  | 'switch'
   | 'rollback'
   | 'scale'
   | 'restart'
@@ -277,6 +278,8 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor'> {
   readonly unsaved?: string;
   /** A rollback that has restored the volumes. It has no way back. */
   readonly with_data?: true;
+  /** The action `switch` has begun it. It has `with_data`, although no volume has returned to a snapshot. */
+  readonly switched?: true;
   /** Identifies the request for that rollback. */
   readonly token?: string;
   /** It becomes that of the app when the release serves. Empty: the app gets none. */
@@ -311,6 +314,10 @@ export interface KeptFiles {
 export interface InstanceState extends ActiveRun {
   readonly kind?: 'job' | 'prepare' | 'once' | 'run';
   readonly process: string;
+  /** An isolated `run` has the program of this process. */
+  readonly of?: string;
+  /** With `of`: it has only the image and the variables of that process. */
+  readonly bare?: true;
   readonly release: number;
   readonly index: number;
   readonly host: string;
@@ -422,12 +429,13 @@ export function storageOf(app: AppState, volume: string): VolumeStorage | undefi
 
 export function volumesOf(
   app: AppState,
-  { process, release }: Pick<InstanceState, 'process' | 'release'>,
+  { process, release, of = process, bare }: Pick<InstanceState, 'process' | 'release' | 'of' | 'bare'>,
 ): readonly string[] {
+  if (bare) return [];
   const spec = specOf(app, release);
   // Processes and jobs have different names, and none is named `prepare` or `run`.
   const task = process === 'prepare' ? spec?.prepare : process === 'run' ? spec?.shell : spec?.jobs[process];
-  return (spec?.processes[process] ?? task)?.volumes ?? [];
+  return (spec?.processes[of] ?? task)?.volumes ?? [];
 }
 
 /** The volumes that the processes and jobs of a release use. */

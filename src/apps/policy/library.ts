@@ -21,6 +21,7 @@ import handover from './apps/handover.lua';
 import hostnames from './apps/hostnames.lua';
 import images from './apps/images.lua';
 import instances from './apps/instances.lua';
+import isolated from './apps/isolated.lua';
 import jobs from './apps/jobs.lua';
 import leftovers from './apps/leftovers.lua';
 import move from './apps/move.lua';
@@ -88,6 +89,7 @@ const steps = {
   hostnames,
   images,
   instances,
+  isolated,
   jobs,
   leftovers,
   move,

@@ -21,7 +21,7 @@ export const appsPolicy: Policy = {
 /** The actions whose `by` the state keeps. */
 const namedActions: ReadonlySet<string> = new Set([
   ...['deploy', 'rollback', 'scale', 'restart', 'pause', 'resume', 'remove'],
-  ...['lock', 'unlock', 'distrust', 'connection', 'stop', 'start'],
+  ...['lock', 'unlock', 'distrust', 'connection', 'stop', 'start', 'switch', 'run-isolated'],
   ...['run-detached', 'run-job', 'cancel-job', 'suspend-job', 'resume-job'],
 ]);
 
@@ -47,7 +47,9 @@ function withSender({ grant, principal, body, passedOn }: HttpRequest, schedule:
   const isNamed = grant !== undefined && principal !== 'token' && typeof role === 'string';
   const isOfApps = isNamed && (!isObject(schedule) || mayBeStage(role, schedule)) && namedActions.has(String(action));
   const button = isOfApps ? { ...body.button, by: principal } : body.button;
-  const claims = ['deploy', 'plan', 'rollback', 'run', 'run-detached'].includes(String(action));
+  const claims = ['deploy', 'plan', 'rollback', 'switch', 'run', 'run-detached', 'run-isolated'].includes(
+    String(action),
+  );
   return { ...body, button, ...(claims && { sender_roles: grant?.schedulerRoles ?? 'all' }) };
 }
 

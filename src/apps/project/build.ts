@@ -1,7 +1,8 @@
 import { workOn } from '../../base/at-once.ts';
 import { dockerfileIn } from '../../vagga/dockerfile/read.ts';
-import { type Program, type Release, releaseFile } from '../model/release.ts';
+import { type Program, type Release, type ReleaseProcess, releaseFile } from '../model/release.ts';
 import { chooser } from './choose.ts';
+import { withDatabases } from './databases.ts';
 import { type Draft, Drafts } from './image/images.ts';
 import { type PackedImage, pack } from './image/pack.ts';
 import { type Items, Tree } from './image/tree.ts';
@@ -44,6 +45,8 @@ interface Workshop {
   readonly drafts: Drafts;
   readonly sourceOf: ReturnType<typeof openSources>;
   imageOf(draft: Draft): PackedImage;
+  /** For a config of the first variant: the id that the image has if that variant is built alone. */
+  plainImageOf(draft: Draft, config: string): Pick<ReleaseProcess, 'plainImage'>;
   readonly uses: SourceUse[];
 }
 
@@ -76,10 +79,21 @@ export async function buildVariants(
     packed.set(draft, image);
     return image;
   };
-  const workshop: Workshop = { drafts, sourceOf: openSources(context), imageOf, uses: [] };
+  const plain = new Map<Draft, { readonly tree: Tree; id?: string }>();
+  const plainImageOf = (draft: Draft, config: string): Pick<ReleaseProcess, 'plainImage'> => {
+    const found = plain.get(draft);
+    if (found === undefined || found.tree.items.size === draft.tree.items.size || !found.tree.find(config)) return {};
+    found.id ??= pack(found.tree, 'an image', keptBy(draft.source, context)).id;
+    return { plainImage: found.id };
+  };
+  const workshop: Workshop = { drafts, sourceOf: openSources(context), imageOf, plainImageOf, uses: [] };
   const finishes: Finish[] = [];
-  for (const { settings, ...own } of variants)
-    finishes.push(await addPrograms({ ...context, ...own }, settings, workshop));
+  for (const { settings, ...own } of variants) {
+    const project = withDatabases(own.project ?? context.project);
+    finishes.push(await addPrograms({ ...context, ...own, project }, settings, workshop));
+    if (variants.length > 1 && finishes.length === 1)
+      for (const draft of drafts.all) plain.set(draft, { tree: new Tree([...draft.tree.items]) });
+  }
   const results = finishes.map((finish) => finish());
   const all = [...new Set([...drafts.all, ...packed.keys()])];
   const [images, sources] = [all.map(imageOf), [...new Set(all.map(({ source }) => source.title))]];
@@ -107,7 +121,7 @@ async function withBuildOutput(context: BuildContext, settings: Settings): Promi
 async function addPrograms(
   context: BuildContext,
   settings: Settings,
-  { drafts, sourceOf, imageOf, uses }: Workshop,
+  { drafts, sourceOf, imageOf, plainImageOf, uses }: Workshop,
 ): Promise<Finish> {
   const { keys, originOf, ...manifest } = context.project.manifest;
   const site = staticSite(context.project);
@@ -136,8 +150,8 @@ async function addPrograms(
     for (const path of borrowed.keys())
       if (!declared.keys.volumes?.has(path) && !written.keys.mounts?.has(path) && !written.keys.tmpfs?.has(path))
         context.warn(`${own.name} does not get the volume at ${path}, because it may have several instances.`);
-    const owner = inherits && !own.keys.files ? main : own;
-    const isApart = owner.keys.files || (hasOwnImage(owner) && (owner !== main || site !== null));
+    const owner = inherits && !own.keys.files && !main.database ? main : own;
+    const isApart = owner.keys.files || owner.database || (hasOwnImage(owner) && (owner !== main || site !== null));
     const draft = drafts.of(source, isApart ? owner : null, declared);
     return { ...context, declared, source, draft, tree: draft.tree, settings: below };
   };
@@ -205,7 +219,9 @@ async function addPrograms(
       ...(context.project.compose && { source: 'compose', sourceFiles: context.project.compose.files }),
       ...(context.project.compose?.volumeNames && { sourceVolumes: context.project.compose.volumeNames }),
       image: imageOf(served).id,
-      processes: byName(processes),
+      processes: byName(
+        processes.map(([input, each]) => [input, { ...plainImageOf(input.draft, each.config), ...each }]),
+      ),
       jobs: byName(jobs.filter(([{ declared }]) => !isIdle(declared))),
       ...(prepare ? { prepare: finished([prepareInput, prepare]) } : {}),
       ...prepareTime,
@@ -241,7 +257,8 @@ export function packRelease(release: Release): PackedImage {
 /** `web`, or else the first program that is built from the folder. Null: the app has no programs. */
 function mainProgram({ kind, manifest }: Project, programs: readonly Declared[]): Declared | null {
   const isBuilt = kind === 'vagga' || kind === 'lithos';
-  const main = programs.find((each) => each.name === 'web' || hasOwnImage(each) !== isBuilt) ?? programs[0];
+  const own = programs.filter(({ database }) => !database);
+  const main = own.find((each) => each.name === 'web' || hasOwnImage(each) !== isBuilt) ?? own[0] ?? programs[0];
   if (main === undefined && manifest.processes.length === 0 && !manifest.keys.static?.size)
     throw manifest.errorAt('processes', 'the app has no processes, jobs or static files');
   return main ?? null;

@@ -1,12 +1,21 @@
 // Adds what a project without a manifest or a Dockerfile leaves unsaid.
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Project } from './locate.ts';
 import { withDefaults } from './manifest/defaults.ts';
 import { hasOwnImage, manifestFile } from './manifest/manifest.ts';
+import type { DatabaseForm } from './starter/starter.ts';
 
-/** `servesFolder` tells whether the app that runs now publishes the project folder as it is. */
-export async function withProjectDefaults(project: Project, servesFolder: () => Promise<boolean>): Promise<Project> {
+/**
+ * `servesFolder` tells whether the app that runs now publishes the project folder as it is. `databaseForm` tells which form
+ * of its database fits its secrets and the hosts.
+ */
+export async function withProjectDefaults(
+  project: Project,
+  servesFolder: () => Promise<boolean>,
+  databaseForm: () => Promise<DatabaseForm> = async () => 'key',
+): Promise<Project> {
   const { folder, kind, manifest } = project;
   if (kind !== 'dockerfile' && kind !== 'starter') return project;
   const exists = (file: string): boolean => existsSync(join(folder, file));
@@ -25,7 +34,10 @@ export async function withProjectDefaults(project: Project, servesFolder: () => 
     const text = exists(manifestFile) ? null : (await import('./starter/procfile.ts')).procfileManifest(folder);
     return text === null ? project : { ...project, manifest: withDefaults(manifest, text, 'Procfile') };
   }
-  const starter = (await import('./starter/starter.ts')).starterOf(folder);
+  const { starterOf } = await import('./starter/starter.ts');
+  const usual = starterOf(folder);
+  const written = manifest.processes.some(({ name }) => name === 'db') ? 'process' : manifest.keys.databases && 'own';
+  const starter = usual?.needsPostgres ? starterOf(folder, written ?? (await databaseForm())) : usual;
   if (starter === null) return asBefore;
   return { ...project, starter, manifest: withDefaults(manifest, starter.manifest, starter.title) };
 }

@@ -1,4 +1,5 @@
 // What storage needs from the agent.
+
 import type { Cluster } from '../../cluster/shell.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
@@ -11,6 +12,7 @@ import type { Lender } from '../host/borrowed-image.ts';
 import type { AppFacts } from '../host/facts.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { AppsState } from '../model/state.ts';
+import type { DatabaseTrial } from './backup/upkeep.ts';
 import type { Keeper } from './pool/api.ts';
 
 /** The parts and the folders of the agent. */
@@ -40,6 +42,7 @@ export interface StorageHost {
   /** The folders of volumes, as the tree has last reported them. */
   readonly folders: () => AppFacts['volumes'];
   readonly images: Lender['images'];
+  readonly trial: DatabaseTrial;
   /** The facts have changed. */
   readonly onChange: () => void;
 }

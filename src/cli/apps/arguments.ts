@@ -20,3 +20,8 @@ export function countsOf(words: readonly string[]): ReadonlyMap<string, number |
   }
   return counts;
 }
+
+/** For an option that can be repeated. */
+export function collect(value: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, value];
+}

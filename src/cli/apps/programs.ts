@@ -28,7 +28,7 @@ export function instanceOf(app: AppView, part: string | undefined, host: string 
 
 const startMs = 90_000;
 /** The scheduler ends the container after two minutes without a renewal. */
-const renewMs = 30_000;
+export const renewMs = 30_000;
 
 /** Runs a program in a new container of the app. Returns its exit code. */
 export async function runOnce(
@@ -53,6 +53,37 @@ export async function runOnce(
       program.complain(`${action}: ${error.message}`),
     );
   const renewal = setInterval(() => void lease('keep-run', renewMs), renewMs);
+  try {
+    await untilRunning(cluster, app, { container, host, revision }, () => interrupted !== null);
+    const code = interrupted ?? (await exec(cluster, { ...program, container, host }));
+    const cause =
+      code === 128 + constants.signals.SIGKILL ? await stopCause(cluster, app, container).catch(() => null) : null;
+    if (cause !== null)
+      program.complain(`the program was killed, because ${cause}. A run with --detach gets a stop signal first.`);
+    return code;
+  } finally {
+    clearInterval(renewal);
+    await lease('end-run', 3_000);
+  }
+}
+
+/** Why the scheduler has ended the container of a run. Null: it has not, or the reason is gone. */
+async function stopCause(cluster: Pick<Cluster, 'get'>, app: string, container: string): Promise<string | null> {
+  const view = await appView(cluster, app);
+  const run = view?.runs.find((each) => each.container === container);
+  if (view === null || run?.state === 'ready') return null;
+  if (view.stopped) return `${view.stopped.by} has stopped ${app}`;
+  const moved = view.storage?.find(({ moving }) => moving?.late !== undefined);
+  return moved ? `its volume "${moved.name}" moves to ${moved.moving?.to}` : 'the scheduler has ended its container';
+}
+
+/** Waits for the container of a run that the leader has ordered at `revision`. Throws if it does not start. */
+export async function untilRunning(
+  cluster: Pick<Cluster, 'get'>,
+  app: string,
+  { container, host, revision }: Pick<InstanceView, 'container' | 'host'> & { readonly revision: number },
+  isInterrupted: () => boolean,
+): Promise<void> {
   /** Null if the container runs. */
   const obstacle = async (): Promise<string | null> => {
     const reply = await patiently(() => cluster.get(`/v1/restart/${container}?${new URLSearchParams({ host })}`));
@@ -64,14 +95,7 @@ export async function runOnce(
       throw new Error(`the container on ${host} has not started: ${run?.detail ?? `see stellwerk logs ${app}/run`}`);
     return run?.detail ?? 'the host has not applied the schedule';
   };
-  try {
-    const reason = await poll(startMs, obstacle, (found) => found === null || interrupted !== null);
-    if (interrupted !== null) return interrupted;
-    if (reason !== null)
-      throw new Error(`the container on ${host} has not started within ${startMs / 1000} s: ${reason}`);
-    return await exec(cluster, { ...program, container, host });
-  } finally {
-    clearInterval(renewal);
-    await lease('end-run', 3_000);
-  }
+  const reason = await poll(startMs, obstacle, (found) => found === null || isInterrupted());
+  if (reason !== null && !isInterrupted())
+    throw new Error(`the container on ${host} has not started within ${startMs / 1000} s: ${reason}`);
 }

@@ -66,7 +66,7 @@ export async function sendAction(
 }
 
 /** Actions whose effect ends with the command. */
-const passing: ReadonlySet<string> = new Set(['survey', 'run', 'keep-run', 'end-run']);
+const passing: ReadonlySet<string> = new Set(['survey', 'run', 'run-isolated', 'keep-run', 'end-run', 'keep-stopped']);
 
 async function answerTo(
   cluster: Pick<Cluster, 'get' | 'post' | 'user'>,

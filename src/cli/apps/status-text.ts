@@ -66,9 +66,10 @@ export function notesOf(app: AppView, now: number): readonly string[] {
   return [
     app.removing && 'is being removed',
     stopped &&
-      `stopped by ${stopped.by} at ${timeText(stopped.since).slice(0, 16)}. To start it:  stellwerk apps start ${app.name}`,
+      `stopped by ${stopped.by} at ${timeText(stopped.since).slice(0, 16)}${stopped.reason === undefined ? '. To start it' : ` for ${stopped.reason}. It starts again after that. To give it up`}:  stellwerk apps start ${app.name}`,
     app.starting && 'is starting after a stop',
-    paused && `paused since ${clockText(paused.since, now)}${paused.message && `: ${paused.message}`}`,
+    paused &&
+      `paused since ${clockText(paused.since, now)}${paused.message && ` ("${paused.message}")`}, so requests get status 503. To end it:  stellwerk apps resume ${app.name}`,
     lock && `locked by ${lock.by} since ${clockText(lock.since, now)}: ${lock.reason}`,
     update?.outcome === 'running' &&
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,

@@ -88,7 +88,7 @@ function instancesOf({ processes }: AppView): readonly InstanceView[] {
 }
 
 /** `stellwerk run` also works after the stop, and nobody can wait for a lost host. */
-function remaining(view: AppView): readonly InstanceView[] {
+export function remaining(view: AppView): readonly InstanceView[] {
   const runs = view.runs.filter(({ since }) => since <= (view.stopped?.since ?? since));
   return [...instancesOf(view), ...runs].filter(({ state }) => state !== 'lost');
 }

@@ -72,6 +72,8 @@ async function definition(name: CurrentName): Promise<Command> {
       return (await import('../apps/deploy/secrets-command.ts')).secretsCommand();
     case 'jobs':
       return (await import('../apps/jobs/command.ts')).jobsCommand();
+    case 'db':
+      return (await import('../apps/db/command.ts')).dbCommand();
     case 'volumes':
       return (await import('../apps/volume/command.ts')).volumesCommand();
     case 'backups':

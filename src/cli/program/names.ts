@@ -21,6 +21,7 @@ const nouns = {
   releases: 'diff, promote from a stage',
   secrets: 'set, import, remove',
   jobs: 'run, cancel, suspend, resume, history, logs',
+  db: 'console, dump, load, upgrade, url',
   volumes: 'snapshot, restore, export, import, move, …',
   backups: 'setup, status, run, restore, …',
   domains: 'delegate a path to another app',

@@ -77,8 +77,9 @@ export function planProcess(context: ProcessContext): Outcome {
   if ('problem' in image) return at('image', image.problem);
   const found = readInImage(image.root, process.config);
   if ('problem' in found) return at('config', found.problem);
-  const container = readContainer(found.file, found.bytes);
-  if (container.kind === 'refused') return container;
+  const written = readContainer(found.file, found.bytes);
+  if (written.kind === 'refused') return written;
+  const container = process.bare ? { ...written, value: bare(written.value) } : written;
 
   const problems: ConfigProblem[] = [...container.problems];
   const { kind } = container.value;
@@ -111,6 +112,14 @@ export function planProcess(context: ProcessContext): Outcome {
     instances.push(planned.instance);
   }
   return { instances };
+}
+
+function bare(container: LoadedContainer['value']): LoadedContainer['value'] {
+  return {
+    ...container,
+    idle: true,
+    volumes: new Map([...container.volumes].filter(([, { tag }]) => tag !== 'Persistent')),
+  };
 }
 
 /** If there are fewer addresses than instances, only the surplus instances are refused. */
@@ -253,7 +262,7 @@ function planInstance(
   if (imageMode === null || (command !== null && value.interactive)) env.set('TERM', starter.term);
   for (const [variable, text] of [...value.environ, ...ports.env]) env.set(variable, expand(text));
   for (const [variable, text] of process.environ) env.set(variable, text);
-  for (const variable of process.secretEnviron.keys()) env.delete(variable);
+  for (const variable of [...process.secretEnviron.keys(), ...process.secretReferences.keys()]) env.delete(variable);
   // Set last, so that no environ of a container changes them.
   for (const variable of ['LITHOS_NAME', 'LITHOS_CONFIG']) env.delete(variable);
   env.set('LITHOS_NAME', name).set('LITHOS_CONFIG', process.config);

@@ -29,6 +29,7 @@ export function permissionProblems(context: Entry, container: LoadedContainer): 
     ['environ', process.environ.size > 0, allowEnviron, 'allow-environ: true'],
     ['secret-environ', process.secretEnviron.size > 0, allowEnviron, 'allow-environ: true'],
     ['secret-environ', process.secretEnviron.size > 0, secretsPrivateKey !== null, 'secrets-private-key'],
+    ['secret-references', process.secretReferences.size > 0, secretsPrivateKey !== null, 'secrets-private-key'],
     ['secret-files', process.secretFiles.size > 0, allowEnviron, 'allow-environ: true'],
     ['secret-files', process.secretFiles.size > 0, secretsPrivateKey !== null, 'secrets-private-key'],
     ['secret-words', process.secretWords.size > 0, allowEnviron, 'allow-environ: true'],
@@ -42,6 +43,7 @@ export function permissionProblems(context: Entry, container: LoadedContainer): 
     if (isUsed && !isAllowed) refuse(key, `needs ${needed} in ${sandbox.file}`);
   }
   if (process.door !== null && process.kind !== 'Daemon') refuse('door', 'only a Daemon can have a door');
+  if (process.bare && process.kind !== 'Job') refuse('bare', 'only a Job can be bare');
   if (process.argv.length > 0 && process.kind !== 'Job') refuse('argv', 'only a Job can have another program');
   if (process.extraSecretsNamespaces.length > 0 && patternOf(sandboxName) !== null) {
     refuse('extra-secrets-namespaces', `a sandbox of a pattern has only the secrets-namespaces of ${sandbox.file}`);

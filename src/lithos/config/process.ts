@@ -81,10 +81,17 @@ export const processSchema = record('process config', {
   // Extensions that the sandbox has to allow.
   environ: optional(mapping(environmentName, text), new Map<string, string>()),
   'secret-environ': optional(secretsSchema, new Map<string, readonly string[]>()),
+  // By the variable of `environ` whose text names them.
+  'secret-references': optional(
+    mapping(environmentName, secretsSchema),
+    new Map<string, ValueOf<typeof secretsSchema>>(),
+  ),
   'secret-files': optional(mapping(plainAbsolutePath, secretFile), new Map<string, SecretFile>()),
   'secret-words': optional(mapping(secretWord, ciphertexts), new Map<string, readonly string[]>()),
   // Replaces the program of the container config. Empty: it stays.
   argv: optional(list(text), []),
+  // The container has neither a program nor persistent volumes. Only `exec` does anything in it.
+  bare: optional(boolean, false),
   door: optional(nullable(door), null),
   reaches: optional(list(reached), []),
   'own-name': optional(nullable(configName), null),
@@ -194,9 +201,13 @@ export function instanceJson(config: ProcessConfig, index: number): string {
 }
 
 /** A digest, because the text is logged. A Job has none: stopping it for a change could not apply that change. */
-function environDigest({ kind, environ, secretEnviron, secretFiles, secretWords }: ProcessConfig): readonly string[] {
+function environDigest(config: ProcessConfig): readonly string[] {
+  const { kind, environ, secretEnviron, secretFiles, secretWords, secretReferences } = config;
+  const references = [...secretReferences].map(([variable, values]) => ['references', variable, ...values]);
   const words = [...secretWords].map((entry) => ['word', ...entry]);
-  const entries = [...environ, ...secretEnviron, ...secretFiles, ...words].map((entry) => JSON.stringify(entry)).sort();
+  const entries = [...environ, ...secretEnviron, ...secretFiles, ...words, ...references]
+    .map((entry) => JSON.stringify(entry))
+    .sort();
   if (kind === 'Job' || entries.length === 0) return [];
   return [`"environ_digest":"${createHash('sha256').update(entries.join()).digest('hex').slice(0, 32)}"`];
 }

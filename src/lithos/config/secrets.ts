@@ -4,6 +4,7 @@ import type { ConfigProblem } from '../../config/problem.ts';
 import { type PrivateKey, readPrivateKeys } from '../../ssh/private-key.ts';
 import type { SecretEnvironment } from '../instance/desired.ts';
 import type { PlainSecrets } from '../instance/secret-entries.ts';
+import { filledIn } from '../secrets/references.ts';
 import { openSecret } from '../secrets/secret.ts';
 import { type LoadedContainer, secretsSchema } from './container.ts';
 import { readInImage } from './image.ts';
@@ -27,7 +28,11 @@ export function planSecrets(
   const own = [...sealed.values].filter(([name]) => !process.environ.has(name) && !process.secretEnviron.has(name));
   const words = [...process.secretWords];
   const files = [...process.secretFiles].map(([path, { sealed, base64 }]) => ({ path, wires: sealed, base64 }));
-  if (own.length + process.secretEnviron.size + words.length + files.length === 0) return { secrets: null };
+  const templates = [...process.secretReferences]
+    .filter(([variable]) => !process.secretEnviron.has(variable))
+    .map(([variable, values]) => ({ variable, text: process.environ.get(variable) ?? '', values }));
+  if (own.length + process.secretEnviron.size + templates.length + words.length + files.length === 0)
+    return { secrets: null };
   const refuse = (key: string, message: string) => ({ problems: [container.problemAt(key, message)] });
   if (sandbox.secretsPrivateKey === null) {
     // permissionProblems reports this for the secrets of the process config.
@@ -38,6 +43,7 @@ export function planSecrets(
     keyFile: sandbox.secretsPrivateKey,
     namespaces: [...sandbox.secretsNamespaces, ...process.extraSecretsNamespaces],
     values: new Map([...own, ...process.secretEnviron]),
+    ...(templates.length > 0 && { templates }),
     ...(words.length > 0 && { words }),
     ...(files.length > 0 && { files }),
   };
@@ -46,7 +52,7 @@ export function planSecrets(
   }
   // Those of the process config are opened only at the start: whoever writes that file cannot read the key.
   if (own.length === 0) return { secrets };
-  const opened = openSecrets({ ...secrets, values: new Map(own), words: [], files: [] });
+  const opened = openSecrets({ ...secrets, values: new Map(own), templates: [], words: [], files: [] });
   if ('opened' in opened) return { secrets };
   return {
     problems: opened.problems.map(({ name, message }) =>
@@ -95,7 +101,8 @@ function openKnown(wires: readonly string[], keys: readonly PrivateKey[], namesp
 }
 
 /** Decrypts the secrets. For each one that fails, reports why every attempt failed. */
-export function openSecrets({ keyFile, namespaces, values, words = [], files = [] }: SecretEnvironment): OpenedSecrets {
+export function openSecrets(secrets: SecretEnvironment): OpenedSecrets {
+  const { keyFile, namespaces, values, templates = [], words = [], files = [] } = secrets;
   const read = readPrivateKeys(keyFile);
   if ('problem' in read) return { problems: [{ name: null, message: read.problem }] };
   const problems: { name: string; message: string }[] = [];
@@ -105,7 +112,10 @@ export function openSecrets({ keyFile, namespaces, values, words = [], files = [
     return [name, 'secret' in result ? result.secret : ''];
   };
   const opened: PlainSecrets = {
-    variables: [...values].map(open),
+    variables: [
+      ...[...values].map(open),
+      ...templates.map((each) => [each.variable, filledIn(each.text, new Map([...each.values].map(open)))] as const),
+    ],
     words: words.map(open),
     files: files.map(({ path, wires, base64 }) => {
       const [, text] = open([path, wires]);

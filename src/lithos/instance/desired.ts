@@ -38,6 +38,12 @@ export interface SecretEnvironment {
   readonly namespaces: readonly string[];
   /** Ciphertexts by variable name. The first one that decrypts is used. */
   readonly values: ReadonlyMap<string, readonly string[]>;
+  /** Variables whose text has `${NAME}` or `${NAME:url}` for the names in `values`. */
+  readonly templates?: readonly {
+    readonly variable: string;
+    readonly text: string;
+    readonly values: ReadonlyMap<string, readonly string[]>;
+  }[];
   /** Ciphertexts by the argument that stands for them. */
   readonly words?: readonly (readonly [word: string, wires: readonly string[]])[];
   readonly files?: readonly { readonly path: string; readonly wires: readonly string[]; readonly base64: boolean }[];

@@ -135,7 +135,8 @@ describe('a promotion', () => {
     const usual = await build(shop + stages);
     const { content, configOf, promote } = await staged(shop + stages);
     const { secrets: _, ...result } = promote().content;
-    const withoutImages = (value: object) => JSON.stringify(value).replaceAll(/"image":"\w+"/g, '');
+    const withoutImages = (value: object) =>
+      JSON.stringify(value, (key, each) => (key === 'plainImage' ? undefined : each)).replaceAll(/"image":"\w+"/g, '');
     expect(withoutImages(result)).toBe(withoutImages(usual.content));
     for (const name of ['web', 'api']) {
       expect(result.processes[name]?.image).toBe(content.processes[name]?.image);

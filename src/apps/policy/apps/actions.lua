@@ -6,6 +6,7 @@ local func = require 'stellwerk/func'
 local guards = require 'stellwerk/apps/guards'
 local halt = require 'stellwerk/apps/halt'
 local instances = require 'stellwerk/apps/instances'
+local isolated = require 'stellwerk/apps/isolated'
 local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
 local leftovers = require 'stellwerk/apps/leftovers'
@@ -38,12 +39,12 @@ local function new_app(name)
   return app
 end
 
-local function kept_release(round, app, number)
+local function kept_release(round, app, number, check)
   local release = releases.find(app, number)
   if release and release.distrusted then return nil, refusal('r%d of %s depends on a key that was stolen. Deploy the project again.', number, app.name) end
   local spec = release and (releases.spec(app, number) or releases.file(round, app.name, release.id))
   if spec and not shape.problem(spec) then
-    local problem = naming.problem(app, spec, number)
+    local problem = check and check(app, number, spec) or naming.problem(app, spec, number)
     return not problem and spec or nil, problem and { error = problem }
   end
   local kept = func.map(func.filter(app.releases, function(each) return each.served end), function(each) return 'r' .. each.number end)
@@ -79,6 +80,18 @@ end
 
 local of_app = {}
 
+--- The release that an action names by its id or number, if the cluster accepts it. Otherwise nil and a refusal.
+local function admitted(round, app, wish, sender)
+  local spec, refused, takes
+  if type(wish) == 'string' then
+    spec, refused = releases.file(round, app.name, wish), not_yet('The leader does not have this release of %s.', app.name)
+  else
+    spec, refused = kept_release(round, app, wish)
+  end
+  if spec then refused, takes = admit(round, app, spec, sender) end
+  return not refused and spec or nil, refused, takes
+end
+
 function of_app.deploy(round, app, button, sender)
   if app.halt then return halt.refusal(app) end
   local wish = button.release
@@ -89,13 +102,7 @@ function of_app.deploy(round, app, button, sender)
   if guarded then return { error = guarded } end
   local serving = releases.find(app, app.release)
   if serving and serving.id == wish then wish = serving.number end
-  local spec, refused, takes
-  if type(wish) == 'string' then
-    spec, refused = releases.file(round, app.name, wish), not_yet('The leader does not have this release of %s.', app.name)
-  else
-    spec, refused = kept_release(round, app, wish)
-  end
-  if spec then refused, takes = admit(round, app, spec, sender) end
+  local spec, refused, takes = admitted(round, app, wish, sender)
   if refused then return refused end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
   local unused = leftovers.unused(app, spec)
@@ -107,6 +114,24 @@ function of_app.deploy(round, app, button, sender)
   return { release = number, update = update.id, unused = unused[1] and unused }
 end
 
+--- Unlike `deploy`, it runs no `prepare` and never returns to the former release, which would lack the newest writes.
+function of_app.switch(round, app, button, sender)
+  local wish = button.release
+  if repeated(app, wish) and not app.halt then return repeated(app, wish) end
+  local guarded = guards.refusal(round, app, {})
+  local refused = button.token ~= nil and halt.lapsed(app, button.token) or button.token == nil and halt.refusal(app) or guarded and { error = guarded }
+  if refused then return refused end
+  if app.release ~= button.from or releases.update(app) then return refusal('Another deployment of %s has come first.', app.name) end
+  local spec
+  spec, refused = admitted(round, app, wish, sender)
+  refused = refused or app.halt and halt.start(round, app)
+  if refused and refused.error then return refused end
+  local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
+  local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), false, {})
+  update.switched = true
+  return { release = number, update = update.id }
+end
+
 function of_app.rollback(round, app, button, sender)
   if app.halt then return halt.refusal(app) end
   local update = releases.update(app)
@@ -115,7 +140,7 @@ function of_app.rollback(round, app, button, sender)
     or button.withData and saving.harmed_release(app) or app.previous
   if not number then return refusal('%s has no earlier release that has served.', app.name) end
   if repeated(app, number) and (not button.withData or saving.is_repeated(app.updates[1], button.token)) then return repeated(app, number) end
-  local spec, refused = kept_release(round, app, number)
+  local spec, refused = kept_release(round, app, number, leftovers.former_database)
   refused = refused or admit(round, app, spec, { roles = sender.roles })
   if refused then return refused end
   if not releases.find(app, number).served then return refusal('r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
@@ -224,6 +249,34 @@ function of_app.run(round, app, button, sender)
   return { container = instances.container(app, instance), host = instance.host }
 end
 
+of_app['run-isolated'] = function(round, app, button, sender)
+  local wish, earlier = button.release, isolated.earlier(app, button)
+  if earlier then return earlier end
+  local spec, refused, host = releases.spec(app, wish == app.release and wish or nil), nil, nil
+  if not spec then spec, refused = admitted(round, app, wish, sender) end
+  if spec then host, refused = isolated.host(round, app, spec, button) end
+  if not host then return refused end
+  if type(wish) == 'string' then
+    local added = releases.add(round, app, wish, spec, text_of(button.by, nil))
+    wish, added.outcome = added.number, 'superseded'
+  end
+  variables.load_release(round, app, wish, spec)
+  local instance = { kind = 'run', process = 'run', of = button.process, release = wish, token = button.token, reason = 'it was asked for' }
+  instance.expires = round.now + run_lease_ms
+  instances.start(round, app, host, instance)
+  return { container = instances.container(app, instance), host = host.name, release = wish }
+end
+
+of_app['run-bare'] = function(round, app, button)
+  local process, refused = process_of(app, button.process)
+  refused = refused or isolated.lacks_version(round)
+  if refused then return refused end
+  local instance, reasons, lacks_image = jobs.start(round, app, 'run', 'run', app.release, button.process)
+  if not instance then return { error = place.text(process, reasons), retry = lacks_image } end
+  instance.expires, instance.reason = round.now + run_lease_ms, 'it tests a backup of ' .. button.process
+  return { container = instances.container(app, instance), host = instance.host }
+end
+
 local function lease(ms)
   return function(round, app, button)
     for _, instance in pairs(app.instances) do
@@ -238,7 +291,7 @@ end
 of_app['keep-run'], of_app['end-run'] = lease(run_lease_ms), lease(0)
 of_app['run-detached'], of_app['run-job'], of_app['cancel-job'] = controls.detached(of_app.run), controls.run, controls.cancel
 of_app['suspend-job'], of_app['resume-job'] = controls.suspend, controls.resume
-of_app.stop, of_app.start = halt.stop, halt.start
+of_app.stop, of_app.start, of_app['keep-stopped'] = halt.stop, halt.start, halt.renew
 
 local function on_hosts(round, button)
   if button.action == 'connection' then
@@ -270,7 +323,7 @@ local of_removed_app = { remove = true, move = true, survey = true, ['rename-vol
   ['unremove-volume'] = true, ['discard-snapshot'] = true }
 
 local kept_actions = 5
-local of_timeline = { deploy = true, rollback = true, scale = true, restart = true, pause = true, resume = true, remove = true,
+local of_timeline = { deploy = true, switch = true, rollback = true, scale = true, restart = true, pause = true, resume = true, remove = true,
   lock = true, unlock = true, distrust = true, stop = true, start = true,
   ['run-detached'] = true, ['run-job'] = true, ['cancel-job'] = true, ['suspend-job'] = true, ['resume-job'] = true }
 
@@ -335,6 +388,7 @@ function actions.apply(round)
   end
   stages.step(round, on_app)
   regression.step(round, on_app)
+  halt.expire(round, on_app)
   return answers
 end
 

@@ -37,6 +37,7 @@ local capabilities = {}
 ---| 'app-variables'
 ---| 'backup-stops'
 ---| 'connections'
+---| 'databases'
 ---| 'disk'
 ---| 'distrust'
 ---| 'job-control'
@@ -87,6 +88,7 @@ local levels = {
   ['app-variables'] = 3,
   ['backup-stops'] = 3,
   ['connections'] = 3,
+  ['databases'] = 3,
   ['disk'] = 3,
   ['distrust'] = 3,
   ['job-control'] = 3,

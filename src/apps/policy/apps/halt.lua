@@ -3,6 +3,7 @@ local after = require 'stellwerk/apps/after'
 local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
+local isolated = require 'stellwerk/apps/isolated'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local runs = require 'stellwerk/apps/runs'
@@ -11,6 +12,8 @@ local halt = {}
 
 --- Beyond its own time to drain and stop, an instance holds up others for this long. Its host may be stuck.
 local patience_ms = 60000
+--- A stop with a token ends this long after the last request with that token.
+local lease_ms = 120000
 
 --- The answer to an action that would start instances or jobs of a stopped app, or nil.
 ---@param app AppState
@@ -21,10 +24,16 @@ end
 
 ---@param round Round
 ---@param app AppState
----@param button { by: any }
+---@param button { by: any, token: any, reason: any }
 ---@return Answer
 function halt.stop(round, app, button)
-  if app.halt then return { repeated = true } end
+  local token = type(button.token) == 'string' and #button.token <= 64 and button.token or nil
+  if app.halt and token and app.halt.token ~= token then return halt.refusal(app) --[[@as Answer]] end
+  if app.halt then
+    -- Whoever stops the app without a token wants it to stay so.
+    if not token then app.halt.token, app.halt.expires, app.halt.reason = nil, nil, nil end
+    return { repeated = true }
+  end
   ---@type UpdateState?
   local update = releases.update(app)
   if update then
@@ -36,11 +45,44 @@ function halt.stop(round, app, button)
   if not capabilities.have_all(round.state.hosts, 'app-stops') then return { error = 'This needs version 0.4.0 on all hosts. Upgrade them first.' } end
   local by = type(button.by) == 'string' and #button.by <= 100 and button.by or 'unknown'
   app.halt, app.starting = { by = by, since = round.now }, nil
+  if token then
+    app.halt.token, app.halt.expires = token, round.now + lease_ms
+    app.halt.reason = type(button.reason) == 'string' and #button.reason <= 200 and button.reason or nil
+  end
   for _, instance in pairs(app.instances) do
     if runs.has_history(instance) and not instance.result then instance.cancel = ('was cancelled, because %s has stopped the app'):format(by) end
-    instance.expires = instance.expires and round.now
+    if instance.bare or not (instance.of and token) then instance.expires = instance.expires and round.now end
   end
   return {}
+end
+
+--- A refusal unless the app has been stopped without a break since the request with this token.
+---@param app AppState
+---@param token any
+---@return Answer?
+function halt.lapsed(app, token)
+  local holds = app.halt and token ~= nil and app.halt.token == token
+  return not holds and { error = ('The stop of %s has ended, or somebody else has taken it over.'):format(app.name) } or nil
+end
+
+---@param round Round
+---@param app AppState
+---@param button { token: any }
+---@return Answer
+function halt.renew(round, app, button)
+  local refusal = halt.lapsed(app, button.token)
+  if not refusal then app.halt.expires = round.now + lease_ms end
+  return refusal or {}
+end
+
+--- Starts the apps whose stop has not been renewed, because its command has ended.
+---@param round Round
+---@param press Press
+function halt.expire(round, press)
+  for _, name in ipairs(func.keys(round.apps)) do
+    local stop = round.apps[name].halt
+    if stop and stop.expires and round:reached(stop.expires) then press(round, name, { action = 'start', by = stop.by }) end
+  end
 end
 
 --- Whether the instance runs, or may be expected to end soon.
@@ -126,9 +168,10 @@ end
 
 ---@param round Round
 ---@param app AppState
+---@param button? { token: any } With a token, it ends only the stop that has it.
 ---@return Answer
-function halt.start(round, app)
-  if not app.halt then return { repeated = true } end
+function halt.start(round, app, button)
+  if not app.halt or button and button.token and halt.lapsed(app, button.token) then return { repeated = true } end
   for name in pairs(app.parked or {}) do
     if app.instances[name] and is_present(round, app, app.instances[name]) then return { error = app.name .. ' is still stopping.', retry = true } end
   end
@@ -141,6 +184,7 @@ function halt.start(round, app)
       instances.await(round, app, instance, (instances.program(app, instance).after or {})[1])
     end
   end
+  isolated.end_all(round, app)
   app.halt, app.parked, app.starting = nil, nil, { since = round.now }
   return {}
 end

@@ -1,5 +1,6 @@
 --- The life of one instance: it starts, becomes ready, leaves the doors of all hosts, drains and ends.
 local capabilities = require 'stellwerk/apps/capabilities'
+local func = require 'stellwerk/func'
 local hostnames = require 'stellwerk/apps/hostnames'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
@@ -19,7 +20,12 @@ function instances.container(app, instance) return ('app@%s/%s.0'):format(app.na
 
 function instances.program(app, instance)
   local spec, kind = releases.spec(app, instance.release), instance.kind
-  if not kind or kind == 'once' then return spec.processes[instance.process] end
+  if instance.bare then
+    local program = func.copy(spec.processes[instance.of])
+    program.volumes = {}
+    return program
+  end
+  if not kind or kind == 'once' or instance.of then return spec.processes[instance.of or instance.process] end
   return kind == 'job' and spec.jobs[instance.process] or kind == 'run' and spec.shell or spec.prepare
 end
 
@@ -118,10 +124,11 @@ function instances.holder(app, program, counts)
   return nil
 end
 
---- An instance that must end before one of the goal starts, or nil. Jobs, `prepare` and `run` share volumes with all.
+--- An instance that must end before one of the goal starts, or nil. Jobs, `prepare` and `run` share volumes with all,
+-- but an isolated run is a second server.
 function instances.rival(app, goal)
   return instances.holder(app, goal.program, function(instance)
-    return not instance.kind and sharing.compete(releases.spec(app, instance.release), instance.process, goal.spec, goal.name)
+    return instance.of or not instance.kind and sharing.compete(releases.spec(app, instance.release), instance.process, goal.spec, goal.name)
   end)
 end
 

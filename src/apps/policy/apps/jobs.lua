@@ -16,8 +16,8 @@ local lost_ms = 60000
 
 --- Returns the new instance, or nil and the results of place.choose. A job stays `pending` until all hosts know it.
 -- Otherwise the leader could start it and fail, and the next leader would start it again.
-function jobs.start(round, app, kind, name, release)
-  local instance = { kind = kind, process = name, release = release }
+function jobs.start(round, app, kind, name, release, bare_of)
+  local instance = { kind = kind, process = name, release = release, of = bare_of, bare = bare_of and true }
   local program, room = func.copy(instances.program(app, instance)), instances.room(app, instance)
   program.memory, program.cpu = room.memory, room.cpu
   local demand = sharing.demand(app, releases.spec(app, release), program)

@@ -64,10 +64,10 @@ local function encoded_identity(spec, name)
     for other, each in pairs(spec.processes) do doors[other] = each.port ~= 'none' or nil end
   end
   local leased = func.filter(process.volumes, function(volume) return ((spec.storage or {})[volume] or {}).failover end)
-  return json.encode { table.concat(leased, ' '), process.image, process.config, process.port, process.check, process.reaches, process.labels, secrets.environ(spec, process), doors,
+  return json.encode { table.concat(leased, ' '), process.plainImage or process.image, process.config, process.port, process.check, process.reaches, process.labels, secrets.environ(spec, process), doors,
     process.ownAddresses or false, process.environTemplates or false, process.checkCommand or false, secrets.files(spec, process) or false,
     process.sealedWords or false, process.ownEnviron or false, process.once or false, process.restart or false,
-    process.checkStatus or false, process.checkTimeoutMs or false, process.metrics or false }
+    process.checkStatus or false, process.checkTimeoutMs or false, process.metrics or false, secrets.references(spec, process) or false }
 end
 
 --- Whether the program has a volume, and not the image of a process that gets requests. Each service of Compose has

@@ -21,6 +21,9 @@ local function unnamed(spec)
   for _, program in pairs(next(rest) and programs_of(spec) or {}) do
     for _, name in ipairs(program.secrets or {}) do rest[name] = nil end
     for _, file in pairs(program.secretFiles or {}) do rest[file.secret or ''] = nil end
+    for _, names in pairs(program.references or {}) do
+      for _, name in ipairs(names) do rest[name] = nil end
+    end
   end
   return rest
 end
@@ -56,7 +59,23 @@ function secrets.files(spec, program)
   return next(files) and files or nil
 end
 
---- A refusal if a file of the release needs a secret that is not set.
+--- The key `secret-references` of the process config. A secret with the name of the variable replaces all of it.
+---@param spec Release
+---@param program Program
+---@return table<string, table<string, string>>?
+function secrets.references(spec, program)
+  if not program.references then return nil end
+  local found, sealed = {}, secrets.environ(spec, program)
+  for variable, names in pairs(program.references) do
+    for _, name in ipairs(not sealed[variable] and (program.environTemplates or {})[variable] and names or {}) do
+      found[variable] = found[variable] or {}
+      found[variable][name] = spec.secrets[name]
+    end
+  end
+  return next(found) and found or nil
+end
+
+--- A refusal if a file or a variable of the release needs a secret that is not set.
 ---@param app_name string
 ---@param spec Release
 ---@return string?
@@ -66,6 +85,11 @@ function secrets.refusal(app_name, spec)
       if not (file.sealed or spec.secrets[file.secret]) then
         return ('%s needs the secret %s for the file %s, but it is not set. To set it: stellwerk secrets set %s %s')
           :format(name, file.secret, path, app_name, file.secret)
+      end
+    end
+    for variable, names in pairs(program.references or {}) do
+      for _, secret in ipairs(names) do
+        if not spec.secrets[secret] then return ('%s needs the secret %s for its variable %s.'):format(name, secret, variable) end
       end
     end
   end

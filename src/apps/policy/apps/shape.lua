@@ -52,6 +52,7 @@ local function program(fields)
   fields.stopWithinMs, fields.ownAddresses = optional(duration), optional(list(text '^[%w_]+$'))
   fields.architecture, fields.pulled = optional(name), optional(any)
   fields.environTemplates = optional(map(text '^[^=%c]+$', text('', 65536)))
+  fields.references = optional(map(text '^[^=%c]+$', list(variable)))
   fields.imageMode, fields.ownEnviron = flag, flag
   fields.memoryLimit = optional(either(number(1, 1 << 50), text '^none$'))
   fields.secrets = optional(map(whole(1, 1000), either(variable, text '^%*$')))
@@ -93,6 +94,8 @@ local release = record {
   image = id,
   processes = map(name, program {
     instances = optional(whole(0, shape.most_instances)),
+    plainImage = optional(id),
+    database = optional(record { engine = name, version = optional(id), password = optional(variable) }),
     autoscale = optional(autoscale),
     priority = optional(whole(-1000, 1000)),
     rebalance = off,

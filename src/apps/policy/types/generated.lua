@@ -191,6 +191,10 @@
 ---@class AppState.halt
 ---@field by string
 ---@field since number
+--- Of a stop for a command. The app starts again at `expires`, unless that command still runs.
+---@field reason? string
+---@field expires? number
+---@field token? string
 
 ---@class AppState.lock
 ---@field by string
@@ -314,6 +318,15 @@
 --- - `current`: it has one, so hosts that are not chosen may drop theirs.
 --- - `behind`: the host of the volume reports that the copy has fallen behind.
 ---@alias CopyState 'behind'|'current'|'new'
+
+--- Only commands read it.
+---@class DatabaseFacts
+--- `postgres`, `mariadb`, `mysql`, `valkey` or `redis`.
+---@field engine string
+--- The part of the version that decides the format of the files, such as `17` or `8.4`. Absent: unknown.
+---@field version? string
+--- It comes from the key `databases`, and this secret is its password.
+---@field password? string
 
 ---@class EndedRun
 --- The index of its instance. Absent, like the next two, for a missed start.
@@ -478,6 +491,10 @@
 ---@class InstanceState: ActiveRun
 ---@field kind? 'job'|'once'|'prepare'|'run'
 ---@field process string
+--- An isolated `run` has the program of this process.
+---@field of? string
+--- With `of`: it has only the image and the variables of that process.
+---@field bare? true
 ---@field release number
 ---@field index number
 ---@field host string
@@ -613,6 +630,7 @@
 ---| 'start'
 ---| 'stop'
 ---| 'suspend-job'
+---| 'switch'
 ---| 'unlock'
 
 --- Of an instance whose written files outlast a restart.
@@ -815,6 +833,8 @@
 ---@field ownAddresses? string[]
 --- Variables in whose values the scheduler replaces `${PROCESS_HOST}`, `${PROCESS_PORT}` and those of `appVariables`.
 ---@field environTemplates? table<string, string>
+--- For variables of `environTemplates`: the secrets that the tree fills in for `${NAME}` and `${NAME:url}`.
+---@field references? table<string, string[]>
 --- Names of its volumes. Version 0.2.0 accepts them only for a process.
 ---@field volumes? string[]
 --- Its user id in the container. Absent: it has no volumes, or a release of version 0.2.0.
@@ -913,6 +933,9 @@
 ---@field retries? number
 
 ---@class ReleaseProcess: Program
+--- Its id in a release without the container configs of stages, if that differs. An instance of either may stay.
+---@field plainImage? string
+---@field database? DatabaseFacts
 --- Absent: 2 if a route leads to it and there are several hosts, otherwise 1.
 ---@field instances? number
 --- With it, `instances` is its minimum, but at least 1.
@@ -1191,6 +1214,8 @@
 ---@field unsaved? string
 --- A rollback that has restored the volumes. It has no way back.
 ---@field with_data? true
+--- The action `switch` has begun it. It has `with_data`, although no volume has returned to a snapshot.
+---@field switched? true
 --- Identifies the request for that rollback.
 ---@field token? string
 --- It becomes that of the app when the release serves. Empty: the app gets none.

@@ -12,6 +12,7 @@ import { checkKey } from './check.ts';
 import { composeKey } from './compose-key.ts';
 import { containerKeys } from './container-keys.ts';
 import { checkCron } from './cron.ts';
+import { databasesKey } from './databases-key.ts';
 import { type Group, group, type InheritedBy, type Key, key, schemaOf, type Values } from './declaration.ts';
 import { metricsKey } from './metrics-key.ts';
 import { publishKey } from './publish.ts';
@@ -436,6 +437,7 @@ export const appKeys = {
     description: 'The [secrets](#secrets) that all programs get. Each of them must be set.',
     example: '[API_KEY]',
   }),
+  databases: databasesKey(processKeys),
   storage: storageKey,
   prepare: key({
     type: run,

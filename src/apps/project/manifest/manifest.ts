@@ -1,6 +1,8 @@
 // The description of an app that a build uses, regardless of the file format that it comes from.
+
 import { type ConfigProblem, formatProblem, sortProblems } from '../../../config/problem.ts';
 import { camel } from '../../../config/record.ts';
+import type { DatabaseFacts } from '../../model/release.ts';
 import { ManifestError } from '../failure.ts';
 import type { ManifestKeys, ProcessKeyName, ProcessKeys } from './keys.ts';
 
@@ -25,6 +27,8 @@ export interface Declared {
   readonly name: string;
   readonly keys: Partial<ProcessKeys>;
   readonly sealed?: Sealed;
+  /** It comes from `databases`, and gets none of the variables and secrets of the app. */
+  readonly database?: Required<DatabaseFacts>;
   /** The path of one of its keys in the manifest. */
   pathOf(key: string): string;
 }

@@ -46,8 +46,9 @@ function contradictions({ keys, pathOf }: Declared): readonly Mistake[] {
 }
 
 /** In the key `after`. */
-function wrongOrders({ processes }: Manifest): readonly Mistake[] {
+function wrongOrders({ processes, keys: { databases } }: Manifest): readonly Mistake[] {
   const awaited = new Map(processes.map(({ name, keys }) => [name, keys.after ?? []]));
+  for (const name of databases?.keys() ?? []) awaited.set(name, []);
   return processes.flatMap(({ name, keys, pathOf }): readonly Mistake[] => {
     const unknown = keys.after?.find((other) => !awaited.has(other));
     if (unknown !== undefined)
@@ -95,6 +96,7 @@ function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
     claim(`the name ${name}`, `processes.${name}`);
     for (const route of routesOf(process)) claim(`the address ${routeText(route)}`, pathOf('http'));
   }
+  for (const name of keys.databases?.keys() ?? []) claim(`the name ${name}`, `databases.${name}`);
   for (const domain of keys.redirects ?? []) claim(`the address ${domain}`, 'redirects');
   for (const { name, keys } of jobs) {
     claim(`the name ${name}`, `jobs.${name}`);

@@ -1,18 +1,22 @@
-// Finds the values of `environ` that contain the address of a process, as in `http://${DB_HOST}:${DB_PORT}/`, or a
-// variable about the app.
+// Finds the values of `environ` that contain the address of a process, as in `http://${DB_HOST}:${DB_PORT}/`, a
+// variable about the app, or a secret.
+
 import { appVariableIn } from '../../model/app-variables.ts';
 import type { Program } from '../../model/release.ts';
 import type { ProgramDraft } from './input.ts';
 import { addressVariables } from './own-addresses.ts';
+import { referencesOf } from './references.ts';
 
 const reference = /\$\{(\w+)\}/g;
 
 /** The scheduler completes these values, because only it knows the doors. `environ` has all variables of the program. */
 export function environTemplates(
-  { declared, project, outdatedHosts, earlierHosts = [], warn }: ProgramDraft,
+  input: ProgramDraft,
   environ: ReadonlyMap<string, string>,
   ownAddresses: readonly string[],
-): Pick<Program, 'environTemplates'> {
+): Pick<Program, 'environTemplates' | 'references'> {
+  const { declared, project, outdatedHosts, earlierHosts = [], warn } = input;
+  const references = referencesOf(input, environ);
   const { keys } = project.manifest;
   // A secret overrides the address, and must not become part of a value that is stored in clear text.
   const offered = declared.keys.defaultEnviron === false ? [] : addressVariables(project.manifest);
@@ -22,8 +26,10 @@ export function environTemplates(
   const templates = [...environ]
     .filter(([name]) => declared.keys.environ?.has(name) || keys.environ?.has(name))
     .filter(
-      ([, value]) =>
-        appVariableIn(value) || [...value.matchAll(reference)].some(([, name = '']) => known.includes(name)),
+      ([variable, value]) =>
+        references.has(variable) ||
+        appVariableIn(value) ||
+        [...value.matchAll(reference)].some(([, name = '']) => known.includes(name)),
     )
     .map(([name, value]) => [name, value.replace(reference, withOwnAddress)] as const);
   if (templates.length === 0) return {};
@@ -33,7 +39,11 @@ export function environTemplates(
       declared.keys.environ?.has(name) ? declared.pathOf(`environ.${name}`) : `environ.${name}`,
       `${appVariableIn(value)} needs version 0.4.0; upgrade Stellwerk on ${earlierHosts.join(', ')}`,
     );
-  if (outdatedHosts.length === 0) return { environTemplates: Object.fromEntries(templates) };
+  if (outdatedHosts.length === 0)
+    return {
+      environTemplates: Object.fromEntries(templates),
+      ...(references.size > 0 && { references: Object.fromEntries(references) }),
+    };
   // An older leader would leave the text as it is, so each election would restart the process.
   warn(
     `Addresses of processes are not replaced in ${templates.map(([name]) => name).join(' and ')}. ` +

@@ -41,7 +41,8 @@ export function environOf(input: ProgramDraft, port: ReleaseProcess['port']): Re
   for (const [name, value] of source.environ ?? []) all.set(name, [value, source.origin]);
   for (const [name, value] of own.environ) all.set(name, [value, own.file]);
   if (setsPort && typeof port === 'number') all.set('PORT', [`${port}`, 'the value of port']);
-  for (const [name, value] of manifest.keys.environ ?? []) all.set(name, [value, manifest.originOf(`environ.${name}`)]);
+  for (const [name, value] of (!declared.database && manifest.keys.environ) || [])
+    all.set(name, [value, manifest.originOf(`environ.${name}`)]);
   for (const [name, value] of declared.keys.environ ?? []) all.set(name, [value, given(`environ.${name}`, value)[1]]);
   for (const name of declared.sealed?.environ.keys() ?? []) all.delete(name);
   for (const [name, [value, origin]] of all) {

@@ -1,4 +1,4 @@
-// Refuses what the manifest asks for and hosts of version 0.2.0 lack.
+// Refuses what the manifest asks for and older hosts lack.
 
 import { has } from '../manifest/manifest.ts';
 import { volumeUseOf } from '../manifest/volume-use.ts';
@@ -10,7 +10,13 @@ const newerKeys = [
   ...['groups', 'tmpfs', 'ulimits', 'hostname', 'extra-hosts', 'metrics'],
 ] as const;
 
-export function refuseNewKeys({ project: { manifest }, outdatedHosts }: BuildContext): void {
+export function refuseNewKeys({ project: { manifest }, outdatedHosts, earlierHosts = [] }: BuildContext): void {
+  const database = manifest.processes.find((each) => each.database);
+  if (database !== undefined && earlierHosts.length > 0)
+    throw manifest.errorAt(
+      database.pathOf(''),
+      `this key needs version 0.4.0; upgrade Stellwerk on ${earlierHosts.join(', ')}`,
+    );
   if (outdatedHosts.length === 0) return;
   const refuse = (path: string, what: string): never => {
     throw manifest.errorAt(path, upgradeText(what, outdatedHosts));

@@ -20,6 +20,7 @@ import { keepTrackedPrivate, ownMounts } from './bound-files.ts';
 import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
+import { databaseOf } from './database.ts';
 import { environTemplates } from './environ-templates.ts';
 import { environOf, homeOf, preferredPortOf, refuseSubstitution } from './environment.ts';
 import { exposedPort, usualRoutes } from './exposed.ts';
@@ -89,6 +90,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   const { sealedWords } = sealedWordsOf(input, check.fields.checkCommand?.words ?? []);
   return {
     ...container,
+    ...databaseOf(input),
     ...scaling,
     port,
     ...(port === 'find' && preferredPortOf(input, environ)),

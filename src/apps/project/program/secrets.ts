@@ -43,6 +43,7 @@ export function secretsOf(input: ProgramDraft, user: Ids): Secrets {
 /** Null: all secrets of the release. */
 function selection({ declared, project: { manifest }, choose }: ProgramDraft): readonly string[] | null {
   const shared = manifest.keys.secrets;
+  if (declared.database) return [...(choose('secrets') ?? [])].sort();
   if (!declared.keys.secrets) {
     // The release also has the secrets that only other programs name.
     const hasOthers = [...manifest.processes, ...manifest.jobs].some(({ keys }) => keys.secrets || keys.secretFiles);

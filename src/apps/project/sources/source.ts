@@ -24,6 +24,12 @@ export interface BuildContext {
   readonly serving?: Release;
   /** Resolves all tags, also with `pull: missing`. */
   readonly pull?: boolean;
+  /** The database whose tag is resolved. The others keep their image, also with `pull`. */
+  readonly upgraded?: string;
+  /** For a stage: a new database gets the image that it has in this release. */
+  readonly ofProduction?: Release;
+  /** The secrets to which variables can refer. */
+  readonly secretNames?: readonly string[];
   /** Absent: all hosts allow the image mode. */
   readonly withoutImageMode?: {
     /** Those whose sandbox does not allow it. */

@@ -10,8 +10,13 @@ function digestIn(program: Program | undefined, image: string): string | undefin
 }
 
 /** The digest that the program keeps. Undefined: the registry decides. */
-export function keptDigest({ serving, pull }: BuildContext, { name, keys }: Declared): string | undefined {
+export function keptDigest(context: BuildContext, { name, keys, database }: Declared): string | undefined {
+  const { serving, pull, upgraded, ofProduction } = context;
   const { image } = keys;
+  if (database && image && keys.pull === 'missing')
+    return name === upgraded
+      ? undefined
+      : (digestIn(serving?.processes[name], image) ?? digestIn(ofProduction?.processes[name], image));
   if (!image || keys.pull !== 'missing' || pull || serving === undefined) return undefined;
   const programs: Readonly<Record<string, Program>> = { ...serving.processes, ...serving.jobs };
   // `prepare`, `run` and new programs follow the main program, whose image `shell` has, or else any other with that tag.

@@ -39,6 +39,11 @@ export function variantsOf({ variants }: Promotion): Variants {
   return JSON.parse(inflateRawSync(Buffer.from(variants, 'base64'), { maxOutputLength: maxBytes }).toString());
 }
 
+export function variantFor(promotion: Promotion, stage: string): Variant {
+  const variants = variantsOf(promotion);
+  return variants[variantKey(Object.keys(variants), stage)] as Variant;
+}
+
 export interface Target {
   readonly app: string;
   readonly stage: string;
@@ -57,8 +62,7 @@ export interface Promoted {
 
 /** The settings with which the images of a stage run in the target. */
 export function promoted(promotion: Promotion, { app, stage, old, secrets: stored }: Target): Promoted {
-  const variants = variantsOf(promotion);
-  const { content, required, isListed } = variants[variantKey(Object.keys(variants), stage)] as Variant;
+  const { content, required, isListed } = variantFor(promotion, stage);
   const names = Object.keys(stored).filter((name) => !isListed || required.includes(name));
   const secrets = Object.fromEntries(names.sort().map((name) => [name, stored[name]?.sealed ?? '']));
   const kept = new Set<string>();
@@ -135,7 +139,7 @@ export function promoted(promotion: Promotion, { app, stage, old, secrets: store
       jobs: all(content.jobs, old?.jobs),
       ...(prepare && { prepare: filled(prepare, old?.prepare ?? old?.shell) }),
       ...(shell && { shell: filled(shell, old?.shell) }),
-      ...(stage !== production && { promotion: promotionOf(variants, content) }),
+      ...(stage !== production && { promotion: promotionOf(variantsOf(promotion), content) }),
       secrets,
     },
     kept: [...kept],

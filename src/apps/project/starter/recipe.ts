@@ -66,6 +66,6 @@ export function storageNotes(uses: { sqlite: boolean; uploads: boolean; postgres
         'Keep them in one folder, and name it in stellwerk.yaml: "volumes: {/data: data}".',
     uses.postgres &&
       'The app has a driver for PostgreSQL. Give it the address of a database as a secret, ' +
-        'or add a process with the image postgres to stellwerk.yaml.',
+        'or add "databases: {db: postgres:17}" to stellwerk.yaml.',
   ];
 }

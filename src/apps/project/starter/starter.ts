@@ -21,24 +21,37 @@ export interface Starter {
   readonly manifest: string;
   /** Sentences for the user. */
   readonly notes: readonly string[];
+  readonly needsPostgres: boolean;
 }
+
+/**
+ * How an app that needs PostgreSQL gets it: from the key `databases`, as the process that version 0.3.0 has derived, from
+ * the secret DATABASE_URL, or from the user's own key `databases`.
+ */
+export type DatabaseForm = 'key' | 'process' | 'secret' | 'own';
 
 /** Null if the language is unknown, or if nothing shows how to start the app. Throws a ManifestError. */
-export function starterOf(folder: string): Starter | null {
-  return starterFor(filesIn(folder));
+export function starterOf(folder: string, form?: DatabaseForm): Starter | null {
+  return starterFor(filesIn(folder), form);
 }
 
-export function starterFor(files: Files): Starter | null {
+export function starterFor(files: Files, form: DatabaseForm = 'key'): Starter | null {
   const procfile = procfileOf(files);
   for (const language of languagesFor(procfile)) {
     const recipe = language(files, procfile);
     if (recipe === null) continue;
+    const database = recipe.postgres ? form : null;
     return {
       title: recipe.title,
       dockerfile: textOf(recipe.dockerfile),
       ignore: textOf([...neverCopied, ...(recipe.site ? ['**/.env*.local'] : envFiles), ...recipe.ignore]),
-      manifest: manifestText(manifestValues(recipe, procfile)),
-      notes: present([...(recipe.notes ?? []), ...generalNotes(files, recipe)]),
+      manifest: manifestText(manifestValues(recipe, procfile, database)),
+      notes: present([
+        ...(recipe.notes ?? []),
+        database !== null && databaseNotes[database],
+        ...generalNotes(files, recipe),
+      ]),
+      needsPostgres: database !== null,
     };
   }
   return null;
@@ -58,12 +71,29 @@ function textOf(lines: Lines): string {
   return `${present(lines).join('\n')}\n`;
 }
 
-function manifestValues(recipe: Recipe, procfile: Procfile): ManifestValues {
-  const { check, volumes = {}, postgres } = recipe;
+const databaseSecrets = {
+  key: [],
+  own: [],
+  secret: ['DATABASE_URL'],
+  process: ['POSTGRES_PASSWORD', 'DATABASE_URL'],
+} as const;
+const elsewhere = `To use another database, remove db from the ${manifestFile} that "stellwerk init" writes`;
+const databaseNotes: Readonly<Record<DatabaseForm, string | false>> = {
+  key: `PostgreSQL runs as the database db, and the app gets DATABASE_URL. ${elsewhere}, and set that variable as a secret.`,
+  process:
+    'PostgreSQL runs as the process db. Set the secret POSTGRES_PASSWORD to a new password, and DATABASE_URL to ' +
+    'postgres://postgres:PASSWORD@db/postgres.',
+  secret: 'The app uses the database that the secret DATABASE_URL names.',
+  own: false,
+};
+
+function manifestValues(recipe: Recipe, procfile: Procfile, database: DatabaseForm | null): ManifestValues {
+  const { check, volumes = {} } = recipe;
+  const postgres = database === 'process';
   const { program, ...page } = recipe.site ?? {};
   if (program === 'none') return { static: { ...recipe.static }, ...page, processes: {} };
   const prepare = procfile.release ?? recipe.prepare;
-  const secrets = [...(recipe.secrets ?? []), ...(postgres ? ['POSTGRES_PASSWORD', 'DATABASE_URL'] : [])];
+  const secrets = [...(recipe.secrets ?? []), ...(database ? databaseSecrets[database] : [])];
   const shared = { ...(Object.keys(volumes).length > 0 && { volumes }), ...(postgres && { after: ['db'] }) };
   // The command of `web` is the CMD of the Dockerfile.
   const web = { ...(check !== undefined && { check }), ...shared };
@@ -75,6 +105,7 @@ function manifestValues(recipe: Recipe, procfile: Procfile): ManifestValues {
   };
   return {
     ...(secrets.length > 0 && { secrets }),
+    ...(database === 'key' && { databases: { db: 'postgres:17' } }),
     ...(prepare !== undefined && { prepare }),
     ...(recipe.static && { static: recipe.static }),
     ...(others.length > 0 || postgres ? { processes } : web),
@@ -86,10 +117,6 @@ function generalNotes(files: Files, recipe: Recipe): Lines {
   const copiesEnv = files.has('.dockerignore') && !files.text('.dockerignore').includes('.env');
   const envFile = found.find((path) => copiesEnv || !isOnlyForBuild(files.text(path)));
   return [
-    recipe.postgres &&
-      'PostgreSQL runs as the process db. Set the secret POSTGRES_PASSWORD to a new password, and DATABASE_URL to ' +
-        'postgres://postgres:PASSWORD@db/postgres. To use another database, remove db from the ' +
-        `${manifestFile} that "stellwerk init" writes.`,
     envFile !== undefined &&
       (copiesEnv
         ? `Your .dockerignore does not exclude ${envFile}. Add it there to keep its values out of the image.`

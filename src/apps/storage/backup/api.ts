@@ -15,6 +15,8 @@ export interface BackupsView {
   readonly tasks: Readonly<Record<string, TaskView>>;
   /** The volumes with `backup: false`. */
   readonly excluded: readonly string[];
+  /** The volumes whose database the test restore starts. Version 0.3.0 omits it. */
+  readonly databases?: readonly string[];
   /** The cluster deletes nothing in the repository, so `tasks` has no `prune`. */
   readonly isAppendOnly?: true;
   /** The cluster only reads the repository, so `tasks` is empty. */
@@ -57,6 +59,15 @@ export type Success = {
   readonly bytes: number;
   /** The volume has no snapshots, so its programs were stopped for the backup. */
   readonly hasStopped?: true;
+  /** Of `verify`, by `APP/VOLUME`. */
+  readonly databases?: Readonly<Record<string, DatabaseTest>>;
+};
+
+export type DatabaseTest = {
+  /** The last time that its server has started on a backup, and what that had. */
+  readonly last?: { readonly atMs: number; readonly text: string };
+  /** Why the last test restore has not started it. */
+  readonly skipped?: string;
 };
 
 export type Failure = {

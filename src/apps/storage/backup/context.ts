@@ -1,4 +1,5 @@
 // What the tasks and the routes of backups need from the agent.
+
 import { dirname, join } from 'node:path';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
@@ -12,6 +13,7 @@ import { readRecovery } from './recovery-file.ts';
 import { type Restic, type ResticOptions, withRestic } from './restic.ts';
 import type { StateSources } from './save-state.ts';
 import type { Stops } from './stops.ts';
+import type { DatabaseTrial } from './upkeep.ts';
 
 export interface BackupContext extends Omit<StateSources, 'agents'> {
   readonly settings: () => HostSettings | null;
@@ -22,6 +24,7 @@ export interface BackupContext extends Omit<StateSources, 'agents'> {
   readonly http: Pick<PeerClient, 'postOnce'>;
   readonly keeper: Keeper;
   readonly stops: Pick<Stops, 'obtain'>;
+  readonly trial: DatabaseTrial;
   readonly secretsKeyFile: string;
   /** Aborts when the agent stops. */
   readonly signal: AbortSignal;

@@ -13,6 +13,7 @@ import { forget, listBackups } from './repository.ts';
 import { ResticError } from './restic.ts';
 import { snapshotsToForget } from './retention.ts';
 import { probe, probePath, readFrom, setUp } from './setup.ts';
+import { triedDatabases } from './upkeep.ts';
 
 const fetchPath = '/v1/peer/backups/fetch';
 
@@ -32,6 +33,7 @@ export function backupsView({ records, state, settings, lacksSchedule }: BackupC
     tasks: Object.fromEntries(tasks),
     ...(target?.isAppendOnly && { isAppendOnly: true }),
     ...(shared.drill && { drill: shared.drill }),
+    databases: [...triedDatabases(state()).keys()].filter((volume) => tasks.some(([name]) => name === volume)),
     excluded: volumesOfCluster(state()).flatMap(({ app, name, isExcluded }) =>
       isExcluded ? `${app.name}/${name}` : [],
     ),

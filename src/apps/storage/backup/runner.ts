@@ -11,7 +11,7 @@ import { ResticError } from './restic.ts';
 import { saveState, type Writer } from './save-state.ts';
 import { Sources } from './sources.ts';
 import { MustWait } from './stops.ts';
-import { pruneBackups, verifyBackups } from './upkeep.ts';
+import { pruneBackups, triedDatabases, verifyBackups } from './upkeep.ts';
 import { saveVolume } from './volumes.ts';
 
 /** Leaders, holders and releases change without notice. Looking costs no traffic. */
@@ -49,9 +49,19 @@ export async function runNext(context: BackupContext): Promise<number | null> {
   } else {
     const subjects = tasks.flatMap(({ name, kind, last }) => (kind === 'backup' && last !== null ? name : []));
     const result = await attempt(context, task, async ({ restic, cluster }) => {
-      if (task.kind === 'prune') await pruneBackups(restic, cluster, shared.policy, context.state);
-      const bytes = task.kind === 'verify' ? await verifyBackups(restic, cluster, subjects) : 0;
-      return { atMs: Date.now(), bytes };
+      const { trial, signal, state } = context;
+      if (task.kind === 'verify')
+        return verifyBackups({
+          restic,
+          cluster,
+          subjects,
+          databases: triedDatabases(state()),
+          trial,
+          signal,
+          before: task.last,
+        });
+      await pruneBackups(restic, cluster, shared.policy, state);
+      return { atMs: Date.now(), bytes: 0 };
     });
     await share(context, task, result);
   }

@@ -36,6 +36,7 @@ export function startBackups(storage: StorageContext): Backups {
     sync: () => sync.summary,
     withImage: (path, use) => withBorrowedImage({ images, sync, signal: stopped.signal }, path, use),
     stops: backupStops,
+    trial: storage.trial,
     secretsKeyFile: keyFileOf(configDir, 'secrets'),
     folders() {
       const current = settings();

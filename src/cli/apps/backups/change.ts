@@ -17,7 +17,7 @@ import { progressLine } from '../../../terminal/progress-line.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { type AccessOptions, readAccess } from './credentials.ts';
-import { backupLines, backupsView, policyText, repositoryMs, taskLines } from './show.ts';
+import { backupLines, backupsView, databaseLines, policyText, repositoryMs, taskLines } from './show.ts';
 
 export interface PolicyOptions extends Partial<Omit<Policy, 'everyMs'>> {
   readonly every?: number;
@@ -132,7 +132,8 @@ export async function runTasks({ cluster, print }: Session, kind: RequestKind, w
     return awaited.length === 0;
   }).finally(progress.clear);
   if (tasks.length === 0) throw new Error('backups were switched off');
-  print({ tasks: Object.fromEntries(tasks) }, ...taskLines(tasks));
+  const started = kind === 'verify' && tasks[0]?.[1].failure === null ? databaseLines(await backupsView(cluster)) : [];
+  print({ tasks: Object.fromEntries(tasks) }, ...taskLines(tasks), ...started);
   return tasks.every(([, { isRequested, failure }]) => !isRequested && failure === null) ? exits.fine : exits.notFine;
 }
 

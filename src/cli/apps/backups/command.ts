@@ -61,7 +61,11 @@ export function backupsCommand(): Command {
 
   const tasks: readonly (readonly [string, RequestKind, string])[] = [
     ['run', 'backup', 'Back up all volumes and the state now'],
-    ['verify', 'verify', 'Read the newest backups back now, and compare them with what was saved'],
+    [
+      'verify',
+      'verify',
+      'Read the newest backups back now, compare them with what was saved, and start their databases',
+    ],
     ['prune', 'prune', 'Delete the expired backups now, and free their space'],
   ];
   for (const [name, kind, description] of tasks) {

@@ -62,6 +62,25 @@ export function taskLines(tasks: readonly (readonly [string, TaskView])[], exclu
   return aligned([...rows, ...excluded.map((name) => [name, '', '', '', 'backup: false'])]).map((line) => `  ${line}`);
 }
 
+export function databaseLines({ databases = [], tasks }: BackupsView): readonly string[] {
+  const rows = databases.map((volume) => {
+    const { last, skipped } = tasks.verify?.last?.databases?.[volume] ?? {};
+    const remarks = [
+      last?.text,
+      skipped && `not started last time: ${skipped}`,
+      !last && !skipped && 'to test it now:  stellwerk backups verify',
+    ];
+    return [
+      `  ${volume}`,
+      last ? `${formatDuration(Date.now() - last.atMs)} ago` : 'never',
+      remarks.filter(Boolean).join('; '),
+    ];
+  });
+  return rows.length === 0
+    ? []
+    : ['The test restore has started the server of a database on its backup:', ...aligned(rows)];
+}
+
 export async function showStatus({ cluster, print }: Session): Promise<number> {
   const view = await backupsView(cluster);
   if (view.drill !== undefined) {
@@ -75,7 +94,7 @@ export async function showStatus({ cluster, print }: Session): Promise<number> {
   }
   const tasks = Object.entries(view.tasks);
   const head = `Backups of the cluster ${view.cluster} go to ${view.repository}`;
-  print(view, head, policyText(view), ...taskLines(tasks, view.excluded));
+  print(view, head, policyText(view), ...taskLines(tasks, view.excluded), ...databaseLines(view));
   const isFine = tasks.every(([, { failure, isOverdue }]) => !isOverdue && (failure === null || failure.isWaiting));
   return isFine ? exits.fine : exits.notFine;
 }

@@ -1,9 +1,10 @@
 // Describes how a new release differs from the one that serves.
+
 import type { ReleaseView } from '../../../apps/model/api.ts';
 import type { Built } from '../../../apps/project/build.ts';
 import type { BuildCache } from '../../../apps/project/cache.ts';
 import { distanceTo } from '../../../apps/project/git.ts';
-import { counted } from './report.ts';
+import { counted } from '../../../base/quantities.ts';
 
 export function historyText(folder: string, commit: string | undefined, serving: ReleaseView | undefined): string {
   const from = commit === undefined ? '' : `, from commit ${commit.slice(0, 7)}`;

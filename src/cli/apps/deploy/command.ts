@@ -1,9 +1,10 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { allowOption } from '../../../apps/databases/versions.ts';
 import { expiryRangeMs, production } from '../../../apps/model/stages.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { parseHumanDuration } from '../../../config/duration.ts';
 import { nameOf } from '../../program/noun.ts';
-import { releaseNumber } from '../arguments.ts';
+import { collect, releaseNumber } from '../arguments.ts';
 import { stageName } from '../stage-option.ts';
 import type { DeployOptions } from './deploy.ts';
 import type { PromoteOptions } from './promote.ts';
@@ -47,6 +48,7 @@ export function deployCommand(): Command {
       new Option('--data-from <app>', 'start new volumes of the stage with snapshots of that app').conflicts('release'),
     )
     .addOption(expiresOption())
+    .addOption(versionChangeOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
@@ -55,7 +57,7 @@ export function deployCommand(): Command {
     ...releaseNotes,
     text: [
       'The program comes from the first of: "image" or "build" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, index.html of a static site, a Compose file, a Dockerfile, source code for which "stellwerk init" can write one.',
-      'Settings are keys of stellwerk.yaml, such as "http: shop.example.com", "environ: {MODE: live}", "memory: 1Gi", "instances: {min: 1, max: 5}" and "volumes: {/data: data}". A worker or a database is an entry of "processes", with "run" or "image".',
+      'Settings are keys of stellwerk.yaml, such as "http: shop.example.com", "environ: {MODE: live}", "memory: 1Gi", "instances: {min: 1, max: 5}" and "volumes: {/data: data}". A worker is an entry of "processes", with "run" or "image". A database is one line: "databases: {db: postgres:17}".',
       'A release that does not start or causes errors is rolled back. Once the cluster has accepted a release, interrupting this command does not stop the update.',
     ],
     examples: [
@@ -82,6 +84,7 @@ export function promoteCommand(): Command {
     .option('--release <rN>', 'an earlier release of the stage instead of the one that serves', releaseNumber)
     .option('--dry-run, --plan', 'print the addresses and the placement; send nothing', false)
     .addOption(expiresOption())
+    .addOption(versionChangeOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .action(async (from: string, to: string, options: PromoteOptions, self: Command) =>
       (await import('./promote.ts')).promote(nameOf(self), from, to, options),
@@ -98,6 +101,10 @@ export function promoteCommand(): Command {
   });
 }
 
+function versionChangeOption(): Option {
+  return new Option(allowOption, 'give a database another major version without "stellwerk db upgrade"');
+}
+
 function expiresOption(): Option {
   const description = 'remove the stage with its volumes this long after its last deployment, such as 3d; or never';
   return new Option('--expires <duration>', description).argParser((text) => {
@@ -108,8 +115,4 @@ function expiresOption(): Option {
       return Math.round(parsed.ms);
     throw new InvalidArgumentError('Expected a duration from 1s to 365d, such as 12h or 3d, or never.');
   });
-}
-
-function collect(value: string, earlier: readonly string[] = []): readonly string[] {
-  return [...earlier, value];
 }

@@ -3,8 +3,7 @@ import type { DataChanges } from '../../../apps/changes/data-places.ts';
 import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
-import { buildProject, packRelease } from '../../../apps/project/build.ts';
-import { BuildCache } from '../../../apps/project/cache.ts';
+import { packRelease } from '../../../apps/project/build.ts';
 import { appIn } from '../../../apps/project/candidates.ts';
 import {
   type DeployRequest,
@@ -12,7 +11,6 @@ import {
   type ProjectSource,
   type RequestOptions,
 } from '../../../apps/project/deploy-request.ts';
-import { lastCommit } from '../../../apps/project/git.ts';
 import type { Project } from '../../../apps/project/locate.ts';
 import { type Setting, Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
@@ -24,24 +22,23 @@ import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
+import { buildRelease } from './build-release.ts';
 import { buildText, historyText } from './changes.ts';
 import { warnOfData } from './data-changes.ts';
+import { alignPasswords, databaseRefusal } from './databases.ts';
 import { keptChanges, plannedLines } from './differences.ts';
 import { warnOfFormerSecrets } from './former-secrets.ts';
 import { historyClaim, historyDoubts } from './history.ts';
-import { hostsForBuild } from './hosts.ts';
 import { httpsWarnings } from './https-warnings.ts';
 import { confirmName } from './name-doubt.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, settingsLines, takeLines } from './plan-text.ts';
-import { chooseSecrets, seal } from './release-secrets.ts';
-import { send, signerOf } from './send.ts';
+import { send } from './send.ts';
 import {
   type Connect,
   onRelease,
   type ReleaseOptions,
   type Session,
-  secretsOf,
   servingRelease,
   start,
   storedRelease,
@@ -89,12 +86,9 @@ async function deployStage(connect: Connect, request: DeployRequest, stage: stri
     const session = await connect(inStage(await appOr(app), stage));
     return run(session, () => deployStored(session, source.release, request));
   }
-  const envFile = source.selection.envFile ?? stages.envFilesOf(stage);
-  const opened = await openProject(connect, app, { ...source.selection, ...(envFile && { envFile }) }, stage);
-  const session = await connect(inStage(opened.session.app, stage));
-  const project = stages.openStage(session, opened.project, stage, envFile !== undefined);
-  const settings = firstSettings({ ...opened, project }, app);
-  return run(session, () => deployProject({ ...opened, session, project }, settings, request, source, opened.project));
+  const opened = await stages.openStagedProject(connect, app, source.selection, stage);
+  const settings = firstSettings(opened, app);
+  return run(opened.session, () => deployProject(opened, settings, request, source, opened.base));
 }
 
 function firstSettings({ session, project, compose }: OpenedProject, named: string | undefined): Settings {
@@ -123,9 +117,11 @@ function firstSettings({ session, project, compose }: OpenedProject, named: stri
 async function deployStored(session: Session, number: number, request: DeployRequest): Promise<number> {
   const { app, report } = session;
   const release = await storedRelease(session, number);
-  const plan = await planOf(session, { release, bytes: 0 });
+  const planned = await planOf(session, { release, bytes: 0 });
   const view = await appView(session.cluster, app, '');
   const old = await servingRelease(session, view).catch(() => null);
+  const mismatch = databaseRefusal(session, view, old, release);
+  const plan = { ...planned, refusal: mismatch ?? planned.refusal };
   const dataChanges = await warnOfData(session, view, old, { release, replaces: plan.replaces });
   await warnOfFormerSecrets(session, number);
   if (request.isPlan) {
@@ -133,7 +129,9 @@ async function deployStored(session: Session, number: number, request: DeployReq
     const changes = from && (await keptChanges(session.cluster, app, from, number));
     return printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
   }
+  if (mismatch !== null) throw new Error(mismatch);
   await confirmWarnings(plan, request, dataChanges);
+  await alignPasswords(session, view, old, release);
   report.print({ kind: 'release', app, release: number }, [
     `${app} r${number}   made by ${view?.releases.find((each) => each.number === number)?.by ?? release.by}`,
     ...takeLines(plan),
@@ -146,7 +144,7 @@ async function deployProject(
   { session: connected, project, compose }: OpenedProject,
   settings: Settings,
   request: DeployRequest,
-  { builder, force, verbose, pull }: ProjectSource,
+  source: ProjectSource,
   base?: Project,
 ): Promise<number> {
   const { isPlan } = request;
@@ -155,44 +153,16 @@ async function deployProject(
   const connectedMs = performance.now();
   const wakePlacers = (): void => void (isPlan || cluster.get('/v1/sync/ticket').catch(() => {}));
   wakePlacers();
-  const { processes, jobs } = project.manifest;
-  const keepsImages = !pull && [...processes, ...jobs].some(({ keys }) => keys.pull === 'missing');
-  const asked = Promise.all([secretsOf(session), hostsForBuild(session, keepsImages)]);
-  asked.catch(() => {});
-  // A missing key or secret is reported before a long build.
-  const sign = isPlan ? null : await signerOf(session);
-  const [known, hosts] = await asked;
-  const secrets = chooseSecrets(session, project, known, settings);
-  if (secrets.refusal !== null && !isPlan) throw new Error(secrets.refusal);
-
-  const cache = new BuildCache(process.env);
-  const tell = (text: string): void => report.progress('build', text);
-  const warn = (text: string): void => report.warn(text);
-  const context: BuildContext = {
-    ...{ project, cache, ...hosts, tell, warn, force, pull: pull === true },
-    // A process keeps running only if its unchanged values are sealed as before.
-    seal: (text) => seal(session, known, text, true),
-    ...(builder !== 'vagga' && { builder }),
-    // The output of --plan must remain a valid manifest.
-    ...(!isPlan && { finished: (text: string, ms: number) => report.part('build', text, ms) }),
-    ...(verbose && { output: (line: string) => report.output(line) }),
-  };
-  const stages = base && (await import('./stage.ts'));
-  const built = await (stages ? stages.buildStage(context, base, settings) : buildProject(context, settings));
-  const release: Release = {
-    ...built.content,
-    app,
-    by: cluster.user,
-    ...lastCommit(project.folder),
-    secrets: secrets.sealed,
-  };
+  const wish = { project, base, settings, source, isPlan };
+  const { release, built, context, sign, passwords, refusal } = await buildRelease(session, wish);
+  const { cache, warn } = context;
   const packed = packRelease(release);
   const builtMs = performance.now();
   if (builtMs - connectedMs > awakeMs) wakePlacers();
 
   const view = await appView(cluster, app, '');
   const serving = view?.releases.find(({ number }) => number === view.release);
-  // The old release only improves estimates and texts.
+  // A deployment should be able to replace a release that no host can read.
   const old = serving && (await storedRelease(session, serving.number).catch(() => undefined));
   const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
@@ -204,7 +174,7 @@ async function deployProject(
   const planned = await planOf(session, { release, bytes, ...claim });
   const undone = planned.refusal === null ? historyDoubts(app, project.folder, claim, serving) : [];
   for (const doubt of undone) warn(doubt);
-  const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
+  const plan = { ...planned, refusal: site.refusal ?? databaseRefusal(session, view, old, release) ?? planned.refusal };
   const dataFrom = request.stage?.dataFrom ?? null;
   const copies = dataFrom === null ? null : await import('./data-from.ts');
   const lacking = (dataFrom && (await copies?.missingData(session, dataFrom, release))) || [];
@@ -231,13 +201,13 @@ async function deployProject(
     return printPlan(
       session,
       compose?.planned(settings.all) ?? settings.all,
-      { ...plan, refusal: secrets.refusal ?? plan.refusal },
+      { ...plan, refusal: refusal ?? plan.refusal },
       serving && changes ? { from: serving.number, changes } : null,
     );
   }
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (isUnchanged) {
-    await stages?.renewExpiry(session, view);
+    if (base) await (await import('./stage.ts')).renewExpiry(session, view);
     return deployUnchanged(
       session,
       sign,
@@ -247,13 +217,15 @@ async function deployProject(
   }
 
   await confirmWarnings(plan, request, dataChanges, doubts.length + undone.length > 0);
-  const number = serving?.id === packed.id ? serving.number : plan.release;
+  const added = await alignPasswords(session, view, old, release);
+  const number = serving?.id === packed.id ? serving.number : plan.release + added;
   const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
   report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
   report.step('connect', cluster.targets()[0] ?? '', connectedMs);
   report.step('build', buildText(cache, built, old?.image), builtMs);
   // Before the upload, because the hosts delete images that no release has used for ten minutes.
   const data = lacking.length === 0 ? undefined : await copies?.copyData(session, lacking, release, plan);
+  await passwords.store();
   await send(session, sign, packed, built.images);
   const code = await start(session, release, packed.id, { ...claim, ...(data && { data }) });
   const hasTasks = release.prepare !== undefined || Object.values(release.processes).some(({ once }) => once);
@@ -261,7 +233,7 @@ async function deployProject(
     const process = old?.processes[name];
     return process !== undefined && !process.once;
   };
-  const tracking = processes.filter(({ name, keys }) => keys.trackedMounts && serves(name));
+  const tracking = project.manifest.processes.filter(({ name, keys }) => keys.trackedMounts && serves(name));
   if (code === exits.notFine && serving && hasTasks && tracking.length > 0)
     report.note(
       `Volumes may keep tracked files of the failed release. To return to those of r${serving.number}, if version 0.4.0 or later has deployed it:  ` +

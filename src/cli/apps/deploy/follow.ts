@@ -14,7 +14,7 @@ import { UpdatePrinter, type WarningsFor } from './update-printer.ts';
 export interface RollOut {
   readonly client: Pick<Cluster, 'get' | 'post' | 'user'>;
   readonly app: string;
-  readonly action: Extract<AppAction, { readonly action: 'deploy' | 'rollback' }>;
+  readonly action: Extract<AppAction, { readonly action: 'deploy' | 'rollback' | 'switch' }>;
   readonly report: Report;
   readonly wait: boolean;
   /** The longest time that the release's own settings allow for a step. */
@@ -57,7 +57,7 @@ export async function rollOut(wish: RollOut): Promise<number> {
       ]);
       return exits.fine;
     }
-    const id = action.action === 'deploy' && typeof action.release === 'string' ? action.release : null;
+    const id = action.action !== 'rollback' && typeof action.release === 'string' ? action.release : null;
     const code = await follow(wish, { revision, release, update, id }).catch((error: Error) => {
       if (!(error instanceof AgentUnreachable)) throw error;
       throw new AgentUnreachable(

@@ -1,8 +1,9 @@
 // Keeps a checkout from replacing a release that it does not follow.
+
 import type { HistoryClaim, ReleaseView } from '../../../apps/model/api.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { distanceTo, firstCommits } from '../../../apps/project/git.ts';
-import { counted } from './report.ts';
+import { counted } from '../../../base/quantities.ts';
 
 export function historyClaim(folder: string, allowsUnrelated: boolean | undefined): HistoryClaim {
   const history = firstCommits(folder)?.join(' ');

@@ -5,11 +5,14 @@ import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
 import { withProjectDefaults } from '../../../apps/project/defaults.ts';
 import { type Project, projectAt, projectIn } from '../../../apps/project/locate.ts';
 import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
+import { inStage } from '../../../apps/project/stages/names.ts';
 import { clusterOf } from '../../../apps/project/stages/select.ts';
+import type { DatabaseForm } from '../../../apps/project/starter/starter.ts';
 import { servesFolder } from '../../../apps/project/unbuilt-site.ts';
+import { appsView } from '../requests.ts';
 import type { ComposeDeployment } from './compose.ts';
 import { withImage } from './image-option.ts';
-import { type Connect, type Session, servingRelease } from './session.ts';
+import { type Connect, type Session, secretsOf, servingRelease } from './session.ts';
 
 export interface OpenedProject {
   readonly session: Session;
@@ -31,12 +34,24 @@ export async function openProject(
   const given = options.image === undefined ? found : await withImage(found ?? projectAt(process.cwd()), options.image);
   if (given === null) throw nothingToDeploy(process.cwd());
   const session = await connect(named ?? given.name);
-  const project = await withProjectDefaults(given, async () => {
+  const isServed = async (): Promise<boolean> => {
     const serving = await servingRelease(session);
     return serving !== null && servesFolder(serving);
-  });
+  };
+  const project = await withProjectDefaults(given, isServed, () =>
+    databaseFormOf({ ...session, app: inStage(session.app, stage) }),
+  );
   if (project.starter !== undefined) session.report.starter(project.starter);
   return { session, project };
+}
+
+/** An app keeps the database that version 0.3.0 has derived for it. That one needs the secret POSTGRES_PASSWORD. */
+async function databaseFormOf(session: Session): Promise<DatabaseForm> {
+  const [{ secrets }, { earlier }] = await Promise.all([secretsOf(session), appsView(session.cluster, '')]);
+  if (Object.hasOwn(secrets, 'POSTGRES_PASSWORD') || earlier?.length !== 0) return 'process';
+  // Only an explicit change of the project takes a database away.
+  const hasDatabase = (await servingRelease(session))?.processes.db?.database?.password !== undefined;
+  return Object.hasOwn(secrets, 'DATABASE_URL') && !hasDatabase ? 'secret' : 'key';
 }
 
 /** Null: the app has another source. */

@@ -11,7 +11,7 @@ import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { routeText } from '../../../apps/project/manifest/values.ts';
 import { movedTags } from '../../../apps/project/sources/tags.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
-import { promoted } from '../../../apps/project/stages/variants.ts';
+import { promoted, variantFor } from '../../../apps/project/stages/variants.ts';
 import { accepted } from '../../../client/agent.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { digestOf } from '../../../native/sync.ts';
@@ -19,6 +19,7 @@ import { readIndex } from '../../../sync/image/index-text.ts';
 import { layoutOf } from '../../../sync/image/layout.ts';
 import { appNamed, appsView, appView, patiently } from '../requests.ts';
 import { warnOfData } from './data-changes.ts';
+import { alignPasswords, databaseRefusal, withPasswords } from './databases.ts';
 import { confirmWarnings, planOf, printPlan } from './deploy.ts';
 import { keptVolumes } from './known-volumes.ts';
 import { send, signerOf } from './send.ts';
@@ -77,7 +78,9 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   const { promotion, commit, note } = await storedRelease(source, from);
   if (promotion === undefined) throw new Error(`r${from} of ${source.app} was not built by stellwerk deploy --stage`);
   const view = await appView(cluster, app);
-  const [old, { secrets, unverified = [] }] = await Promise.all([servingRelease(target, view), secretsOf(target)]);
+  const [old, known] = await Promise.all([servingRelease(target, view), secretsOf(target)]);
+  const passwords = withPasswords(target, known, Object.values(variantFor(promotion, stage).content.processes));
+  const { secrets, unverified = [] } = passwords.known;
   if (unverified.length > 0)
     throw new Error(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
   const { content, kept, lacks } = promoted(promotion, { app, stage, old, secrets });
@@ -101,7 +104,8 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   const images = await Promise.all(keptImagesOf(release).map((id) => imageOf(source, id)));
   const present = old === null ? [] : keptImagesOf(old);
   const bytes = images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
-  const plan = await planOf(target, { release, bytes });
+  const planned = await planOf(target, { release, bytes });
+  const plan = { ...planned, refusal: databaseRefusal(target, view, old, release) ?? planned.refusal };
   const dataChanges = await warnOfData(target, view, old, { release, replaces: plan.replaces });
   if (sign === null) return printPlan(target, [], plan, null);
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
@@ -112,9 +116,11 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
     return deployUnchanged(target, sign, { release, packed, images }, view);
   }
   await confirmWarnings(plan, options, dataChanges, doubts.length > 0);
-  report.print({ kind: 'release', app, release: plan.release }, [
-    `${app} r${plan.release}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
+  const number = plan.release + (await alignPasswords(target, view, old, release));
+  report.print({ kind: 'release', app, release: number }, [
+    `${app} r${number}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
   ]);
+  await passwords.store();
   await send(target, sign, packed, images);
   return start(target, release, packed.id);
 }

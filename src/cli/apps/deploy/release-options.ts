@@ -14,11 +14,16 @@ export const releaseNotes: CommandNotes = {
   environment: [['STELLWERK_SYNC_KEY', 'text of the private key that signs the release, if -i is not given']],
 };
 
+export function withIdentity(command: Command): Command {
+  return command.option(
+    '-i, --identity <file>',
+    'private SSH key that signs the release (default: STELLWERK_SYNC_KEY, the key of the ssh login, ~/.ssh/id_ed25519, the ssh-agent)',
+  );
+}
+
 export function withRelease(command: Command): Command {
-  return withRemoteOptions(command)
-    .option(
-      '-i, --identity <file>',
-      'private SSH key that signs the release (default: STELLWERK_SYNC_KEY, the key of the ssh login, ~/.ssh/id_ed25519, the ssh-agent)',
-    )
-    .option('--no-wait', 'end as soon as the cluster has accepted the release');
+  return withIdentity(withRemoteOptions(command)).option(
+    '--no-wait',
+    'end as soon as the cluster has accepted the release',
+  );
 }

@@ -1,19 +1,24 @@
 // Selects the secrets of a new release.
+
 import type { SecretsView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { Project } from '../../../apps/project/locate.ts';
 import type { Manifest } from '../../../apps/project/manifest/manifest.ts';
 import { otherSecrets } from '../../../apps/project/manifest/secret-keys.ts';
+import { writtenVariables } from '../../../apps/project/program/references.ts';
 import type { Settings } from '../../../apps/project/settings.ts';
+import { referencesIn } from '../../../lithos/secrets/references.ts';
 import { sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
 import type { Session } from './session.ts';
 
+/** The databases of `project` must be processes already. */
 export function chooseSecrets(
   { app, report }: Session,
-  { manifest, stage }: Project,
+  project: Project,
   { secrets, unverified = [] }: SecretsView,
   settings: Settings,
 ): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
+  const { manifest, stage } = project;
   const set = Object.keys(secrets).sort();
   const origin = manifest.originOf('secrets');
   const shared = settings.pick(
@@ -24,7 +29,11 @@ export function chooseSecrets(
     ],
     [],
   );
-  const origins = new Map([...namedByPrograms(manifest, stage), ...shared.map((name) => [name, origin] as const)]);
+  const origins = new Map([
+    ...referredTo(project, set),
+    ...namedByPrograms(manifest, stage),
+    ...shared.map((name) => [name, origin] as const),
+  ]);
   const unused = set.filter((name) => !origins.has(name));
   if (unused.length > 0) {
     const line = `secrets: [${[...shared, ...unused].join(', ')}]`;
@@ -43,6 +52,18 @@ export function chooseSecrets(
     ),
     refusal: missing.join('\n') || null,
   };
+}
+
+/** Those of `set` that a variable refers to. */
+function referredTo(project: Project, set: readonly string[]): ReadonlyMap<string, string> {
+  const { processes, jobs } = project.manifest;
+  const texts = [...processes, ...jobs].flatMap((each) => [...writtenVariables(project, each).values()]);
+  return new Map(
+    texts
+      .flatMap(referencesIn)
+      .filter((name) => set.includes(name))
+      .map((name) => [name, 'environ']),
+  );
 }
 
 /** The secrets that single programs require, each with the place that names it. */

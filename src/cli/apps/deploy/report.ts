@@ -16,10 +16,6 @@ function tenths(ms: number): number {
   return Math.round(ms / 100) * 100;
 }
 
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}
-
 /** The output of a deployment: one line per step, or one JSON object per event. */
 export class Report {
   readonly #isJson: boolean;

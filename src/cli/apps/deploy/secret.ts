@@ -15,6 +15,8 @@ import { aligned } from '../../../terminal/table.ts';
 import { appView, patiently } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
 import { possibleLosses } from '../written.ts';
+import { changedPasswords } from './databases.ts';
+import { rollOut } from './follow.ts';
 import { seal } from './release-secrets.ts';
 import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
@@ -233,11 +235,17 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
   const leftStored = ({ message }: Error): never => {
     throw new PartlyDone(`${message}\nThe change of the ${subject} is stored, so the next deployment has it.`);
   };
-  const code = await start(session, release, packed.id).catch(async (error: Error) => {
+  // `prepare` would try the new password of a database before the database has it.
+  const switches = changedPasswords(old, release.secrets).length > 0;
+  const action = { action: 'switch', release: packed.id, from: view.release ?? 0 } as const;
+  const started = switches
+    ? rollOut({ client: cluster, app, action, report, wait: session.options.wait })
+    : start(session, release, packed.id);
+  const code = await started.catch(async (error: Error) => {
     if (error instanceof AgentUnreachable) leftStored(error);
     await restore(session, changes, known).catch(() => leftStored(error));
     throw error;
   });
-  if (code === exits.notFine) await restore(session, changes, known).catch(leftStored);
+  if (code === exits.notFine && !switches) await restore(session, changes, known).catch(leftStored);
   return code;
 }

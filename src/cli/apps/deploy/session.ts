@@ -27,6 +27,7 @@ export interface ReleaseOptions extends RemoteOptions {
   /** The apps whose addresses the release may take. */
   readonly takeFrom?: readonly string[];
   readonly allowUnrelatedHistories?: boolean;
+  readonly allowVersionChange?: boolean;
   /** These two concern only stages. */
   readonly expires?: number | 'never';
   readonly dataFrom?: string;

@@ -1,31 +1,50 @@
 // The part of `deploy` that is particular to stages.
+
 import { listText } from '../../../apps/changes/settings.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { expiryText } from '../../../apps/model/stage-view.ts';
 import { production, stageOf } from '../../../apps/model/stages.ts';
 import { type Built, buildVariants } from '../../../apps/project/build.ts';
+import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
+import { withDatabases } from '../../../apps/project/databases.ts';
 import { ownKeys, type Project, projectFolder } from '../../../apps/project/locate.ts';
 import { Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
 import { stagedProject } from '../../../apps/project/stages/manifest.ts';
+import { inStage } from '../../../apps/project/stages/names.ts';
 import { anyStage, matchingKeys } from '../../../apps/project/stages/select.ts';
 import { promotionOf, type Variant } from '../../../apps/project/stages/variants.ts';
 import { upgradeText } from '../../../apps/project/upgrade-text.ts';
 import { resolve } from '../../../base/local-path.ts';
 import { appsView, appView, sendAction } from '../requests.ts';
+import { type OpenedProject, openProject } from './open-project.ts';
 import { namedByPrograms } from './release-secrets.ts';
-import type { Session } from './session.ts';
+import type { Connect, Session } from './session.ts';
 
 /** The value of `compose.env-files` below `stages`. */
-export function envFilesOf(stage: string): readonly string[] | undefined {
+function envFilesOf(stage: string): readonly string[] | undefined {
   const folder = projectFolder(process.cwd());
   const stages = folder === null ? null : ownKeys(folder).value.stages;
   const files = matchingKeys(stages?.keys() ?? [], stage).map((key) => stages?.get(key)?.compose?.envFiles);
   return files.findLast((each) => each != null)?.map((file) => resolve(folder ?? '', file));
 }
 
+/** Like `openProject`, but session and project are those of the stage. `base` is the project of production. */
+export async function openStagedProject(
+  connect: Connect,
+  app: string | undefined,
+  selection: ComposeOptions,
+  stage: string,
+): Promise<OpenedProject & { readonly base: Project }> {
+  const envFile = selection.envFile ?? envFilesOf(stage);
+  const opened = await openProject(connect, app, { ...selection, ...(envFile && { envFile }) }, stage);
+  const session = await connect(inStage(opened.session.app, stage));
+  const project = openStage(session, opened.project, stage, envFile !== undefined);
+  return { ...opened, session, project, base: opened.project };
+}
+
 /** `project` is that of production. Prints what the stage lacks of it. */
-export function openStage({ report }: Session, project: Project, stage: string, hasEnvFile: boolean): Project {
+function openStage({ report }: Session, project: Project, stage: string, hasEnvFile: boolean): Project {
   const staged = stagedProject(project, stage);
   for (const note of staged.stage?.notes ?? []) report.note(note);
   const shared = new Set(staged.manifest.processes.flatMap(({ sealed }) => [...(sealed?.environ.keys() ?? [])]));
@@ -54,9 +73,16 @@ export async function buildStage(context: BuildContext, base: Project, settings:
   const projects = [[production, base] as const, ...keys.map((key) => [key, stagedProject(base, key)] as const)];
   const others = projects.map(([, project]) => ({ project, settings: new Settings(), seal: () => '', warn() {} }));
   const all = await buildVariants(context, settings, [...others, { settings }]);
-  const variants = projects.map(([key, { manifest, stage: traits }], index): [string, Variant] => {
-    const required = [...new Set([...(manifest.keys.secrets ?? []), ...namedByPrograms(manifest, traits).keys()])];
-    return [key, { content: (all[index] as Built).content, required, isListed: manifest.keys.secrets !== null }];
+  const variants = projects.map(([key, project], index): [string, Variant] => {
+    const { manifest, stage: traits } = withDatabases(project);
+    const { content } = all[index] as Built;
+    const referred = Object.values({ ...content.processes, ...content.jobs }).flatMap(({ references = {} }) =>
+      Object.values(references).flat(),
+    );
+    const required = [
+      ...new Set([...(manifest.keys.secrets ?? []), ...namedByPrograms(manifest, traits).keys(), ...referred]),
+    ];
+    return [key, { content, required, isListed: manifest.keys.secrets !== null }];
   });
   const own = all.at(-1) as Built;
   return { ...own, content: { ...own.content, promotion: promotionOf(Object.fromEntries(variants), own.content) } };

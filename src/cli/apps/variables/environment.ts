@@ -102,7 +102,11 @@ function isDataStore(
 
 function secretsFor(release: Release, { secrets: wanted }: Program): readonly string[] {
   const named = [...programsOf(release).values(), ...(release.shell ? [release.shell] : [])].flatMap(
-    ({ secrets = [], secretFiles = {} }) => [...secrets, ...Object.values(secretFiles).map(({ secret }) => secret)],
+    ({ secrets = [], secretFiles = {}, references = {} }) => [
+      ...secrets,
+      ...Object.values(references).flat(),
+      ...Object.values(secretFiles).map(({ secret }) => secret),
+    ],
   );
   return Object.keys(release.secrets).filter(
     (name) => wanted === undefined || wanted.includes(name) || (wanted.includes('*') && !named.includes(name)),

@@ -1,9 +1,10 @@
 // The subcommands that move files between a volume and the user's machine.
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createWriteStream, lstatSync, mkdtempSync, renameSync, rmSync, statSync } from 'node:fs';
+import { createWriteStream, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { plainNamePattern } from '../../../apps/model/names.ts';
 import type { Moment } from '../../../apps/storage/model/choose.ts';
@@ -17,6 +18,7 @@ import { partsOf } from '../../../oci/place.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
+import { createWhole } from '../create-whole.ts';
 import { chosen, oneVolume, titleOf, volumeName, volumesOn } from './requests.ts';
 import { announce, promote, type ReplaceOptions } from './restore.ts';
 import { download, upload } from './transfer.ts';
@@ -35,31 +37,6 @@ async function reader(session: Session, word: string, { at }: ReadOptions, path?
   if (host === null) throw new Error(`${titleOf(volume)} has no usable folder; for its last snapshot, add: --at now`);
   const query = { host, ...(choice && { snapshot: choice.snapshot.id }), ...(path !== undefined && { path }) };
   return { volume, read: (output: Writable) => download(session.cluster, titleOf(volume), query, output) };
-}
-
-/** `make` returns a path in an empty folder. It becomes `target` only when it is complete. */
-async function createWhole(target: string, make: (folder: string) => Promise<readonly [string, TarResult]>) {
-  const refuseExisting = (): void => {
-    if (lstatSync(target, { throwIfNoEntry: false })) throw new Error(`${target} exists; name another destination`);
-  };
-  refuseExisting();
-  if (!statSync(dirname(target), { throwIfNoEntry: false })) throw new Error(`there is no folder ${dirname(target)}`);
-  const folder = mkdtempSync(join(dirname(target), '.stellwerk-'));
-  const clear = (): void => rmSync(folder, { recursive: true, force: true });
-  const interrupt = (signal: NodeJS.Signals): void => {
-    clear();
-    process.kill(process.pid, signal);
-  };
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
-  try {
-    const [made, result] = await make(folder);
-    refuseExisting();
-    renameSync(made, target);
-    return result;
-  } finally {
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-    clear();
-  }
 }
 
 function report({ print }: Session, volume: VolumeView, { snapshot, atMs }: TarResult, file: string): number {

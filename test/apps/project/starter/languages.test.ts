@@ -60,7 +60,7 @@ describe('Ruby', () => {
       'yarn.lock': '',
     });
     expect(title).toBe('Rails');
-    expect(keys.secrets).toEqual(['SECRET_KEY_BASE', 'POSTGRES_PASSWORD', 'DATABASE_URL']);
+    expect([keys.secrets, keys.databases]).toEqual([['SECRET_KEY_BASE'], { db: 'postgres:17' }]);
     expect(dockerfile).toMatch(/libpq-dev[\s\S]*yarn install[\s\S]*assets:precompile/);
   });
 

@@ -69,11 +69,8 @@ describe('Django', () => {
 
   it('gets PostgreSQL only if it has the driver', () => {
     const settings = `${sqlite}\nDATABASES['default'] = dj_database_url.config()`;
-    expect(django(settings).keys.processes).toBeUndefined();
-    expect(django(settings, 'psycopg[binary]').keys).toMatchObject({
-      secrets: ['POSTGRES_PASSWORD', 'DATABASE_URL'],
-      processes: { web: { after: ['db'] }, db: { volumes: { '/var/lib/postgresql/data': 'database' } } },
-    });
+    expect(django(settings).keys.databases).toBeUndefined();
+    expect(django(settings, 'psycopg[binary]').keys).toMatchObject({ databases: { db: 'postgres:17' } });
   });
 
   it('applies DATABASE_URL to settings that do not read it', () => {

@@ -1,13 +1,12 @@
 import { containerOf } from '../../../../apps/changes/contents.ts';
 import type { InstanceView } from '../../../../apps/model/api.ts';
 import { programIn } from '../../../../apps/model/programs.ts';
-import { formatBytes } from '../../../../base/quantities.ts';
+import { counted, formatBytes } from '../../../../base/quantities.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { exits, PartlyDone } from '../../../../client/exits.ts';
 import { plainText } from '../../../../terminal/plain.ts';
 import { progressLine } from '../../../../terminal/progress-line.ts';
 import { imageReader } from '../../../apps/deploy/planned-changes.ts';
-import { counted } from '../../../apps/deploy/report.ts';
 import { keptRelease } from '../../../apps/kept-release.ts';
 import { programNamed } from '../../../apps/program-name.ts';
 import { instanceOf } from '../../../apps/programs.ts';

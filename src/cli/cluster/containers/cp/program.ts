@@ -1,38 +1,11 @@
-// Runs a program in an instance through the socket of `exec`, with streams in place of a terminal.
-import { PassThrough } from 'node:stream';
+// Runs a program in an instance through the socket of `exec`.
 import { text } from 'node:stream/consumers';
-import { type FromClient, type ToClient, windowBytes } from '../../../../agent/exec/messages.ts';
+import { NotStarted, programOver, type RemoteProgram } from '../../../../agent/exec/program.ts';
 import type { InstanceView } from '../../../../apps/model/api.ts';
 import { errorOf } from '../../../../client/agent.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 
-export class NotStarted extends Error {}
-
-export interface Ending {
-  /** Null: a signal has ended it. */
-  readonly code: number | null;
-  /** The start of its standard error. */
-  readonly errors: string;
-  /** `errors` is not all of it. */
-  readonly hasMoreErrors: boolean;
-}
-
-export interface RemoteProgram {
-  /** It ends with the program or the connection. The program waits while nobody reads it. */
-  readonly output: PassThrough;
-  /** Rejects if the program was not started, or if the connection was lost. */
-  readonly ended: Promise<Ending>;
-  /** Sends all of its input. Returns early if it ends. */
-  feed(input: AsyncIterable<Buffer>): Promise<void>;
-  /** A program that still runs gets SIGHUP. */
-  close(): void;
-}
-
 export type Start = (argv: readonly string[]) => Promise<RemoteProgram>;
-
-/** Small enough for a message in Base64. */
-const blockBytes = 10 * 1024;
-const maxErrorBytes = 16 * 1024;
 
 export async function startProgram(
   cluster: Pick<Cluster, 'link'>,
@@ -41,81 +14,21 @@ export async function startProgram(
 ): Promise<RemoteProgram> {
   const path = container.split('/').map(encodeURIComponent).join('/');
   const socket = await (await cluster.link()).socket(`/v1/exec/${path}?${new URLSearchParams({ host })}`);
-  const send = (message: FromClient): void => {
-    if (socket.readyState === socket.OPEN) socket.send(JSON.stringify(message));
-  };
-  const output = new PassThrough();
-  let errors = Buffer.alloc(0);
-  let room = 0;
-  let isOver = false;
-  let wake = (): void => {};
-  const makeRoom = (bytes: number): void => {
-    room += bytes;
-    wake();
-  };
-
-  const ended = new Promise<Ending>((resolve, reject) => {
-    const receive = (message: ToClient): void => {
-      if ('taken' in message) makeRoom(message.taken);
-      else if ('failed' in message) reject(new NotStarted(message.failed));
-      else if ('exit' in message)
-        resolve({ code: message.exit.code, errors: `${errors}`, hasMoreErrors: errors.length > maxErrorBytes });
-      else if ('stdout' in message) {
-        const bytes = Buffer.from(message.stdout, 'base64');
-        output.write(bytes, () => send({ taken: bytes.length }));
-      } else {
-        const bytes = Buffer.from(message.stderr, 'base64');
-        if (errors.length <= maxErrorBytes) errors = Buffer.concat([errors, bytes]);
-        send({ taken: bytes.length });
-      }
-    };
-    socket.on('open', () => {
-      send({ start: { argv } });
-      makeRoom(windowBytes);
-    });
-    socket.on('message', (data) => isOver || receive(JSON.parse(String(data))));
+  return programOver(({ opened, received, lost }) => {
+    socket.on('open', opened);
+    socket.on('message', (data) => received(String(data)));
     socket.on('unexpected-response', (_request, reply) => {
       const refuse = (value: unknown): void =>
-        reject(new NotStarted(errorOf({ status: reply.statusCode ?? 0, headers: reply.headers, value })));
+        lost(new NotStarted(errorOf({ status: reply.statusCode ?? 0, headers: reply.headers, value })));
       text(reply)
         .then(JSON.parse)
         .then(refuse, () => refuse(null));
     });
-    socket.on('error', reject);
-    socket.on('close', (_code, reason) => reject(new Error(String(reason) || 'the connection was lost')));
-  });
-  const finish = (): void => {
-    isOver = true;
-    output.end();
-    wake();
-  };
-  ended.then(finish, finish);
-
-  return {
-    output,
-    ended,
-    async feed(input) {
-      for await (const block of inBlocks(input)) {
-        while (room < block.length && !isOver)
-          await new Promise<void>((resolve) => {
-            wake = resolve;
-          });
-        if (isOver) return;
-        room -= block.length;
-        send({ stdin: block.toString('base64') });
-      }
-      send({ stdin: '' });
-    },
-    close: () => socket.terminate(),
-  };
-}
-
-/** An agent keeps only a few messages until it has found the instance, so they must be full. */
-async function* inBlocks(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let rest: Buffer = Buffer.alloc(0);
-  for await (const chunk of input) {
-    rest = Buffer.concat([rest, chunk]);
-    for (; rest.length >= blockBytes; rest = rest.subarray(blockBytes)) yield rest.subarray(0, blockBytes);
-  }
-  if (rest.length > 0) yield rest;
+    socket.on('error', lost);
+    socket.on('close', (_code, reason) => lost(new Error(String(reason) || 'the connection was lost')));
+    return {
+      send: (message) => socket.readyState === socket.OPEN && socket.send(message),
+      close: () => socket.terminate(),
+    };
+  }, argv);
 }

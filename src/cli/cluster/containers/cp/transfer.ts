@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { lstatSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
+import { type Ending, NotStarted } from '../../../../agent/exec/program.ts';
 import { errorText } from '../../../../base/error-text.ts';
 import { PartlyDone } from '../../../../client/exits.ts';
 import { isBelow } from '../../../../config/paths.ts';
@@ -10,7 +11,7 @@ import { lookAround, partlyText, place, scratchPrefix, withScratch } from './loc
 import { writeErrorText } from './notes.ts';
 import { packed } from './pack.ts';
 import { nameOf, pathOf, pathsAround, type Surroundings, sourceOf, targetOf } from './paths.ts';
-import { type Ending, NotStarted, type Start } from './program.ts';
+import type { Start } from './program.ts';
 import { lookWords, packWords, placingText, readLook, unpackWords } from './scripts.ts';
 import type { Tally } from './tally.ts';
 import { unpack } from './unpack.ts';

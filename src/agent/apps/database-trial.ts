@@ -1,0 +1,117 @@
+// Starts a database on the files of a backup, in a container that has no volume and that no program can reach.
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { countsIn, countsText } from '../../apps/databases/counts.ts';
+import { type Database, portOf } from '../../apps/databases/of-release.ts';
+import { scriptCall } from '../../apps/databases/scripts.ts';
+import type { ActionAnswer, AppAction } from '../../apps/model/api.ts';
+import type { DatabaseTrial, TrialResult } from '../../apps/storage/backup/upkeep.ts';
+import type { StorageOptions } from '../../apps/storage/context.ts';
+import { errorText } from '../../base/error-text.ts';
+import type { HostTree } from '../containers/tree.ts';
+import { NotStarted, programOver, type RemoteProgram } from '../exec/program.ts';
+import { type ExecOutlet, hostSession, remoteSession } from '../exec/session.ts';
+
+type Options = Pick<StorageOptions, 'verwalter' | 'cluster' | 'keys' | 'connector'> & { readonly tree: HostTree };
+
+interface Place {
+  readonly container: string;
+  readonly host: string;
+}
+
+const sender = { principal: 'test restore', address: 'local' };
+const [startMs, pauseMs, renewMs] = [120_000, 500, 30_000];
+/** No backup of this host is made meanwhile. */
+const longestMs = 2 * 3_600_000;
+
+export function databaseTrial(options: Options): DatabaseTrial {
+  return async (database, { tar, bytes }, signal) => {
+    const { app, name } = database;
+    try {
+      const place = await repeated(signal, () => act(options, app, { action: 'run-bare', process: name }));
+      const lease = (action: 'keep-run' | 'end-run') =>
+        act(options, app, { action, container: place.container }).catch(() => {});
+      const renewal = setInterval(lease, renewMs, 'keep-run');
+      try {
+        await repeated(signal, () => start(options, place, ['sh', '-c', ':']).ended);
+        return await tried(
+          options,
+          database,
+          place,
+          { tar, bytes },
+          AbortSignal.any([signal, AbortSignal.timeout(longestMs)]),
+        );
+      } finally {
+        clearInterval(renewal);
+        if (!signal.aborted) await lease('end-run');
+      }
+    } catch (error) {
+      signal.throwIfAborted();
+      return { outcome: 'skipped', text: errorText(error) };
+    }
+  };
+}
+
+async function tried(
+  options: Options,
+  database: Database,
+  place: Place,
+  { tar, bytes }: Parameters<DatabaseTrial>[1],
+  signal: AbortSignal,
+): Promise<TrialResult> {
+  const { engine } = database;
+  const program = start(
+    options,
+    place,
+    scriptCall({ engine, port: portOf(database) }, 'trial', [`${Math.ceil(bytes / 1024)}`]),
+  );
+  signal.addEventListener('abort', program.close);
+  try {
+    const [output, { code, errors }] = await Promise.all([text(program.output), program.ended, program.feed(tar)]);
+    if (code === 0) return { outcome: 'started', text: countsText(engine, countsIn(output)) };
+    const said = errors.trim().split('\n').slice(-3).join(' ');
+    return { outcome: code === 1 ? 'failed' : 'skipped', text: said || `its container on ${place.host} was ended` };
+  } finally {
+    signal.removeEventListener('abort', program.close);
+    program.close();
+  }
+}
+
+/** Repeats it while the scheduler asks for that, or while the container has not started. */
+async function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  for (const endMs = performance.now() + startMs; ; await sleep(pauseMs, undefined, { signal })) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof NotStarted) || performance.now() >= endMs) throw error;
+    }
+  }
+}
+
+async function act({ verwalter }: Options, app: string, action: AppAction): Promise<Place> {
+  const value = { button: { role: app, ...action } };
+  const reply = await verwalter.act({ value, wait: true, deadlineMs: renewMs, sender, idempotencyKey: null });
+  const answer = ('leader' in reply || reply.status !== 200 ? null : reply.value) as ActionAnswer | null;
+  if (answer === null) throw new Error('the scheduler has not answered');
+  if ('error' in answer) throw new (answer.retry ? NotStarted : Error)(answer.error);
+  return { container: answer.container ?? '', host: answer.host ?? '' };
+}
+
+function start(
+  { cluster, tree, keys, connector }: Options,
+  { container, host }: Place,
+  argv: readonly string[],
+): RemoteProgram {
+  const members = cluster.members();
+  const addr = members.find(({ hostname }) => hostname === host)?.addr ?? '';
+  return programOver(({ opened, received, lost }) => {
+    const request = { name: container, ...sender };
+    const outlet: ExecOutlet = { post: received, close: (_code, reason) => lost(new Error(reason)) };
+    const session =
+      host === cluster.self.hostname
+        ? hostSession(tree, request, outlet)
+        : remoteSession({ addr, host, members, keys, connector }, request, outlet);
+    queueMicrotask(opened);
+    return { send: session.receive, close: session.leave };
+  }, argv);
+}

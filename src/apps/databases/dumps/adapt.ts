@@ -1,0 +1,103 @@
+// Adapts an SQL dump to another server, owner and database name, and checks that it is whole.
+import { type Dialect, type Piece, Splitter } from './statements.ts';
+
+export class BadDump extends Error {}
+
+interface Rules {
+  /** The comments with which the engine's own tool begins and ends a dump. */
+  readonly header: RegExp;
+  readonly trailer: RegExp;
+  /** Statements about the server, its accounts, or a database as a whole. */
+  readonly foreign: RegExp;
+  /** Captures the database to which the script turns. */
+  readonly turn: RegExp;
+  readonly harmlessCommands: RegExp;
+  adapted(statement: string): string;
+}
+
+const name = String.raw`(?:"(?:[^"]|"")+"|[\w$\x80-\xff]+)`;
+const postgresForeign = [
+  String.raw`(?:GRANT|REVOKE|ALTER DEFAULT PRIVILEGES|(?:RE)?SET SESSION AUTHORIZATION|SET ROLE)\s`,
+  String.raw`(?:CREATE|ALTER|DROP|COMMENT ON)\s+(?:DATABASE|ROLE|USER(?!\s+MAPPING))\s`,
+  String.raw`ALTER\s[^,]*(?:\([^;]*\))?\sOWNER\s+TO\s+${name}\s*;$`,
+  // Older servers lack the first setting, and the tablespaces of the source do not exist here.
+  String.raw`SET (?:transaction_timeout|default_tablespace)\s`,
+];
+
+const account = String.raw`(?:\x60[^\x60]*\x60|'[^']*'|\w+)`;
+const definer = new RegExp(String.raw`^([^(]{0,120}?)\bDEFINER\s*=\s*${account}@${account}`, 'i');
+
+const rules: Readonly<Record<Dialect, Rules>> = {
+  postgres: {
+    header: /^-- PostgreSQL database (?:cluster )?dump\s*$/,
+    trailer: /^-- PostgreSQL database (?:cluster )?dump complete/,
+    foreign: new RegExp(`^(?:${postgresForeign.join('|')})`, 'i'),
+    turn: /^\\c(?:onnect)?\s+(.*)/,
+    harmlessCommands: /^\\(?:(?:un)?restrict|encoding|q?echo|pset|timing|set ON_ERROR_STOP (?:on|1|true))\b/i,
+    adapted: (statement) => statement.replace(/^CREATE SCHEMA (?=public;)/, '$&IF NOT EXISTS '),
+  },
+  mysql: {
+    header: /^-- (?:MySQL|MariaDB) dump /,
+    trailer: /^-- Dump completed/,
+    foreign:
+      /^(?:\/\*!\d+ )?(?:(?:CREATE|DROP|ALTER)\s+(?:DATABASE|SCHEMA|USER)\s|GRANT\s|FLUSH\s|SET @@(?:GLOBAL\.GTID_PURGED|SESSION\.SQL_LOG_BIN)\b)/i,
+    turn: /^USE\s+(.*?)\s*;?$/i,
+    harmlessCommands: /^(?:delimiter\s|\/\*M?!999999)/i,
+    adapted: (statement) => (/^(?:INSERT|REPLACE)/i.test(statement) ? statement : statement.replace(definer, '$1')),
+  },
+};
+
+/** Keeps the lines, so that the errors of the client name those of the file. */
+function blank(text: string): string {
+  return text.replace(/[^\n]+/g, '');
+}
+
+/** Throws a BadDump, possibly after the last byte. Nothing that it has yielded may count before that. */
+export async function* adapted(dialect: Dialect, source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const { header, trailer, foreign, turn, harmlessCommands, ...own } = rules[dialect];
+  const seen = { isOpen: false, isInTransaction: false, hasCreated: false, database: '' };
+
+  function passed({ kind, text }: Piece): string {
+    if (kind === 'unfinished')
+      throw new BadDump('it ends within a statement, so it is truncated, or its last statement lacks a semicolon');
+    if (kind === 'gap' && header.test(text)) seen.isOpen = true;
+    if (kind === 'gap' && trailer.test(text)) seen.isOpen = false;
+    if (kind === 'gap' || kind === 'rows') return text;
+    const database = turn.exec(text)?.[1];
+    if (database !== undefined) {
+      if (seen.hasCreated && database !== seen.database)
+        throw new BadDump('it has several databases; dump only one, and load each with --database');
+      seen.database = database;
+      return blank(text);
+    }
+    if (kind === 'command') {
+      if (!harmlessCommands.test(text))
+        throw new BadDump(`it has a command for the client: ${text.trim().slice(0, 60)}`);
+      // Clients from before 2025 do not know these.
+      return /^(?:\\(?:un)?restrict|\/)/.test(text) ? blank(text) : text;
+    }
+    // The database is empty, so the statements of pg_dump --clean would fail.
+    const isCleaning = !seen.hasCreated && /^(?:DROP\s|ALTER\s.*\sDROP\s)/.test(text);
+    if (foreign.test(text) || isCleaning) return blank(text);
+    if (/^(?:BEGIN|START TRANSACTION)\s*;/i.test(text)) seen.isInTransaction = true;
+    if (/^(?:COMMIT|END)\s*;/i.test(text)) seen.isInTransaction = false;
+    seen.hasCreated ||= /^(?:\/\*!\d+ )?CREATE\b/i.test(text);
+    return own.adapted(text);
+  }
+
+  const splitter = new Splitter(dialect);
+  const bytesOf = (pieces: readonly Piece[]): Buffer => Buffer.from(pieces.map(passed).join(''), 'latin1');
+  let isFirst = true;
+  for await (const chunk of source) {
+    const text = chunk.toString('latin1');
+    yield bytesOf(splitter.add(isFirst ? text.replace(/^\xef\xbb\xbf/, '') : text));
+    isFirst = false;
+  }
+  yield bytesOf(splitter.end());
+  if (seen.isOpen) throw new BadDump('it lacks the comment that ends a dump, so it is truncated');
+  if (seen.isInTransaction) throw new BadDump('it ends within a transaction, so it is truncated');
+  if (!seen.hasCreated)
+    throw new BadDump(
+      'it creates no table. A load replaces the whole database; to add rows, pass the file to "stellwerk db console"',
+    );
+}

@@ -1,0 +1,77 @@
+import { afterPassword, type Engine, mebibyte, shareOf } from './engine.ts';
+
+const gibibyte = 1024 * mebibyte;
+
+/** Names that begin like the database also belong to the app, because Rails creates such ones. */
+function checkWith(client: string): string {
+  const account = `\\\`$MYSQL_USER\\\`@'%'`;
+  const password = `$(printf %s "$MYSQL_PASSWORD" | sed "s/[\\\\']/&&/g")`;
+  const statements = `ALTER USER ${account} IDENTIFIED BY '${password}'; GRANT ALL ON \\\`$MYSQL_DATABASE%\\\`.* TO ${account}`;
+  // The server of the entry point, which creates the database, does not listen on TCP.
+  const listens = `${client}${client === 'mysql' ? '' : '-'}admin -h 127.0.0.1 ping > /dev/null 2>&1`;
+  return afterPassword(
+    `${listens} && printf '%s\\n' "${statements}" | MYSQL_PWD=$MYSQL_ROOT_PASSWORD ${client} -u root`,
+    `MYSQL_PWD=$MYSQL_PASSWORD ${client} -h 127.0.0.1 -u "$MYSQL_USER" -e 'DO 1'`,
+  );
+}
+
+/** root has no password, and can log in only through the socket in the container. */
+const environ = {
+  MYSQL_USER: 'app',
+  MYSQL_DATABASE: 'app',
+  MYSQL_ROOT_HOST: 'localhost',
+  MYSQL_ALLOW_EMPTY_PASSWORD: '1',
+} as const;
+
+function bufferPool(memoryBytes: number): string {
+  return `--innodb-buffer-pool-size=${shareOf(memoryBytes, memoryBytes < gibibyte ? 1 / 4 : 1 / 2, 8)}M`;
+}
+
+const common = {
+  family: 'mysql',
+  versionParts: 2,
+  opensOlderFiles: false,
+  port: 3306,
+  memoryBytes: 512 * mebibyte,
+  urlVariable: 'DATABASE_URL',
+  scheme: 'mysql',
+  loginVariables: { user: 'MYSQL_USER', password: 'MYSQL_PASSWORD', database: 'MYSQL_DATABASE' },
+  dataPath: () => '/var/lib/mysql',
+} as const;
+
+export const mysql: Engine = {
+  ...common,
+  name: 'mysql',
+  title: 'MySQL',
+  officialImage: 'mysql',
+  images: /^mysql$/,
+  program: /\bmysqld\b/,
+  versionVariable: 'MYSQL_VERSION',
+  settings: (memoryBytes) => ({
+    args: [
+      ...['mysqld', bufferPool(memoryBytes)],
+      // Nothing replicates from it, and it would keep each write for 30 days.
+      '--skip-log-bin',
+      // It takes more than 200 MiB.
+      ...(memoryBytes < 2 * gibibyte ? ['--performance-schema=OFF'] : []),
+    ],
+    environ,
+    check: checkWith('mysql'),
+  }),
+};
+
+export const mariadb: Engine = {
+  ...common,
+  name: 'mariadb',
+  title: 'MariaDB',
+  officialImage: 'mariadb',
+  images: /^mariadb$/,
+  program: /\b(?:mariadbd|mysqld)\b/,
+  versionVariable: 'MARIADB_VERSION',
+  settings: (memoryBytes) => ({
+    args: ['mariadbd', bufferPool(memoryBytes)],
+    // A tag such as 11 moves to later series, whose system tables differ.
+    environ: { ...environ, MARIADB_AUTO_UPGRADE: '1' },
+    check: checkWith('mariadb'),
+  }),
+};

@@ -1,0 +1,54 @@
+// The commands of `stellwerk db` run the engine's own tools in the container of its server, through these scripts.
+import type { Engine } from './engine.ts';
+import common from './scripts/common.sh';
+import mysql from './scripts/mysql.sh';
+import postgres from './scripts/postgres.sh';
+import redis from './scripts/redis.sh';
+
+/**
+ * Each script has these. Dumps are compressed with gzip.
+ *
+ * - `ready`: succeeds if the server takes connections from other containers.
+ * - `login`: prints user, password and database, each ended by a null byte.
+ * - `console ARGUMENT...`: starts the client.
+ * - `dump FORMAT`: prints one database.
+ * - `stage TOKEN FORMAT`: loads its input beside the data. `discard TOKEN` deletes that.
+ * - `commit TOKEN`: makes it the data. The data is unchanged after exit code 1, and may be incomplete after any other.
+ * - `export`: prints all that the server has. `import` reads that into a new server.
+ * - `counts`: prints a line with name, tab and number of rows for each table.
+ * - `trial KIB`: unpacks a tar stream of a volume, starts a server on it, and prints its `counts`. Exit code 1 means that
+ *   this data does not work. Any other means that the container cannot tell.
+ * - `space`: prints the KiB of the data, and those that are free.
+ */
+export type Verb =
+  | 'ready'
+  | 'login'
+  | 'console'
+  | 'dump'
+  | 'stage'
+  | 'commit'
+  | 'discard'
+  | 'export'
+  | 'import'
+  | 'counts'
+  | 'trial'
+  | 'space';
+
+export interface ScriptTarget {
+  readonly engine: Engine;
+  readonly port: number;
+  /** Absent: the one that the variables of the server name. */
+  readonly database?: string | undefined;
+}
+
+const scripts: Readonly<Record<Engine['family'], string>> = { postgres, mysql, redis };
+
+export function scriptCall(
+  { engine, port, database = '' }: ScriptTarget,
+  verb: Verb,
+  words: readonly string[] = [],
+): string[] {
+  // The whole call must fit into one message.
+  const text = `${common}${scripts[engine.family]}"do_$@"`.replace(/^\s*(?:#.*\n)?/gm, '');
+  return ['sh', '-c', text, 'stellwerk db', `${port}`, database, verb, ...words];
+}

@@ -1,0 +1,164 @@
+# shellcheck shell=sh disable=SC2154,SC2016
+client=$(program mariadb mysql)
+user=$(setting MARIADB_USER MYSQL_USER) password=$(setting MARIADB_PASSWORD MYSQL_PASSWORD)
+MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD) account=root
+: "${database:=$(setting MARIADB_DATABASE MYSQL_DATABASE)}"
+# Nobody knows a random password.
+[ -z "$(setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD)" ] || account=$user MYSQL_PWD=$password
+export MYSQL_PWD
+own="'information_schema', 'mysql', 'performance_schema', 'sys'"
+
+sql() { "$client" -u "$account" --default-character-set=utf8mb4 --max-allowed-packet=1G --binary-mode -NBr "$@"; }
+dumper() {
+  [ "${client##*/}" = mariadb ] || ! mysqldump --help | grep -q gtid-purged || set -- --set-gtid-purged=OFF "$@"
+  "$(program mariadb-dump mysqldump)" -u "$account" --default-character-set=utf8mb4 --max-allowed-packet=1G \
+    --single-transaction --no-tablespaces --hex-blob "$@"
+}
+# Appends each line of its first argument to the others.
+dump_each() {
+  lines=$1
+  shift
+  while IFS= read -r line; do set -- "$@" "$line"; done << END
+$lines
+END
+  dumper "$@"
+}
+# The SQL expression for an identifier in quotes.
+quoted() { echo "CONCAT('\`', REPLACE($1, '\`', '\`\`'), '\`')"; }
+needs_database() { [ -n "$database" ] || fail 'the server has no variable MYSQL_DATABASE; name the database with --database'; }
+
+do_ready() {
+  # The server of the entry point, which creates the database, does not listen on TCP.
+  "$(program mariadb-admin mysqladmin)" -h 127.0.0.1 -P "$port" ping > /dev/null
+  sql -e 'DO 1'
+}
+
+do_login() {
+  [ -n "$user" ] || user=root password=$MYSQL_PWD
+  printf '%s\0' "$user" "$password" "$database"
+}
+
+do_console() { exec "$client" -u "$account" --default-character-set=utf8mb4 ${database:+"--database=$database"} "$@"; }
+
+dump() { dumper --routines --events "$database"; }
+do_dump() {
+  needs_database
+  piped dump pack
+}
+
+do_discard() {
+  sql -e "SELECT CONCAT('KILL ', id, ';') FROM information_schema.processlist WHERE user = 'stellwerk_load_$1'" | sql -f || :
+  sql -e "DROP USER IF EXISTS stellwerk_load_$1@localhost; DROP DATABASE IF EXISTS stellwerk_load_$1; DROP DATABASE IF EXISTS stellwerk_old_$1"
+}
+
+# Drops what earlier loads have left. One that is under way has a connection, or else fails before its commit.
+sweep() {
+  tokens=$(sql -e "SELECT DISTINCT SUBSTRING_INDEX(schema_name, '_', -1) FROM information_schema.schemata
+    WHERE schema_name REGEXP '^stellwerk_(load|old)_[0-9a-f]+$' AND schema_name NOT IN (SELECT user FROM information_schema.processlist)")
+  for token in $tokens; do do_discard "$token"; done
+}
+
+restore() { sql "$new" > /dev/null; }
+
+# A dump can name any database, so it is loaded by an account that can change only the new one.
+do_stage() {
+  needs_database
+  new=stellwerk_load_$1
+  traits=$(sql "$database" -e "SELECT CONCAT('COLLATE ', @@collation_database)")
+  sweep
+  sql -e "CREATE DATABASE $new $traits; CREATE USER $new@localhost IDENTIFIED BY 'Aa-$1'; GRANT ALL ON $new.* TO $new@localhost"
+  # With a binary log, only root could create triggers and functions.
+  if [ "$(sql -e 'SELECT @@log_bin AND NOT @@log_bin_trust_function_creators')" = 1 ]; then
+    trap 'sql -e "SET GLOBAL log_bin_trust_function_creators = 0"' EXIT
+    sql -e 'SET GLOBAL log_bin_trust_function_creators = 1'
+  fi
+  (account=$new MYSQL_PWD=Aa-$1; piped unpack restore)
+}
+
+# Prints the statements that create the views, triggers, routines and events of a database. These cannot be renamed.
+programs_of() {
+  set -e
+  views=$(sql "$1" -e "SELECT table_name FROM information_schema.views WHERE table_schema = DATABASE()")
+  tables=$(sql "$1" -e "SELECT DISTINCT event_object_table FROM information_schema.triggers WHERE trigger_schema = DATABASE()")
+  dumper --no-data --no-create-info --skip-triggers --routines --events "$1"
+  [ -z "$views" ] || dump_each "$views" --no-data "$1"
+  [ -z "$tables" ] || dump_each "$tables" --no-data --no-create-info "$1"
+}
+
+drop_programs() {
+  drops=$(sql "$1" -e "
+    SELECT CONCAT('DROP TRIGGER ', $(quoted trigger_name), ';') FROM information_schema.triggers WHERE trigger_schema = DATABASE();
+    SELECT CONCAT('DROP VIEW ', $(quoted table_name), ';') FROM information_schema.views WHERE table_schema = DATABASE();
+    SELECT CONCAT('DROP ', routine_type, ' ', $(quoted routine_name), ';') FROM information_schema.routines WHERE routine_schema = DATABASE();
+    SELECT CONCAT('DROP EVENT ', $(quoted event_name), ';') FROM information_schema.events WHERE event_schema = DATABASE()")
+  printf '%s\n' "$drops" | sql "$1"
+}
+
+do_commit() {
+  new=stellwerk_load_$1 old=stellwerk_old_$1
+  trap '' HUP
+  definer='`root`@`localhost`'
+  [ -z "$user" ] || definer="\`$user\`@\`%\`"
+  before=$(programs_of "$database")
+  after=$(programs_of "$new")
+  after=$(printf '%s\n' "$after" | sed "s/\`$new\`@\`localhost\`/$definer/g; s/\`$new\`\\.//g; s/ALTER DATABASE \`$new\`/ALTER DATABASE/")
+  moves=$(sql "$database" -e "SET group_concat_max_len = 1 << 26; SELECT COALESCE(CONCAT('RENAME TABLE ', GROUP_CONCAT(
+      IF(table_schema = '$new', '$new.', ''), $(quoted table_name), ' TO ', IF(table_schema = '$new', '', '$old.'), $(quoted table_name)
+      ORDER BY table_schema = '$new')), 'DO 1')
+    FROM information_schema.tables WHERE table_schema IN (DATABASE(), '$new') AND table_type <> 'VIEW'")
+  sql -e "CREATE DATABASE $old"
+  drop_programs "$new"
+  # An open transaction would block the tables.
+  sql "$database" -e "SELECT CONCAT('KILL ', id, ';') FROM information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID()" | sql -f || :
+  drop_programs "$database"
+  if ! printf '%s\n' 'SET lock_wait_timeout = 60;' "$moves" | sql "$database"; then
+    printf '%s\n' "$before" | sql "$database"
+    exit 1
+  fi
+  printf '%s\n' "$after" | sql "$database" || exit 4
+  do_discard "$1" || :
+}
+
+# Accounts come before the views that name them, and their rights after the tables that these name.
+dump_all() {
+  users=$(sql -e "SELECT CONCAT(QUOTE(user), '@', QUOTE(host)) FROM mysql.user
+    WHERE user NOT IN ('', 'root', 'healthcheck', 'mysql', 'PUBLIC', 'mariadb.sys') AND user NOT LIKE 'mysql.%'")
+  hex=$(sql -e "SHOW VARIABLES LIKE 'print_identified_with_as_hex'")
+  creations=$(printf %s "$users" | sed "s/.*/${hex:+SET print_identified_with_as_hex = ON;} SHOW CREATE USER &;/" | sql)
+  grants=$(printf %s "$users" | sed 's/.*/SHOW GRANTS FOR &;/' | sql)
+  names=$(sql -e "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ($own) AND schema_name NOT LIKE '#%'")
+  printf '%s\n' "$users" | sed 's/..*/DROP USER IF EXISTS &;/'
+  printf '%s\n' "$creations" | sed 's/..*/&;/'
+  [ -z "$names" ] || dump_each "$names" --routines --events --add-drop-database --databases
+  printf '%s\n' "$grants" | sed 's/..*/&;/'
+}
+
+do_export() {
+  sweep
+  piped dump_all pack
+}
+
+restore_all() { sql > /dev/null; }
+do_import() { piped unpack restore_all; }
+
+do_counts() {
+  queries=$(sql -e "SELECT CONCAT('SELECT ', QUOTE(CONCAT(table_schema, '.', table_name)), ', COUNT(*) FROM ', $(quoted table_schema), '.', $(quoted table_name), ';')
+    FROM information_schema.tables WHERE table_type <> 'VIEW' AND table_schema NOT IN ($own)")
+  printf '%s\n' "$queries" | sql
+}
+
+do_space() {
+  folder=$(sql -e 'SELECT @@datadir')
+  du -sk "$folder" | cut -f 1
+  free_kibibytes "$folder"
+}
+
+find_data() { [ -d "$1/mysql" ] && echo "$1"; }
+
+# Without events and replication, it does not act on other servers in place of the original.
+serve() {
+  server=$(program mariadbd mysqld) replication=--skip-slave-start
+  [ "${server##*/}" = mariadbd ] || replication=--loose-skip-replica-start
+  exec docker-entrypoint.sh "${server##*/}" --datadir="$1" --port="$port" "$replication" --event-scheduler=OFF \
+    --skip-log-bin --performance-schema=OFF --innodb-buffer-pool-size=64M
+}

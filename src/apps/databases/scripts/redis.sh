@@ -1,0 +1,96 @@
+# shellcheck shell=sh disable=SC2154
+client=$(program valkey-cli redis-cli)
+password=$(setting REDISCLI_AUTH VALKEY_PASSWORD REDIS_PASSWORD)
+[ -z "$password" ] || export REDISCLI_AUTH="$password"
+
+# The client also ends with 0 after an error of the server.
+ask() {
+  answer=$("$client" -p "$port" "$@" | tr -d '\r')
+  case $answer in
+    NOAUTH*) fail 'the server needs a password; give it to its process as the variable REDISCLI_AUTH' ;;
+    '' | ERR* | LOADING* | NOPERM* | READONLY* | MISCONF*) fail "${answer:-the server does not answer}" ;;
+  esac
+  printf '%s\n' "$answer"
+}
+config() {
+  answer=$(ask config get "$1") || exit 1
+  printf '%s\n' "$answer" | tail -n 1
+}
+info() { ask info "$1" | sed -n "s/^$2://p"; }
+
+do_ready() { ask ping > /dev/null; }
+do_login() { printf '%s\0' '' "$password" "$database"; }
+do_console() { exec "$client" -p "$port" ${database:+-n "$database"} "$@"; }
+
+do_dump() {
+  file=$(config dir)/stellwerk-dump-$$.rdb
+  trap 'rm -f "$file"' EXIT
+  said=$("$client" -p "$port" --rdb "$file" 2>&1) || fail "$said"
+  pack < "$file"
+}
+
+do_discard() {
+  folder=$(config dir)
+  rm -f "$folder/stellwerk-load-$1.rdb"
+}
+
+do_stage() {
+  folder=$(config dir)
+  file=$folder/stellwerk-load-$1.rdb
+  rm -f "$folder"/stellwerk-load-*.rdb
+  unpack > "$file"
+  said=$("$(program valkey-check-rdb redis-check-rdb)" "$file" 2>&1) || fail "$(printf '%s\n' "$said" | grep -A 1 -e '--- RDB ERROR' | tail -n 1)"
+  needed=$(printf '%s\n' "$said" | sed -n "s/.*used-mem = '\([0-9]*\)'.*/\1/p") limit=$(config maxmemory)
+  [ "$limit" = 0 ] || [ "${needed:-0}" -le "$limit" ] ||
+    fail "the data needs $((needed >> 20)) MiB, but maxmemory is $((limit >> 20)) MiB; give the database more memory"
+}
+
+# A running server reads a dump only from another server. It keeps its data until all of the dump has arrived.
+do_commit() {
+  folder=$(config dir) other=$((port + 1))
+  [ -e "$folder/stellwerk-load-$1.rdb" ] || fail 'another load has come first'
+  "$(program valkey-server redis-server)" --bind 127.0.0.1 --port "$other" --dir "$folder" --dbfilename "stellwerk-load-$1.rdb" \
+    --save '' --databases "$(config databases)" --repl-diskless-sync yes --repl-diskless-sync-delay 0 > /dev/null 2>&1 &
+  source=$!
+  trap 'kill "$source" 2> /dev/null || :; ask replicaof no one > /dev/null' EXIT
+  until (unset REDISCLI_AUTH; port=$other; do_ready) 2> /dev/null; do
+    kill -0 "$source" 2> /dev/null || fail 'this version cannot load the dump'
+    sleep 0.1
+  done
+  ask replicaof 127.0.0.1 "$other" > /dev/null
+  until [ "$(info replication master_link_status)" = up ]; do
+    kill -0 "$source" 2> /dev/null || exit 4
+    sleep 0.1
+  done
+  ask replicaof no one > /dev/null
+  while ask info persistence | grep -q '^aof_rewrite_\(in_progress\|scheduled\):1'; do sleep 0.1; done
+  do_discard "$1"
+}
+
+do_export() { do_dump; }
+do_import() {
+  do_stage 0
+  do_commit 0
+}
+
+# Keys with an expiry may be gone by the second count.
+do_counts() {
+  spaces=$(ask info keyspace)
+  printf '%s\n' "$spaces" | while IFS=':=,' read -r name _ keys _ expiring _; do
+    [ "${keys:-0}" = "${expiring:-0}" ] || printf '%s\t%s\n' "$name" "$((keys - expiring))"
+  done
+}
+
+do_space() {
+  echo "$(($(info memory used_memory) >> 9))"
+  free_kibibytes "$(config dir)"
+}
+
+find_data() { { [ -d "$1/appendonlydir" ] || [ -e "$1/appendonly.aof" ] || [ -e "$1/dump.rdb" ]; } && echo "$1"; }
+
+serve() {
+  cd "$1"
+  server=$(program valkey-server redis-server) log=no
+  [ ! -d appendonlydir ] && [ ! -e appendonly.aof ] || log=yes
+  exec docker-entrypoint.sh "${server##*/}" --port "$port" --appendonly "$log" --save '' --requirepass "$password"
+}

@@ -1,0 +1,68 @@
+// The decisions of `stellwerk db upgrade`.
+import { formatBytes } from '../../base/quantities.ts';
+import type { Program, Release } from '../model/release.ts';
+
+/** `old`, but with the database of `source` and the other programs that have its volume. */
+export function withDatabaseOf(old: Release, source: Release, name: string): Release {
+  const [before = [], after = []] = [old, source].map(({ processes }) => processes[name]?.volumes);
+  const follows = ({ volumes = [] }: Program): boolean =>
+    volumes.some((each) => before.includes(each) && !after.includes(each));
+  const taken: [string, Program][] = [];
+  const chosen = <T extends Program>(key: string, own: T, other: T | undefined): T => {
+    if (key !== name && !follows(own)) return own;
+    if (other === undefined || follows(other))
+      throw new Error(`${key} would keep the volume "${before[0]}"; give it that of ${name}`);
+    taken.push([key, other]);
+    return other;
+  };
+  const all = <T extends Program>(own: Readonly<Record<string, T>>, others: Readonly<Record<string, T>>) =>
+    Object.fromEntries(Object.entries(own).map(([key, each]) => [key, chosen(key, each, others[key])]));
+  const programs = {
+    processes: all(old.processes, source.processes),
+    jobs: all(old.jobs, source.jobs),
+    ...(old.prepare && { prepare: chosen('prepare', old.prepare, source.prepare) }),
+    ...(old.shell && { shell: chosen('run', old.shell, source.shell) }),
+  };
+  const byVolume = <T>(own?: Readonly<Record<string, T>>, others?: Readonly<Record<string, T>>) =>
+    Object.fromEntries([
+      ...Object.entries(own ?? {}).filter(([volume]) => !before.includes(volume)),
+      ...Object.entries(others ?? {}).filter(([volume]) => after.includes(volume)),
+    ]);
+  const names = taken.map(([key]) => key);
+  const originsOf = ({ origins = [] }: Release, isTaken: boolean) =>
+    origins.flatMap((origin) => {
+      const own = origin.programs.filter((each) => names.includes(each) === isTaken);
+      return own.length > 0 || (!isTaken && origin.programs.length === 0) ? { ...origin, programs: own } : [];
+    });
+  const needed = taken.flatMap(([, { secrets = [], secretFiles = {}, references = {} }]) => [
+    ...[...secrets, ...Object.values(references).flat()],
+    ...Object.values(secretFiles).map(({ secret }) => secret),
+  ]);
+  return {
+    ...old,
+    ...programs,
+    // A password that has changed since an earlier release stays changed.
+    secrets: {
+      ...Object.fromEntries(Object.entries(source.secrets).filter(([key]) => needed.includes(key))),
+      ...old.secrets,
+    },
+    ...((old.storage ?? source.storage) && { storage: byVolume(old.storage, source.storage) }),
+    ...((old.sourceVolumes ?? source.sourceVolumes) && {
+      sourceVolumes: byVolume(old.sourceVolumes, source.sourceVolumes),
+    }),
+    ...(old.origins && { origins: [...originsOf(old, false), ...originsOf(source, true)] }),
+  };
+}
+
+/** `space` is the output of that verb. The log of the new server grows during the copy. Null: it fits. */
+export function spaceShortage(space: string, host: string): string | null {
+  const [data = Number.NaN, free = Number.NaN] = space
+    .trim()
+    .split('\n')
+    .map((line) => Number(line) * 1024);
+  const needed = 1.2 * data + Math.min(data, 2 ** 30);
+  if (Number.isNaN(needed + free)) return `the free space on ${host} is unknown`;
+  return needed <= free
+    ? null
+    : `the copy needs about ${formatBytes(needed)} on ${host}, and ${formatBytes(free)} are free. See:  stellwerk hosts disk`;
+}

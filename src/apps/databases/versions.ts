@@ -1,0 +1,52 @@
+// Finds the databases of a release that would start on files of another version, or without their data.
+import type { DatabaseFacts, Release, ReleaseProcess } from '../model/release.ts';
+import { engineNamed, factsOf, titleOf } from './engines.ts';
+
+type Processes = Pick<Release, 'processes'>;
+
+export const allowOption = '--allow-version-change';
+
+/** Positive if `b` is newer. `11` and `11.4` may be the same. */
+export function versionStep({ version: a = '' }: DatabaseFacts, { version: b = '' }: DatabaseFacts): number {
+  const [from, to] = [a, b].map((each) => (each === '' ? [] : each.split('.').map(Number))) as [number[], number[]];
+  return from.map((part, index) => (to[index] ?? part) - part).find((step) => step !== 0) ?? 0;
+}
+
+export function sharesVolume(a: ReleaseProcess, b: ReleaseProcess): boolean {
+  return a.volumes.some((name) => b.volumes.includes(name));
+}
+
+/** Whether only `db upgrade` takes the data along. */
+export function needsCopy(before: ReleaseProcess, after: ReleaseProcess): boolean {
+  const [from, to] = [factsOf(before), factsOf(after)];
+  if (from === null || to === null) return false;
+  if (from.password !== undefined && to.password !== undefined && !sharesVolume(before, after)) return true;
+  const step = versionStep(from, to);
+  if (engineNamed(to.engine)?.opensOlderFiles) return from.engine === to.engine && step < 0;
+  return from.engine !== to.engine || step !== 0;
+}
+
+/** Null: the release may replace the old one. `filled` are the volumes that exist. */
+export function versionRefusal(
+  app: string,
+  old: Processes,
+  release: Processes,
+  filled: readonly string[],
+): string | null {
+  const texts = Object.entries(release.processes).flatMap(([name, after]) => {
+    const before = old.processes[name];
+    const [from, to] = [factsOf(before), factsOf(after)];
+    if (!before?.volumes.some((volume) => filled.includes(volume)) || from === null || to === null) return [];
+    const isShared = sharesVolume(before, after);
+    const anyway = `${isShared ? `To start ${titleOf(to)} on these files anyway` : 'To start without that data'}, add ${allowOption}.`;
+    if (from.password === undefined && to.password !== undefined && !isShared)
+      return `${name} has its data in the volume "${before.volumes[0]}", but the entry of databases would start empty. First run "stellwerk db dump ${app}/${name} FILE", then deploy with ${allowOption}, and run "stellwerk db load ${app}/${name} FILE".`;
+    if (!needsCopy(before, after)) return [];
+    const change = `${name} has data of ${titleOf(from)}, and this release has ${titleOf(to)}.`;
+    if (from.engine !== to.engine) return `${change} Give the new database another name. ${anyway}`;
+    if (versionStep(from, to) < 0)
+      return `${change} Write the version ${from.version} in the project, or return from an upgrade with:  stellwerk db upgrade ${app}/${name} --undo\n${anyway}`;
+    return `${change} To take the data along, run in the project folder:  stellwerk db upgrade ${app}/${name}\n${anyway}`;
+  });
+  return texts.join('\n') || null;
+}

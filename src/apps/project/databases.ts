@@ -1,0 +1,149 @@
+// Converts the key `databases` to processes, volumes and secrets.
+import { type Engine, urlOf } from '../databases/engine.ts';
+import { engineNamed, engines, factsOfImage, versionIn } from '../databases/engines.ts';
+import type { DatabaseFacts } from '../model/release.ts';
+import { ManifestError } from './failure.ts';
+import type { Project } from './locate.ts';
+import { valueAt } from './manifest/defaults.ts';
+import type { ManifestKeys } from './manifest/keys.ts';
+import type { Declared, Manifest } from './manifest/manifest.ts';
+import { merged } from './manifest/merge.ts';
+import { mistakesOf } from './manifest/rules.ts';
+import { nameFrom } from './manifest/values.ts';
+import { volumeNames } from './manifest/volume-use.ts';
+
+type Entry = NonNullable<ReturnType<NonNullable<ManifestKeys['databases']>['get']>>;
+
+interface Expanded {
+  readonly process: Declared;
+  readonly variable: string;
+  readonly url: string;
+}
+
+/** A large database needs this long to recover after a power cut, or to write its buffers. */
+const [readyWithinMs, stopWithinMs] = [600_000, 120_000];
+
+/** The secret with the password of a database. */
+export function passwordNameOf(database: string): string {
+  return `${database.toUpperCase().replaceAll('-', '_').replace(/^\d/, '_$&')}_PASSWORD`;
+}
+
+/** Call it after the keys of a stage have been applied, because the settings follow them. Throws a ManifestError. */
+export function withDatabases(project: Project): Project {
+  const { manifest } = project;
+  if (!manifest.keys.databases?.size) return project;
+  const all = [...manifest.keys.databases].map(([name, entry]) => expanded(manifest, name, entry));
+  const byVariable = new Map<string, Expanded>();
+  for (const each of all) {
+    const other = byVariable.get(each.variable)?.process.name;
+    if (other !== undefined)
+      throw manifest.errorAt(
+        `databases.${each.process.name}`,
+        `${other} gives its URL as ${each.variable} too; name another one, as in {image: ${each.process.keys.image}, variable: OTHER_URL}`,
+      );
+    byVariable.set(each.variable, each);
+  }
+  const { environ, storage } = manifest.keys;
+  const awaited = all.map(({ process }) => process.name);
+  // A database may wait for a process, which then cannot wait for it.
+  const first = all.flatMap(({ process }) => process.keys.after ?? []);
+  const waiting = (process: Declared): Declared =>
+    first.includes(process.name) || isStaticSite(project, process)
+      ? process
+      : { ...process, keys: { ...process.keys, after: [...new Set([...(process.keys.after ?? []), ...awaited])] } };
+  const volumeOf = new Map(all.map(({ process }) => [process.name, volumeNames(process.keys.volumes ?? new Map())[0]]));
+  const located = (path: string): string => {
+    const variable = path.replace(/^environ\./, '');
+    const source = environ?.has(variable) ? undefined : byVariable.get(variable);
+    return source === undefined ? path : `databases.${source.process.name}`;
+  };
+  const result: Manifest = {
+    keys: {
+      ...manifest.keys,
+      databases: null,
+      environ: new Map([...all.map(({ variable, url }) => [variable, url] as const), ...(environ ?? [])]),
+      storage: storage && new Map([...storage].map(([name, value]) => [volumeOf.get(name) ?? name, value])),
+    },
+    processes: [...manifest.processes.map(waiting), ...all.map(({ process }) => process)],
+    jobs: manifest.jobs,
+    originOf: (path) => manifest.originOf(located(path)),
+    errorAt: (path, message) => manifest.errorAt(located(path), message),
+  };
+  const mistakes = mistakesOf(result).map(([path, text]) => result.errorAt(path, text).message);
+  if (mistakes.length > 0) throw new ManifestError(mistakes.join('\n'));
+  return { ...project, manifest: result };
+}
+
+function isStaticSite({ kind }: Project, { name, keys }: Declared): boolean {
+  return kind === 'static' && name === 'web' && !keys.image && !keys.build;
+}
+
+function engineOf(manifest: Manifest, name: string, entry: Entry): readonly [Engine, version: string] {
+  const [given, tag = ''] = entry.engine?.split(':') ?? [];
+  const facts: Partial<DatabaseFacts> | null = given ? { engine: given } : factsOfImage(entry.image ?? '');
+  const engine = engineNamed(facts?.engine);
+  const refuse = (text: string): Error => manifest.errorAt(`databases.${name}`, text);
+  if (engine === undefined) {
+    const names = engines.map((each) => each.name).join(', ');
+    throw refuse(
+      `expected one of ${names}, such as postgres:17. For another image of these, write {image: IMAGE, engine: postgres:17}`,
+    );
+  }
+  const version = facts?.version ?? versionIn(engine, tag);
+  if (version !== undefined) return [engine, version];
+  throw refuse(
+    `the version decides where and how the data is stored; write ${engine.name}:VERSION, or {image: ${entry.image}, engine: ${engine.name}:VERSION}`,
+  );
+}
+
+function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
+  const [engine, version] = engineOf(manifest, name, entry);
+  const { engine: named, variable, args, ...own } = entry;
+  const memory = own.memory ?? Math.min(engine.memoryBytes, Number(own.memoryLimit) || Number.POSITIVE_INFINITY);
+  const settings = engine.settings(typeof own.memoryLimit === 'number' ? own.memoryLimit : memory);
+  const words = [...settings.args, ...(args ?? [])];
+  const password = passwordNameOf(name);
+  const usual: Declared['keys'] = {
+    ...(!own.build && { pull: 'missing' }),
+    ...(own.run
+      ? { args: args ?? null }
+      : settings.run
+        ? { run: { kind: 'words', words: [...settings.run, ...words] } }
+        : { args: words }),
+    environ: new Map([...Object.entries(settings.environ), [engine.loginVariables.password, `\${${password}}`]]),
+    defaultEnviron: false,
+    // PostgreSQL as process 1 restarts when a signal ends an orphan, such as one of a check that has timed out.
+    init: true,
+    secrets: [],
+    memory,
+    shm: settings.shmBytes ?? null,
+    stopSignal: settings.stopSignal ?? null,
+    stopWithin: stopWithinMs,
+    port: engine.port,
+    http: [],
+    check: { run: { kind: 'words', words: ['sh', '-c', settings.check] }, every: 30_000, timeout: 20_000, retries: 3 },
+    // An upgrade fills the volume of the next version beside this one.
+    ...(!own.volumes && { volumes: new Map([[engine.dataPath(version), nameFrom(`${name}-${version}`)]]) }),
+    update: { readyWithin: readyWithinMs, watch: null, drain: null, order: null, rollback: null },
+  };
+  const written = own.image ?? (own.build ? null : named);
+  const image = written?.replace(new RegExp(`^${engine.name}(?=[:@])`), engine.officialImage) ?? null;
+  const keys = merged(usual, { ...own, image }) as Declared['keys'];
+  const { user = '', database = '' } = engine.loginVariables;
+  const login = {
+    user: encodeURIComponent(keys.environ?.get(user) ?? ''),
+    password: `\${${password}:url}`,
+    database: encodeURIComponent(keys.environ?.get(database) ?? ''),
+  };
+  const pathOf = (key: string): string => `databases.${name}${valueAt(entry, key) == null ? '' : `.${key}`}`;
+  if (own.environ?.has(engine.loginVariables.password))
+    throw manifest.errorAt(
+      pathOf(`environ.${engine.loginVariables.password}`),
+      `the password is the secret ${password}; remove this variable`,
+    );
+  return {
+    process: { name, keys, database: { engine: engine.name, version, password }, pathOf },
+    variable: variable ?? engine.urlVariable,
+    url: urlOf(engine, name, login),
+  };
+}

@@ -1,0 +1,49 @@
+// Recognises the processes that run a database server, also if the project defines them by hand.
+import { engineNamed, engines, factsOfImage, versionIn } from '../../databases/engines.ts';
+import type { DatabaseFacts, ReleaseProcess } from '../../model/release.ts';
+import type { ProgramDraft } from './input.ts';
+
+/** This image converts the files of older versions by itself. */
+const upgradesItself = /pgautoupgrade/;
+
+function recognised({ declared: { keys }, source }: ProgramDraft): DatabaseFacts | null {
+  const named = factsOfImage(keys.image ?? '');
+  // The image of an app may set such a variable for its client.
+  const engine =
+    engineNamed(named?.engine) ??
+    engines.find(({ versionVariable, port }) => source.environ?.has(versionVariable) && source.exposed?.includes(port));
+  // The same images run clients and backups.
+  if (engine === undefined || (keys.run && !engine.program.test(JSON.stringify(keys.run)))) return null;
+  const version = versionIn(engine, source.environ?.get(engine.versionVariable) ?? '') ?? named?.version;
+  return { engine: engine.name, ...(version !== undefined && !upgradesItself.test(keys.image ?? '') && { version }) };
+}
+
+export function databaseOf(input: ProgramDraft): Pick<ReleaseProcess, 'database'> {
+  const { declared, source, project } = input;
+  const { keys, database } = declared;
+  if (database === undefined) {
+    const found = keys.volumes?.size && !keys.once ? recognised(input) : null;
+    if (found !== null) warnOfSecrets(input);
+    return found === null ? {} : { database: found };
+  }
+  const engine = engineNamed(database.engine);
+  const actual = engine && versionIn(engine, source.environ?.get(engine.versionVariable) ?? '');
+  if (actual !== undefined && !`${actual}.`.startsWith(`${database.version}.`))
+    throw project.manifest.errorAt(
+      declared.pathOf('engine'),
+      `${source.title} has version ${actual}, not ${database.version}`,
+    );
+  return { database };
+}
+
+const ofServers = /^(?:POSTGRES_|PG|MYSQL_|MARIADB_|REDIS|VALKEY)/;
+
+/** Taking them away could break a script in its image. */
+function warnOfSecrets({ declared: { name, keys }, project, secretNames = [], warn }: ProgramDraft): void {
+  const foreign = secretNames.filter((each) => !ofServers.test(each));
+  if (keys.secrets || foreign.length === 0 || project.compose || project.manifest.keys.secrets) return;
+  const own = secretNames.filter((each) => ofServers.test(each));
+  warn(
+    `${name} gets all secrets of the app, and restarts for each change of one, such as ${foreign[0]}. To limit them, add to it:  secrets: [${own.join(', ')}]`,
+  );
+}

@@ -1,0 +1,163 @@
+import { Command } from 'commander';
+import { withNotes } from '../../../base/command-notes.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
+import { nameOf, noun } from '../../program/noun.ts';
+import { type RemoteOptions, withCluster, withRemoteOptions } from '../../remote/options.ts';
+import { inSession, onCluster } from '../../remote/session.ts';
+import { collect } from '../arguments.ts';
+import { exitStatus } from '../commands.ts';
+import { withIdentity } from '../deploy/release-options.ts';
+import { withStage } from '../stage-option.ts';
+import type { UpgradeOptions } from './change.ts';
+import { dump } from './dump.ts';
+import { type DatabaseOption, list, openConsole, url } from './inspect.ts';
+import { load } from './load.ts';
+import { databaseAndFile } from './select.ts';
+
+type Options = RemoteOptions & DatabaseOption;
+type Word = string | undefined;
+
+const oneDatabase = 'APP/NAME; in a project folder, NAME (default: the only SQL database of the app)';
+
+function forDatabase(name: string, description: string): Command {
+  return new Command(name)
+    .description(description)
+    .argument('[name]', oneDatabase)
+    .option('--database <name>', "another database of that server than the app's own");
+}
+
+function listCommand(): Command {
+  const command: Command = new Command('list')
+    .description('List databases with their engine, state, size and host')
+    .argument('[app]', 'name of the app (default: that of the project folder, or all apps)')
+    .option('--all', 'all apps, also in a project folder', false)
+    .action((app: Word, options: RemoteOptions & { readonly all: boolean }) =>
+      onCluster(nameOf(command), options, async (session) => list(session, await session.appOrAll(app, options.all))),
+    );
+  return withNotes(withRemoteOptions(command), { exitStatus: exitStatus('success') });
+}
+
+function consoleCommand(): Command {
+  const command: Command = forDatabase('console', "Start the engine's client in the container of the database")
+    .argument('[ARGUMENT...]', 'arguments of the client, after --')
+    .action(async (_name: Word, _rest: readonly string[], options: Options) => {
+      const { notStarted } = await import('../../cluster/containers/exec.ts');
+      const code = await inSession(options, (session) => openConsole(session, command.args, options)).catch(
+        (error: Error) => {
+          process.stderr.write(`stellwerk db console: ${error.message}\n`);
+          return error instanceof UsageError ? exits.usage : notStarted;
+        },
+      );
+      // Standard input may keep the event loop alive.
+      process.exit(code);
+    });
+  return withNotes(withCluster(command), {
+    text: [
+      'The client is logged in as the administrator of the server. Without a terminal, it reads statements from standard input.',
+    ],
+    exitStatus: [
+      ['N', 'that of the client'],
+      ['124', 'the client could not be started'],
+      ['255', 'the connection was lost'],
+    ],
+    examples: [
+      ['stellwerk db console', 'Open psql, mariadb or mysql.'],
+      ['stellwerk db console shop/db -- -c "SELECT count(*) FROM orders"', 'Run one query with psql.'],
+    ],
+  });
+}
+
+function urlCommand(): Command {
+  const command: Command = forDatabase('url', 'Print the URL of a database, with its password').action(
+    (word: Word, options: Options) => onCluster(nameOf(command), options, (session) => url(session, word, options)),
+  );
+  return withNotes(withRemoteOptions(command), {
+    text: [
+      'Only the programs of the app know its host name. For a client on this computer, use "stellwerk apps forward".',
+    ],
+    exitStatus: exitStatus('success'),
+  });
+}
+
+function dumpCommand(): Command {
+  const command: Command = forDatabase('dump', 'Write a dump of a database; the programs keep running')
+    .argument('[file]', 'a new file, or - for standard output (default: -)')
+    .action((first: Word, second: Word, options: Options) =>
+      onCluster(nameOf(command), options, (session) => dump(session, databaseAndFile(first, second), options)),
+    );
+  return withNotes(withRemoteOptions(command), {
+    text: [
+      'The dump is SQL, or an RDB file for Valkey and Redis. A name that ends with .gz compresses it. For PostgreSQL, .dump selects the custom format. A single argument with a dot is the file.',
+    ],
+    exitStatus: exitStatus('the dump is complete'),
+    examples: [['stellwerk db dump shop.sql.gz', 'Save the database of the project.']],
+  });
+}
+
+function loadCommand(): Command {
+  const command: Command = forDatabase('load', 'Replace all data of a database with a dump')
+    .argument('[file]', 'the dump, or - for standard input (default: -)')
+    .option('-y, --yes', 'do not ask on a terminal', false)
+    .action((first: Word, second: Word, options: Options & { readonly yes: boolean }) =>
+      onCluster(nameOf(command), options, (session) => load(session, databaseAndFile(first, second), options)),
+    );
+  return withNotes(withRemoteOptions(command), {
+    text: [
+      "It reads SQL, PostgreSQL's custom and tar formats, and RDB files, each also compressed with gzip or zstd. Owners and rights in the dump are left out.",
+      'The dump is loaded beside the present data, and replaces it only when it is complete. The command prints how to undo the load, which is possible for a week.',
+    ],
+    exitStatus: exitStatus(
+      'the database has the data of the dump',
+      'the last step has not finished; repeat the load, or undo it',
+    ),
+    examples: [
+      ['stellwerk db load latest.dump', 'Bring in the data from another provider.'],
+      ['stellwerk db dump shop/db | stellwerk db load shop_staging/db', "Give a stage production's data."],
+    ],
+  });
+}
+
+function upgradeCommand(): Command {
+  const command = new Command('upgrade')
+    .description('Bring a database with its data to the version that the project names')
+    .argument('[name]', oneDatabase)
+    .option('--undo', 'return to the version and the data from before the upgrade', false)
+    .option('-f, --file <file>', 'use this Compose file; repeat it to merge several', collect)
+    .option('--env-file <file>', 'take the variables of the Compose files from this file instead of .env', collect)
+    .option('--profile <name>', 'also read the services of this Compose profile', collect)
+    .option('-y, --yes', 'do not ask on a terminal', false)
+    .action(async (word: Word, options: UpgradeOptions) => (await import('./upgrade.ts')).upgrade(word, options));
+  return withNotes(withIdentity(withRemoteOptions(command)), {
+    text: [
+      'Write the new version in the project first, and run this in its folder. Other changes of the project are not deployed. With the same major version, the database restarts with the newest image of its tag.',
+      'For a new major version, the app is stopped while the data is copied to a new volume and compared. If anything fails or this command ends before the switch, the app starts again with the old version. The old volume is kept for a week.',
+    ],
+    exitStatus: exitStatus(
+      'the database has the new version',
+      'the app is not ready, or the result is unknown; see stellwerk status',
+    ),
+    examples: [
+      ['stellwerk db upgrade', 'After changing postgres:17 to postgres:18 in stellwerk.yaml.'],
+      ['stellwerk db upgrade shop/db --undo', 'Return to the old version, and give up the writes since the upgrade.'],
+    ],
+  });
+}
+
+export function dbCommand(): Command {
+  const verbs = [listCommand, consoleCommand, urlCommand, dumpCommand, loadCommand, upgradeCommand];
+  const command = noun(
+    'db',
+    'Open, dump, load and upgrade the databases of apps',
+    verbs.map((make) => withStage(make())),
+  );
+  return withNotes(command, {
+    text: [
+      'To add a database, write "databases: {db: postgres:17}" in stellwerk.yaml, and deploy. The commands also work for a process or a Compose service with an official image of PostgreSQL, MariaDB, MySQL, Valkey or Redis.',
+      'Everybody who may read can use list. The other commands need the right to act on the app.',
+    ],
+    examples: [
+      ['stellwerk db console', 'Open the client of the database.'],
+      ['stellwerk db dump shop.sql.gz', 'Save its data on this computer.'],
+    ],
+  });
+}

@@ -1,0 +1,79 @@
+// `db list`, `db url` and `db console`.
+import { urlOf } from '../../../apps/databases/engine.ts';
+import { titleOf } from '../../../apps/databases/engines.ts';
+import { databasesOf } from '../../../apps/databases/of-release.ts';
+import { scriptCall } from '../../../apps/databases/scripts.ts';
+import type { AppView } from '../../../apps/model/api.ts';
+import { readyText } from '../../../apps/model/process-text.ts';
+import { formatBytes } from '../../../base/quantities.ts';
+import { exits } from '../../../client/exits.ts';
+import { plainText } from '../../../terminal/plain.ts';
+import { aligned } from '../../../terminal/table.ts';
+import { exec } from '../../cluster/containers/exec.ts';
+import type { Session } from '../../remote/session.ts';
+import { keptRelease } from '../kept-release.ts';
+import { appNamed, appsView, requireSchedule } from '../requests.ts';
+import { select } from './select.ts';
+import { ask, serverOf } from './server.ts';
+
+export interface DatabaseOption {
+  readonly database?: string;
+}
+
+/** `app` is null for all apps. */
+export async function list({ cluster, print }: Session, app: string | null): Promise<number> {
+  const all = await appsView(cluster, app);
+  requireSchedule(all);
+  const ofApp = async (view: AppView) => {
+    if (view.release === null || view.processes.every(({ volumes }) => volumes.length === 0)) return [];
+    return databasesOf(await keptRelease(cluster, view.name, view.release)).flatMap(({ name, facts, process }) => {
+      const found = view.processes.find((each) => each.name === name);
+      const [volume] = found?.volumes ?? [];
+      if (found === undefined || volume === undefined) return [];
+      const { engine, version = null } = facts;
+      const own = { app: view.name, name, engine, version, image: process.pulled ?? null, state: readyText(found) };
+      return { ...own, volume: volume.name, host: volume.host, bytes: volume.bytes };
+    });
+  };
+  const databases = (await Promise.all((app === null ? (all.apps ?? []) : [appNamed(all, app)]).map(ofApp))).flat();
+  const rows = databases.map(({ engine, version, ...each }) => [
+    `${each.app}/${each.name}`,
+    titleOf({ engine, ...(version !== null && { version }) }),
+    ...[each.state, each.volume, each.bytes === null ? '-' : formatBytes(each.bytes), each.host ?? '-'],
+  ]);
+  const none = `${app === null ? 'There are' : `${app} has`} no databases. Add one to stellwerk.yaml:  databases: {db: postgres:17}`;
+  const table = aligned([['DATABASE', 'ENGINE', 'STATE', 'VOLUME', 'SIZE', 'HOST'], ...rows], { gap: '   ' });
+  print({ databases }, ...(rows.length === 0 ? [none] : table));
+  return exits.fine;
+}
+
+export async function url(session: Session, word: string | undefined, options: DatabaseOption): Promise<number> {
+  const selected = await select(session, word);
+  const server = serverOf(session.cluster, selected, options.database);
+  const [user = '', password = '', database = ''] = (await ask(server, 'login')).split('\0').map(encodeURIComponent);
+  const { app, name, engine, title } = selected;
+  const text = urlOf({ ...engine, port: server.port }, name, { user, password, database });
+  session.print({ app, name, url: text }, text);
+  if (process.stdout.isTTY)
+    process.stderr.write(
+      plainText([`The programs of ${app} know this host name. From this computer:  stellwerk apps forward ${title}`]),
+    );
+  return exits.fine;
+}
+
+/** Returns the exit code of the client. */
+export async function openConsole(
+  session: Session,
+  words: readonly string[],
+  options: DatabaseOption,
+): Promise<number> {
+  const hasName = words[0]?.startsWith('-') === false;
+  const server = serverOf(session.cluster, await select(session, hasName ? words[0] : undefined), options.database);
+  return exec(session.cluster, {
+    container: server.container,
+    host: server.host,
+    argv: scriptCall(server, 'console', words.slice(hasName ? 1 : 0)),
+    terminal: process.stdin.isTTY === true && process.stdout.isTTY === true,
+    complain: (text) => process.stderr.write(plainText([`stellwerk db console: ${text}`])),
+  });
+}

@@ -1,0 +1,225 @@
+// `stellwerk db upgrade`. Until the switch, the old volume is only read, and its release still serves.
+
+import { countDifferences, countsIn, countsText } from '../../../apps/databases/counts.ts';
+import { titleOf } from '../../../apps/databases/engines.ts';
+import { spaceShortage } from '../../../apps/databases/upgrade.ts';
+import { needsCopy, sharesVolume, versionRefusal, versionStep } from '../../../apps/databases/versions.ts';
+import { stageOf } from '../../../apps/model/stages.ts';
+import { inStage } from '../../../apps/project/stages/names.ts';
+import { formatBytes } from '../../../base/quantities.ts';
+import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { inSteps } from '../../remote/interrupt.ts';
+import { currentProject } from '../../remote/targets.ts';
+import { poll } from '../../remote/watch.ts';
+import { settle } from '../change.ts';
+import { onRelease, start } from '../deploy/session.ts';
+import { appView, Refusal } from '../requests.ts';
+import type { StageOptions } from '../stage-option.ts';
+import { possibleLosses } from '../written.ts';
+import {
+  builtSource,
+  type Change,
+  changeOf,
+  quietSession,
+  removeVolume,
+  retire,
+  switchTo,
+  type UpgradeOptions,
+  volumeDeadlineMs,
+  volumesOnlyOf,
+} from './change.ts';
+import { Isolation } from './isolation.ts';
+import { type Selected, selectIn } from './select.ts';
+import { ask, outputOf, serverOf } from './server.ts';
+import { undo } from './undo.ts';
+
+export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'wait'> & StageOptions): Promise<void> {
+  const stage = given.stage ?? stageOf(word?.split('/')[0] ?? '')?.stage;
+  const options = { ...given, stage, wait: true };
+  return onRelease('db upgrade', options, async (connect) => {
+    const [app, name] = await namesIn(word);
+    const session = await connect(inStage(app, stage));
+    const from = await selectIn(session.cluster, session.app, name);
+    requireIdle(from);
+    if (options.undo) return undo(connect, session, from, options);
+    const source = await builtSource(connect, from, options);
+    const change = changeOf(session, from, source, ({ facts }) => `${from.name} upgraded to ${titleOf(facts)}`);
+    const isMajor = needsCopy(from.process, change.to.process) || !sharesVolume(from.process, change.to.process);
+    return (isMajor ? byCopy : inPlace)(change, options);
+  });
+}
+
+/** A single word names a database in a project folder, unless it is the name of that app. */
+async function namesIn(word: string | undefined): Promise<readonly [app: string, name: string | undefined]> {
+  const [first, second] = word?.split('/') ?? [];
+  if (first && second !== undefined) return [first, second];
+  const own = (await currentProject())?.name;
+  if (first && (own === undefined || (stageOf(first)?.app ?? first) === own)) return [first, undefined];
+  if (own === undefined)
+    throw new UsageError('run this command in the project folder, where the new version is written');
+  return [own, first];
+}
+
+function requireIdle({ app, view: { updates, lock, stopped } }: Selected): void {
+  if (updates[0]?.outcome === 'running')
+    throw new Error(`r${updates[0].release} of ${app} is being deployed; try again when that has ended`);
+  if (lock)
+    throw new Error(
+      `${app} is locked by ${lock.by}: ${lock.reason}\nTo release the lock:  stellwerk apps unlock ${app}`,
+    );
+  if (stopped)
+    throw new Error(
+      `${app} was stopped by ${stopped.by}${stopped.reason ? ` for ${stopped.reason}` : ''}. Start it first:  stellwerk apps start ${app}`,
+    );
+}
+
+/** A newer image of the same version, which opens the same files. */
+async function inPlace(change: Change, { yes }: UpgradeOptions): Promise<number> {
+  const { session, from, to, release, id } = change;
+  if (from.process.pulled === to.process.pulled) {
+    session.report.print({ kind: 'result', app: from.app, release: from.view.release, outcome: 'unchanged' }, [
+      `${from.title} has the newest image of ${titleOf(from.facts)}. For another major version, write it in the project, and run this again.`,
+    ]);
+    return exits.fine;
+  }
+  if (!yes && canAsk()) await confirm(`Restart ${from.title} with the image ${to.process.pulled}?`);
+  await change.send();
+  return start(session, release, id);
+}
+
+function refusalOf({ from, to, release }: Change): string | null {
+  const isAdopted = from.facts.password === undefined && to.facts.password !== undefined;
+  if (isAdopted || from.engine.family !== to.engine.family || versionStep(from.facts, to.facts) < 0)
+    return (
+      versionRefusal(from.app, from.release, release, from.process.volumes) ??
+      `${from.title} cannot become ${titleOf(to.facts)}`
+    );
+  if (!sharesVolume(from.process, to.process)) return null;
+  const version = to.facts.version ?? 'new';
+  return `${titleOf(to.facts)} needs a volume of its own, so that the old data stays. In the project, give ${from.name} the volume "${from.name}-${version.replace('.', '-')}" at ${to.engine.dataPath(version)} in place of "${from.process.volumes[0]}", and run this again.`;
+}
+
+async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> {
+  const { session, from, to } = change;
+  const { app, cluster, report } = session;
+  const server = serverOf(cluster, from);
+  const refusal = refusalOf(change) ?? spaceShortage(await ask(server, 'space'), server.host);
+  if (refusal !== null) throw new Error(`${refusal}\nNothing was changed.`);
+  const taken = (await volumesOnlyOf(session, to, from)).filter(({ host }) => host !== null);
+  for (const { name, obstacle } of taken) {
+    if (obstacle !== null)
+      throw new Error(
+        `the volume "${name}" exists. If nothing in it is needed, run:  stellwerk volumes remove ${app}/${name}`,
+      );
+    report.warn(`The volume "${name}" exists, as after an interrupted upgrade. It is removed, and kept for a week.`);
+  }
+  for (const text of await possibleLosses(cluster, app, 'the upgrade')) report.warn(text);
+  const what = `${from.title} from ${titleOf(from.facts)} to ${titleOf(to.facts)}`;
+  if (!yes && canAsk()) await confirm(`Upgrade ${what}? ${app} is stopped during the copy.`);
+  report.print({ kind: 'upgrade', app, name: from.name, from: from.facts, to: to.facts }, [what]);
+  await change.send();
+  for (const volume of taken) await removeVolume(session, volume);
+
+  const isolation = new Isolation(cluster, app);
+  const returns = `${app} returns to ${titleOf(from.facts)}, with all its data. Without this command, that takes up to two minutes.`;
+  await inSteps(returns, () => copy(change, isolation, server.host)).catch((error: Error) =>
+    giveUp(change, isolation, error),
+  );
+  isolation.close();
+  const code = await switchTo(change, isolation.token).catch((error: Error) =>
+    error instanceof Refusal ? giveUp(change, isolation, error) : Promise.reject(error),
+  );
+  return finish(change, code);
+}
+
+async function copy(
+  { session: { app, report }, from, to, id }: Change,
+  isolation: Isolation,
+  host: string,
+): Promise<void> {
+  const [before, after] = [titleOf(from.facts), titleOf(to.facts)];
+  report.progress('start', after);
+  const target = await isolation.startServer(to, id, host);
+  report.step('start', `${after} on ${host}, with the new volume "${to.process.volumes[0]}"`);
+  report.progress('stop', app);
+  await isolation.stopApp(`the upgrade of ${from.name}`);
+  const source = await isolation.startServer(from, from.view.release ?? 0, host);
+  report.step('stop', `no program of ${app} runs, and nothing else reaches ${before}`);
+  let bytes = 0;
+  async function* shown(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      bytes += chunk.length;
+      yield chunk;
+    }
+  }
+  const ticker = setInterval(() => report.progress('copy', `${formatBytes(bytes)} compressed`), 200);
+  await ask(target, 'import', [], shown(outputOf(source, 'export')))
+    .catch((error: Error) =>
+      Promise.reject(isolation.signal.aborted ? error : new Error(`the copy has failed: ${error.message}`)),
+    )
+    .finally(() => clearInterval(ticker));
+  report.step('copy', `${formatBytes(bytes)} compressed`);
+  report.progress('compare', 'counting rows');
+  const [old, copied] = await Promise.all([ask(source, 'counts').then(countsIn), ask(target, 'counts').then(countsIn)]);
+  const differences = countDifferences(old, copied);
+  if (differences.length > 0) throw new Error(['the copy differs:', ...differences.slice(0, 10)].join('\n  '));
+  report.step('compare', `both have ${countsText(from.engine, old)}`);
+  await isolation.endServers();
+  isolation.signal.throwIfAborted();
+}
+
+async function giveUp({ session, from, to }: Change, isolation: Isolation, { message }: Error): Promise<never> {
+  const { app, report } = session;
+  isolation.close();
+  report.note(`The upgrade is given up.`);
+  const kept = `${from.title} still has ${titleOf(from.facts)} and all its data.`;
+  await isolation.endServers();
+  const revision = await isolation.startApp().catch((error: Error) => {
+    throw new PartlyDone(
+      `${message}\n${kept} ${app} starts within two minutes after the cluster has a leader: ${error.message}`,
+    );
+  });
+  const names = from.view.processes.filter(({ once }) => once === undefined).map(({ name }) => name);
+  const code =
+    revision === null
+      ? exits.fine
+      : await settle(quietSession(session), { app, revision, names, deadline: volumeDeadlineMs });
+  // Another attempt removes the volume if this fails.
+  for (const volume of await volumesOnlyOf(session, to, from)) await removeVolume(session, volume).catch(() => {});
+  const runs = code === exits.fine && !(await appView(session.cluster, app))?.stopped;
+  throw new Error(`${message}\n${kept} ${runs ? `${app} runs.` : `See:  stellwerk status ${app}`}`);
+}
+
+/** The old volume is removed only when the new one serves, and has the copies that protect it. */
+async function finish({ session, from, to }: Change, code: number): Promise<number> {
+  const { app, cluster, report } = session;
+  const back = `stellwerk db upgrade ${from.title} --undo`;
+  if (code !== exits.fine)
+    throw new PartlyDone(
+      `${from.title} has switched to ${titleOf(to.facts)}, but ${app} is not ready. To return to ${titleOf(from.facts)}:  ${back}`,
+    );
+  const hadCopies = from.view.storage?.some(
+    ({ name, copies }) => from.process.volumes.includes(name) && copies.some(({ state }) => state === 'current'),
+  );
+  const hasCopies = async (): Promise<boolean> => {
+    report.progress('protect', 'copying the new volume to another host');
+    const own = (await appView(cluster, app))?.storage?.filter(({ name }) => to.process.volumes.includes(name)) ?? [];
+    return own.length > 0 && own.every(({ copies }) => copies.some(({ upTo }) => upTo !== null && upTo >= switchedMs));
+  };
+  const switchedMs = (await appView(cluster, app))?.since ?? 0;
+  const lines = await inSteps(
+    `The upgrade is complete. The volume "${from.process.volumes[0]}" may stay; see:  stellwerk volumes list ${app}`,
+    async () => {
+      if (hadCopies && !(await poll(volumeDeadlineMs, hasCopies, Boolean)))
+        report.warn(`No other host has the new data yet. See:  stellwerk volumes list ${app}`);
+      return Promise.all((await volumesOnlyOf(session, from, to)).map((volume) => retire(session, volume)));
+    },
+  );
+  report.print({ kind: 'upgraded', app, name: from.name, undo: back }, [
+    `${from.title} has ${titleOf(to.facts)}.`,
+    ...lines,
+    `To return to it, and give up all writes from now on:  ${back}`,
+  ]);
+  return exits.fine;
+}

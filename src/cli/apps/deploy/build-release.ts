@@ -1,0 +1,87 @@
+// Builds a release from the project, with the secrets and images that the cluster has for its app.
+import type { SecretsView } from '../../../apps/model/api.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import { stageOf } from '../../../apps/model/stages.ts';
+import { type Built, buildProject } from '../../../apps/project/build.ts';
+import { BuildCache } from '../../../apps/project/cache.ts';
+import { withDatabases } from '../../../apps/project/databases.ts';
+import type { ProjectSource } from '../../../apps/project/deploy-request.ts';
+import { lastCommit } from '../../../apps/project/git.ts';
+import type { Project } from '../../../apps/project/locate.ts';
+import type { Settings } from '../../../apps/project/settings.ts';
+import type { BuildContext } from '../../../apps/project/sources/source.ts';
+import type { Signers } from '../../../sync/push/signer.ts';
+import { type Passwords, withPasswords } from './databases.ts';
+import { hostsForBuild } from './hosts.ts';
+import { chooseSecrets, seal } from './release-secrets.ts';
+import { signerOf } from './send.ts';
+import { type Session, secretsOf, servingRelease } from './session.ts';
+
+export interface BuildWish extends Pick<BuildContext, 'upgraded'> {
+  readonly project: Project;
+  /** With it, `project` is a stage of this one. */
+  readonly base?: Project | undefined;
+  readonly settings: Settings;
+  readonly source: Omit<ProjectSource, 'kind' | 'selection'>;
+  readonly isPlan: boolean;
+}
+
+export interface BuiltRelease {
+  readonly release: Release;
+  readonly built: Built;
+  readonly context: BuildContext;
+  /** Null for a plan. */
+  readonly sign: Signers | null;
+  readonly passwords: Passwords;
+  /** Only a plan is built despite a missing secret. */
+  readonly refusal: string | null;
+}
+
+export async function buildRelease(session: Session, wish: BuildWish): Promise<BuiltRelease> {
+  const { app, cluster, report } = session;
+  const { project, base, settings, isPlan, upgraded } = wish;
+  const { builder, force, verbose, pull } = wish.source;
+  const expanded = withDatabases(project);
+  const { processes, jobs } = expanded.manifest;
+  const hasDatabases = expanded !== project;
+  const keepsImages = hasDatabases || (!pull && [...processes, ...jobs].some(({ keys }) => keys.pull === 'missing'));
+  const asked = Promise.all([
+    secretsOf(session),
+    hostsForBuild(session, keepsImages),
+    hasDatabases ? productionOf(session) : null,
+  ]);
+  asked.catch(() => {});
+  // A missing key or secret is reported before a long build.
+  const sign = isPlan ? null : await signerOf(session);
+  const [stored, hosts, ofProduction] = await asked;
+  const passwords = withPasswords(session, stored, processes);
+  const known: SecretsView = passwords.known;
+  const { sealed, refusal } = chooseSecrets(session, expanded, known, settings);
+  if (refusal !== null && !isPlan) throw new Error(refusal);
+
+  const context: BuildContext = {
+    ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },
+    tell: (text) => report.progress('build', text),
+    warn: (text) => report.warn(text),
+    secretNames: Object.keys(sealed),
+    // A process keeps running only if its unchanged values are sealed as before.
+    seal: (text) => seal(session, known, text, true),
+    ...(upgraded !== undefined && { upgraded }),
+    ...(ofProduction && { ofProduction }),
+    ...(builder !== 'vagga' && { builder }),
+    // The output of --plan must remain a valid manifest.
+    ...(!isPlan && { finished: (text: string, ms: number) => report.part('build', text, ms) }),
+    ...(verbose && { output: (line: string) => report.output(line) }),
+  };
+  const built = await (base
+    ? (await import('./stage.ts')).buildStage(context, base, settings)
+    : buildProject(context, settings));
+  const release: Release = { ...built.content, app, by: cluster.user, ...lastCommit(project.folder), secrets: sealed };
+  return { release, built, context, sign, passwords, refusal };
+}
+
+/** Null also if the user may not read production. The stage then gets the present image of the tag. */
+async function productionOf(session: Session): Promise<Release | null> {
+  const app = stageOf(session.app)?.app;
+  return app === undefined ? null : servingRelease({ ...session, app }).catch(() => null);
+}

@@ -1,0 +1,94 @@
+// The part of `deploy` and `releases promote` that is particular to databases.
+
+import { randomBytes } from 'node:crypto';
+import { versionRefusal } from '../../../apps/databases/versions.ts';
+import type { AppView, SecretsView } from '../../../apps/model/api.ts';
+import type { DatabaseFacts, Release } from '../../../apps/model/release.ts';
+import { packRelease } from '../../../apps/project/build.ts';
+import { accepted } from '../../../client/agent.ts';
+import { exits, PartlyDone } from '../../../client/exits.ts';
+import { patiently } from '../requests.ts';
+import { rollOut } from './follow.ts';
+import { filledVolumes } from './known-volumes.ts';
+import { seal } from './release-secrets.ts';
+import { send, signerOf } from './send.ts';
+import type { Session } from './session.ts';
+
+export interface Passwords {
+  /** The secrets of the app with the new passwords. */
+  readonly known: SecretsView;
+  /** Call it before the release is sent, so that the next one gets the same passwords. */
+  store(): Promise<void>;
+}
+
+/** Generates the passwords that are not set. Nobody sees them. */
+export function withPasswords(
+  session: Session,
+  known: SecretsView,
+  processes: readonly { readonly database?: DatabaseFacts }[],
+): Passwords {
+  const { app, cluster } = session;
+  const names = processes.flatMap(({ database }) => database?.password ?? []);
+  const missing = names.filter((name) => !Object.hasOwn(known.secrets, name));
+  const added = missing.map((name) => [name, seal(session, known, randomBytes(24).toString('hex'))] as const);
+  const entries = added.map(([name, sealed]) => [name, { sealed, at: Date.now(), by: cluster.user }]);
+  return {
+    known: { ...known, secrets: { ...known.secrets, ...Object.fromEntries(entries) } },
+    async store() {
+      const body = { secrets: Object.fromEntries(added) };
+      if (added.length > 0)
+        accepted(await patiently(() => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })));
+    },
+  };
+}
+
+/** Null: each database keeps its data. Also warns of secrets that hide the URL of one. */
+export function databaseRefusal(
+  { app, options, report }: Session,
+  view: AppView | null,
+  old: Release | null | undefined,
+  release: Release,
+): string | null {
+  const programs = Object.values({ ...release.processes, ...release.jobs });
+  for (const [name, { database }] of Object.entries(release.processes)) {
+    const urls = programs.flatMap((each) =>
+      Object.entries(('database' in each ? undefined : each.references) ?? {}).flatMap(([variable, secrets]) =>
+        secrets.includes(database?.password ?? '') ? variable : [],
+      ),
+    );
+    for (const variable of urls.filter((each) => Object.hasOwn(release.secrets, each)))
+      report.warn(
+        `The secret ${variable} replaces the URL of ${name}. To use ${name}, run:  stellwerk secrets remove ${app} ${variable}`,
+      );
+  }
+  if (view === null || !old || options.allowVersionChange) return null;
+  return versionRefusal(app, old, release, filledVolumes(view));
+}
+
+/** The passwords of the databases of `old` that have another value in `secrets`. */
+export function changedPasswords(old: Release, secrets: Release['secrets']): readonly string[] {
+  const names = Object.values(old.processes).flatMap(({ database }) => database?.password ?? []);
+  return names.filter((name) => secrets[name] !== undefined && secrets[name] !== old.secrets[name]);
+}
+
+/**
+ * `prepare` runs while the databases of the old release still serve, so they need its passwords first. These differ after
+ * a rollback. Returns the number of releases that it has added.
+ */
+export async function alignPasswords(
+  session: Session,
+  view: AppView | null,
+  old: Release | null | undefined,
+  release: Release,
+): Promise<number> {
+  const names = old && release.prepare ? changedPasswords(old, release.secrets) : [];
+  if (!old || !view?.release || names.length === 0) return 0;
+  const { app, cluster, report } = session;
+  const secrets = { ...old.secrets, ...Object.fromEntries(names.map((name) => [name, release.secrets[name] ?? ''])) };
+  const packed = packRelease({ ...old, by: cluster.user, note: `secret ${names.join(', ')}`, secrets });
+  report.note(`r${view.release} has another ${names.join(' and ')}. Its databases get that of the new release first.`);
+  await send(session, await signerOf(session), packed, []);
+  const action = { action: 'switch', release: packed.id, from: view.release } as const;
+  if ((await rollOut({ client: cluster, app, action, report, wait: true })) === exits.fine) return 1;
+  throw new PartlyDone(`${app} is not ready with that password. See:  stellwerk status ${app}`);
+}

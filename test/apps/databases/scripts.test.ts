@@ -1,0 +1,26 @@
+import { spawnSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import { maxMessageBytes } from '../../../src/agent/exec/messages.ts';
+import { engines } from '../../../src/apps/databases/engines.ts';
+import common from '../../../src/apps/databases/scripts/common.sh';
+import { scriptCall } from '../../../src/apps/databases/scripts.ts';
+import { findProgram } from '../../../src/base/find-program.ts';
+
+const shells = [['sh'], ['bash'], ['busybox', 'sh']].filter(([name = '']) => findProgram(name));
+
+describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s', (_, [shell = '', ...words]) => {
+  const run = (script: string) =>
+    spawnSync(shell, [...words, '-c', common + script, 'test', '1', ''], { encoding: 'utf8' });
+
+  it('a pipeline fails if any command of either part fails', () => {
+    const parts = 'good() { echo rows; }; bad() { false; echo more; }; ';
+    expect(run(`${parts}piped good cat`)).toMatchObject({ status: 0, stdout: 'rows\n' });
+    for (const pair of ['bad cat', 'good bad'])
+      expect(run(`${parts}piped ${pair}; echo goes on`)).toMatchObject({ status: 1, stdout: '' });
+  });
+});
+
+it.each(engines)('the script for $name fits into one message', (engine) => {
+  const argv = scriptCall({ engine, port: engine.port }, 'console');
+  expect(JSON.stringify({ start: { argv } }).length).toBeLessThan(maxMessageBytes / 1.5);
+});

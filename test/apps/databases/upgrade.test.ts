@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { countDifferences, countsIn } from '../../../src/apps/databases/counts.ts';
+import { factsOfImage } from '../../../src/apps/databases/engines.ts';
+import { spaceShortage, withDatabaseOf } from '../../../src/apps/databases/upgrade.ts';
+import { versionRefusal } from '../../../src/apps/databases/versions.ts';
+import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
+
+const withImage = (pulled: string) => ({ processes: { db: processOf('a', { pulled, volumes: ['data'] }) } });
+
+it.each([
+  ['postgres:17.2-alpine@sha256:00', 'postgres', '17'],
+  ['pgvector/pgvector:0.8.0-pg16', 'postgres', '16'],
+  ['postgis/postgis:17-3.5', 'postgres', '17'],
+  ['example.com:5000/mariadb:11.4.5-noble', 'mariadb', '11.4'],
+  ['postgres:latest', 'postgres', undefined],
+  ['postgrest/postgrest:12', undefined, undefined],
+])('the image %s has the engine %s and the version %s', (image, engine, version) => {
+  const facts = factsOfImage(image);
+  expect([facts?.engine, facts?.version]).toEqual([engine, version]);
+});
+
+describe('a deployment over a database with data', () => {
+  const refusal = (from: string, to: string, filled = ['data']) =>
+    versionRefusal('shop', withImage(from), withImage(to), filled);
+
+  it.each([
+    ['postgres:16', 'postgres:17', 'stellwerk db upgrade shop/db\n'],
+    ['postgres:17', 'postgres:16', '--undo'],
+    ['mysql:8.0', 'mysql:8.4', 'stellwerk db upgrade shop/db\n'],
+    ['mysql:8.0', 'mariadb:11', 'another name'],
+    ['redis:8', 'redis:7', 'Write the version 8'],
+  ])('is refused from %s to %s', (from, to, advice) => expect(refusal(from, to)).toContain(advice));
+
+  it.each([
+    ['postgres:17.1', 'postgres:17.2-alpine'],
+    ['postgres:17', 'pgvector/pgvector:pg17'],
+    ['mariadb:11', 'mariadb:11.4'],
+    ['redis:7', 'valkey/valkey:8'],
+  ])('is allowed from %s to %s', (from, to) => expect(refusal(from, to)).toBeNull());
+
+  it('is allowed while the volume does not exist', () => expect(refusal('postgres:16', 'postgres:17', [])).toBeNull());
+});
+
+it('the release of an upgrade takes only the database, and the programs with its volume', () => {
+  const of = (image: string, volume: string, copies: number) =>
+    releaseOf(image, {
+      processes: { web: processOf(image), db: processOf(image, { volumes: [volume] }) },
+      jobs: {
+        size: { ...programOf(image), at: '@daily', volumes: [volume] },
+        mail: { ...programOf(image), at: '@daily' },
+      },
+      storage: { [volume]: { copies }, files: { copies } },
+      secrets: { DB_PASSWORD: image },
+    });
+  const [old, source] = [of('old', 'db-17', 1), of('new', 'db-18', 2)];
+  expect(withDatabaseOf(old, source, 'db')).toEqual({
+    ...old,
+    processes: { ...old.processes, db: source.processes.db },
+    jobs: { ...old.jobs, size: source.jobs.size },
+    storage: { files: { copies: 1 }, 'db-18': { copies: 2 } },
+  });
+  expect(() => withDatabaseOf(old, { ...source, jobs: old.jobs }, 'db')).toThrow('size would keep the volume "db-17"');
+});
+
+it('an upgrade needs space for the data and its log', () => {
+  expect([spaceShortage('1000\n2200\n', 'web1'), spaceShortage('1000\n', 'web1')]).toEqual([
+    null,
+    'the free space on web1 is unknown',
+  ]);
+  expect(spaceShortage('1000\n2100\n', 'web1')).toContain('needs about 2.1 MiB on web1');
+});
+
+it('a missing table or row is a difference', () => {
+  expect(countDifferences(countsIn('a\t1\nb c\t2\nd\t0\n'), countsIn('b c\t1\na\t1\n'))).toEqual([
+    'b c: 2 rows before, 1 row in the copy',
+    'd: 0 rows before, no such table in the copy',
+  ]);
+});

@@ -1,0 +1,101 @@
+import { describe, expect, it } from 'vitest';
+import { withDatabases } from '../../../src/apps/project/databases.ts';
+import { withProjectDefaults } from '../../../src/apps/project/defaults.ts';
+import { projectAt } from '../../../src/apps/project/locate.ts';
+import { filledIn } from '../../../src/lithos/secrets/references.ts';
+import { build, folder, lithosImage, useProjectFolder, write } from './project-folder.ts';
+
+useProjectFolder();
+
+function expand(databases: string) {
+  write({ ...lithosImage, 'stellwerk.yaml': `databases: ${databases}` });
+  const { keys, processes } = withDatabases(projectAt(folder)).manifest;
+  return { environ: Object.fromEntries(keys.environ ?? []), web: processes[0]!.keys, db: processes[1]!.keys };
+}
+
+describe('the key databases', () => {
+  it.each([
+    ['postgres:17', 'postgres:17', '/var/lib/postgresql/data', 'db-17', 'postgresql://postgres:*@db:5432/app'],
+    ['postgres:18-alpine', 'postgres:18-alpine', '/var/lib/postgresql', 'db-18', 'postgresql://postgres:*@db:5432/app'],
+    [
+      '{image: "my/search:3", engine: "postgres:16"}',
+      'my/search:3',
+      '/var/lib/postgresql/data',
+      'db-16',
+      'postgresql://postgres:*@db:5432/app',
+    ],
+    ['mariadb:11.4', 'mariadb:11.4', '/var/lib/mysql', 'db-11-4', 'mysql://app:*@db:3306/app'],
+    ['valkey:8', 'valkey/valkey:8', '/data', 'db-8', 'redis://:*@db:6379'],
+  ])('gives %s its image, volume and URL', (entry, image, path, volume, url) => {
+    const { environ, web, db } = expand(`{db: ${entry}}`);
+    expect([db.image, [...db.volumes!], web.after]).toEqual([image, [[path, volume]], ['db']]);
+    expect(Object.values(environ)).toEqual([url.replace('*', `\${DB_PASSWORD:url}`)]);
+  });
+
+  it('lets the settings follow the memory, and the user override them', () => {
+    const { db, environ } = expand(
+      '{db: {image: "postgres:17", memory: 4Gi, args: [--work_mem=1MB], environ: {POSTGRES_DB: shop}}}',
+    );
+    expect([db.args?.[1], db.args?.at(-1)]).toEqual(['--shared_buffers=1024MB', '--work_mem=1MB']);
+    expect(environ.DATABASE_URL).toMatch(/\/shop$/);
+  });
+
+  it.each([
+    ['{db: mongo:8}', 'expected one of postgres'],
+    ['{db: postgres}', 'write postgres:VERSION'],
+    ['{a: postgres:17, b: mysql:8.4}', 'variable: OTHER_URL'],
+    ['{web: postgres:17}', 'the name web'],
+  ])('refuses %s', (databases, reason) => expect(() => expand(databases)).toThrow(reason));
+});
+
+describe('a variable with the name of a secret', () => {
+  const manifest = `environ: {URL: "https://a:\${KEY:url}@b/\${TYPO}/\${lower}"}`;
+
+  it('refers to it, and warns of a name that stays literal', async () => {
+    write(lithosImage);
+    const { content, warnings } = await build(manifest, [], [], { secretNames: ['KEY'] });
+    expect(content.processes.web?.references).toEqual({ URL: ['KEY'] });
+    expect([...new Set(warnings)].filter((each) => each.includes('stays as it is'))).toEqual([
+      expect.stringMatching(/^\$\{TYPO\} stays as it is in URL/),
+    ]);
+  });
+
+  it('stays literal while a host has an older version', async () => {
+    write(lithosImage);
+    const { content, warnings } = await build(manifest, [], [], { secretNames: ['KEY'], earlierHosts: ['web2'] });
+    expect([content.processes.web?.references, warnings.join()]).toEqual([undefined, expect.stringContaining('web2')]);
+  });
+
+  it('is filled in once', () => {
+    const secrets = new Map(Object.entries({ A: `$&\${B}`, B: 'a/b' }));
+    expect(filledIn(`\${A} \${B:url} \${C}`, secrets)).toBe(`$&\${B} a%2Fb \${C}`);
+  });
+});
+
+it.each([
+  ['', 'key', ['db'], ['web']],
+  ['', 'process', [], ['web', 'db']],
+  ['', 'secret', [], ['web']],
+  ['processes: {db: {memory: 1Gi}}', 'key', [], ['web', 'db']],
+  ['databases: {main: postgres:18}', 'key', ['main'], ['web']],
+] as const)(
+  'source code that needs PostgreSQL, with %j and the form %s, gets the databases %j',
+  async (own, form, databases, processes) => {
+    write({
+      'stellwerk.yaml': own,
+      'requirements.txt': 'django\npsycopg\n',
+      'manage.py': 'os.environ.setdefault("DJANGO_SETTINGS_MODULE", "shop.settings")',
+      'shop/settings.py': 'DATABASES = {"default": dj_database_url.config()}',
+      'shop/wsgi.py': '',
+    });
+    const { manifest } = await withProjectDefaults(
+      projectAt(folder),
+      async () => false,
+      async () => form,
+    );
+    expect([[...(manifest.keys.databases?.keys() ?? [])], manifest.processes.map(({ name }) => name)]).toEqual([
+      databases,
+      processes,
+    ]);
+  },
+);

@@ -1,0 +1,78 @@
+// The actions with which `stellwerk db upgrade` stops an app, copies its database and switches to the copy.
+import { describe, expect, it } from 'vitest';
+import { ownLevel } from '../../src/base/host-capabilities.ts';
+import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
+import { Shop } from './scheduled.ts';
+
+const withVersion = (version: string) =>
+  releaseOf('a', {
+    processes: {
+      web: processOf('a', { instances: 1, after: ['db'] }),
+      db: processOf(`pg${version}`, { volumes: [`db-${version}`], database: { engine: 'postgres', version } }),
+    },
+    ...(version === '18' && { prepare: programOf('a') }),
+  });
+
+async function duringCopy() {
+  const shop = new Shop(3);
+  for (const host of shop.hosts.values()) host.more = { level: ownLevel };
+  await shop.deploy(withVersion('17'));
+  const { release } = shop.upload(withVersion('18')) as { release: string };
+  const isolate = (wish: string | number) =>
+    shop.press('run-isolated', {
+      release: wish,
+      process: 'db',
+      host: shop.state.apps.shop?.volumes['db-17'],
+      token: `${wish}`,
+    });
+  expect(await isolate(1)).toMatchObject({ error: expect.stringContaining('still has the volume'), retry: true });
+  expect(await isolate(release)).toMatchObject({ release: 2 });
+  await shop.press('stop', { token: 'own', reason: 'the upgrade of db' });
+  await shop.settle();
+  expect(await isolate(1)).toMatchObject({ release: 1 });
+  await shop.settle();
+  expect([shop.running(), shop.remote('db')]).toEqual([['run-r1', 'run-r2'], {}]);
+  shop.history = [];
+  return { shop, change: { release, from: 1, token: 'own' } };
+}
+
+describe('a stop with a token', { timeout: 60_000 }, () => {
+  it('ends with a switch, which runs no prepare and never two servers on a volume', async () => {
+    const { shop, change } = await duringCopy();
+    expect(await shop.press('switch', change)).toMatchObject({ update: expect.any(Number) });
+    expect(await shop.settle()).toMatchObject({ outcome: 'done' });
+    expect([shop.view.stopped, shop.hostsOf('db').length, shop.running().join()]).toEqual([
+      undefined,
+      1,
+      expect.stringMatching(/^db-r\d,web-r\d$/),
+    ]);
+    expect(shop.history.map(String).filter((names) => /prepare|db-r1|db-.*run-r2/.test(names))).toEqual([]);
+    expect(await shop.press('rollback', { to: 1 })).toMatchObject({
+      error: expect.stringContaining('has another version of db'),
+    });
+  });
+
+  it('ends by itself without renewals, and then refuses the switch', async () => {
+    const { shop, change } = await duringCopy();
+    shop.nowMs += 100_000;
+    await shop.press('keep-stopped', { token: 'own' });
+    shop.nowMs += 100_000;
+    await shop.settle();
+    expect(shop.view.stopped).toMatchObject({ reason: 'the upgrade of db' });
+    shop.nowMs += 21_000;
+    await shop.settle();
+    expect(shop.running()).toEqual(['db-r1', 'web-r1']);
+    for (const action of ['switch', 'keep-stopped'])
+      expect(await shop.press(action, change)).toMatchObject({ error: expect.stringContaining('has ended') });
+  });
+
+  it('lasts if somebody stops the app as well', async () => {
+    const { shop, change } = await duringCopy();
+    await shop.press('stop');
+    await shop.press('start', { token: 'own' });
+    expect(await shop.press('switch', change)).toHaveProperty('error');
+    shop.nowMs += 300_000;
+    await shop.settle();
+    expect(shop.running()).toEqual([]);
+  });
+});

@@ -1,0 +1,208 @@
+// The key `databases` and the commands of `stellwerk db`, with real servers. The tags 16 and 17 both have the installed
+// PostgreSQL, so this tests the steps of an upgrade, and not the differences between versions.
+
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ensureText } from '../../../src/apps/setup/files.ts';
+import { type BackupsView, backupsPath } from '../../../src/apps/storage/backup/api.ts';
+import { postgresVersion } from '../../soak/apps/project.ts';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { stellwerk } from '../../support/cluster/host.ts';
+import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { serveImages } from '../../support/cluster/registry.ts';
+import { succeed } from '../../support/running.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { postgresImage, psqlImage, redisImage } from '../../support/stack-images.ts';
+import { until } from '../../support/until.ts';
+
+const postgres = postgresVersion();
+const obstacle =
+  clusterObstacle() ??
+  poolsObstacle() ??
+  missingPrograms('docker-registry', 'redis-server', 'restic') ??
+  (postgres === null ? 'PostgreSQL is missing (apt-get install postgresql)' : null);
+
+const quick = 'update: {watch: 0s, drain: 0s}';
+const page = `#!/bin/sh
+printf 'Content-Type: text/plain\\r\\n\\r\\n'
+case $QUERY_STRING in
+  '') env ;;
+  *) psql -XAtq "$DATABASE_URL" -c "$(httpd -d "$QUERY_STRING")" 2>&1 ;;
+esac
+`;
+
+describe.skipIf(skipped(obstacle === null, 'databases', obstacle ?? ''))('databases', { timeout: 400_000 }, () => {
+  let cluster: DeployCluster;
+  let env: NodeJS.ProcessEnv;
+  const at = (name: string): string => join(cluster.home, 'shop', name);
+  const run = (words: string, input?: string) =>
+    cluster.exec([...stellwerk, ...words.split(' ')], { cwd: at(''), env, ...(input !== undefined && { input }) });
+  const output = async (words: string, input?: string) => (await succeed(run(words, input))).output;
+  const ask = async (sql: string, site = 'shop') => {
+    const url = `http://${site}.apps.test/cgi-bin/page?${encodeURIComponent(sql)}`;
+    return (await cluster.entry.http(url, { method: 'POST' })).body.trim();
+  };
+  const count = (site?: string) => ask('SELECT count(*) FROM orders', site);
+  const containerOf = async (name: string) =>
+    (await cluster.app('shop')).processes.find((each) => each.name === name)?.instances.map((each) => each.container);
+  const writeManifest = (version: number, more = ', cache: {image: "redis:7", memory: 64Mi, update: {watch: 0s}}') =>
+    ensureText(
+      at('stellwerk.yaml'),
+      `cluster: ${cluster.entry.addr}
+databases: {db: {image: "postgres:${version}", memory: 128Mi, ${quick}}${more}}
+storage: {db: {copies: 0}}
+environ: {HOOK: "https://pay.test/\${API_KEY:url}"}
+prepare: psql "$DATABASE_URL" -c 'CREATE TABLE IF NOT EXISTS orders (id serial, note text)'
+run: httpd -f -p 8000 -h /www
+port: 8000
+check: /cgi-bin/page
+memory: 64Mi
+tls: off
+${quick}
+stages: {"*": {environ: {MODE: test}}}
+`,
+    );
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(1);
+    const [server, ...others] = await Promise.all([
+      postgresImage(postgres ?? '', ['psql', 'pg_dump', 'pg_dumpall', 'pg_restore']),
+      psqlImage(postgres ?? ''),
+      redisImage(['redis-check-rdb']),
+    ]);
+    const images = [server, { ...server, name: 'postgres:16' }, ...others];
+    [env] = await Promise.all([serveImages(cluster, images), cluster.start({ pool: { bytes: 2 ** 31 } })]);
+    ensureText(at('Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
+    ensureText(at('page'), page, 0o755);
+    writeManifest(16);
+    await output('secrets set API_KEY', 'a/b');
+    await output('deploy');
+    await ask('INSERT INTO orders (note) SELECT md5(id::text) FROM generate_series(1, 1000) id');
+  }, 400_000);
+  afterAll(() => cluster?.stop());
+
+  it('gives the app its URLs and secrets, and the database none of them', async () => {
+    const variables = await ask('');
+    expect(variables).toContain(`DATABASE_URL=${(await succeed(run('db url'))).stdout}`.trim());
+    expect(variables).toMatch(/^REDIS_URL=redis:\/\/:[0-9a-f]{48}@cache:6379$/m);
+    expect(variables).toContain('HOOK=https://pay.test/a%2Fb');
+    expect(await output('exec shop/db env')).not.toMatch(/API_KEY|HOOK|DATABASE_URL/);
+    expect(await output('db console', 'SHOW shared_buffers;')).toContain('32MB');
+    expect(await output('db list')).toMatch(/shop\/db +PostgreSQL 16 .* db-16 /);
+  });
+
+  it('loads whole dumps, and keeps the data after a truncated or failing one', async () => {
+    for (const file of ['shop.sql.gz', 'shop.dump']) await output(`db dump ${file}`);
+    await ask('DELETE FROM orders WHERE id > 10');
+    const sql = gunzipSync(readFileSync(at('shop.sql.gz'))).toString();
+    const bad = {
+      'cut.sql': sql.slice(0, sql.indexOf('\\.\n') + 3),
+      'cut.dump': readFileSync(at('shop.dump')).subarray(0, -500),
+      'failing.sql': sql.replace('\\.\n', '$&SELECT 1 / 0;\n'),
+    };
+    for (const [file, content] of Object.entries(bad)) {
+      writeFileSync(at(file), content);
+      expect(await run(`db load ${file}`), file).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('is unchanged'),
+      });
+    }
+    expect(await count()).toBe('10');
+    await output('db load shop.dump');
+    expect(await count()).toBe('1000');
+    await ask('DROP TABLE orders');
+    expect(await output('db load', sql.replaceAll('OWNER TO postgres', 'OWNER TO u4711'))).toContain(
+      'volumes restore shop/db-16 --at',
+    );
+    expect(await count()).toBe('1000');
+    expect(await ask("SELECT count(*) FROM pg_database WHERE datname LIKE 'stellwerk%'")).toBe('0');
+  });
+
+  it('dumps and loads Redis', async () => {
+    await output('db console cache -- set kept 1');
+    await output('db dump cache cache.rdb');
+    await output('db console cache -- set later 2');
+    await output('db load cache cache.rdb');
+    expect((await succeed(run('db console cache', 'set third 3\nexists kept later\n'))).stdout).toBe('OK\n1\n');
+  });
+
+  it("gives a stage production's data with another password, and restarts no database for its promotion", async () => {
+    const before = await containerOf('db');
+    ensureText(at('page'), `${page}# v2\n`, 0o755);
+    await output('deploy --stage staging --data-from shop');
+    expect(await count('shop--staging')).toBe('1000');
+    const [own, other] = await Promise.all(['db url', 'db url --stage staging'].map((words) => succeed(run(words))));
+    expect((await run(`exec shop_staging/web psql ${own?.stdout.trim()} -c SELECT`)).output).toContain(
+      'password authentication failed',
+    );
+    expect(other?.stdout).not.toBe(own?.stdout);
+    await output('releases promote staging');
+    await output('apps remove shop_staging --volumes');
+    expect(await containerOf('db')).toEqual(before);
+  });
+
+  it('changes the password of a database with its secret', async () => {
+    await output('secrets set DB_PASSWORD', "it's @new");
+    expect(await ask('')).toContain("postgres:it's%20%40new@db");
+    expect(await count()).toBe('1000');
+  });
+
+  it('starts the servers on their backups in a test restore', async () => {
+    const shared = join(cluster.dir, 'shared');
+    mkdirSync(shared);
+    chmodSync(shared, 0o777);
+    await output(`backups setup ${shared}/repository`);
+    await cluster.until('the test restore', async () => {
+      const { failure, last } = (await cluster.entry.get<BackupsView>(backupsPath)).tasks.verify ?? {};
+      return failure ?? last;
+    });
+    const text = await output('backups status');
+    expect(text).toMatch(/shop\/db-16 .* ago +1 table with 1000 rows/);
+    expect(text).toMatch(/shop\/cache-7 .* ago +2 keys/);
+    await output('backups off');
+  });
+
+  it('refuses to deploy another major version, and returns to the old one if the upgrade is interrupted', async () => {
+    writeManifest(17);
+    expect(await run('deploy')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('stellwerk db upgrade shop/db'),
+    });
+    const upgrading = run('db upgrade');
+    await until(async () => (await cluster.app('shop')).stopped !== undefined, {
+      limitMs: 200_000,
+      tell: upgrading.output,
+    });
+    upgrading.child.kill('SIGINT');
+    expect(await upgrading).toMatchObject({ code: 1, stderr: expect.stringContaining('still has PostgreSQL 16') });
+    await cluster.until('the old data', async () => (await count()) === '1000');
+  });
+
+  it('upgrades under writes without losing one, and returns on request', async () => {
+    let [acknowledged, isDone] = [1000, false];
+    const writing = (async () => {
+      while (!isDone) {
+        if ((await ask("INSERT INTO orders (note) VALUES ('w') RETURNING 'ok'").catch(() => '')) === 'ok')
+          acknowledged++;
+        await new Promise((resolve) => setTimeout(resolve, 200));
+      }
+    })();
+    const text = await output('db upgrade').finally(() => {
+      isDone = true;
+    });
+    await writing;
+    const copied = Number(/both have 1 table with (\d+) rows/.exec(text)?.[1]);
+    expect(copied).toBeGreaterThan(1000);
+    await cluster.until('the new data', async () => Number(await count()) >= acknowledged);
+    const before = await containerOf('db');
+    await output('deploy');
+    expect(await containerOf('db')).toEqual(before);
+    expect((await run('rollback shop r1 --yes')).stderr).toContain('has another version of db');
+
+    await ask("INSERT INTO orders (note) VALUES ('given up')");
+    expect(await output('db upgrade --undo')).toContain('All writes to shop/db since the upgrade at');
+    await cluster.until('the old data', async () => Number(await count()) === copied);
+  });
+});
