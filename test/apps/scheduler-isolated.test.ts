@@ -5,7 +5,7 @@ import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 
 const withVersion = (version: string) =>
-  releaseOf('a', {
+  releaseOf(`v${version}`, {
     processes: {
       web: processOf('a', { instances: 1, after: ['db'] }),
       db: processOf(`pg${version}`, { volumes: [`db-${version}`], database: { engine: 'postgres', version } }),
@@ -39,7 +39,7 @@ async function duringCopy() {
 describe('a stop with a token', { timeout: 60_000 }, () => {
   it('ends with a switch, which runs no prepare and never two servers on a volume', async () => {
     const { shop, change } = await duringCopy();
-    expect(await shop.press('switch', change)).toMatchObject({ update: expect.any(Number) });
+    expect(await shop.press('switch', change)).toMatchObject({ release: 2, update: expect.any(Number) });
     expect(await shop.settle()).toMatchObject({ outcome: 'done' });
     expect([shop.view.stopped, shop.hostsOf('db').length, shop.running().join()]).toEqual([
       undefined,

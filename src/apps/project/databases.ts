@@ -50,7 +50,11 @@ export function withDatabases(project: Project): Project {
   const waiting = (process: Declared): Declared =>
     first.includes(process.name) || isStaticSite(project, process)
       ? process
-      : { ...process, keys: { ...process.keys, after: [...new Set([...(process.keys.after ?? []), ...awaited])] } };
+      : {
+          ...process,
+          keys: { ...process.keys, after: [...new Set([...(process.keys.after ?? []), ...awaited])] },
+          pathOf: (key) => (key === 'after' && !process.keys.after ? 'databases' : process.pathOf(key)),
+        };
   const volumeOf = new Map(all.map(({ process }) => [process.name, volumeNames(process.keys.volumes ?? new Map())[0]]));
   const located = (path: string): string => {
     const variable = path.replace(/^environ\./, '');

@@ -87,6 +87,11 @@ it('a view or trigger loses its definer', async () => {
   expect(await adapt('mysql', trigger)).toBe(trigger.replace('DEFINER=`old`@`%`', ''));
 });
 
+it('a view loses the name of its own database', async () => {
+  const view = (own: string) => `CREATE VIEW v AS SELECT shop.id, 'FROM shop.a' FROM ${own}shop JOIN other.b;`;
+  expect(await adapt('mysql', `USE \`shop\`;${view('shop.')}`)).toBe(view(''));
+});
+
 it('a dump of another engine, or no dump, is refused by its first bytes', () => {
   expect(formatOf(postgres, Buffer.from('PGDMP\x01\x0f\0'))).toBe('custom');
   expect(() => formatOf(mariadb, Buffer.from('--\n-- PostgreSQL database dump\n'))).toThrow('dump of PostgreSQL');

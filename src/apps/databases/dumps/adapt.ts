@@ -12,7 +12,8 @@ interface Rules {
   /** Captures the database to which the script turns. */
   readonly turn: RegExp;
   readonly harmlessCommands: RegExp;
-  adapted(statement: string): string;
+  /** `database` is the one to which the script has turned. */
+  adapted(statement: string, database: string): string;
 }
 
 const name = String.raw`(?:"(?:[^"]|"")+"|[\w$\x80-\xff]+)`;
@@ -26,6 +27,14 @@ const postgresForeign = [
 
 const account = String.raw`(?:\x60[^\x60]*\x60|'[^']*'|\w+)`;
 const definer = new RegExp(String.raw`^([^(]{0,120}?)\bDEFINER\s*=\s*${account}@${account}`, 'i');
+
+/** A view may name the database of its tables, which has another name here. */
+function unqualified(statement: string, database: string): string {
+  if (!/^[^(]*\bVIEW\b/i.test(statement)) return statement;
+  const marks = /'(?:[^'\\]|\\.)*'|\b((?:FROM|JOIN)[\s(]+)(\w+|`[^`]+`)\./gi;
+  const plain = (name: string): string => name.replaceAll('`', '');
+  return statement.replace(marks, (whole, start?: string, name = '') => (start && plain(name) === plain(database) ? start : whole));
+}
 
 const rules: Readonly<Record<Dialect, Rules>> = {
   postgres: {
@@ -43,7 +52,7 @@ const rules: Readonly<Record<Dialect, Rules>> = {
       /^(?:\/\*!\d+ )?(?:(?:CREATE|DROP|ALTER)\s+(?:DATABASE|SCHEMA|USER)\s|GRANT\s|FLUSH\s|SET @@(?:GLOBAL\.GTID_PURGED|SESSION\.SQL_LOG_BIN)\b)/i,
     turn: /^USE\s+(.*?)\s*;?$/i,
     harmlessCommands: /^(?:delimiter\s|\/\*M?!999999)/i,
-    adapted: (statement) => (/^(?:INSERT|REPLACE)/i.test(statement) ? statement : statement.replace(definer, '$1')),
+    adapted: (statement, database) => (/^(?:INSERT|REPLACE)/i.test(statement) ? statement : unqualified(statement.replace(definer, '$1'), database)),
   },
 };
 
@@ -82,7 +91,7 @@ export async function* adapted(dialect: Dialect, source: AsyncIterable<Buffer>):
     if (/^(?:BEGIN|START TRANSACTION)\s*;/i.test(text)) seen.isInTransaction = true;
     if (/^(?:COMMIT|END)\s*;/i.test(text)) seen.isInTransaction = false;
     seen.hasCreated ||= /^(?:\/\*!\d+ )?CREATE\b/i.test(text);
-    return own.adapted(text);
+    return own.adapted(text, seen.database);
   }
 
   const splitter = new Splitter(dialect);

@@ -29,7 +29,7 @@ needs_database() { [ -n "$database" ] || fail 'the server has no variable MYSQL_
 
 do_ready() {
   # The server of the entry point, which creates the database, does not listen on TCP.
-  "$(program mariadb-admin mysqladmin)" -h 127.0.0.1 -P "$port" ping > /dev/null
+  "$(program mariadb-admin mysqladmin)" -h 127.0.0.1 -P "$port" ping > /dev/null 2>&1 || fail 'it does not listen'
   sql -e 'DO 1'
 }
 

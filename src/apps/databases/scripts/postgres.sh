@@ -38,7 +38,7 @@ SQL
 
 restore() {
   case $format in
-    plain) sql > /dev/null ;;
+    plain) sql -f - > /dev/null ;;
     *) pg_restore -w --format="$format" --no-owner --no-privileges --clean --if-exists --exit-on-error -d "$PGDATABASE" ;;
   esac
 }

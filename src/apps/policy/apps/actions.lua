@@ -126,6 +126,9 @@ function of_app.switch(round, app, button, sender)
   spec, refused = admitted(round, app, wish, sender)
   refused = refused or app.halt and halt.start(round, app)
   if refused and refused.error then return refused end
+  local newest = app.releases[1]
+  -- An isolated run has added it.
+  if newest.id == wish and not newest.served then wish, newest.at = newest.number, round.now end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), false, {})
   update.switched = true

@@ -18,6 +18,14 @@ const databaseFromUrl = [
   '    NAME=_url.path[1:], USER=unquote(_url.username or ""), PASSWORD=unquote(_url.password or ""))',
 ];
 
+/** Some settings read the variable only on one platform, and otherwise create a file that each restart discards. */
+const databaseInPlaceOfSqlite = [
+  '_default = DATABASES["default"]',
+  'if "sqlite" in _default.get("ENGINE", "") and not os.path.exists(_default["NAME"]):',
+  '    _default["OPTIONS"] = {}',
+  ...databaseFromUrl.map((line) => `    ${line}`),
+];
+
 export function django(files: Files, uses: (name: string) => boolean, hasPostgresDriver: boolean): Django | null {
   const named = files.text('manage.py').match(/DJANGO_SETTINGS_MODULE["'],\s*["']([\w.]+)["']/)?.[1];
   if (named === undefined) return null;
@@ -27,6 +35,7 @@ export function django(files: Files, uses: (name: string) => boolean, hasPostgre
   const readsUrl = /DATABASE_URL|dj_database_url|env\.db(?:_url)?\(/.test(code);
   const postgres = hasPostgresDriver && (readsUrl || code.includes('backends.postgresql'));
   const hasSqlite = !postgres && code.includes('sqlite');
+  const fallsBack = postgres && readsUrl && code.includes('backends.sqlite3');
   const hasUploads = /^MEDIA_ROOT\b/m.test(code);
   const hasStatic = code.includes('django.contrib.staticfiles');
   const staticPath = code.match(/^STATIC_URL *= *["']\/?([\w/-]+?)\/?["']/m)?.[1];
@@ -45,7 +54,7 @@ export function django(files: Files, uses: (name: string) => boolean, hasPostgre
     dockerfile: [
       `COPY <<'EOF' deploy_settings.py`,
       `from ${module} import *`,
-      (hasSqlite || hasWeakKey || (postgres && !readsUrl)) && 'import os',
+      (hasSqlite || hasWeakKey || fallsBack || (postgres && !readsUrl)) && 'import os',
       'DEBUG = False',
       'ALLOWED_HOSTS = ["*"]  # The router forwards only the domains of the app.',
       'SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")',
@@ -53,6 +62,7 @@ export function django(files: Files, uses: (name: string) => boolean, hasPostgre
       hasStatic && 'STATIC_ROOT = "/app/staticfiles"',
       hasUploads && 'MEDIA_ROOT = "/data/media"',
       ...(postgres && !readsUrl ? databaseFromUrl : []),
+      ...(fallsBack ? databaseInPlaceOfSqlite : []),
       hasSqlite && 'for _database in DATABASES.values():',
       hasSqlite && '    if "sqlite" in _database.get("ENGINE", ""):',
       hasSqlite && '        _database["NAME"] = "/data/" + os.path.basename(_database["NAME"])',

@@ -70,3 +70,8 @@ export function databaseAndFile(
 ): readonly [string | undefined, string] {
   return second === undefined && /\.|^-$|^\//.test(first ?? '') ? [undefined, first ?? '-'] : [first, second ?? '-'];
 }
+
+/** `database` is the value of --database. */
+export function partTitle({ title }: Database, database: string | undefined): string {
+  return database === undefined ? title : `${title} (${database})`;
+}

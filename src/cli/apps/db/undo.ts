@@ -36,7 +36,7 @@ export async function undo(
     throw new Error(
       `no kept release has ${from.title} with an older version. If it was upgraded, write the former version in the project, and run this in its folder`,
     );
-  const change = changeOf(session, from, source, ({ facts }) => `${from.name} returned to ${titleOf(facts)}`);
+  const change = changeOf(session, from, source, ({ facts }) => `${from.name} with its former ${titleOf(facts)}`);
   const { to } = change;
   const volumes = await volumesOnlyOf(session, to, from);
   const gone = to.process.volumes.find((name) => !volumes.some((each) => each.name === name && hasData(each)));

@@ -44,7 +44,7 @@ export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'w
     requireIdle(from);
     if (options.undo) return undo(connect, session, from, options);
     const source = await builtSource(connect, from, options);
-    const change = changeOf(session, from, source, ({ facts }) => `${from.name} upgraded to ${titleOf(facts)}`);
+    const change = changeOf(session, from, source, ({ facts }) => `${from.name} with ${titleOf(facts)}`);
     const isMajor = needsCopy(from.process, change.to.process) || !sharesVolume(from.process, change.to.process);
     return (isMajor ? byCopy : inPlace)(change, options);
   });

@@ -42,13 +42,16 @@ export function withPasswords(
   };
 }
 
-/** Null: each database keeps its data. Also warns of secrets that hide the URL of one. */
-export function databaseRefusal(
+/**
+ * Throws unless each database keeps its data, and warns of secrets that hide the URL of one. Call it before the warnings
+ * about volumes, which would advise a rename.
+ */
+export function requireSameDatabases(
   { app, options, report }: Session,
   view: AppView | null,
   old: Release | null | undefined,
   release: Release,
-): string | null {
+): void {
   const programs = Object.values({ ...release.processes, ...release.jobs });
   for (const [name, { database }] of Object.entries(release.processes)) {
     const urls = programs.flatMap((each) =>
@@ -61,8 +64,9 @@ export function databaseRefusal(
         `The secret ${variable} replaces the URL of ${name}. To use ${name}, run:  stellwerk secrets remove ${app} ${variable}`,
       );
   }
-  if (view === null || !old || options.allowVersionChange) return null;
-  return versionRefusal(app, old, release, filledVolumes(view));
+  if (view === null || !old || options.allowVersionChange) return;
+  const refusal = versionRefusal(app, old, release, filledVolumes(view));
+  if (refusal !== null) throw new Error(`${refusal}\nNothing was sent.`);
 }
 
 /** The passwords of the databases of `old` that have another value in `secrets`. */

@@ -25,7 +25,7 @@ import { appView, patiently } from '../requests.ts';
 import { buildRelease } from './build-release.ts';
 import { buildText, historyText } from './changes.ts';
 import { warnOfData } from './data-changes.ts';
-import { alignPasswords, databaseRefusal } from './databases.ts';
+import { alignPasswords, requireSameDatabases } from './databases.ts';
 import { keptChanges, plannedLines } from './differences.ts';
 import { warnOfFormerSecrets } from './former-secrets.ts';
 import { historyClaim, historyDoubts } from './history.ts';
@@ -117,11 +117,10 @@ function firstSettings({ session, project, compose }: OpenedProject, named: stri
 async function deployStored(session: Session, number: number, request: DeployRequest): Promise<number> {
   const { app, report } = session;
   const release = await storedRelease(session, number);
-  const planned = await planOf(session, { release, bytes: 0 });
   const view = await appView(session.cluster, app, '');
   const old = await servingRelease(session, view).catch(() => null);
-  const mismatch = databaseRefusal(session, view, old, release);
-  const plan = { ...planned, refusal: mismatch ?? planned.refusal };
+  requireSameDatabases(session, view, old, release);
+  const plan = await planOf(session, { release, bytes: 0 });
   const dataChanges = await warnOfData(session, view, old, { release, replaces: plan.replaces });
   await warnOfFormerSecrets(session, number);
   if (request.isPlan) {
@@ -129,7 +128,6 @@ async function deployStored(session: Session, number: number, request: DeployReq
     const changes = from && (await keptChanges(session.cluster, app, from, number));
     return printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
   }
-  if (mismatch !== null) throw new Error(mismatch);
   await confirmWarnings(plan, request, dataChanges);
   await alignPasswords(session, view, old, release);
   report.print({ kind: 'release', app, release: number }, [
@@ -164,6 +162,7 @@ async function deployProject(
   const serving = view?.releases.find(({ number }) => number === view.release);
   // A deployment should be able to replace a release that no host can read.
   const old = serving && (await storedRelease(session, serving.number).catch(() => undefined));
+  requireSameDatabases(session, view, old, release);
   const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
   const site = judgeUnbuiltSite(project, release, old);
@@ -174,7 +173,7 @@ async function deployProject(
   const planned = await planOf(session, { release, bytes, ...claim });
   const undone = planned.refusal === null ? historyDoubts(app, project.folder, claim, serving) : [];
   for (const doubt of undone) warn(doubt);
-  const plan = { ...planned, refusal: site.refusal ?? databaseRefusal(session, view, old, release) ?? planned.refusal };
+  const plan = { ...planned, refusal: site.refusal ?? planned.refusal };
   const dataFrom = request.stage?.dataFrom ?? null;
   const copies = dataFrom === null ? null : await import('./data-from.ts');
   const lacking = (dataFrom && (await copies?.missingData(session, dataFrom, release))) || [];

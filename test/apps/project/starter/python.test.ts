@@ -78,6 +78,11 @@ describe('Django', () => {
     expect(dockerfile).toContain('urlsplit(os.environ["DATABASE_URL"])');
   });
 
+  it('applies DATABASE_URL to settings that may fall back to SQLite', () => {
+    const { dockerfile } = django(`${sqlite}\nif "DYNO" in os.environ: DATABASES = dj_database_url.config()`, 'psycopg');
+    expect(dockerfile).toMatch(/^if "sqlite" in .*\n(?: {4}.*\n)* {4}_url = urlsplit/m);
+  });
+
   it('collects static files with placeholders for required variables', () => {
     const { lines } = django('SECRET_KEY = env("KEY")\nA = os.environ["TOKEN"]\nB = ["django.contrib.staticfiles"]');
     expect(lines).toContain('RUN KEY=1 TOKEN=1 python manage.py collectstatic --noinput');
