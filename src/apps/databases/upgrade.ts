@@ -55,11 +55,12 @@ export function withDatabaseOf(old: Release, source: Release, name: string): Rel
 }
 
 /** `space` is the output of that verb. The log of the new server grows during the copy. Null: it fits. */
-export function spaceShortage(space: string, host: string): string | null {
-  const [data = Number.NaN, free = Number.NaN] = space
+export function spaceShortage(space: string, host: string, growthBytes = 0): string | null {
+  const [data = Number.NaN, inPool = Number.NaN] = space
     .trim()
     .split('\n')
     .map((line) => Number(line) * 1024);
+  const free = inPool + growthBytes;
   const needed = 1.2 * data + Math.min(data, 2 ** 30);
   if (Number.isNaN(needed + free)) return `the free space on ${host} is unknown`;
   return needed <= free

@@ -67,6 +67,7 @@ it('an upgrade needs space for the data and its log', () => {
     null,
     'the free space on web1 is unknown',
   ]);
+  expect(spaceShortage('1000\n2100\n', 'web1', 2 ** 20)).toBeNull();
   expect(spaceShortage('1000\n2100\n', 'web1')).toContain('needs about 2.1 MiB on web1');
 });
 

@@ -6,6 +6,7 @@ import { spaceShortage } from '../../../apps/databases/upgrade.ts';
 import { needsCopy, sharesVolume, versionRefusal, versionStep } from '../../../apps/databases/versions.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
+import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
@@ -13,7 +14,7 @@ import { inSteps } from '../../remote/interrupt.ts';
 import { currentProject } from '../../remote/targets.ts';
 import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
-import { onRelease, start } from '../deploy/session.ts';
+import { onRelease, type Session, start } from '../deploy/session.ts';
 import { appView, Refusal } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
 import { possibleLosses } from '../written.ts';
@@ -31,8 +32,11 @@ import {
 } from './change.ts';
 import { Isolation } from './isolation.ts';
 import { type Selected, selectIn } from './select.ts';
-import { ask, outputOf, serverOf } from './server.ts';
+import { ask, outputOf, type Server, serverOf } from './server.ts';
 import { undo } from './undo.ts';
+
+/** The host measures its folders for the answer. */
+const diskMs = 120_000;
 
 export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'wait'> & StageOptions): Promise<void> {
   const stage = given.stage ?? stageOf(word?.split('/')[0] ?? '')?.stage;
@@ -100,11 +104,24 @@ function refusalOf({ from, to, release }: Change): string | null {
   return `${titleOf(to.facts)} needs a volume of its own, so that the old data stays. In the project, give ${from.name} the volume "${from.name}-${version.replace('.', '-')}" at ${to.engine.dataPath(version)} in place of "${from.process.volumes[0]}", and run this again.`;
 }
 
+async function spaceRefusal({ cluster, report }: Session, server: Server): Promise<string | null> {
+  const { host } = server;
+  const space = await ask(server, 'space');
+  const shortage = spaceShortage(space, host);
+  if (shortage === null) return null;
+  const { status, value } = await cluster.get(`${diskPath}?${new URLSearchParams({ host })}`, diskMs);
+  const pool = status === 200 ? (value as DisksView).hosts[host]?.pool : undefined;
+  if (typeof pool === 'object') return spaceShortage(space, host, pool.growthBytes);
+  // A person who is limited to some apps may not ask.
+  report.warn(`It is not known whether the pool can grow, and ${shortage}`);
+  return null;
+}
+
 async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> {
   const { session, from, to } = change;
   const { app, cluster, report } = session;
   const server = serverOf(cluster, from);
-  const refusal = refusalOf(change) ?? spaceShortage(await ask(server, 'space'), server.host);
+  const refusal = refusalOf(change) ?? (await spaceRefusal(session, server));
   if (refusal !== null) throw new Error(`${refusal}\nNothing was changed.`);
   const taken = (await volumesOnlyOf(session, to, from)).filter(({ host }) => host !== null);
   for (const { name, obstacle } of taken) {
