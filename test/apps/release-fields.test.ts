@@ -35,7 +35,7 @@ const program: Complete<Program> = {
 const web: Complete<ReleaseProcess> = {
   ...program,
   plainImage: 'a0',
-  database: { engine: 'postgres', version: '17', password: 'DB_PASSWORD' },
+  database: { engine: 'postgres', version: '17', password: 'DB_PASSWORD', args: ['-d'] },
   instances: 2,
   autoscale: {
     min: 0,

@@ -8,7 +8,10 @@ const withVersion = (version: string) =>
   releaseOf(`v${version}`, {
     processes: {
       web: processOf('a', { instances: 1, after: ['db'] }),
-      db: processOf(`pg${version}`, { volumes: [`db-${version}`], database: { engine: 'postgres', version } }),
+      db: processOf(`pg${version}`, {
+        volumes: [`db-${version}`],
+        database: { engine: 'postgres', version, password: 'DB_PASSWORD' },
+      }),
     },
     ...(version === '18' && { prepare: programOf('a') }),
   });
@@ -47,9 +50,13 @@ describe('a stop with a token', { timeout: 60_000 }, () => {
       expect.stringMatching(/^db-r\d,web-r\d$/),
     ]);
     expect(shop.history.map(String).filter((names) => /prepare|db-r1|db-.*run-r2/.test(names))).toEqual([]);
-    expect(await shop.press('rollback', { to: 1 })).toMatchObject({
-      error: expect.stringContaining('has another version of db'),
-    });
+    for (const [action, wish] of [
+      ['rollback', {}],
+      ['deploy', { release: 'v17' }],
+    ] as const)
+      expect(await shop.press(action, wish)).toMatchObject({
+        error: expect.stringContaining('has another version of db'),
+      });
   });
 
   it('ends by itself without renewals, and then refuses the switch', async () => {

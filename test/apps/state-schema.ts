@@ -114,7 +114,12 @@ const releaseProcess = record<ReleaseProcess>({
   restart: optional(oneOf('on-failure')),
   plainImage: optional(text),
   database: optional(
-    record<At<ReleaseProcess, 'database'>>({ engine: text, version: optional(text), password: optional(text) }),
+    record<At<ReleaseProcess, 'database'>>({
+      engine: text,
+      version: optional(text),
+      password: optional(text),
+      args: optional(list(text)),
+    }),
   ),
   update: record({
     watchMs: number,

@@ -1,6 +1,8 @@
 // Starts a database on the files of a backup, in a container that has no volume and that no program can reach.
+import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createGzip } from 'node:zlib';
 import { countsIn, countsText } from '../../apps/databases/counts.ts';
 import { type Database, portOf } from '../../apps/databases/of-release.ts';
 import { scriptCall } from '../../apps/databases/scripts.ts';
@@ -8,6 +10,7 @@ import type { ActionAnswer, AppAction } from '../../apps/model/api.ts';
 import type { DatabaseTrial, TrialResult } from '../../apps/storage/backup/upkeep.ts';
 import type { StorageOptions } from '../../apps/storage/context.ts';
 import { errorText } from '../../base/error-text.ts';
+import { formatDuration } from '../../base/quantities.ts';
 import type { HostTree } from '../containers/tree.ts';
 import { NotStarted, programOver, type RemoteProgram } from '../exec/program.ts';
 import { type ExecOutlet, hostSession, remoteSession } from '../exec/session.ts';
@@ -63,14 +66,23 @@ async function tried(
   const program = start(
     options,
     place,
-    scriptCall({ engine, port: portOf(database) }, 'trial', [`${Math.ceil(bytes / 1024)}`]),
+    scriptCall({ engine, port: portOf(database) }, 'trial', [
+      `${Math.ceil(bytes / 1024)}`,
+      ...(database.facts.args ?? []),
+    ]),
   );
   signal.addEventListener('abort', program.close);
   try {
-    const [output, { code, errors }] = await Promise.all([text(program.output), program.ended, program.feed(tar)]);
+    const [output, { code, errors }] = await Promise.all([
+      text(program.output),
+      program.ended,
+      program.feed(pipeline(tar, createGzip({ level: 1 }), () => {})),
+    ]);
     if (code === 0) return { outcome: 'started', text: countsText(engine, countsIn(output)) };
     const said = errors.trim().split('\n').slice(-3).join(' ');
     return { outcome: code === 1 ? 'failed' : 'skipped', text: said || `its container on ${place.host} was ended` };
+  } catch (error) {
+    throw signal.aborted ? new Error(`it has not finished within ${formatDuration(longestMs)}`) : error;
   } finally {
     signal.removeEventListener('abort', program.close);
     program.close();

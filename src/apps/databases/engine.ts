@@ -28,8 +28,8 @@ export interface Engine {
   readonly officialImage: string;
   /** The last part of the names of images that start like the official one. */
   readonly images: RegExp;
-  /** Matches a command line that starts the server. */
-  readonly program: RegExp;
+  /** The names of the server's program. */
+  readonly programs: readonly string[];
   /** The variable in which the official image states its version. */
   readonly versionVariable: string;
   /** How many numbers of a version decide the format of the files. */

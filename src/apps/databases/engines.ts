@@ -28,10 +28,20 @@ export function factsOfImage(image: string): DatabaseFacts | null {
   return { engine: engine.name, ...(version !== undefined && { version }) };
 }
 
+/** `line` replaces the command of the image. The same images also run clients, as in `pg_dump -U postgres`. */
+export function startsServer({ programs }: Engine, line: string): boolean {
+  const start = String.raw`(?:^|[;&|\n]|\s-c\s|\bexec\s|entrypoint\S*\s)\s*(?:\S*/)?`;
+  return (
+    /^(?:\S*entrypoint\S*\s*)?(?:$|-|\S+\.conf\b)/.test(line) ||
+    new RegExp(`${start}(?:${programs.join('|')})(?:\\s|$)`).test(line)
+  );
+}
+
 /** A release of version 0.3.0 tells only the name of the image. */
 export function factsOf(process: ReleaseProcess | undefined): DatabaseFacts | null {
   if (process === undefined || process.once || process.volumes.length === 0) return null;
-  return process.database ?? factsOfImage(process.pulled ?? '');
+  const facts = process.database ?? factsOfImage(process.pulled ?? '');
+  return engineNamed(facts?.engine) ? facts : null;
 }
 
 export function titleOf({ engine, version }: DatabaseFacts): string {

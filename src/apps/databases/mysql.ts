@@ -6,7 +6,8 @@ const gibibyte = 1024 * mebibyte;
 function checkWith(client: string): string {
   const account = `\\\`$MYSQL_USER\\\`@'%'`;
   const password = `$(printf %s "$MYSQL_PASSWORD" | sed "s/[\\\\']/&&/g")`;
-  const statements = `ALTER USER ${account} IDENTIFIED BY '${password}'; GRANT ALL ON \\\`$MYSQL_DATABASE%\\\`.* TO ${account}`;
+  // The password must not reach a log in the volume.
+  const statements = `SET sql_log_bin = 0, sql_log_off = 1; ALTER USER ${account} IDENTIFIED BY '${password}'; GRANT ALL ON \\\`$MYSQL_DATABASE%\\\`.* TO ${account}`;
   // The server of the entry point, which creates the database, does not listen on TCP.
   const listens = `${client}${client === 'mysql' ? '' : '-'}admin -h 127.0.0.1 ping > /dev/null 2>&1`;
   return afterPassword(
@@ -45,7 +46,7 @@ export const mysql: Engine = {
   title: 'MySQL',
   officialImage: 'mysql',
   images: /^mysql$/,
-  program: /\bmysqld\b/,
+  programs: ['mysqld'],
   versionVariable: 'MYSQL_VERSION',
   settings: (memoryBytes) => ({
     args: [
@@ -66,7 +67,7 @@ export const mariadb: Engine = {
   title: 'MariaDB',
   officialImage: 'mariadb',
   images: /^mariadb$/,
-  program: /\b(?:mariadbd|mysqld)\b/,
+  programs: ['mariadbd', 'mysqld'],
   versionVariable: 'MARIADB_VERSION',
   settings: (memoryBytes) => ({
     args: ['mariadbd', bufferPool(memoryBytes)],

@@ -3,7 +3,16 @@ import { afterPassword, type Engine, mebibyte, shareOf } from './engine.ts';
 const sigint = 2;
 /** The server of the entry point, which creates the database, does not listen on TCP. */
 const client = '-h 127.0.0.1 -U "$POSTGRES_USER" -d template1';
-const setPassword = `printf '%s\\n' '\\set new \`printf %s "$POSTGRES_PASSWORD"\`' "ALTER ROLE CURRENT_USER PASSWORD :'new'" | psql -Xq -v ON_ERROR_STOP=1 ${client}`;
+/** The password must reach neither the log nor the statistics, which are in the volume. */
+const unrecorded = [
+  'log_statement=none',
+  'log_min_duration_statement=-1',
+  'log_min_error_statement=panic',
+  'pg_stat_statements.track=none',
+  'pgaudit.log=none',
+];
+const login = `PGPASSWORD=$POSTGRES_PASSWORD PGOPTIONS='${unrecorded.map((each) => `-c ${each}`).join(' ')}'`;
+const setPassword = `printf '%s\\n' '\\set new \`printf %s "$POSTGRES_PASSWORD"\`' "ALTER ROLE CURRENT_USER PASSWORD :'new'" | ${login} psql -Xq -v ON_ERROR_STOP=1 ${client}`;
 
 export const postgres: Engine = {
   name: 'postgres',
@@ -11,7 +20,7 @@ export const postgres: Engine = {
   family: 'postgres',
   officialImage: 'postgres',
   images: /^(?:postgres|postgis|pgvector|pgvecto-rs|timescaledb|paradedb)$/,
-  program: /\bpostgres\b(?![:@/])/,
+  programs: ['postgres'],
   versionVariable: 'PG_MAJOR',
   versionParts: 1,
   opensOlderFiles: false,

@@ -7,7 +7,7 @@ function described(name: string, title: string, officialImage: string): Engine {
     family: 'redis',
     officialImage,
     images: new RegExp(`^${name}$`),
-    program: /\b(?:redis|valkey)-server\b/,
+    programs: ['redis-server', 'valkey-server'],
     versionVariable: `${name.toUpperCase()}_VERSION`,
     versionParts: 1,
     opensOlderFiles: true,

@@ -6,7 +6,7 @@ import postgres from './scripts/postgres.sh';
 import redis from './scripts/redis.sh';
 
 /**
- * Each script has these. Dumps are compressed with gzip.
+ * Each script has these. Their data streams are compressed with gzip.
  *
  * - `ready`: succeeds if the server takes connections from other containers.
  * - `login`: prints user, password and database, each ended by a null byte.
@@ -16,8 +16,8 @@ import redis from './scripts/redis.sh';
  * - `commit TOKEN`: makes it the data. The data is unchanged after exit code 1, and may be incomplete after any other.
  * - `export`: prints all that the server has. `import` reads that into a new server.
  * - `counts`: prints a line with name, tab and number of rows for each table.
- * - `trial KIB`: unpacks a tar stream of a volume, starts a server on it, and prints its `counts`. Exit code 1 means that
- *   this data does not work. Any other means that the container cannot tell.
+ * - `trial KIB ARGUMENT...`: unpacks a tar stream of a volume, starts a server on it, and prints its `counts`. Exit code 1
+ *   means that this data does not work. Any other means that the container cannot tell.
  * - `space`: prints the KiB of the data, and those that are free.
  */
 export type Verb =
@@ -50,5 +50,5 @@ export function scriptCall(
 ): string[] {
   // The whole call must fit into one message.
   const text = `${common}${scripts[engine.family]}"do_$@"`.replace(/^\s*(?:#.*\n)?/gm, '');
-  return ['sh', '-c', text, 'stellwerk db', `${port}`, database, verb, ...words];
+  return ['sh', '-c', 'script=$1; shift; eval "$script"', 'stellwerk db', text, `${port}`, database, verb, ...words];
 }

@@ -13,6 +13,8 @@ export type AppAction = { readonly by?: string } & (
         readonly release: string | number;
         /** The apps whose addresses move to this one when the release serves. The sender must be able to act on them. */
         readonly takeFrom?: readonly string[];
+        /** An entry of `databases` may start on the volume of another version. */
+        readonly allowVersionChange?: boolean;
       })
   /** Renews, changes or ends the expiry of a stage, as a deployment does. */
   | ({ readonly action: 'expire' } & Pick<StageWishes, 'expiresAfterMs'>)

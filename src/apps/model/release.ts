@@ -182,12 +182,14 @@ export interface PublishedPort {
 
 /** Only commands read it. */
 export interface DatabaseFacts {
-  /** `postgres`, `mariadb`, `mysql`, `valkey` or `redis`. */
+  /** `postgres`, `mariadb`, `mysql`, `valkey` or `redis`. `none`: it has such an image, but runs another program. */
   readonly engine: string;
   /** The part of the version that decides the format of the files, such as `17` or `8.4`. Absent: unknown. */
   readonly version?: string;
   /** It comes from the key `databases`, and this secret is its password. */
   readonly password?: string;
+  /** With `password`: the user's own `args`, which the server may need to open its files. */
+  readonly args?: readonly string[];
 }
 
 export interface ReleaseProcess extends Program {

@@ -146,7 +146,12 @@ function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
       `the password is the secret ${password}; remove this variable`,
     );
   return {
-    process: { name, keys, database: { engine: engine.name, version, password }, pathOf },
+    process: {
+      name,
+      keys,
+      database: { engine: engine.name, version, password, ...(args?.length && !own.run && { args }) },
+      pathOf,
+    },
     variable: variable ?? engine.urlVariable,
     url: urlOf(engine, name, login),
   };

@@ -12,6 +12,14 @@ describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s',
   const run = (script: string) =>
     spawnSync(shell, [...words, '-c', common + script, 'test', '1', ''], { encoding: 'utf8' });
 
+  it.each(engines)('the script for $name has valid syntax', (engine) => {
+    const text = scriptCall({ engine, port: 1 }, 'ready')[4] ?? '';
+    expect(spawnSync(shell, [...words, '-n', '-c', text], { encoding: 'utf8' })).toMatchObject({
+      status: 0,
+      stderr: '',
+    });
+  });
+
   it('a pipeline fails if any command of either part fails', () => {
     const parts = 'good() { echo rows; }; bad() { false; echo more; }; ';
     expect(run(`${parts}piped good cat`)).toMatchObject({ status: 0, stdout: 'rows\n' });

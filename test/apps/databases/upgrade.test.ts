@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { countDifferences, countsIn } from '../../../src/apps/databases/counts.ts';
-import { factsOfImage } from '../../../src/apps/databases/engines.ts';
+import { factsOfImage, startsServer } from '../../../src/apps/databases/engines.ts';
+import { postgres } from '../../../src/apps/databases/postgres.ts';
 import { spaceShortage, withDatabaseOf } from '../../../src/apps/databases/upgrade.ts';
 import { versionRefusal } from '../../../src/apps/databases/versions.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
@@ -18,6 +19,15 @@ it.each([
   const facts = factsOfImage(image);
   expect([facts?.engine, facts?.version]).toEqual([engine, version]);
 });
+
+it.each([
+  ['', true],
+  ['-c fsync=off', true],
+  ['postgres -c fsync=off', true],
+  ['bash -c chown 70 /certs/key && exec docker-entrypoint.sh postgres', true],
+  ['sh -c pg_dump -h postgres -U postgres > /backups/a', false],
+  ['sleep infinity', false],
+])('the command %j starts the server: %s', (line, starts) => expect(startsServer(postgres, line)).toBe(starts));
 
 describe('a deployment over a database with data', () => {
   const refusal = (from: string, to: string, filled = ['data']) =>

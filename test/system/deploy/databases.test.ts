@@ -144,7 +144,9 @@ stages: {"*": {environ: {MODE: test}}}
   });
 
   it('changes the password of a database with its secret', async () => {
+    await ask("ALTER SYSTEM SET log_statement = 'all'");
     await output('secrets set DB_PASSWORD', "it's @new");
+    expect(await output('logs shop/db')).not.toContain('@new');
     expect(await ask('')).toContain("postgres:it's%20%40new@db");
     expect(await count()).toBe('1000');
   });
@@ -170,6 +172,12 @@ stages: {"*": {environ: {MODE: test}}}
       code: 1,
       stderr: expect.stringContaining('stellwerk db upgrade shop/db'),
     });
+    // The copy cannot get past this row.
+    const slow = (body: string) =>
+      `CREATE OR REPLACE FUNCTION slow() RETURNS bool LANGUAGE sql AS 'SELECT true ${body}'`;
+    await ask(
+      `${slow('')}; CREATE TABLE held (a int CHECK (slow())); INSERT INTO held VALUES (1); ${slow('FROM pg_sleep(600)')}`,
+    );
     const upgrading = run('db upgrade');
     await until(async () => (await cluster.app('shop')).stopped !== undefined, {
       limitMs: 200_000,
@@ -178,6 +186,7 @@ stages: {"*": {environ: {MODE: test}}}
     upgrading.child.kill('SIGINT');
     expect(await upgrading).toMatchObject({ code: 1, stderr: expect.stringContaining('still has PostgreSQL 16') });
     await cluster.until('the old data', async () => (await count()) === '1000');
+    await ask('DROP TABLE held');
   });
 
   it('upgrades under writes without losing one, and returns on request', async () => {

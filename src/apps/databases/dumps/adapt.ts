@@ -33,7 +33,9 @@ function unqualified(statement: string, database: string): string {
   if (!/^[^(]*\bVIEW\b/i.test(statement)) return statement;
   const marks = /'(?:[^'\\]|\\.)*'|\b((?:FROM|JOIN)[\s(]+)(\w+|`[^`]+`)\./gi;
   const plain = (name: string): string => name.replaceAll('`', '');
-  return statement.replace(marks, (whole, start?: string, name = '') => (start && plain(name) === plain(database) ? start : whole));
+  return statement.replace(marks, (whole, start?: string, name = '') =>
+    start && plain(name) === plain(database) ? start : whole,
+  );
 }
 
 const rules: Readonly<Record<Dialect, Rules>> = {
@@ -52,7 +54,8 @@ const rules: Readonly<Record<Dialect, Rules>> = {
       /^(?:\/\*!\d+ )?(?:(?:CREATE|DROP|ALTER)\s+(?:DATABASE|SCHEMA|USER)\s|GRANT\s|FLUSH\s|SET @@(?:GLOBAL\.GTID_PURGED|SESSION\.SQL_LOG_BIN)\b)/i,
     turn: /^USE\s+(.*?)\s*;?$/i,
     harmlessCommands: /^(?:delimiter\s|\/\*M?!999999)/i,
-    adapted: (statement, database) => (/^(?:INSERT|REPLACE)/i.test(statement) ? statement : unqualified(statement.replace(definer, '$1'), database)),
+    adapted: (statement, database) =>
+      /^(?:INSERT|REPLACE)/i.test(statement) ? statement : unqualified(statement.replace(definer, '$1'), database),
   },
 };
 

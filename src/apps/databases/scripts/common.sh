@@ -45,6 +45,28 @@ piped() {
   [ "${#successes}" = 3 ]
 }
 
+# Runs a verb in a session of its own, which continues if the connection is lost, and ends with its exit code.
+detached() {
+  said=/dev/shm/stellwerk-$$ code=0
+  # shellcheck disable=SC2016
+  script=$script $(command -v setsid || :) sh -c 'eval "$script"' "$0" "$port" "$database" "$@" > "$said" 2>&1 &
+  wait $! || code=$?
+  cat "$said" >&2
+  rm -f "$said"
+  return "$code"
+}
+
+# Repeats a command for up to half an hour until it succeeds. It gives up as soon as the process $1 has ended.
+await() {
+  watched=$1 tries=0
+  shift
+  until ("$@") > /dev/null 2>&1; do
+    tries=$((tries + 1))
+    kill -0 "$watched" 2> /dev/null && [ "$tries" -lt 9000 ] || return 1
+    sleep 0.2
+  done
+}
+
 pack() { gzip -1; }
 unpack() { gzip -dc; }
 
@@ -57,21 +79,22 @@ skip() {
   exit 5
 }
 
-# The script of the engine defines find_data, which prints its folder below a path, and serve, which starts on that folder.
+untar() {
+  tar -xf - -C "$top" || exit
+  cat > /dev/null
+}
+
+# The script of the engine defines find_data, which prints its folder below a path, and serve, which starts on $data.
 do_trial() {
   top=/stellwerk-trial
   for name in tar docker-entrypoint.sh; do command -v "$name" > /dev/null || skip "the image has no $name"; done
   mkdir "$top" 2> /dev/null || skip 'the container cannot write files'
   [ "$(free_kibibytes "$top")" -gt $(($1 * 2)) ] || skip 'its host has less than twice its size free'
-  { tar -xf - -C "$top" && cat > /dev/null; } || skip 'tar could not unpack it'
+  piped unpack untar || skip 'tar could not unpack it'
   data=$(find_data "$top") || skip 'the backup is from before its first start'
-  (serve "$data") > "$top.log" 2>&1 &
-  tries=0
-  until (do_ready) > /dev/null 2>&1; do
-    tries=$((tries + 1))
-    if ! kill -0 $! 2> /dev/null || [ "$tries" -gt 3600 ]; then fail "$(tail -n 3 "$top.log")"; fi
-    sleep 0.5
-  done
+  shift
+  (serve "$@") > "$top.log" 2>&1 &
+  await $! do_ready || fail "$(tail -n 3 "$top.log")"
   trap '[ $? = 0 ] || exit 1' EXIT
   do_counts
 }

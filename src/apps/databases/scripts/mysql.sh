@@ -90,13 +90,14 @@ drop_programs() {
     SELECT CONCAT('DROP TRIGGER ', $(quoted trigger_name), ';') FROM information_schema.triggers WHERE trigger_schema = DATABASE();
     SELECT CONCAT('DROP VIEW ', $(quoted table_name), ';') FROM information_schema.views WHERE table_schema = DATABASE();
     SELECT CONCAT('DROP ', routine_type, ' ', $(quoted routine_name), ';') FROM information_schema.routines WHERE routine_schema = DATABASE();
-    SELECT CONCAT('DROP EVENT ', $(quoted event_name), ';') FROM information_schema.events WHERE event_schema = DATABASE()")
+    SELECT CONCAT('DROP EVENT ', $(quoted event_name), ';') FROM information_schema.events WHERE event_schema = DATABASE()") || return
   printf '%s\n' "$drops" | sql "$1"
 }
 
-do_commit() {
+do_commit() { detached swap "$1"; }
+
+do_swap() {
   new=stellwerk_load_$1 old=stellwerk_old_$1
-  trap '' HUP
   definer='`root`@`localhost`'
   [ -z "$user" ] || definer="\`$user\`@\`%\`"
   before=$(programs_of "$database")
@@ -110,36 +111,48 @@ do_commit() {
   drop_programs "$new"
   # An open transaction would block the tables.
   sql "$database" -e "SELECT CONCAT('KILL ', id, ';') FROM information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID()" | sql -f || :
-  drop_programs "$database"
-  if ! printf '%s\n' 'SET lock_wait_timeout = 60;' "$moves" | sql "$database"; then
-    printf '%s\n' "$before" | sql "$database"
+  # From here on, the data may have changed.
+  trap '[ $? = 0 ] || exit 4' EXIT
+  if ! drop_programs "$database" || ! printf '%s\n' 'SET lock_wait_timeout = 20;' "$moves" | sql "$database"; then
+    printf '%s\n' "$before" | sql -f "$database"
     exit 1
   fi
-  printf '%s\n' "$after" | sql "$database" || exit 4
+  printf '%s\n' "$after" | sql "$database"
   do_discard "$1" || :
 }
 
 # Accounts come before the views that name them, and their rights after the tables that these name.
 dump_all() {
   users=$(sql -e "SELECT CONCAT(QUOTE(user), '@', QUOTE(host)) FROM mysql.user
-    WHERE user NOT IN ('', 'root', 'healthcheck', 'mysql', 'PUBLIC', 'mariadb.sys') AND user NOT LIKE 'mysql.%'")
+    WHERE host <> '' AND user NOT IN ('', 'root', 'healthcheck', 'mysql', 'mariadb.sys') AND user NOT LIKE 'mysql.%'")
+  # Those of MariaDB. In MySQL, a role is an account.
+  roles=$(sql -e "SELECT QUOTE(user) FROM mysql.user WHERE host = '' AND user <> 'PUBLIC'")
   hex=$(sql -e "SHOW VARIABLES LIKE 'print_identified_with_as_hex'")
   creations=$(printf %s "$users" | sed "s/.*/${hex:+SET print_identified_with_as_hex = ON;} SHOW CREATE USER &;/" | sql)
-  grants=$(printf %s "$users" | sed 's/.*/SHOW GRANTS FOR &;/' | sql)
+  grants=$(printf '%s\n' "$roles" "$users" | sed 's/..*/SHOW GRANTS FOR &;/' | sql)
   names=$(sql -e "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ($own) AND schema_name NOT LIKE '#%'")
+  printf '%s\n' "$roles" | sed 's/..*/CREATE ROLE IF NOT EXISTS &;/'
   printf '%s\n' "$users" | sed 's/..*/DROP USER IF EXISTS &;/'
   printf '%s\n' "$creations" | sed 's/..*/&;/'
   [ -z "$names" ] || dump_each "$names" --routines --events --add-drop-database --databases
   printf '%s\n' "$grants" | sed 's/..*/&;/'
 }
 
+stop_events() { sql -e 'SET GLOBAL event_scheduler = OFF' 2> /dev/null || :; }
+
 do_export() {
+  stop_events
+  versioned=$(sql -e "SELECT table_name FROM information_schema.tables WHERE table_type = 'SYSTEM VERSIONED' LIMIT 1")
+  [ -z "$versioned" ] || fail "the table $versioned is system-versioned, and a dump would lack its history"
   sweep
   piped dump_all pack
 }
 
 restore_all() { sql > /dev/null; }
-do_import() { piped unpack restore_all; }
+do_import() {
+  stop_events
+  piped unpack restore_all
+}
 
 do_counts() {
   queries=$(sql -e "SELECT CONCAT('SELECT ', QUOTE(CONCAT(table_schema, '.', table_name)), ', COUNT(*) FROM ', $(quoted table_schema), '.', $(quoted table_name), ';')
@@ -159,6 +172,6 @@ find_data() { [ -d "$1/mysql" ] && echo "$1"; }
 serve() {
   server=$(program mariadbd mysqld) replication=--skip-slave-start
   [ "${server##*/}" = mariadbd ] || replication=--loose-skip-replica-start
-  exec docker-entrypoint.sh "${server##*/}" --datadir="$1" --port="$port" "$replication" --event-scheduler=OFF \
+  exec docker-entrypoint.sh "${server##*/}" "$@" --datadir="$data" --port="$port" "$replication" --event-scheduler=OFF \
     --skip-log-bin --performance-schema=OFF --innodb-buffer-pool-size=64M
 }

@@ -39,7 +39,7 @@ SQL
 restore() {
   case $format in
     plain) sql -f - > /dev/null ;;
-    *) pg_restore -w --format="$format" --no-owner --no-privileges --clean --if-exists --exit-on-error -d "$PGDATABASE" ;;
+    *) pg_restore -w --format="$format" --no-owner --no-privileges --no-tablespaces --clean --if-exists --exit-on-error -d "$PGDATABASE" ;;
   esac
 }
 
@@ -123,6 +123,8 @@ dump_all() {
 }
 
 do_export() {
+  closed=$(aside -c "SELECT datname FROM pg_database WHERE NOT datallowconn AND datname <> 'template0' LIMIT 1")
+  [ -z "$closed" ] || fail "the database $closed allows no connections; allow them, or drop it"
   sweep
   piped dump_all pack
 }
@@ -157,8 +159,8 @@ find_data() {
 
 # Without workers and the archive, it does not act on other servers in place of the original.
 serve() {
-  rm -f "$1/postmaster.pid"
+  rm -f "$data/postmaster.pid"
   unset PGOPTIONS PGHOST PGDATABASE
-  PGDATA=$1 exec docker-entrypoint.sh postgres --max_worker_processes=0 --max_logical_replication_workers=0 \
+  PGDATA=$data exec docker-entrypoint.sh postgres "$@" --max_worker_processes=0 --max_logical_replication_workers=0 \
     --archive_mode=off --max_prepared_transactions=100 --shared_buffers=16MB
 }

@@ -45,27 +45,32 @@ do_stage() {
     fail "the data needs $((needed >> 20)) MiB, but maxmemory is $((limit >> 20)) MiB; give the database more memory"
 }
 
-# A running server reads a dump only from another server. It keeps its data until all of the dump has arrived.
-do_commit() {
-  folder=$(config dir) other=$((port + 1))
-  [ -e "$folder/stellwerk-load-$1.rdb" ] || fail 'another load has come first'
-  "$(program valkey-server redis-server)" --bind 127.0.0.1 --port "$other" --dir "$folder" --dbfilename "stellwerk-load-$1.rdb" \
-    --save '' --databases "$(config databases)" --repl-diskless-sync yes --repl-diskless-sync-delay 0 > /dev/null 2>&1 &
-  source=$!
-  trap 'kill "$source" 2> /dev/null || :; ask replicaof no one > /dev/null' EXIT
-  until (unset REDISCLI_AUTH; port=$other; do_ready) 2> /dev/null; do
-    kill -0 "$source" 2> /dev/null || fail 'this version cannot load the dump'
-    sleep 0.1
-  done
-  ask replicaof 127.0.0.1 "$other" > /dev/null
-  until [ "$(info replication master_link_status)" = up ]; do
-    kill -0 "$source" 2> /dev/null || exit 4
-    sleep 0.1
-  done
-  ask replicaof no one > /dev/null
-  while ask info persistence | grep -q '^aof_rewrite_\(in_progress\|scheduled\):1'; do sleep 0.1; done
-  do_discard "$1"
+is_other_ready() {
+  unset REDISCLI_AUTH
+  port=$other
+  do_ready
 }
+is_synced() { [ "$(info replication master_link_status)" = up ]; }
+is_logged() { [ "$(ask info persistence | grep -c -e '^aof_rewrite_in_progress:0' -e '^aof_rewrite_scheduled:0')" = 2 ]; }
+
+# A running server reads a dump only from another server. It keeps its data until all of the dump has arrived.
+do_swap() {
+  folder=$(config dir) other=$((port + 1)) file=stellwerk-swap-$1.rdb server=$(program valkey-server redis-server)
+  ! (is_other_ready) 2> /dev/null || fail 'another load is under way'
+  mv "$folder/stellwerk-load-$1.rdb" "$folder/$file" 2> /dev/null || fail 'another load has come first'
+  # The entry point loads the modules of the image.
+  VALKEY_EXTRA_FLAGS='' $(command -v docker-entrypoint.sh || :) "${server##*/}" --bind 127.0.0.1 --port "$other" --dir "$folder" \
+    --dbfilename "$file" --save '' --databases "$(config databases)" --repl-diskless-sync yes --repl-diskless-sync-delay 0 > /dev/null 2>&1 &
+  source=$! code=0
+  trap 'kill "$source" 2> /dev/null || :; rm -f "$folder/$file"' EXIT
+  await "$source" is_other_ready || fail 'this version cannot load the dump'
+  (ask replicaof 127.0.0.1 "$other") > /dev/null && await "$source" is_synced || code=4
+  # The server refuses this while it loads, and takes no writes before it.
+  await $$ ask replicaof no one && await $$ is_logged || code=4
+  exit "$code"
+}
+
+do_commit() { detached swap "$1"; }
 
 do_export() { do_dump; }
 do_import() {
@@ -89,8 +94,8 @@ do_space() {
 find_data() { { [ -d "$1/appendonlydir" ] || [ -e "$1/appendonly.aof" ] || [ -e "$1/dump.rdb" ]; } && echo "$1"; }
 
 serve() {
-  cd "$1"
+  cd "$data" || exit
   server=$(program valkey-server redis-server) log=no
   [ ! -d appendonlydir ] && [ ! -e appendonly.aof ] || log=yes
-  exec docker-entrypoint.sh "${server##*/}" --port "$port" --appendonly "$log" --save '' --requirepass "$password"
+  exec docker-entrypoint.sh "${server##*/}" "$@" --port "$port" --appendonly "$log" --save '' --requirepass "$password"
 }

@@ -103,7 +103,9 @@ function of_app.deploy(round, app, button, sender)
   local serving = releases.find(app, app.release)
   if serving and serving.id == wish then wish = serving.number end
   local spec, refused, takes = admitted(round, app, wish, sender)
-  if refused then return refused end
+  -- An upgrade may have ended since the command has compared the versions.
+  local former = spec and not button.allowVersionChange and leftovers.former_database(app, nil, spec)
+  if refused or former then return refused or { error = former } end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
   local unused = leftovers.unused(app, spec)
   app.removed = nil
@@ -124,12 +126,16 @@ function of_app.switch(round, app, button, sender)
   if app.release ~= button.from or releases.update(app) then return refusal('Another deployment of %s has come first.', app.name) end
   local spec
   spec, refused = admitted(round, app, wish, sender)
+  for name, process in pairs(spec and spec.processes or {}) do
+    if (process.database or {}).version and not app.volumes[process.volumes[1] or ''] then return refusal('The volume of %s does not exist.', name) end
+  end
   refused = refused or app.halt and halt.start(round, app)
   if refused and refused.error then return refused end
   local newest = app.releases[1]
   -- An isolated run has added it.
   if newest.id == wish and not newest.served then wish, newest.at = newest.number, round.now end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
+  releases.find(app, number).follows = app.release
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), false, {})
   update.switched = true
   return { release = number, update = update.id }

@@ -41,20 +41,20 @@ function leftovers.unused(app, spec)
   return texts
 end
 
---- A refusal if a rollback would start a database on the volume that an upgrade has left, or on an empty one.
+--- A refusal if a release would start a database on the volume that an upgrade has left, or on an empty one.
 ---@param app AppState
----@param number integer
+---@param number integer? That of a rollback. A deployment is refused only for an entry of `databases`.
 ---@param spec Release
 ---@return string?
 function leftovers.former_database(app, number, spec)
   local serving = releases.spec(app, app.release)
   for _, name in ipairs(func.keys(serving and serving.processes or {})) do
     local own, other = serving.processes[name], spec.processes[name]
-    local volume = own.database and other and other.volumes[1]
+    local volume = own.database and own.database[number and 'version' or 'password'] and other and other.volumes[1]
     if volume and volume ~= own.volumes[1] and not (app.renamed or {})[volume] then
       local differs = other.database and other.database.version ~= own.database.version
       if differs or not other.database and not app.volumes[volume] then
-        return ('r%d has another version of %s, whose volume "%s" lacks the latest writes. '):format(number, name, volume)
+        return ('%s has another version of %s, whose volume "%s" lacks the latest writes. '):format(number and 'r' .. number or 'The release', name, volume)
           .. ('Deploy its code with the present version. Only "stellwerk db upgrade %s/%s", with or without --undo, changes that.'):format(app.name, name)
       end
     end

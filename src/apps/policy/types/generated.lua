@@ -321,12 +321,14 @@
 
 --- Only commands read it.
 ---@class DatabaseFacts
---- `postgres`, `mariadb`, `mysql`, `valkey` or `redis`.
+--- `postgres`, `mariadb`, `mysql`, `valkey` or `redis`. `none`: it has such an image, but runs another program.
 ---@field engine string
 --- The part of the version that decides the format of the files, such as `17` or `8.4`. Absent: unknown.
 ---@field version? string
 --- It comes from the key `databases`, and this secret is its password.
 ---@field password? string
+--- With `password`: the user's own `args`, which the server may need to open its files.
+---@field args? string[]
 
 ---@class EndedRun
 --- The index of its instance. Absent, like the next two, for a missed start.

@@ -28,7 +28,7 @@ export interface Declared {
   readonly keys: Partial<ProcessKeys>;
   readonly sealed?: Sealed;
   /** It comes from `databases`, and gets none of the variables and secrets of the app. */
-  readonly database?: Required<DatabaseFacts>;
+  readonly database?: DatabaseFacts & { readonly version: string; readonly password: string };
   /** The path of one of its keys in the manifest. */
   pathOf(key: string): string;
 }

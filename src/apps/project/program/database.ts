@@ -1,5 +1,5 @@
 // Recognises the processes that run a database server, also if the project defines them by hand.
-import { engineNamed, engines, factsOfImage, versionIn } from '../../databases/engines.ts';
+import { engineNamed, engines, factsOfImage, startsServer, versionIn } from '../../databases/engines.ts';
 import type { DatabaseFacts, ReleaseProcess } from '../../model/release.ts';
 import type { ProgramDraft } from './input.ts';
 
@@ -12,8 +12,10 @@ function recognised({ declared: { keys }, source }: ProgramDraft): DatabaseFacts
   const engine =
     engineNamed(named?.engine) ??
     engines.find(({ versionVariable, port }) => source.environ?.has(versionVariable) && source.exposed?.includes(port));
-  // The same images run clients and backups.
-  if (engine === undefined || (keys.run && !engine.program.test(JSON.stringify(keys.run)))) return null;
+  if (engine === undefined) return null;
+  const { run, args } = keys;
+  const words = [...(!run ? [] : run.kind === 'words' ? run.words : [run.script]), ...(args ?? [])];
+  if (!startsServer(engine, words.join(' '))) return { engine: 'none' };
   const version = versionIn(engine, source.environ?.get(engine.versionVariable) ?? '') ?? named?.version;
   return { engine: engine.name, ...(version !== undefined && !upgradesItself.test(keys.image ?? '') && { version }) };
 }
@@ -23,7 +25,7 @@ export function databaseOf(input: ProgramDraft): Pick<ReleaseProcess, 'database'
   const { keys, database } = declared;
   if (database === undefined) {
     const found = keys.volumes?.size && !keys.once ? recognised(input) : null;
-    if (found !== null) warnOfSecrets(input);
+    if (engineNamed(found?.engine)) warnOfSecrets(input);
     return found === null ? {} : { database: found };
   }
   const engine = engineNamed(database.engine);

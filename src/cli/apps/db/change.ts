@@ -52,6 +52,10 @@ export async function builtSource(connect: Connect, { app, name }: Database, opt
   const opened = await (stage === null
     ? openProject(connect, app, selection)
     : openStagedProject(connect, stage.app, selection, stage.stage));
+  if (opened.project.name !== (stage?.app ?? app))
+    opened.session.report.warn(
+      `The settings of ${app}/${name} come from this folder, whose project is named ${opened.project.name}.`,
+    );
   const { release, built } = await buildRelease(opened.session, {
     base: undefined,
     ...opened,

@@ -27,7 +27,7 @@ export async function dump(
   if (/\.(?:zst|xz|bz2|zip)$/.test(file))
     throw new UsageError(`${file}: only .gz is compressed; for another format, use a pipe`);
   const selected = await select(session, word);
-  const { app, name, engine, } = selected;
+  const { app, name, engine } = selected;
   const title = partTitle(selected, database);
   const server = serverOf(session.cluster, selected, database);
   const format = formatFor(engine, file);

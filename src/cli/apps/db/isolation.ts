@@ -68,7 +68,8 @@ export class Isolation {
     const server: Server = { cluster, container, host, engine: database.engine, port: portOf(database), signal };
     const look = (): Promise<Error | string> => ask(server, 'ready').catch((error: Error) => error);
     const isStarting = (result: unknown): boolean =>
-      result instanceof ToolFailure && !/Access denied|authentication failed|needs a password|has no program/.test(result.message);
+      result instanceof ToolFailure &&
+      !/Access denied|authentication failed|needs a password|has no program/.test(result.message);
     const result = await poll(database.process.update.readyWithinMs, look, (each) => !isStarting(each));
     signal.throwIfAborted();
     if (typeof result === 'string') return server;

@@ -23,7 +23,7 @@ export async function load(
 ): Promise<number> {
   if (file === '-' && process.stdin.isTTY) throw new UsageError('name a file, or redirect the input');
   const selected = await select(session, word);
-  const { app, name, } = selected;
+  const { app, name } = selected;
   const title = partTitle(selected, database);
   const server = serverOf(session.cluster, selected, database);
   const [input, totalBytes] = await opened(file);

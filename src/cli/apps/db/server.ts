@@ -54,8 +54,15 @@ async function succeeded({ signal }: Server, { ended }: RemoteProgram): Promise<
   if (code === 0) return;
   const lines = errors.split('\n').filter((line) => !/^(?:gzip: .*Broken pipe)?$/.test(line));
   // The client of MariaDB repeats the whole statement before its error.
-  const first = Math.max(lines.length - maxErrorLines, lines.findLastIndex((line) => /^ERROR \d/.test(line)), 0);
-  const said = lines.slice(first).map((line) => line.slice(0, maxLineLength)).join('\n');
+  const first = Math.max(
+    lines.length - maxErrorLines,
+    lines.findLastIndex((line) => /^ERROR \d/.test(line)),
+    0,
+  );
+  const said = lines
+    .slice(first)
+    .map((line) => line.slice(0, maxLineLength))
+    .join('\n');
   throw new ToolFailure(
     said || (code === null ? 'a signal has ended its tool' : `its tool has ended with ${code}`),
     code,

@@ -72,7 +72,7 @@ function isEarlier(other: Database, { name, engine, facts, process }: Database):
     other.name === name &&
     other.engine.family === engine.family &&
     !sharesVolume(other.process, process) &&
-    versionStep(other.facts, facts) > 0
+    versionStep(other.facts, facts) >= 0
   );
 }
 

@@ -229,14 +229,16 @@ async function finish({ session, from, to }: Change, code: number): Promise<numb
     `The upgrade is complete. The volume "${from.process.volumes[0]}" may stay; see:  stellwerk volumes list ${app}`,
     async () => {
       if (hadCopies && !(await poll(volumeDeadlineMs, hasCopies, Boolean)))
-        report.warn(`No other host has the new data yet. See:  stellwerk volumes list ${app}`);
+        return [
+          `No other host has the new data yet, so the volume "${from.process.volumes[0]}" stays until you remove it. See:  stellwerk volumes list ${app}`,
+        ];
       return Promise.all((await volumesOnlyOf(session, from, to)).map((volume) => retire(session, volume)));
     },
   );
   report.print({ kind: 'upgraded', app, name: from.name, undo: back }, [
     `${from.title} has ${titleOf(to.facts)}.`,
     ...lines,
-    `To return to it, and give up all writes from now on:  ${back}`,
+    `To return to ${titleOf(from.facts)}, and give up all writes from now on:  ${back}`,
   ]);
   return exits.fine;
 }

@@ -1,7 +1,8 @@
 // The part of `deploy` and `releases promote` that is particular to databases.
 
 import { randomBytes } from 'node:crypto';
-import { versionRefusal } from '../../../apps/databases/versions.ts';
+import { factsOf } from '../../../apps/databases/engines.ts';
+import { allowOption, versionRefusal } from '../../../apps/databases/versions.ts';
 import type { AppView, SecretsView } from '../../../apps/model/api.ts';
 import type { DatabaseFacts, Release } from '../../../apps/model/release.ts';
 import { packRelease } from '../../../apps/project/build.ts';
@@ -10,7 +11,7 @@ import { exits, PartlyDone } from '../../../client/exits.ts';
 import { patiently } from '../requests.ts';
 import { rollOut } from './follow.ts';
 import { filledVolumes } from './known-volumes.ts';
-import { seal } from './release-secrets.ts';
+import { hashOf, seal } from './release-secrets.ts';
 import { send, signerOf } from './send.ts';
 import type { Session } from './session.ts';
 
@@ -64,7 +65,12 @@ export function requireSameDatabases(
         `The secret ${variable} replaces the URL of ${name}. To use ${name}, run:  stellwerk secrets remove ${app} ${variable}`,
       );
   }
-  if (view === null || !old || options.allowVersionChange) return;
+  if (!view?.release || options.allowVersionChange) return;
+  if (!old && Object.values(release.processes).some((each) => factsOf(each) !== null))
+    throw new Error(
+      `r${view.release} cannot be read, so the versions of its databases are unknown. Try again, or add ${allowOption}`,
+    );
+  if (!old) return;
   const refusal = versionRefusal(app, old, release, filledVolumes(view));
   if (refusal !== null) throw new Error(`${refusal}\nNothing was sent.`);
 }
@@ -72,7 +78,14 @@ export function requireSameDatabases(
 /** The passwords of the databases of `old` that have another value in `secrets`. */
 export function changedPasswords(old: Release, secrets: Release['secrets']): readonly string[] {
   const names = Object.values(old.processes).flatMap(({ database }) => database?.password ?? []);
-  return names.filter((name) => secrets[name] !== undefined && secrets[name] !== old.secrets[name]);
+  return names.filter(
+    (name) => secrets[name] !== undefined && hashOf(secrets[name]) !== hashOf(old.secrets[name] ?? ''),
+  );
+}
+
+/** Call it before a switch. */
+export function warnOfEndedRuns({ report }: Session, { runs }: AppView): void {
+  if (runs.length > 0) report.warn(`This ends ${runs.map(({ name }) => name).join(', ')}.`);
 }
 
 /**
@@ -91,6 +104,7 @@ export async function alignPasswords(
   const secrets = { ...old.secrets, ...Object.fromEntries(names.map((name) => [name, release.secrets[name] ?? ''])) };
   const packed = packRelease({ ...old, by: cluster.user, note: `secret ${names.join(', ')}`, secrets });
   report.note(`r${view.release} has another ${names.join(' and ')}. Its databases get that of the new release first.`);
+  warnOfEndedRuns(session, view);
   await send(session, await signerOf(session), packed, []);
   const action = { action: 'switch', release: packed.id, from: view.release } as const;
   if ((await rollOut({ client: cluster, app, action, report, wait: true })) === exits.fine) return 1;

@@ -8,7 +8,7 @@ import { otherSecrets } from '../../../apps/project/manifest/secret-keys.ts';
 import { writtenVariables } from '../../../apps/project/program/references.ts';
 import type { Settings } from '../../../apps/project/settings.ts';
 import { referencesIn } from '../../../lithos/secrets/references.ts';
-import { sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
+import { parseWire, sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
 import type { Session } from './session.ts';
 
 /** The databases of `project` must be processes already. */
@@ -97,4 +97,10 @@ export function seal(
   const sealed = sealSecret(publicKey, app, value, isRepeatable, isSalted ? Buffer.from(salt, 'base64') : undefined);
   if ('problem' in sealed) throw new Error(sealed.problem);
   return sealed.wire;
+}
+
+/** Equal for two sealings of one value. */
+export function hashOf(sealed: string): string {
+  const wire = parseWire(sealed);
+  return 'problem' in wire ? sealed : `${wire.keyHash} ${wire.secretHash}`;
 }

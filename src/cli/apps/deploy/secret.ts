@@ -10,14 +10,13 @@ import { timeText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
-import { parseWire } from '../../../lithos/secrets/secret.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { appView, patiently } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
 import { possibleLosses } from '../written.ts';
-import { changedPasswords } from './databases.ts';
+import { changedPasswords, warnOfEndedRuns } from './databases.ts';
 import { rollOut } from './follow.ts';
-import { seal } from './release-secrets.ts';
+import { hashOf, seal } from './release-secrets.ts';
 import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
 import {
@@ -174,11 +173,6 @@ async function restore(session: Session, changes: Changes, known: SecretsView): 
   await store(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), now);
 }
 
-function hashOf(sealed: string): string {
-  const wire = parseWire(sealed);
-  return 'problem' in wire ? sealed : `${wire.keyHash} ${wire.secretHash}`;
-}
-
 async function change(session: Session, changes: Changes, known: SecretsView): Promise<number> {
   const { app, cluster, report } = session;
   const names = [...changes.keys()];
@@ -225,6 +219,14 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
     sealed === null ? [] : [[name, sealed] as const],
   );
   const release: Release = { ...old, by: cluster.user, note, secrets: Object.fromEntries(secrets) };
+  // `prepare` would try the new password of a database before the database has it.
+  const passwords = changedPasswords(old, release.secrets);
+  const switches = passwords.length > 0;
+  if (switches && names.length > passwords.length)
+    throw new UsageError(
+      `nothing was set: ${passwords[0]} is the password of a database. Its change has no automatic rollback, so set it alone`,
+    );
+  if (switches) warnOfEndedRuns(session, view);
   for (const text of await possibleLosses(cluster, app, 'the new release')) report.warn(text);
   const packed = packRelease(release);
   const number = Math.max(...view.releases.map((each) => each.number)) + 1;
@@ -235,8 +237,6 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
   const leftStored = ({ message }: Error): never => {
     throw new PartlyDone(`${message}\nThe change of the ${subject} is stored, so the next deployment has it.`);
   };
-  // `prepare` would try the new password of a database before the database has it.
-  const switches = changedPasswords(old, release.secrets).length > 0;
   const action = { action: 'switch', release: packed.id, from: view.release ?? 0 } as const;
   const started = switches
     ? rollOut({ client: cluster, app, action, report, wait: session.options.wait })

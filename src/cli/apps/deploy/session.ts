@@ -111,9 +111,9 @@ export async function start(
   const limits = Object.values(processes).map(
     ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
   );
-  const { takeFrom, expires } = options;
+  const { takeFrom, expires, allowVersionChange } = options;
   const wishes = { ...(takeFrom && { takeFrom }), ...(expires && { expiresAfterMs: expires }), ...more };
-  const action = { action: 'deploy', release, ...wishes } as const;
+  const action = { action: 'deploy', release, ...wishes, ...(allowVersionChange && { allowVersionChange }) } as const;
   const code = await rollOut({
     client: cluster,
     app,

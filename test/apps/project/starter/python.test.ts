@@ -79,7 +79,10 @@ describe('Django', () => {
   });
 
   it('applies DATABASE_URL to settings that may fall back to SQLite', () => {
-    const { dockerfile } = django(`${sqlite}\nif "DYNO" in os.environ: DATABASES = dj_database_url.config()`, 'psycopg');
+    const { dockerfile } = django(
+      `${sqlite}\nif "DYNO" in os.environ: DATABASES = dj_database_url.config()`,
+      'psycopg',
+    );
     expect(dockerfile).toMatch(/^if "sqlite" in .*\n(?: {4}.*\n)* {4}_url = urlsplit/m);
   });
 
