@@ -77,6 +77,7 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
 const unreachableCodes: Readonly<Record<string, number>> = {
   exec: 124,
   run: 124,
+  'db console': 124,
   'verwalter explain': 1,
   'verwalter diff': 2,
 };
