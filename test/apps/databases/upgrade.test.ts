@@ -48,6 +48,17 @@ describe('a deployment over a database with data', () => {
     ['redis:7', 'valkey/valkey:8'],
   ])('is allowed from %s to %s', (from, to) => expect(refusal(from, to)).toBeNull());
 
+  it.each([
+    ['data', 'POSTGRES_USER, POSTGRES_DB'],
+    ['db-17', 'stellwerk db dump shop/db'],
+  ])('is refused if it becomes an entry of databases with the volume %s', (volume, advice) => {
+    const db = processOf('a', {
+      volumes: [volume],
+      database: { engine: 'postgres', version: '17', password: 'DB_PASSWORD' },
+    });
+    expect(versionRefusal('shop', withImage('postgres:17'), { processes: { db } }, ['data'])).toContain(advice);
+  });
+
   it('is allowed while the volume does not exist', () => expect(refusal('postgres:16', 'postgres:17', [])).toBeNull());
 });
 

@@ -55,7 +55,7 @@ function leftovers.former_database(app, number, spec)
       local differs = other.database and other.database.version ~= own.database.version
       if differs or not other.database and not app.volumes[volume] then
         return ('%s has another version of %s, whose volume "%s" lacks the latest writes. '):format(number and 'r' .. number or 'The release', name, volume)
-          .. ('Deploy its code with the present version. Only "stellwerk db upgrade %s/%s", with or without --undo, changes that.'):format(app.name, name)
+          .. ('Deploy that code with the version of %s that serves now. To undo an upgrade: stellwerk db upgrade %s/%s --undo'):format(name, app.name, name)
       end
     end
   end

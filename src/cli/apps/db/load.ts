@@ -34,13 +34,13 @@ export async function load(
   const token = randomBytes(8).toString('hex');
   const refuse = async ({ message }: Error): Promise<never> => {
     await ask(server, 'discard', [token]).catch(() =>
-      warn('the next load deletes what this one has left beside the data'),
+      warn('a later load deletes what this one has left beside the data'),
     );
     throw new Error(
       `${file === '-' ? 'the input' : file} was not loaded: ${message}\nThe data of ${title} is unchanged.`,
     );
   };
-  sayOnInterrupt(`The data of ${title} is unchanged. The next load deletes what this one has left beside it.`);
+  sayOnInterrupt(`The data of ${title} is unchanged. A later load deletes what this one has left beside it.`);
   const meter = new Meter(`Loading ${title}`, totalBytes);
   await stage(server, token, meter.count(input))
     .finally(() => {
@@ -60,7 +60,7 @@ export async function load(
   session.print(
     { app, name, file, undo },
     `${title} has the data of ${file === '-' ? 'the input' : file}.`,
-    ...(selected.engine.family === 'redis' ? [] : [closed]),
+    ...(selected.engine.family === 'redis' ? [] : ['The GRANT statements of a dump are not applied.', closed]),
     ...undoLines,
   );
   return exits.fine;

@@ -123,7 +123,19 @@ async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> 
   const server = serverOf(cluster, from);
   const refusal = refusalOf(change) ?? (await spaceRefusal(session, server));
   if (refusal !== null) throw new Error(`${refusal}\nNothing was changed.`);
-  const taken = (await volumesOnlyOf(session, to, from)).filter(({ host }) => host !== null);
+  const named = await volumesOnlyOf(session, to, from);
+  const taken = named.filter(({ host }) => host !== null);
+  for (const { name } of named.filter(({ state }) => state === 'removed'))
+    report.warn(
+      `A removed volume "${name}" is kept, as after --undo. The upgrade reuses its name, and then only "stellwerk volumes export --at" reaches its files.`,
+    );
+  const clients = Object.entries({ ...change.release.processes, ...change.release.jobs }).filter(
+    ([, { pulled }]) => pulled !== undefined && pulled.split('@')[0] === from.process.pulled?.split('@')[0],
+  );
+  for (const [name] of clients.filter(([each]) => each !== from.name))
+    report.warn(
+      `${name} keeps the image of ${titleOf(from.facts)}, whose tools may refuse the new server. Deploy it with the new image afterwards.`,
+    );
   for (const { name, obstacle } of taken) {
     if (obstacle !== null)
       throw new Error(
