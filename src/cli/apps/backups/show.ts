@@ -76,9 +76,7 @@ export function databaseLines({ databases = [], tasks }: BackupsView): readonly 
       remarks.filter(Boolean).join('; '),
     ];
   });
-  return rows.length === 0
-    ? []
-    : ['The test restore has started the server of a database on its backup:', ...aligned(rows)];
+  return rows.length === 0 ? [] : ['When the test restore last started each database on its backup:', ...aligned(rows)];
 }
 
 export async function showStatus({ cluster, print }: Session): Promise<number> {
