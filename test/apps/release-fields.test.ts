@@ -221,6 +221,13 @@ describe('each field of a release', () => {
     expect(problems).toEqual(paths.map((path) => path.map((name) => (name === '0' ? 1 : name)).join('.')));
   });
 
+  it('replaces running instances with another image if there is no plainImage', async () => {
+    const old = changed(release, ['processes', 'web', 'plainImage'], () => undefined);
+    const others = ['a1', 'b1'].map((image) => changed(old, ['processes', 'web', 'image'], () => image));
+    const alike = `func.map(given.others, function(spec) return releases.alike(given.old, spec, 'web') end)`;
+    expect(await valueIn('apps/releases', alike, { old, others })).toEqual([true, false]);
+  });
+
   it('replaces running instances only as decided', async () => {
     const decisions = [
       ...Object.entries(processEffects).map(([name, effect]) => [['processes', 'web', name], effect] as const),

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { parse } from 'yaml';
 import { readManifest } from '../../../../src/apps/project/manifest/read.ts';
 import type { Files } from '../../../../src/apps/project/starter/files.ts';
-import { starterFor } from '../../../../src/apps/project/starter/starter.ts';
+import { type DatabaseForm, starterFor } from '../../../../src/apps/project/starter/starter.ts';
 
 /** Contents by path. An object stands for its JSON. */
 export type Project = Readonly<Record<string, string | object>>;
@@ -26,8 +26,8 @@ export function filesOf(project: Project): Files {
 }
 
 /** Also checks that the manifest is valid. */
-export function starter(project: Project) {
-  const result = starterFor(filesOf(project));
+export function starter(project: Project, form?: DatabaseForm) {
+  const result = starterFor(filesOf(project), form);
   if (result === null) return expect.fail('the project is not recognised');
   readManifest(Buffer.from(result.manifest));
   const lines = result.dockerfile.trimEnd().split('\n');
