@@ -9,7 +9,10 @@ vi.mock('../../src/cli/remote/connect.ts');
 vi.mock('../../src/cli/apps/deploy/follow.ts', () => ({ rollOut: async () => 0 }));
 vi.mock('../../src/cli/apps/written.ts', () => ({ possibleLosses: async () => [] }));
 vi.mock('../../src/cli/apps/deploy/secret-input.ts', () => ({ readValue: async () => 'value' }));
-vi.mock('../../src/cli/apps/deploy/release-secrets.ts', () => ({ seal: () => 'sealed' }));
+vi.mock('../../src/cli/apps/deploy/release-secrets.ts', async (original) => ({
+  ...(await original<object>()),
+  seal: () => 'sealed',
+}));
 vi.mock('../../src/cli/apps/deploy/send.ts', () => ({ signerOf: async () => [], send: async () => {} }));
 
 afterEach(() => {

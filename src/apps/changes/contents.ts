@@ -14,6 +14,12 @@ export function programsOf({ processes, jobs, prepare }: Release): ReadonlyMap<s
   return new Map(Object.entries({ ...processes, ...jobs, ...(prepare && { prepare }) }));
 }
 
+/** The secrets that it lists, refers to in a variable, or gets as a file. */
+export function secretsNamedBy({ secrets = [], secretFiles = {}, references = {} }: Program): readonly string[] {
+  const files = Object.values(secretFiles).flatMap(({ secret }) => secret ?? []);
+  return [...secrets, ...Object.values(references).flat(), ...files];
+}
+
 export function imagesOf(release: Release): readonly string[] {
   return [...new Set([release.image, ...[...programsOf(release).values()].map(({ image }) => image)])];
 }

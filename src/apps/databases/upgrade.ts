@@ -1,5 +1,7 @@
 // The decisions of `stellwerk db upgrade`.
+
 import { formatBytes } from '../../base/quantities.ts';
+import { secretsNamedBy } from '../changes/contents.ts';
 import type { Program, Release } from '../model/release.ts';
 
 /** `old`, but with the database of `source` and the other programs that have its volume. */
@@ -34,10 +36,7 @@ export function withDatabaseOf(old: Release, source: Release, name: string): Rel
       const own = origin.programs.filter((each) => names.includes(each) === isTaken);
       return own.length > 0 || (!isTaken && origin.programs.length === 0) ? { ...origin, programs: own } : [];
     });
-  const needed = taken.flatMap(([, { secrets = [], secretFiles = {}, references = {} }]) => [
-    ...[...secrets, ...Object.values(references).flat()],
-    ...Object.values(secretFiles).map(({ secret }) => secret),
-  ]);
+  const needed = taken.flatMap(([, program]) => secretsNamedBy(program));
   return {
     ...old,
     ...programs,

@@ -180,7 +180,6 @@ export interface PublishedPort {
   readonly target: number;
 }
 
-/** Only commands read it. */
 export interface DatabaseFacts {
   /** `postgres`, `mariadb`, `mysql`, `valkey` or `redis`. `none`: it has such an image, but runs another program. */
   readonly engine: string;

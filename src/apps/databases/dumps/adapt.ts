@@ -1,8 +1,6 @@
 // Adapts an SQL dump to another server, owner and database name, and checks that it is whole.
 import { type Dialect, type Piece, Splitter } from './statements.ts';
 
-export class BadDump extends Error {}
-
 interface Rules {
   /** The comments with which the engine's own tool begins and ends a dump. */
   readonly header: RegExp;
@@ -64,27 +62,26 @@ function blank(text: string): string {
   return text.replace(/[^\n]+/g, '');
 }
 
-/** Throws a BadDump, possibly after the last byte. Nothing that it has yielded may count before that. */
+/** Throws if the dump is bad, possibly after the last byte. Nothing that it has yielded may count before that. */
 export async function* adapted(dialect: Dialect, source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const { header, trailer, foreign, turn, harmlessCommands, ...own } = rules[dialect];
   const seen = { isOpen: false, isInTransaction: false, hasCreated: false, database: '' };
 
   function passed({ kind, text }: Piece): string {
     if (kind === 'unfinished')
-      throw new BadDump('it ends within a statement, so it is truncated, or its last statement lacks a semicolon');
+      throw new Error('it ends within a statement, so it is truncated, or its last statement lacks a semicolon');
     if (kind === 'gap' && header.test(text)) seen.isOpen = true;
     if (kind === 'gap' && trailer.test(text)) seen.isOpen = false;
     if (kind === 'gap' || kind === 'rows') return text;
     const database = turn.exec(text)?.[1];
     if (database !== undefined) {
       if (seen.hasCreated && database !== seen.database)
-        throw new BadDump('it has several databases; dump only one, and load each with --database');
+        throw new Error('it has several databases; dump only one, and load each with --database');
       seen.database = database;
       return blank(text);
     }
     if (kind === 'command') {
-      if (!harmlessCommands.test(text))
-        throw new BadDump(`it has a command for the client: ${text.trim().slice(0, 60)}`);
+      if (!harmlessCommands.test(text)) throw new Error(`it has a command for the client: ${text.trim().slice(0, 60)}`);
       // Clients from before 2025 do not know these.
       return /^(?:\\(?:un)?restrict|\/)/.test(text) ? blank(text) : text;
     }
@@ -106,10 +103,10 @@ export async function* adapted(dialect: Dialect, source: AsyncIterable<Buffer>):
     isFirst = false;
   }
   yield bytesOf(splitter.end());
-  if (seen.isOpen) throw new BadDump('it lacks the comment that ends a dump, so it is truncated');
-  if (seen.isInTransaction) throw new BadDump('it ends within a transaction, so it is truncated');
+  if (seen.isOpen) throw new Error('it lacks the comment that ends a dump, so it is truncated');
+  if (seen.isInTransaction) throw new Error('it ends within a transaction, so it is truncated');
   if (!seen.hasCreated)
-    throw new BadDump(
+    throw new Error(
       'it creates no table. A load replaces the whole database; to add rows, pass the file to "stellwerk db console"',
     );
 }

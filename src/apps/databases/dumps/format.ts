@@ -1,6 +1,5 @@
 // Tells the format of a dump from its first bytes.
 import type { Engine } from '../engine.ts';
-import { BadDump } from './adapt.ts';
 
 /** The first three as pg_dump names them. */
 export type DumpFormat = 'plain' | 'custom' | 'tar' | 'rdb';
@@ -24,18 +23,17 @@ const titles: Readonly<Record<Family, string>> = {
   redis: 'Redis or Valkey',
 };
 
-/** Throws a BadDump if the engine cannot read it. */
+/** Throws if the engine cannot read it. */
 export function formatOf({ family, title }: Engine, head: Buffer): DumpFormat {
   const text = head.toString('latin1');
-  if (text === '') throw new BadDump('it is empty');
+  if (text === '') throw new Error('it is empty');
   const [, origin, format = 'plain'] = marks.find(([mark]) => mark.test(text)) ?? [];
-  if (origin !== undefined && origin !== family)
-    throw new BadDump(`it is a dump of ${titles[origin]}, not of ${title}`);
-  if (origin === undefined && family === 'redis') throw new BadDump('it is not an RDB file');
+  if (origin !== undefined && origin !== family) throw new Error(`it is a dump of ${titles[origin]}, not of ${title}`);
+  if (origin === undefined && family === 'redis') throw new Error('it is not an RDB file');
   if (text.startsWith('\xff\xfe'))
-    throw new BadDump('it is in UTF-16, as after ">" in PowerShell; let the tool write the file itself');
+    throw new Error('it is in UTF-16, as after ">" in PowerShell; let the tool write the file itself');
   if (format === 'plain' && text.includes('\0'))
-    throw new BadDump('it is neither SQL nor compressed with gzip or zstd; unpack it first');
+    throw new Error('it is neither SQL nor compressed with gzip or zstd; unpack it first');
   return format;
 }
 

@@ -39,7 +39,8 @@ end
 ---@return Host? host
 ---@return Answer? refusal
 function isolated.host(round, app, spec, button)
-  if isolated.lacks_version(round) then return nil, isolated.lacks_version(round) end
+  local refused = isolated.lacks_version(round)
+  if refused then return nil, refused end
   local process, host = spec.processes[button.process or ''], round.hosts[button.host or '']
   if not (process and host and type(button.token) == 'string' and #button.token <= 64) then
     return nil, { error = 'process, host and token must name a process of the release, a host and the request.' }

@@ -319,7 +319,6 @@
 --- - `behind`: the host of the volume reports that the copy has fallen behind.
 ---@alias CopyState 'behind'|'current'|'new'
 
---- Only commands read it.
 ---@class DatabaseFacts
 --- `postgres`, `mariadb`, `mysql`, `valkey` or `redis`. `none`: it has such an image, but runs another program.
 ---@field engine string

@@ -57,7 +57,6 @@ export async function builtSource(connect: Connect, { app, name }: Database, opt
       `The settings of ${app}/${name} come from this folder, whose project is named ${opened.project.name}.`,
     );
   const { release, built } = await buildRelease(opened.session, {
-    base: undefined,
     ...opened,
     settings: new Settings(),
     source: { builder: 'vagga', force: false, verbose: false },

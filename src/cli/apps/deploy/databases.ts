@@ -6,12 +6,10 @@ import { allowOption, versionRefusal } from '../../../apps/databases/versions.ts
 import type { AppView, SecretsView } from '../../../apps/model/api.ts';
 import type { DatabaseFacts, Release } from '../../../apps/model/release.ts';
 import { packRelease } from '../../../apps/project/build.ts';
-import { accepted } from '../../../client/agent.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
-import { patiently } from '../requests.ts';
 import { rollOut } from './follow.ts';
 import { filledVolumes } from './known-volumes.ts';
-import { hashOf, seal } from './release-secrets.ts';
+import { hashOf, seal, storeSecrets } from './release-secrets.ts';
 import { send, signerOf } from './send.ts';
 import type { Session } from './session.ts';
 
@@ -28,18 +26,13 @@ export function withPasswords(
   known: SecretsView,
   processes: readonly { readonly database?: DatabaseFacts }[],
 ): Passwords {
-  const { app, cluster } = session;
   const names = processes.flatMap(({ database }) => database?.password ?? []);
   const missing = names.filter((name) => !Object.hasOwn(known.secrets, name));
   const added = missing.map((name) => [name, seal(session, known, randomBytes(24).toString('hex'))] as const);
-  const entries = added.map(([name, sealed]) => [name, { sealed, at: Date.now(), by: cluster.user }]);
+  const entries = added.map(([name, sealed]) => [name, { sealed, at: Date.now(), by: session.cluster.user }]);
   return {
     known: { ...known, secrets: { ...known.secrets, ...Object.fromEntries(entries) } },
-    async store() {
-      const body = { secrets: Object.fromEntries(added) };
-      if (added.length > 0)
-        accepted(await patiently(() => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })));
-    },
+    store: () => storeSecrets(session, new Map(added), known),
   };
 }
 

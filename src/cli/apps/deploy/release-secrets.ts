@@ -7,8 +7,10 @@ import type { Manifest } from '../../../apps/project/manifest/manifest.ts';
 import { otherSecrets } from '../../../apps/project/manifest/secret-keys.ts';
 import { writtenVariables } from '../../../apps/project/program/references.ts';
 import type { Settings } from '../../../apps/project/settings.ts';
+import { accepted } from '../../../client/agent.ts';
 import { referencesIn } from '../../../lithos/secrets/references.ts';
 import { parseWire, sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
+import { patiently } from '../requests.ts';
 import type { Session } from './session.ts';
 
 /** The databases of `project` must be processes already. */
@@ -103,4 +105,20 @@ export function seal(
 export function hashOf(sealed: string): string {
   const wire = parseWire(sealed);
   return 'problem' in wire ? sealed : `${wire.keyHash} ${wire.secretHash}`;
+}
+
+/** Sealed values by name; null removes a secret. */
+export type Changes = ReadonlyMap<string, string | null>;
+
+export async function storeSecrets(
+  { app, cluster }: Session,
+  changes: Changes,
+  { takesSeveral }: SecretsView,
+): Promise<void> {
+  const bodies =
+    takesSeveral === true && changes.size > 1
+      ? [{ secrets: Object.fromEntries(changes) }]
+      : [...changes].map(([name, sealed]) => ({ name, sealed }));
+  for (const body of bodies)
+    accepted(await patiently(() => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })));
 }

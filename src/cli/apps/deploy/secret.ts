@@ -7,16 +7,15 @@ import { type AppIdentity, appIn } from '../../../apps/project/candidates.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { aligned } from '../../../terminal/table.ts';
-import { appView, patiently } from '../requests.ts';
+import { appView } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
 import { possibleLosses } from '../written.ts';
 import { changedPasswords, warnOfEndedRuns } from './databases.ts';
 import { rollOut } from './follow.ts';
-import { hashOf, seal } from './release-secrets.ts';
+import { type Changes, hashOf, seal, storeSecrets } from './release-secrets.ts';
 import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
 import {
@@ -33,9 +32,6 @@ export interface SecretOptions extends ReleaseOptions, StageOptions {
   readonly remove: boolean;
   readonly from?: string;
 }
-
-/** Sealed values by name; null removes a secret. */
-type Changes = ReadonlyMap<string, string | null>;
 
 const maxNamed = 3;
 
@@ -156,21 +152,12 @@ function list({ app, report }: Session, { secrets }: SecretsView): number {
   return exits.fine;
 }
 
-async function store({ app, cluster }: Session, changes: Changes, { takesSeveral }: SecretsView): Promise<void> {
-  const bodies =
-    takesSeveral === true && changes.size > 1
-      ? [{ secrets: Object.fromEntries(changes) }]
-      : [...changes].map(([name, sealed]) => ({ name, sealed }));
-  for (const body of bodies)
-    accepted(await patiently(() => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })));
-}
-
 /** Puts back the values of `known`, except those that somebody else has changed meanwhile. */
 async function restore(session: Session, changes: Changes, known: SecretsView): Promise<void> {
   const now = await secretsOf(session);
   const sealedIn = ({ secrets }: SecretsView, name: string): string | null => secrets[name]?.sealed ?? null;
   const own = [...changes].filter(([name, sealed]) => sealedIn(now, name) === sealed);
-  await store(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), now);
+  await storeSecrets(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), now);
 }
 
 async function change(session: Session, changes: Changes, known: SecretsView): Promise<number> {
@@ -189,7 +176,7 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
     throw new Error(`${app} was stopped by ${view.stopped.by}. Start it first: stellwerk apps start ${app}`);
   const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
   if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
-    await store(session, changes, known);
+    await storeSecrets(session, changes, known);
     const [verb, pronoun] = names.length > 1 ? ['are', 'them'] : ['is', 'it'];
     const isFirst = view === null || view.removing || view.releases.length === 0;
     const receiver = isFirst
@@ -233,7 +220,7 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
   report.print({ kind: 'release', app, release: number }, [`${app} r${number}   r${view.release} with ${note}`]);
   await send(session, sign, packed, []);
   // Stored first, so that the next deployment has the values even if this command is interrupted.
-  await store(session, changes, known);
+  await storeSecrets(session, changes, known);
   const leftStored = ({ message }: Error): never => {
     throw new PartlyDone(`${message}\nThe change of the ${subject} is stored, so the next deployment has it.`);
   };

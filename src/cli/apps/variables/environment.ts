@@ -1,6 +1,6 @@
 // Derives the environment of each program of a release. The order of precedence is that of `process_config` in
 // src/apps/policy/apps/roles.lua, with which test/cli/variables.test.ts compares it.
-import { programsOf } from '../../../apps/changes/contents.ts';
+import { programsOf, secretsNamedBy } from '../../../apps/changes/contents.ts';
 import type { VariablesView } from '../../../apps/model/api.ts';
 import type { Program, Release, ReleaseProcess } from '../../../apps/model/release.ts';
 import { groupBy } from '../../../base/group-by.ts';
@@ -101,13 +101,7 @@ function isDataStore(
 }
 
 function secretsFor(release: Release, { secrets: wanted }: Program): readonly string[] {
-  const named = [...programsOf(release).values(), ...(release.shell ? [release.shell] : [])].flatMap(
-    ({ secrets = [], secretFiles = {}, references = {} }) => [
-      ...secrets,
-      ...Object.values(references).flat(),
-      ...Object.values(secretFiles).map(({ secret }) => secret),
-    ],
-  );
+  const named = [...programsOf(release).values(), ...(release.shell ? [release.shell] : [])].flatMap(secretsNamedBy);
   return Object.keys(release.secrets).filter(
     (name) => wanted === undefined || wanted.includes(name) || (wanted.includes('*') && !named.includes(name)),
   );
