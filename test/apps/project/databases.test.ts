@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { hideValues } from '../../../src/agent/access/reading/hide-values.ts';
 import { withDatabases } from '../../../src/apps/project/databases.ts';
 import { withProjectDefaults } from '../../../src/apps/project/defaults.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
@@ -38,6 +39,14 @@ describe('the key databases', () => {
     );
     expect([db.args?.[1], db.args?.at(-1)]).toEqual(['--shared_buffers=1024MB', '--work_mem=1MB']);
     expect(environ.DATABASE_URL).toMatch(/\/shop$/);
+  });
+
+  it('has args that viewers do not see', () => {
+    const database = { engine: 'redis', version: '7', args: ['--masterauth', 'p4ssword'] };
+    const reader = { grant: { role: 'view' } as never, isApp: () => true };
+    expect(hideValues({ database }, reader, 'shop')).toEqual({
+      database: { ...database, args: ['(hidden)', '(hidden)'] },
+    });
   });
 
   it.each([

@@ -9,7 +9,7 @@ export const hiddenValue = '(hidden)';
 /** In a release, a process config, a location of the router or a stored secret. The names below them stay. */
 const valueKeys: ReadonlySet<string> = new Set([
   ...['environ', 'environTemplates', 'variables', 'checkCommand', 'variants', 'basicAuth', 'headers'],
-  ...['secrets', 'sealed', 'sealedWords', 'secret-environ', 'secret-words', 'secret-references', 'argv'],
+  ...['secrets', 'sealed', 'sealedWords', 'secret-environ', 'secret-words', 'secret-references', 'argv', 'args'],
 ]);
 
 type Fields = Readonly<Record<string, unknown>>;
