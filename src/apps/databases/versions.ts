@@ -48,6 +48,8 @@ export function versionRefusal(
       if (names !== '')
         return `The entry of databases would start on the files of ${name}, which may have another user and database. Give it the former values of ${names} in "environ", and deploy with ${allowOption}. The password becomes the secret ${to.password}.`;
     }
+    if (from.password !== undefined && to.password === undefined && !isShared)
+      return `${name} has its data in the volume "${before.volumes[0]}", but the process would start empty. Write its keys under databases instead of processes. ${anyway}`;
     if (!needsCopy(before, after)) return [];
     const change = `${name} has data of ${titleOf(from)}, and this release has ${titleOf(to)}.`;
     if (from.engine !== to.engine) return `${change} Give the new database another name. ${anyway}`;

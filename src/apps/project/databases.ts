@@ -78,6 +78,14 @@ export function withDatabases(project: Project): Project {
   return { ...project, manifest: result };
 }
 
+/** Whether the key `databases` takes the place of the derived PostgreSQL. A cache alone does not. */
+export function replacesDerivedDatabase(manifest: Manifest): boolean {
+  const { databases } = manifest.keys;
+  const replaces = ([name, entry]: readonly [string, Entry]): boolean =>
+    name === 'db' || (entry.variable ?? engineOf(manifest, name, entry)[0].urlVariable) === 'DATABASE_URL';
+  return databases?.size === 0 || [...(databases ?? [])].some(replaces);
+}
+
 function isStaticSite({ kind }: Project, { name, keys }: Declared): boolean {
   return kind === 'static' && name === 'web' && !keys.image && !keys.build;
 }

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { replacesDerivedDatabase } from './databases.ts';
 import type { Project } from './locate.ts';
 import { withDefaults } from './manifest/defaults.ts';
 import { hasOwnImage, manifestFile } from './manifest/manifest.ts';
@@ -36,8 +37,11 @@ export async function withProjectDefaults(
   }
   const { starterOf } = await import('./starter/starter.ts');
   const usual = starterOf(folder);
-  const written = manifest.processes.some(({ name }) => name === 'db') ? 'process' : manifest.keys.databases && 'own';
-  const starter = usual?.needsPostgres ? starterOf(folder, written ?? (await databaseForm())) : usual;
+  const formOf = async (): Promise<DatabaseForm> => {
+    if (manifest.processes.some(({ name }) => name === 'db')) return 'process';
+    return replacesDerivedDatabase(manifest) ? 'own' : databaseForm();
+  };
+  const starter = usual?.needsPostgres ? starterOf(folder, await formOf()) : usual;
   if (starter === null) return asBefore;
   return { ...project, starter, manifest: withDefaults(manifest, starter.manifest, starter.title) };
 }

@@ -59,6 +59,12 @@ describe('a deployment over a database with data', () => {
     expect(versionRefusal('shop', withImage('postgres:17'), { processes: { db } }, ['data'])).toContain(advice);
   });
 
+  it('is refused if an entry of databases becomes a process without its volume', () => {
+    const database = { engine: 'postgres', version: '17', password: 'DB_PASSWORD' };
+    const old = { processes: { db: processOf('a', { volumes: ['db-17'], database }) } };
+    expect(versionRefusal('shop', old, withImage('postgres:17'), ['db-17'])).toContain('would start empty');
+  });
+
   it('is allowed while the volume does not exist', () => expect(refusal('postgres:16', 'postgres:17', [])).toBeNull());
 });
 

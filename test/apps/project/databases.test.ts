@@ -87,6 +87,8 @@ it.each([
   ['', 'secret', [], ['web']],
   ['processes: {db: {memory: 1Gi}}', 'key', [], ['web', 'db']],
   ['databases: {main: postgres:18}', 'key', ['main'], ['web']],
+  ['databases: {cache: valkey:8}', 'key', ['db', 'cache'], ['web']],
+  ['databases: {cache: valkey:8}', 'process', ['cache'], ['web', 'db']],
 ] as const)(
   'source code that needs PostgreSQL, with %j and the form %s, gets the databases %j',
   async (own, form, databases, processes) => {

@@ -48,10 +48,10 @@ export async function openProject(
 /** An app keeps the database that version 0.3.0 has derived for it. That one needs the secret POSTGRES_PASSWORD. */
 async function databaseFormOf(session: Session): Promise<DatabaseForm> {
   const [{ secrets }, { earlier }] = await Promise.all([secretsOf(session), appsView(session.cluster, '')]);
-  if (Object.hasOwn(secrets, 'POSTGRES_PASSWORD') || earlier?.length !== 0) return 'process';
   // Only an explicit change of the project takes a database away.
-  const hasDatabase = (await servingRelease(session))?.processes.db?.database?.password !== undefined;
-  return Object.hasOwn(secrets, 'DATABASE_URL') && !hasDatabase ? 'secret' : 'key';
+  if ((await servingRelease(session))?.processes.db?.database?.password !== undefined) return 'key';
+  if (Object.hasOwn(secrets, 'POSTGRES_PASSWORD') || earlier?.length !== 0) return 'process';
+  return Object.hasOwn(secrets, 'DATABASE_URL') ? 'secret' : 'key';
 }
 
 /** Null: the app has another source. */
