@@ -96,6 +96,29 @@ describe('a round of Lua', () => {
     expect(await textOf(body)).toEqual(await textOf(body));
   });
 
+  it.each([
+    ['no random number', '0'],
+    ['a random number', 'math.random(1000000)'],
+    ['a seed of its own', 'math.randomseed(1) or 0'],
+  ])('gives the result of a first round in later ones, if the load takes %s', async (_, atLoad) => {
+    const main = `local first, calls = ${atLoad}, 0
+print('loaded')
+return { scheduler = function()
+  calls = calls + 1
+  local order = {}
+  for key in pairs { [{ 1 }] = 1, [{ 2 }] = 1, [{ 3 }] = 1, [{ 4 }] = 1, [{ 5 }] = 1 } do order[#order + 1] = key[1] end
+  return { schedule = { first, calls, math.random(1000000), order, collectgarbage('count') } }
+end }`;
+    // A file that nothing requires makes the sources new.
+    const play = async (seed: number, unused: string) => {
+      const result = await runScheduler({ sources: { 'main.lua': main, 'unused.lua': unused }, input: {}, seed });
+      return result.ok ? [result.text, result.log] : expect.unreachable(result.message);
+    };
+    const firsts = [await play(1, 'a'), await play(2, 'b'), await play(3, 'c')];
+    expect([await play(1, 'd'), await play(2, 'd'), await play(3, 'd')]).toEqual(firsts);
+    expect(firsts[0]?.[1]).toBe('loaded');
+  });
+
   it('forgets its globals', async () => {
     const body = 'count = (count or 0) + 1 return { schedule = { count = count } }';
     expect([await textOf(body), await textOf(body)]).toEqual([{ count: 1 }, { count: 1 }]);

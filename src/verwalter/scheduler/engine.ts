@@ -1,12 +1,9 @@
-import { isObject } from '../../base/json.ts';
-import { bytecodeOf } from './bytecode.ts';
 import { baseLibrary, type Library } from './library.ts';
+import { findLoaded, keepLoaded, type LoadInputs } from './loaded.ts';
 import type { LuaState } from './lua-api.ts';
-import { type PushMarks, pushJson } from './lua-data.ts';
-import { type Reading, type ReadMarks, readJson } from './lua-to-json.ts';
 import { createVm, type LuaVm, luaErrorMemory, luaType, minMemoryBytes, readText } from './lua-vm.ts';
-import sandboxLua from './sandbox.lua';
-import sandboxModulesLua from './sandbox-modules.lua';
+import { memoryImage } from './memory-image.ts';
+import { addHostFunctions, installSandbox, type SandboxHost } from './sandbox-host.ts';
 import { encodingWarnings } from './sources.ts';
 import { withTimeLimit } from './time-limit.ts';
 
@@ -162,8 +159,20 @@ function runOnce(
     const onThread = (thread: LuaState): void => {
       running = thread;
     };
-    if (!installSandbox(vm, request, { note: log.note, onThread, warnings, times, nowMs }))
-      return failure('run', textAt(vm, -1));
+    const inputs: LoadInputs = {
+      sources: { ...request.sources },
+      library: (request.library ?? baseLibrary).files,
+      isStrict: request.strict === true,
+    };
+    const { input } = request;
+    const isRound = input !== undefined && !isSearch;
+    const loaded = isRound ? findLoaded(inputs) : undefined;
+    const marks = loaded?.marks ?? { null: 0, array: 0, object: 0, readArray: 0 };
+    const host: SandboxHost = { inputs, input, marks, note: log.note, onThread, warnings, times, nowMs };
+    const hostFunctions = addHostFunctions(vm, host);
+    loaded?.restore(vm.bytes());
+    for (const note of loaded?.notes ?? []) log.note(note);
+    if (loaded === undefined && !installSandbox(vm, hostFunctions)) return failure('run', textAt(vm, -1));
     times.vm = nowMs() - started;
 
     running = state;
@@ -179,11 +188,24 @@ function runOnce(
       });
     }
 
-    api.lua_pushboolean(state, request.strict === true ? 1 : 0);
-    api.lua_pushboolean(state, request.input === undefined ? 0 : 1);
-    api.lua_pushinteger(state, BigInt(Math.trunc(request.seed)));
-    const limitMs = isSearch ? 2 * searchMs : limits.timeLimitMs;
-    const status = withTimeLimit(limitMs, () => api.lua_pcallk(state, 3, 4, 0, 0, 0));
+    const seed = BigInt(Math.trunc(request.seed));
+    /** Both calls leave four results, of which the first is the kind of a failure. */
+    const prepareAndPlay = (): number => {
+      if (loaded === undefined) {
+        api.lua_pushboolean(state, inputs.isStrict ? 1 : 0);
+        api.lua_pushinteger(state, seed);
+        const prepared = api.lua_pcallk(state, 2, 4, 0, 0, 0);
+        if (prepared !== 0 || input === undefined || textAt(vm, -4) !== '') return prepared;
+        const fitsAllSeeds = api.lua_toboolean(state, -3) === 1;
+        api.lua_settop(state, -5);
+        // A copy of a larger memory would not fit into a new VM.
+        if (isRound && fitsAllSeeds && vm.bytes().length === minMemoryBytes)
+          keepLoaded({ inputs, restore: memoryImage(vm.bytes()), marks: host.marks, notes: log.notes() });
+      }
+      api.lua_pushinteger(state, seed);
+      return api.lua_pcallk(state, 1, 4, 0, 0, 0);
+    };
+    const status = withTimeLimit(isSearch ? 2 * searchMs : limits.timeLimitMs, prepareAndPlay);
     if (status === null)
       return failure('time', `${exceeded(interruptedAt(vm, running))}${isSearch ? ' within one library call' : ''}`);
     if (status === luaErrorMemory) return memoryFailure();
@@ -229,117 +251,7 @@ function textAt(vm: LuaVm, index: number): string {
   return vm.api.lua_type(vm.state, index) === luaType.string ? readText(vm, vm.text(vm.state, index)) : '';
 }
 
-interface SandboxHost {
-  readonly note: (text: string) => void;
-  /** Gets the coroutine in which the scheduler will run. */
-  readonly onThread: (thread: LuaState) => void;
-  readonly warnings: string[];
-  readonly times: { input: number; output: number };
-  readonly nowMs: () => number;
-}
-
-/** Loads the Lua side and leaves its function for the round on the stack. */
-function installSandbox(
-  vm: LuaVm,
-  request: SchedulerRequest,
-  { note, onThread, warnings, times, nowMs }: SandboxHost,
-): boolean {
-  const { api, state } = vm;
-  let marks: ReadMarks = { null: 0, array: 0, object: 0, readArray: 0 };
-  const timed = (what: 'input' | 'output', run: () => void): void => {
-    const from = nowMs();
-    run();
-    times[what] += nowMs() - from;
-  };
-  // Arguments and results as sandbox.lua uses them; it checks their types.
-  const hostFunctions: readonly ((on: LuaState) => number)[] = [
-    (on) => {
-      note(readText(vm, vm.text(on, 1)));
-      return 0;
-    },
-    (on) => {
-      const [nil, array, object, readArray] = [1, 2, 3, 4].map((index) => api.lua_topointer(on, index));
-      marks = { null: nil ?? 0, array: array ?? 0, object: object ?? 0, readArray: readArray ?? 0 };
-      return 0;
-    },
-    (on) => {
-      timed('input', () => pushInput(vm, on, request.input, { null: 1, readArray: 2 }));
-      onThread(api.lua_tothread(on, 3));
-      return 1;
-    },
-    (on) => {
-      const name = readText(vm, vm.text(on, 2));
-      const tolerant = api.lua_toboolean(on, 3) === 1;
-      const reading: Reading = {
-        name,
-        notFinite(path) {
-          if (!tolerant) vm.raise(on, `${path}: number is not finite`);
-          warnings.push(`${path.replace(/^schedule\.?/, '')}: number is not finite; null is written instead`);
-        },
-        fail: (message) => vm.raise(on, message),
-      };
-      api.lua_settop(on, 1);
-      timed('output', () => vm.pushBytes(on, readJson(vm, on, marks, reading)));
-      return 1;
-    },
-    (on) => {
-      const text = readText(vm, vm.text(on, 1));
-      let value: unknown;
-      try {
-        value = JSON.parse(text);
-      } catch {
-        // Omits V8's message, which depends on its version, because a scheduler may store the error.
-        vm.raise(on, `json.decode: not JSON: ${text.length} characters, beginning '${text.slice(0, 40)}'`);
-      }
-      if (value === null) api.lua_pushvalue(on, 2);
-      else pushJson(vm, on, value, { null: 2, readArray: 3 });
-      return 1;
-    },
-    (on) => {
-      const path = readText(vm, vm.text(on, 1));
-      const own = Object.hasOwn(request.sources, path) ? request.sources[path] : undefined;
-      const { files } = request.library ?? baseLibrary;
-      const source = own ?? (Object.hasOwn(files, path) ? files[path] : undefined);
-      if (source === undefined) return 0;
-      const name = own === undefined ? `@${path}` : `@scheduler/v1/${path}`;
-      const code = bytecodeOf(source, name);
-      // Lua reports the error when it loads the text.
-      if (code === null) vm.pushText(on, source);
-      else vm.pushBytes(on, code);
-      vm.pushText(on, name);
-      vm.pushText(on, code === null ? 't' : 'b');
-      return 3;
-    },
-  ];
-  const load = (text: string, name: string): boolean => vm.load(bytecodeOf(text, name) ?? text, name);
-  if (!load(sandboxLua, '=sandbox')) return false;
-  for (const run of hostFunctions) api.lua_pushcclosure(state, vm.cFunction(run), 0);
-  if (!load(sandboxModulesLua, '=sandbox-modules')) return false;
-  return api.lua_pcallk(state, hostFunctions.length + 1, 1, 0, 0, 0) === 0;
-}
-
-/** Ids of actions are integer keys in Lua, decimal strings in JSON. */
-function pushInput(vm: LuaVm, on: LuaState, input: unknown, marks: PushMarks): void {
-  if (!isObject(input)) {
-    pushJson(vm, on, input, marks);
-    return;
-  }
-  const { api } = vm;
-  pushJson(vm, on, { ...input, actions: undefined }, marks);
-  const actions = Object.entries(isObject(input.actions) ? input.actions : {});
-  vm.pushText(on, 'actions');
-  api.lua_createtable(on, 0, actions.length);
-  for (const [id, action] of actions) {
-    if (action === null) continue;
-    if (/^\d{1,15}$/.test(id)) api.lua_pushinteger(on, BigInt(id));
-    else vm.pushText(on, id);
-    pushJson(vm, on, action, marks);
-    api.lua_rawset(on, -3);
-  }
-  api.lua_rawset(on, -3);
-}
-
-function tailLog(): { note(text: string): void; text(): string } {
+function tailLog(): { note(text: string): void; notes(): readonly string[]; text(): string } {
   let lines: string[] = [];
   let size = 0;
   const cut = (): string => {
@@ -359,6 +271,7 @@ function tailLog(): { note(text: string): void; text(): string } {
       lines = [cut()];
       size = lines[0]?.length ?? 0;
     },
+    notes: () => [...lines],
     text: cut,
   };
 }

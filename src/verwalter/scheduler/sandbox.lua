@@ -1,7 +1,7 @@
 -- The Lua side of the scheduler's sandbox. It runs first in a fresh Lua state and removes everything that could make a
--- round impure. It returns one function, which the host calls to load main.lua and run its scheduler. The host passes
--- in only functions, so the scheduler can never reach a host object.
-local host_note, host_marks, host_input, host_encode, host_decode, host_source, load_modules = ...
+-- round impure. It returns two functions, which the host calls to run the scheduler and to load main.lua. The host
+-- passes in only functions, so the scheduler can never reach a host object.
+local host_note, host_marks, host_input, host_encode, host_decode, host_source, host_generator, load_modules = ...
 
 local raw_next, raw_tostring, raw_type, raw_load, raw_format = next, tostring, type, load, string.format
 local raw_rep, raw_setmetatable, raw_sort, raw_rawset = string.rep, setmetatable, table.sort, rawset
@@ -13,6 +13,7 @@ local find, sub, gsub, gmatch, match = string.find, string.sub, string.gsub, str
 local ipairs, raw_pack, raw_getinfo = ipairs, table.pack, debug.getinfo
 local coroutine_create, coroutine_resume, coroutine_status = coroutine.create, coroutine.resume, coroutine.status
 local debug_setmetatable = debug.setmetatable
+local _, generator = debug.getupvalue(math.random, 1)
 
 -- Frozen tables: the table itself stays empty, so that every write meets __newindex. -----------------------------------
 local function store_of(t)
@@ -282,8 +283,10 @@ math.frexp = math.frexp or function(x)
   while m < 0.5 and m > -0.5 do m, e = m * 2, e - 1 end
   return m, e
 end
+local is_reseeded = false
 function math.randomseed(...)
   if raw_select('#', ...) == 0 then raw_error('math.randomseed needs a seed: a round must give the same result again', 2) end
+  is_reseeded = true
   raw_randomseed(...)
 end
 
@@ -435,10 +438,17 @@ end
 -- collection, or at the memory limit.
 raw_collectgarbage('setpause', 900)
 
---- Returns: kind of failure or nil; JSON text of the schedule, or the failure's message; JSON text of the answers, or the
---- traceback; JSON text for other data centres.
-return function(be_strict_at_once, with_input, seed)
+local loaded_main
+local has_used_seed = false
+
+---@param be_strict_at_once boolean
+---@param seed integer
+---@return string? kind Of the failure.
+---@return string|boolean message Without a failure: whether the state is the same for every seed.
+---@return string? traceback
+local function prepare(be_strict_at_once, seed)
   raw_randomseed(seed)
+  local seeded = host_generator(generator)
   _VERWALTER_ERRORS = {}
   if be_strict_at_once then be_strict() end
   local ok, main = raw_xpcall(load_main, handler)
@@ -453,7 +463,18 @@ return function(be_strict_at_once, with_input, seed)
   globals._VERWALTER_MAIN = main
   if main.strict and not strict then be_strict() end
   if strict then freeze(main, 'scheduler/v1/main.lua') end
-  if not with_input then return nil end
+  loaded_main = main
+  has_used_seed = is_reseeded or host_generator(generator) ~= seeded
+  return nil, not has_used_seed
+end
+
+--- Returns: kind of failure or nil; JSON text of the schedule, or the failure's message; JSON text of the answers, or the
+--- traceback; JSON text for other data centres.
+---@param seed integer
+local function play(seed)
+  -- The state may come from the load for an earlier round.
+  if not has_used_seed then raw_randomseed(seed) end
+  local main = loaded_main
   local input
   local thread = coroutine_create(function() return raw_xpcall(call, handler, main, input) end)
   input = host_input(json.null, read_array, thread)
@@ -471,3 +492,5 @@ return function(be_strict_at_once, with_input, seed)
   end
   return kind, text, more, datacenters
 end
+
+return play, prepare
