@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildClusterParts, buildNative } from './build-native.mjs';
 import { bundleProgram, bundleTools } from './bundle.mjs';
+import { cacheCommands } from './code-caches.mjs';
 import { lockCheckout } from './lock.mjs';
 import { installPackages } from './packages.mjs';
 import { placeFolder } from './place-folder.mjs';
@@ -16,6 +17,7 @@ const bundleInputs = [
   'src',
   'examples',
   'scripts/bundle.mjs',
+  'scripts/code-caches.mjs',
   'scripts/on-demand.mjs',
   'scripts/vagga-program.mjs',
   'package-lock.json',
@@ -27,6 +29,7 @@ export async function buildCluster() {
   const lock = await lockCheckout();
   await installPackages();
   await Promise.all([buildClusterParts({ lock }), buildBundle(), buildUi()]);
+  await cacheCommands();
   lock.release();
 }
 
@@ -45,6 +48,7 @@ export async function buildAll() {
     version: process.versions.v8,
     make: () => compileVagga(),
   });
+  await cacheCommands();
   lock.release();
 }
 
@@ -52,7 +56,14 @@ function buildBundle() {
   return makeIfStale('bundle', {
     what: 'the program',
     inputs: [...bundleInputs, 'package.json'],
-    outputs: ['dist/main.js', 'dist/agent.js', 'dist/libraries.txt', 'dist/vagga.cjs', 'dist/lua.wasm'],
+    outputs: [
+      'dist/main.js',
+      'dist/start.cjs',
+      'dist/agent.cjs',
+      'dist/libraries.txt',
+      'dist/vagga.cjs',
+      'dist/lua.wasm',
+    ],
     async make() {
       await bundleProgram('build/staged/program');
       // V8 compares only the length of the source with that in the cache.

@@ -1,6 +1,8 @@
 // Bundles the program into `dist/`, so that nothing is loaded from node_modules at run time.
-import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { appendFileSync, copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { bundledCommands } from './code-caches.mjs';
 import { onDemand } from './on-demand.mjs';
 import { root } from './run.mjs';
 import { vaggaProgram } from './vagga-program.mjs';
@@ -58,19 +60,31 @@ const withoutSourceMaps = {
   },
 };
 
-const daemonsApart = {
-  name: 'daemons-apart',
-  setup(build) {
-    build.onResolve({ filter: /^\.\/(agent|cantal-agent)\.ts$/ }, ({ path, kind, importer }) =>
-      kind === 'dynamic-import' && importer.startsWith(join(root, 'src', 'agent'))
-        ? { path: `./${basename(path, '.ts')}.js`, external: true }
-        : undefined,
-    );
-  },
-};
+/** Options for a bundle that src/native/program.ts loads. */
+function program(outdir) {
+  return {
+    ...commonJs(outdir),
+    // A function that V8's cache has restored cannot use import().
+    supported: { 'dynamic-import': false },
+    banner: { js: "(function (module, require, __filename, __dirname, __moduleUrl) {'use strict';" },
+    footer: { js: '})' },
+  };
+}
 
-/** The commands that src/cli/main.ts loads from a file of their own, and where command-lines.ts finds them. */
-const bundledCommands = JSON.parse(readFileSync(join(root, 'src/cli/program/bundles.json'), 'utf8'));
+function commonJs(outdir) {
+  return {
+    ...options(outdir),
+    ...resident,
+    outExtension: { '.js': '.cjs' },
+    format: 'cjs',
+    define: { ...options(outdir).define, 'import.meta.url': '__moduleUrl' },
+  };
+}
+
+/** @param {string} file A bundle, whose last line then identifies its code cache. */
+function appendHash(file) {
+  appendFileSync(file, `// ${createHash('sha256').update(readFileSync(file)).digest('hex').slice(0, 16)}\n`);
+}
 
 function onlyCommand(file) {
   return {
@@ -90,8 +104,6 @@ export async function bundleProgram(outdir) {
   const { build } = await import('esbuild');
   const lazy = await onDemand(build, { ...options(outdir), ...resident });
   const plugins = [lazy.all, withoutSourceMaps];
-  // The maps of the shared chunks have the same sources.
-  const single = { ...modules(outdir), ...resident, splitting: false, sourcemap: false };
   await Promise.all([
     build({
       ...modules(outdir),
@@ -102,18 +114,21 @@ export async function bundleProgram(outdir) {
         'vagga-store-worker': 'src/vagga/store/worker.ts',
         'replay-process': 'src/verwalter/replay/replay-process.ts',
       },
-      plugins: [daemonsApart, lazy.http],
+      plugins: [lazy.http],
     }),
     ...Object.entries(bundledCommands).map(([name, { module }]) =>
       build({
-        ...single,
+        ...program(outdir),
+        // The maps of the shared chunks have the same sources.
+        sourcemap: false,
         entryPoints: { [`command-${name}`]: 'src/cli/program/run-command.ts' },
-        plugins: [onlyCommand(module), daemonsApart, ...plugins],
+        plugins: [onlyCommand(module), ...plugins],
       }),
     ),
     build({
-      ...single,
-      sourcemap: true,
+      ...modules(outdir),
+      ...resident,
+      splitting: false,
       entryPoints: {
         'vagga-builder': 'src/vagga/build/builder.ts',
         'vagga-dockerfile': 'src/vagga/dockerfile/build/worker.ts',
@@ -121,11 +136,16 @@ export async function bundleProgram(outdir) {
       },
       plugins,
     }),
-    build({ ...modules(outdir), ...resident, splitting: false, entryPoints: daemons, plugins }),
+    build({ ...program(outdir), entryPoints: daemons, plugins }),
+    build({
+      ...commonJs(outdir),
+      entryPoints: { start: 'src/cli/start.ts', 'write-caches': 'src/cli/write-caches.ts' },
+      banner: { js: "const __moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
+      plugins,
+    }),
     // Programs of the agent's threads, which it opens at its start (src/native/thread-program.ts).
     build({
-      ...options(outdir),
-      ...resident,
+      ...commonJs(outdir),
       entryPoints: {
         'bulk-worker': 'src/cantal/bulk/worker.ts',
         'front-worker': 'src/agent/http-threads/worker.ts',
@@ -134,9 +154,6 @@ export async function bundleProgram(outdir) {
         'scheduler-worker': 'src/verwalter/scheduler/worker.ts',
         'sync-worker': 'src/sync/mover/worker.ts',
       },
-      outExtension: { '.js': '.cjs' },
-      format: 'cjs',
-      define: { ...options(outdir).define, 'import.meta.url': '__moduleUrl' },
       plugins,
     }),
     build({
@@ -146,6 +163,8 @@ export async function bundleProgram(outdir) {
     }),
     bundleFfi(build, outdir),
   ]);
+  for (const name of [...Object.keys(daemons), ...Object.keys(bundledCommands).map((each) => `command-${each}`)])
+    appendHash(join(root, outdir, `${name}.cjs`));
   copyFileSync(join(root, 'node_modules/wasmoon/dist/glue.wasm'), join(root, outdir, 'lua.wasm'));
 }
 

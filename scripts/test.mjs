@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildAll, buildTools } from './build.mjs';
+import { cacheDaemonsOfTests } from './code-caches.mjs';
 import { fail, root, succeeds } from './run.mjs';
 import { readSkips, skippedSummary, unexpectedSkips, unexpectedSummary } from './skipped.mjs';
 import { buildNativeTests } from './test-native.mjs';
@@ -17,7 +18,7 @@ const [list = '', ...args] = process.argv.slice(2);
 const names = list.split(',');
 if (!names.every((name) => name in suites)) fail(`the first argument names suites: ${Object.keys(suites).join(', ')}`);
 await buildAll();
-await buildTools();
+await Promise.all([buildTools(), cacheDaemonsOfTests()]);
 useTestTools();
 // The build installs Vitest.
 const { filter, options } = (await import('vitest/node')).parseCLI(['vitest', 'run', ...args]);

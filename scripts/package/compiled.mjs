@@ -1,7 +1,7 @@
-// Creates V8's code cache of the vagga program, dist/vagga.cjs.cache, for the Node.js in a package. It makes each
-// command 50 ms faster.
+// Creates V8's code caches of vagga and of the frequent commands, for the Node.js in a package.
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { cacheCommands } from '../code-caches.mjs';
 import { root, succeeds } from '../run.mjs';
 import { compileVagga } from '../vagga-program.mjs';
 import { architectures, ownArchitecture } from './architectures.mjs';
@@ -14,15 +14,17 @@ const flags = ['--hash-seed=1', '--random-seed=1', '--no-flush-bytecode'];
  */
 const preload = `const vm = require('node:vm');
 const v8 = require('node:v8');
-const filename = '/usr/lib/stellwerk/dist/vagga.cjs';
+const { basename } = require('node:path');
+process.execArgv = [];
 vm.Script = class extends vm.Script {
   constructor(source, options) {
-    super(source, { ...options, filename });
+    super(source, { ...options, filename: '/usr/lib/stellwerk/dist/' + basename(options.filename) });
+  }
+  createCachedData() {
+    for (const flag of ['--hash-seed=0', '--random-seed=0', '--flush-bytecode']) v8.setFlagsFromString(flag);
+    return super.createCachedData();
   }
 };
-process.on('exit', () => {
-  for (const flag of ['--hash-seed=0', '--random-seed=0', '--flush-bytecode']) v8.setFlagsFromString(flag);
-});
 `;
 
 /**
@@ -32,7 +34,7 @@ process.on('exit', () => {
 export async function compileProgram(folder, architecture) {
   const emulator = emulatorOf(architecture);
   if (emulator === undefined) {
-    process.stdout.write(`qemu-user-static is missing: vagga starts 50 ms later on ${architecture}\n`);
+    process.stdout.write(`qemu-user-static is missing: commands start 50 to 100 ms later on ${architecture}\n`);
     return;
   }
   const work = join(root, 'build', 'package', `compile-${architecture}`);
@@ -41,7 +43,7 @@ export async function compileProgram(folder, architecture) {
   writeFileSync(join(work, 'preload.cjs'), preload);
   const words = [...emulator, join(folder, 'bin', 'node'), ...flags, '--require', join(work, 'preload.cjs')];
   writeFileSync(node, `#!/bin/sh\nexec ${words.map((word) => `'${word}'`).join(' ')} "$@"\n`, { mode: 0o755 });
-  await compileVagga({ folder, node });
+  await Promise.all([compileVagga({ folder, node }), cacheCommands({ folder, node })]);
   rmSync(work, { recursive: true });
 }
 

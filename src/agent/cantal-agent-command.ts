@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { type CommandNotes, withNotes } from '../base/command-notes.ts';
 import { version } from '../base/version.ts';
+import { loadProgram } from '../native/program.ts';
 import type { CantalAgentOptions } from './options/cantal-agent.ts';
 import {
   archiveSizeOption,
@@ -104,7 +105,7 @@ export function cantalAgentCommand(): Command {
     .version(version, '--version', 'print the version')
     .helpOption('--help', 'print this help')
     .action(async (options: CantalAgentOptions) => {
-      const { runCantalAgent } = await import('./cantal-agent.ts');
+      const { runCantalAgent } = loadProgram<typeof import('./cantal-agent.ts')>('cantal-agent');
       process.exitCode = await runCantalAgent(options);
     });
   return withNotes(command, notes);

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { type CommandNotes, withNotes } from '../base/command-notes.ts';
 import { version } from '../base/version.ts';
+import { loadProgram } from '../native/program.ts';
 import { incurable } from '../native/service-exit.ts';
 import { defaultSyncDir } from '../sync/share-names.ts';
 import { defaultLogKeep } from '../verwalter/log/retention.ts';
@@ -236,7 +237,7 @@ export function agentCommand(): Command {
     .version(version, '--version', 'print the version')
     .helpOption('--help', 'print this help')
     .action(async (options: AgentOptions, command: Command) => {
-      const { applyOptionsFile, runAgent } = await import('./agent.ts');
+      const { applyOptionsFile, runAgent } = loadProgram<typeof import('./agent.ts')>('agent');
       const problems = applyOptionsFile(command, join(options.configDir, 'verwalter.yaml'));
       if (problems.length > 0) {
         for (const problem of problems) process.stderr.write(`stellwerk agent: ${problem}\n`);

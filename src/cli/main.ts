@@ -2,7 +2,7 @@ import { existsSync, lstatSync } from 'node:fs';
 import { basename } from 'node:path';
 import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
-import bundles from './program/bundles.json' with { type: 'json' };
+import { bundleOf } from './program/bundles.ts';
 import { isCommandName, isProgramName } from './program/names.ts';
 import { currentWords, isOriginalName } from './program/original-names.ts';
 
@@ -72,10 +72,6 @@ async function run(name: string, args: readonly string[]): Promise<void> {
     return (await import('./program/completion/compgen.ts')).printCandidates(name, args.slice(1));
   // The agent implements the daemon.
   if (name === 'cantal' && args[0] === 'agent') return run('cantal-agent', args.slice(1));
-  // scripts/bundle.mjs writes each bundle into one file, which loads in two thirds of the time of the shared chunks.
-  const [bundle] = Object.entries(bundles).find(([, { commands }]) => commands.includes(name)) ?? [];
-  const { runCommand }: typeof import('./program/run-command.ts') = await (bundle !== undefined
-    ? import(new URL(`./command-${bundle}.js`, import.meta.url).href)
-    : import('./program/run-command.ts'));
+  const { runCommand } = bundleOf(name) ?? (await import('./program/run-command.ts'));
   await runCommand(name, args);
 }

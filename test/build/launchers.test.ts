@@ -12,9 +12,10 @@ const at = (path: string): string => join(folder, path);
 function install(path: string): void {
   mkdirSync(at(join(path, 'bin')), { recursive: true });
   mkdirSync(at(join(path, 'dist')));
-  for (const name of ['stellwerk', 'stellwerk.js', 'vagga']) {
+  for (const name of ['package.json', 'stellwerk', 'stellwerk.js', 'vagga']) {
     cpSync(join(packageRoot(), 'bin', name), at(join(path, 'bin', name)));
   }
+  cpSync(join(packageRoot(), 'dist/start.cjs'), at(join(path, 'dist/start.cjs')));
   writeFileSync(at(join(path, 'package.json')), '{"type":"module"}');
   writeFileSync(
     at(join(path, 'dist/main.js')),

@@ -8,7 +8,7 @@ import { packageFiles } from '../../src/cli/host/doctor/installation.ts';
 
 let root: string;
 const files = [
-  ...['bin/stellwerk.js', 'dist/main.js', 'dist/agent.js', 'dist/libraries.txt', 'dist/web/index.html'],
+  ...['bin/stellwerk.js', 'dist/main.js', 'dist/agent.cjs', 'dist/libraries.txt', 'dist/web/index.html'],
   ...['dist/bulk-worker.cjs', 'dist/front-worker.cjs', 'dist/reader-worker.cjs', 'dist/scheduler-worker.cjs'],
   ...['dist/log-search-worker.cjs', 'dist/sync-worker.cjs'],
 ];

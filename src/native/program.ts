@@ -1,0 +1,55 @@
+// Runs the bundles in dist/ that scripts/bundle.mjs writes as one function each. Unlike an ES module, such a bundle can
+// have a V8 code cache, which saves up to half of the time of a short command.
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
+import { Script } from 'node:vm';
+import { packageRoot } from './load.ts';
+
+interface Program {
+  readonly filename: string;
+  readonly source: string;
+  readonly cacheFile: string;
+}
+
+function readProgram(name: string): Program {
+  const filename = join(packageRoot(), 'dist', `${name}.cjs`);
+  const source = readFileSync(filename, 'utf8');
+  // V8 compares only the length of the source, so the name of the cache has the hash from its last line.
+  const hash = source.slice(source.lastIndexOf(' ') + 1).trim();
+  // V8 refuses a cache of another version or of other flags. The tag covers both, but depends on the processor.
+  const engine = process.execArgv.length === 0 ? process.versions.v8 : cachedDataVersionTag();
+  return { filename, source, cacheFile: `${filename}.${hash}.${engine}.cache` };
+}
+
+function readCache(file: string): Buffer | undefined {
+  try {
+    return readFileSync(file);
+  } catch {
+    // The cache is optional.
+    return undefined;
+  }
+}
+
+/** Returns the exports of dist/NAME.cjs. */
+export function loadProgram<Exports>(name: string): Exports {
+  const { filename, source, cacheFile } = readProgram(name);
+  const module = { exports: {} };
+  const run = new Script(source, { filename, cachedData: readCache(cacheFile) }).runInThisContext();
+  run(module, createRequire(filename), filename, dirname(filename), pathToFileURL(filename).href);
+  return module.exports as Exports;
+}
+
+/** Stores the bytecode of all functions of dist/NAME.cjs for this Node.js and its flags, unless it is there already. */
+export function writeCodeCache(name: string): void {
+  const { filename, source, cacheFile } = readProgram(name);
+  if (existsSync(cacheFile)) return;
+  setFlagsFromString('--no-lazy');
+  const script = new Script(source, { filename });
+  setFlagsFromString('--lazy');
+  const draft = `${cacheFile}.${process.pid}`;
+  writeFileSync(draft, script.createCachedData());
+  renameSync(draft, cacheFile);
+}
