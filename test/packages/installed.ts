@@ -56,6 +56,8 @@ export function copyVersion(machine: Booted, folder: string, version: string, po
     const dist = join(stage, 'usr/lib/stellwerk/dist');
     for (const file of readdirSync(dist).filter((each) => /\.c?js$/.test(each)))
       replace(join(dist, file), `"${ownVersion}"`, `"${version}"`);
+    // The code caches have the former number.
+    for (const file of readdirSync(dist).filter((each) => each.endsWith('.cache'))) rmSync(join(dist, file));
     replace(join(stage, 'DEBIAN/control'), `Version: ${ownVersion}`, `Version: ${version}`);
     appendFileSync(join(stage, 'DEBIAN/postinst'), `${postinst}\n`);
     mkdirSync(join(machine.root, folder), { recursive: true });
