@@ -28,13 +28,27 @@ export function factsOfImage(image: string): DatabaseFacts | null {
   return { engine: engine.name, ...(version !== undefined && { version }) };
 }
 
-/** `line` replaces the command of the image. The same images also run clients, as in `pg_dump -U postgres`. */
-export function startsServer({ programs }: Engine, line: string): boolean {
-  const start = String.raw`(?:^|[;&|\n]|\s-c\s|\bexec\s|entrypoint\S*\s)\s*(?:\S*/)?`;
-  return (
-    /^(?:\S*entrypoint\S*\s*)?(?:$|-|\S+\.conf\b)/.test(line) ||
-    new RegExp(`${start}(?:${programs.join('|')})(?:\\s|$)`).test(line)
-  );
+/** Programs for which people use the image of a server, also with its volume. */
+const otherPrograms = [
+  ...['psql', String.raw`pg_(?!ctl)\w+`, 'mysql', 'mariadb', '(?:mysql|mariadb-)(?:dump|admin|backup)', 'mariabackup'],
+  ...['(?:redis|valkey)-(?:cli|sentinel)', 'tar', 'sleep', 'tail', 'crond?'],
+];
+
+function calls(line: string, programs: readonly string[]): boolean {
+  const start = String.raw`(?:^|[;&|\n]|\s-c\s|\b(?:exec|do)\s|\b(?:gosu|su-exec)\s+\S+\s|entrypoint\S*\s)\s*(?:\S*/)?`;
+  return new RegExp(`${start}(?:${programs.join('|')})(?:\\s|$)`).test(line);
+}
+
+/**
+ * `line` replaces the command of the image. The same images also run clients, as in `pg_dump -U postgres`. A script does not
+ * tell what it starts, so it counts as the server if one of `mountPoints` has the data.
+ */
+export function startsServer(engine: Engine, line: string, mountPoints: readonly string[] = []): boolean {
+  if (/^(?:\S*entrypoint\S*\s*)?(?:$|-|\S+\.conf\b)|entrypoint\S*\s+-/.test(line) || calls(line, engine.programs))
+    return true;
+  // The path of the newest versions contains that of the older ones.
+  const data = `${engine.dataPath(`${Number.MAX_SAFE_INTEGER}`)}/`;
+  return mountPoints.some((point) => `${point}/`.startsWith(data)) && !calls(line, otherPrograms);
 }
 
 /** A release of version 0.3.0 tells only the name of the image. */

@@ -15,6 +15,7 @@ import redis from './scripts/redis.sh';
  * - `stage TOKEN FORMAT`: loads its input beside the data. `discard TOKEN` deletes that.
  * - `commit TOKEN`: makes it the data. The data is unchanged after exit code 1, and may be incomplete after any other.
  * - `export`: prints all that the server has. `import` reads that into a new server.
+ * - `exportable`: fails if the server has something that `export` cannot take along. It changes nothing.
  * - `counts`: prints a line with name, tab and number of rows for each table.
  * - `trial KIB ARGUMENT...`: unpacks a tar stream of a volume, starts a server on it, and prints its `counts`. Exit code 1
  *   means that this data does not work. Any other means that the container cannot tell.
@@ -29,6 +30,7 @@ export type Verb =
   | 'commit'
   | 'discard'
   | 'export'
+  | 'exportable'
   | 'import'
   | 'counts'
   | 'trial'

@@ -3,6 +3,9 @@
 import { formatBytes } from '../../base/quantities.ts';
 import { secretsNamedBy } from '../changes/contents.ts';
 import type { Program, Release } from '../model/release.ts';
+import { titleOf } from './engines.ts';
+import type { Database } from './of-release.ts';
+import { sharesVolume, versionStep } from './versions.ts';
 
 /** `old`, but with the database of `source` and the other programs that have its volume. */
 export function withDatabaseOf(old: Release, source: Release, name: string): Release {
@@ -51,6 +54,27 @@ export function withDatabaseOf(old: Release, source: Release, name: string): Rel
     }),
     ...(old.origins && { origins: [...originsOf(old, false), ...originsOf(source, true)] }),
   };
+}
+
+/** The note of the release to which an upgrade switches. */
+export function upgradeNote({ name, facts }: Database): string {
+  return `${name} with ${titleOf(facts)}`;
+}
+
+/**
+ * Whether `--undo` may return from `now` to `earlier`. `note` is that of the release after `earlier`. With the same version,
+ * only it tells an upgrade from a reversal, or from a deployment with another volume.
+ */
+export function isUpgradeOf(earlier: Database, now: Database, note?: string): boolean {
+  const isEntry = ({ facts }: Database): boolean => facts.password !== undefined;
+  const step = versionStep(earlier.facts, now.facts);
+  return (
+    earlier.name === now.name &&
+    earlier.engine.family === now.engine.family &&
+    isEntry(earlier) === isEntry(now) &&
+    !sharesVolume(earlier.process, now.process) &&
+    (step > 0 || (step === 0 && note === upgradeNote(now)))
+  );
 }
 
 /** `space` is the output of that verb. The log of the new server grows during the copy. Null: it fits. */

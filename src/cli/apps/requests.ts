@@ -175,6 +175,20 @@ export function requireSchedule({ isLost }: Partial<AppsView>): void {
 }
 
 /** Throws with a suggestion if there is no such app. */
+/** For a release that is based on the serving one. It would cancel an update, and the scheduler would refuse the other cases. */
+export function requireIdle({ name, updates, lock, stopped }: AppView): void {
+  if (updates[0]?.outcome === 'running')
+    throw new Error(`r${updates[0].release} of ${name} is being deployed; try again when that has ended`);
+  if (lock)
+    throw new Error(
+      `${name} is locked by ${lock.by}: ${lock.reason}\nTo release the lock: stellwerk apps unlock ${name}`,
+    );
+  if (stopped)
+    throw new Error(
+      `${name} was stopped by ${stopped.by}${stopped.reason ? ` for ${stopped.reason}` : ''}. Start it first: stellwerk apps start ${name}`,
+    );
+}
+
 export function appNamed(view: Partial<AppsView>, name: string): AppView {
   const found = view.apps?.find((app) => app.name === name);
   if (found !== undefined) return found;

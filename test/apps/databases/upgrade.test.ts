@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { countDifferences, countsIn } from '../../../src/apps/databases/counts.ts';
 import { factsOfImage, startsServer } from '../../../src/apps/databases/engines.ts';
+import { databasesOf } from '../../../src/apps/databases/of-release.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
-import { spaceShortage, withDatabaseOf } from '../../../src/apps/databases/upgrade.ts';
+import { isUpgradeOf, spaceShortage, upgradeNote, withDatabaseOf } from '../../../src/apps/databases/upgrade.ts';
 import { versionRefusal } from '../../../src/apps/databases/versions.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 
@@ -26,8 +27,21 @@ it.each([
   ['postgres -c fsync=off', true],
   ['bash -c chown 70 /certs/key && exec docker-entrypoint.sh postgres', true],
   ['sh -c pg_dump -h postgres -U postgres > /backups/a', false],
+  ['sh -c exec docker-entrypoint.sh -c fsync=off', true],
+  ['gosu postgres postgres -c fsync=off', true],
+  ['/start.sh', false],
   ['sleep infinity', false],
 ])('the command %j starts the server: %s', (line, starts) => expect(startsServer(postgres, line)).toBe(starts));
+
+it.each([
+  ['/start.sh', '/var/lib/postgresql/data', true],
+  ['/start.sh', '/var/lib/postgresql', true],
+  ['/backup.sh', '/backups', false],
+  ['sh -c while :; do pg_basebackup -D /b; done', '/var/lib/postgresql/data', false],
+  ['sleep infinity', '/var/lib/postgresql/data', false],
+])('the command %j with a volume at %s starts the server: %s', (line, point, starts) =>
+  expect(startsServer(postgres, line, [point])).toBe(starts),
+);
 
 describe('a deployment over a database with data', () => {
   const refusal = (from: string, to: string, filled = ['data']) =>
@@ -87,6 +101,28 @@ it('the release of an upgrade takes only the database, and the programs with its
     storage: { files: { copies: 1 }, 'db-18': { copies: 2 } },
   });
   expect(() => withDatabaseOf(old, { ...source, jobs: old.jobs }, 'db')).toThrow('size would keep the volume "db-17"');
+});
+
+describe('the reversal of an upgrade', () => {
+  const of = (version: string, volume: string, password?: string) => {
+    const database = { engine: 'postgres', version, ...(password && { password }) };
+    return databasesOf(releaseOf('a', { processes: { db: processOf('a', { volumes: [volume], database }) } }))[0]!;
+  };
+
+  it('returns to an older version with its own volume', () => {
+    expect(isUpgradeOf(of('16', 'old'), of('17', 'new'))).toBe(true);
+    expect(isUpgradeOf(of('17', 'new'), of('16', 'old'))).toBe(false);
+    expect(isUpgradeOf(of('16', 'data'), of('17', 'data'))).toBe(false);
+  });
+
+  it('returns to the same version only from an upgrade', () => {
+    const [earlier, now] = [of('17', 'old'), of('17', 'new')];
+    const notes = [upgradeNote(now), 'db with its former PostgreSQL 17', undefined];
+    expect(notes.map((note) => isUpgradeOf(earlier, now, note))).toEqual([true, false, false]);
+  });
+
+  it('does not turn an entry of databases back into a process', () =>
+    expect(isUpgradeOf(of('16', 'data'), of('17', 'db-17', 'DB_PASSWORD'))).toBe(false));
 });
 
 it('an upgrade needs space for the data and its log', () => {

@@ -3,6 +3,7 @@ import { hideValues } from '../../../src/agent/access/reading/hide-values.ts';
 import { withDatabases } from '../../../src/apps/project/databases.ts';
 import { withProjectDefaults } from '../../../src/apps/project/defaults.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
+import { databaseFormFor } from '../../../src/apps/project/starter/starter.ts';
 import { filledIn } from '../../../src/lithos/secrets/references.ts';
 import { build, folder, lithosImage, useProjectFolder, write } from './project-folder.ts';
 
@@ -109,4 +110,18 @@ it.each([
       processes,
     ]);
   },
+);
+
+it.each([
+  ['a new app', {}, 'key'],
+  ['an app of version 0.3.0', { secretNames: ['POSTGRES_PASSWORD', 'DATABASE_URL'] }, 'process'],
+  ['an app beside an older host', { isSupported: false }, 'process'],
+  ['an app with its own URL', { secretNames: ['DATABASE_URL'] }, 'secret'],
+  [
+    'an entry with data',
+    { hasEntry: true, secretNames: ['POSTGRES_PASSWORD', 'DATABASE_URL'], isSupported: false },
+    'key',
+  ],
+])('%s gets its derived database in the form that fits', (_, state, form) =>
+  expect(databaseFormFor({ hasEntry: false, secretNames: [], isSupported: true, ...state })).toBe(form),
 );

@@ -47,11 +47,11 @@ describe.skipIf(skipped(obstacle === null, 'databases', obstacle ?? ''))('databa
   const count = (site?: string) => ask('SELECT count(*) FROM orders', site);
   const containerOf = async (name: string) =>
     (await cluster.app('shop')).processes.find((each) => each.name === name)?.instances.map((each) => each.container);
-  const writeManifest = (version: number, more = ', cache: {image: "redis:7", memory: 64Mi, update: {watch: 0s}}') =>
+  const writeManifest = (version: number) =>
     ensureText(
       at('stellwerk.yaml'),
       `cluster: ${cluster.entry.addr}
-databases: {db: {image: "postgres:${version}", memory: 128Mi, ${quick}}${more}}
+databases: {db: {image: "postgres:${version}", memory: 128Mi, ${quick}}, cache: {image: "redis:7", memory: 64Mi, update: {watch: 0s}}}
 storage: {db: {copies: 0}}
 environ: {HOOK: "https://pay.test/\${API_KEY:url}"}
 prepare: psql "$DATABASE_URL" -c 'CREATE TABLE IF NOT EXISTS orders (id serial, note text)'
@@ -146,7 +146,12 @@ stages: {"*": {environ: {MODE: test}}}
   it('changes the password of a database with its secret', async () => {
     await ask("ALTER SYSTEM SET log_statement = 'all'");
     await output('secrets set DB_PASSWORD', "it's @new");
-    expect(await output('logs shop/db')).not.toContain('@new');
+    await ask("SELECT 'logged'");
+    const log = await cluster.until('the statement in the log', async () => {
+      const text = await output('logs shop/db');
+      return text.includes("SELECT 'logged'") && text;
+    });
+    expect(log).not.toContain('@new');
     expect(await ask('')).toContain("postgres:it's%20%40new@db");
     expect(await count()).toBe('1000');
   });
@@ -172,6 +177,9 @@ stages: {"*": {environ: {MODE: test}}}
       code: 1,
       stderr: expect.stringContaining('stellwerk db upgrade shop/db'),
     });
+    await ask('CREATE DATABASE closed ALLOW_CONNECTIONS false');
+    expect((await run('db upgrade')).stderr).toMatch(/closed allows no connections.*\nNothing was changed/);
+    await ask('DROP DATABASE closed');
     // The copy cannot get past this row.
     const slow = (body: string) =>
       `CREATE OR REPLACE FUNCTION slow() RETURNS bool LANGUAGE sql AS 'SELECT true ${body}'`;

@@ -107,6 +107,6 @@ export async function* adapted(dialect: Dialect, source: AsyncIterable<Buffer>):
   if (seen.isInTransaction) throw new Error('it ends within a transaction, so it is truncated');
   if (!seen.hasCreated)
     throw new Error(
-      'it creates no table. A load replaces the whole database; to add rows, pass the file to "stellwerk db console"',
+      'it creates no table, so a load would only empty the database. Check that the right database was dumped. To add rows, pass the file to "stellwerk db console"',
     );
 }

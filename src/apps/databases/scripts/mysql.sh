@@ -140,10 +140,14 @@ dump_all() {
 
 stop_events() { sql -e 'SET GLOBAL event_scheduler = OFF' 2> /dev/null || :; }
 
-do_export() {
-  stop_events
+do_exportable() {
   versioned=$(sql -e "SELECT table_name FROM information_schema.tables WHERE table_type = 'SYSTEM VERSIONED' LIMIT 1")
   [ -z "$versioned" ] || fail "the table $versioned is system-versioned, and a dump would lack its history"
+}
+
+do_export() {
+  stop_events
+  do_exportable
   sweep
   piped dump_all pack
 }

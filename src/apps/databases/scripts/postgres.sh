@@ -113,7 +113,6 @@ dump_all() {
   printf '%s\n' "$roles" | sed 's/^CREATE ROLE .*;$/DO $role$ BEGIN & EXCEPTION WHEN duplicate_object THEN NULL; END $role$;/'
   printf '%s\n' '\connect template1' 'CREATE DATABASE stellwerk_load_0 TEMPLATE template0;'
   printf '%s\n' "$names" | while IFS= read -r PGDATABASE; do
-    [ -z "$(sql -c "SELECT 1 FROM pg_extension WHERE extname = 'timescaledb'")" ] || fail 'TimescaleDB needs its own procedure for an upgrade'
     printf '%s\n' '\connect stellwerk_load_0'
     pg_dump -w --create --clean --if-exists
     echo 'ANALYZE;'
@@ -122,9 +121,18 @@ dump_all() {
   settings
 }
 
-do_export() {
+do_exportable() {
   closed=$(aside -c "SELECT datname FROM pg_database WHERE NOT datallowconn AND datname <> 'template0' LIMIT 1")
   [ -z "$closed" ] || fail "the database $closed allows no connections; allow them, or drop it"
+  names=$(databases)
+  printf '%s\n' "$names" | while IFS= read -r PGDATABASE; do
+    found=$(sql -c "SELECT 1 FROM pg_extension WHERE extname = 'timescaledb'")
+    [ -z "$found" ] || fail 'TimescaleDB needs its own procedure for an upgrade'
+  done
+}
+
+do_export() {
+  do_exportable
   sweep
   piped dump_all pack
 }

@@ -38,6 +38,8 @@ do_stage() {
   folder=$(config dir)
   file=$folder/stellwerk-load-$1.rdb
   rm -f "$folder"/stellwerk-load-*.rdb
+  # Left by killed commands. A newer file may belong to a swap that has not opened it yet.
+  find "$folder" -maxdepth 1 \( -name 'stellwerk-swap-*.rdb' -o -name 'stellwerk-dump-*.rdb' \) -mmin +60 -exec rm -f {} + 2> /dev/null || :
   unpack > "$file"
   said=$("$(program valkey-check-rdb redis-check-rdb)" "$file" 2>&1) || fail "$(printf '%s\n' "$said" | grep -A 1 -e '--- RDB ERROR' | tail -n 1)"
   needed=$(printf '%s\n' "$said" | sed -n "s/.*used-mem = '\([0-9]*\)'.*/\1/p") limit=$(config maxmemory)
@@ -57,6 +59,7 @@ is_logged() { [ "$(ask info persistence | grep -c -e '^aof_rewrite_in_progress:0
 do_swap() {
   folder=$(config dir) other=$((port + 1)) file=stellwerk-swap-$1.rdb server=$(program valkey-server redis-server)
   ! (is_other_ready) 2> /dev/null || fail 'another load is under way'
+  touch -c "$folder/stellwerk-load-$1.rdb" 2> /dev/null || :
   mv "$folder/stellwerk-load-$1.rdb" "$folder/$file" 2> /dev/null || fail 'another load has come first'
   # The entry point loads the modules of the image.
   VALKEY_EXTRA_FLAGS='' $(command -v docker-entrypoint.sh || :) "${server##*/}" --bind 127.0.0.1 --port "$other" --dir "$folder" \
@@ -72,6 +75,7 @@ do_swap() {
 
 do_commit() { detached swap "$1"; }
 
+do_exportable() { :; }
 do_export() { do_dump; }
 do_import() {
   do_stage 0

@@ -119,4 +119,11 @@ function capabilities.have_all(hosts, capability)
   return true
 end
 
+---@param hosts table<string, HostState>
+---@param capability Capability One of version 0.4.0.
+---@return Answer?
+function capabilities.refusal(hosts, capability)
+  return not capabilities.have_all(hosts, capability) and { error = 'This needs version 0.4.0 on all hosts. Upgrade them first.' } or nil
+end
+
 return capabilities

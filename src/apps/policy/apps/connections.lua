@@ -166,7 +166,8 @@ function connections.decide(round, role, button)
   end
   if role == name then return { error = 'The processes of one app always reach each other.' } end
   -- An older leader would forget the decision.
-  if not capabilities.have_all(round.state.hosts, 'connections') then return { error = 'This needs version 0.4.0 on all hosts. Upgrade them first.' } end
+  local outdated = capabilities.refusal(round.state.hosts, 'connections')
+  if outdated then return outdated end
   local all, key = round.state.connections or {}, name .. ' ' .. target
   local decided = func.filter(func.values(all), function(each) return owner_of(each.target) == role and not each.ended end)
   if not all[key] and #decided >= most_decisions then

@@ -31,9 +31,7 @@ local function sender_of(button) return type(button.by) == 'string' and #button.
 --- An older leader would forget the result, the token or the suspension, and an older host cannot start a detached run.
 ---@param round Round
 ---@return Answer?
-local function older_hosts(round)
-  return not capabilities.have_all(round.state.hosts, 'job-control') and { error = 'This needs version 0.4.0 on all hosts. Upgrade them first.' } or nil
-end
+local function older_hosts(round) return capabilities.refusal(round.state.hosts, 'job-control') end
 
 ---@param app AppState
 ---@param button JobButton

@@ -42,7 +42,8 @@ function halt.stop(round, app, button)
   end
   if not app.release then return { error = ('No release of %s serves, so there is nothing to stop.'):format(app.name) } end
   -- An older leader would start the app again.
-  if not capabilities.have_all(round.state.hosts, 'app-stops') then return { error = 'This needs version 0.4.0 on all hosts. Upgrade them first.' } end
+  local outdated = capabilities.refusal(round.state.hosts, 'app-stops')
+  if outdated then return outdated end
   local by = type(button.by) == 'string' and #button.by <= 100 and button.by or 'unknown'
   app.halt, app.starting = { by = by, since = round.now }, nil
   if token then

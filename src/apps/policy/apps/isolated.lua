@@ -27,9 +27,7 @@ end
 
 ---@param round Round
 ---@return Answer?
-function isolated.lacks_version(round)
-  return not capabilities.have_all(round.state.hosts, 'databases') and { error = 'This needs version 0.4.0 on all hosts. Upgrade them first.' } or nil
-end
+function isolated.lacks_version(round) return capabilities.refusal(round.state.hosts, 'databases') end
 
 --- The host for the run, or nil and a refusal.
 ---@param round Round

@@ -15,7 +15,7 @@ function recognised({ declared: { keys }, source }: ProgramDraft): DatabaseFacts
   if (engine === undefined) return null;
   const { run, args } = keys;
   const words = [...(!run ? [] : run.kind === 'words' ? run.words : [run.script]), ...(args ?? [])];
-  if (!startsServer(engine, words.join(' '))) return { engine: 'none' };
+  if (!startsServer(engine, words.join(' '), [...(keys.volumes?.keys() ?? [])])) return { engine: 'none' };
   const version = versionIn(engine, source.environ?.get(engine.versionVariable) ?? '') ?? named?.version;
   return { engine: engine.name, ...(version !== undefined && !upgradesItself.test(keys.image ?? '') && { version }) };
 }

@@ -30,6 +30,22 @@ export interface Starter {
  */
 export type DatabaseForm = 'key' | 'process' | 'secret' | 'own';
 
+export interface DatabaseState {
+  /** The process `db` of the serving release is an entry of `databases`. */
+  readonly hasEntry: boolean;
+  readonly secretNames: readonly string[];
+  /** All hosts know the key `databases`. */
+  readonly isSupported: boolean;
+}
+
+/** An app keeps the database that version 0.3.0 has derived for it. That one needs the secret POSTGRES_PASSWORD. */
+export function databaseFormFor({ hasEntry, secretNames, isSupported }: DatabaseState): DatabaseForm {
+  // Only an explicit change of the project takes a database away.
+  if (hasEntry) return 'key';
+  if (secretNames.includes('POSTGRES_PASSWORD') || !isSupported) return 'process';
+  return secretNames.includes('DATABASE_URL') ? 'secret' : 'key';
+}
+
 /** Null if the language is unknown, or if nothing shows how to start the app. Throws a ManifestError. */
 export function starterOf(folder: string, form?: DatabaseForm): Starter | null {
   return starterFor(filesIn(folder), form);

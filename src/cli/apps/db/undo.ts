@@ -1,7 +1,7 @@
 // `stellwerk db upgrade --undo`.
 import { titleOf } from '../../../apps/databases/engines.ts';
-import { type Database, databasesOf } from '../../../apps/databases/of-release.ts';
-import { sharesVolume, versionStep } from '../../../apps/databases/versions.ts';
+import { databasesOf } from '../../../apps/databases/of-release.ts';
+import { isUpgradeOf } from '../../../apps/databases/upgrade.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
@@ -32,7 +32,7 @@ export async function undo(
   const { app, report } = session;
   const kept = await keptSource(session, from);
   const source = kept ?? ((await currentProject()) && (await builtSource(connect, from, options)));
-  if (!source || !databasesOf(source.release).some((each) => isEarlier(each, from)))
+  if (!source || (kept === null && !databasesOf(source.release).some((each) => isUpgradeOf(each, from))))
     throw new Error(
       `no kept release has ${from.title} with an older version. If it was upgraded, write the former version in the project, and run this in its folder`,
     );
@@ -67,15 +67,6 @@ export async function undo(
   return exits.fine;
 }
 
-function isEarlier(other: Database, { name, engine, facts, process }: Database): boolean {
-  return (
-    other.name === name &&
-    other.engine.family === engine.family &&
-    !sharesVolume(other.process, process) &&
-    versionStep(other.facts, facts) >= 0
-  );
-}
-
 function hasData({ state, host }: VolumeView): boolean {
   return state === 'removed' || host !== null;
 }
@@ -86,13 +77,14 @@ async function keptSource(
   from: Selected,
 ): Promise<(Source & { readonly upgradedMs: number }) | null> {
   let upgradedMs = 0;
+  let nextNote: string | undefined;
   for (const { number, at, state } of from.view.releases.filter(
     (each) => each.state === 'serving' || each.state === 'served',
   )) {
     const release = await storedRelease(session, number);
-    if (state === 'served' && databasesOf(release).some((each) => isEarlier(each, from)))
+    if (state === 'served' && databasesOf(release).some((each) => isUpgradeOf(each, from, nextNote)))
       return { release, images: [], upgradedMs };
-    upgradedMs = at;
+    [upgradedMs, nextNote] = [at, release.note];
   }
   return null;
 }

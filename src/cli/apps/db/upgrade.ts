@@ -2,7 +2,7 @@
 
 import { countDifferences, countsIn, countsText } from '../../../apps/databases/counts.ts';
 import { titleOf } from '../../../apps/databases/engines.ts';
-import { spaceShortage } from '../../../apps/databases/upgrade.ts';
+import { spaceShortage, upgradeNote } from '../../../apps/databases/upgrade.ts';
 import { needsCopy, sharesVolume, versionRefusal, versionStep } from '../../../apps/databases/versions.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
@@ -15,7 +15,7 @@ import { currentProject } from '../../remote/targets.ts';
 import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
 import { onRelease, type Session, start } from '../deploy/session.ts';
-import { appView, Refusal } from '../requests.ts';
+import { appView, Refusal, requireIdle } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
 import { possibleLosses } from '../written.ts';
 import {
@@ -31,8 +31,8 @@ import {
   volumesOnlyOf,
 } from './change.ts';
 import { Isolation } from './isolation.ts';
-import { type Selected, selectIn } from './select.ts';
-import { ask, outputOf, type Server, serverOf } from './server.ts';
+import { selectIn } from './select.ts';
+import { ask, outputOf, type Server, serverOf, ToolFailure } from './server.ts';
 import { undo } from './undo.ts';
 
 /** The host measures its folders for the answer. */
@@ -45,10 +45,10 @@ export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'w
     const [app, name] = await namesIn(word);
     const session = await connect(inStage(app, stage));
     const from = await selectIn(session.cluster, session.app, name);
-    requireIdle(from);
+    requireIdle(from.view);
     if (options.undo) return undo(connect, session, from, options);
     const source = await builtSource(connect, from, options);
-    const change = changeOf(session, from, source, ({ facts }) => `${from.name} with ${titleOf(facts)}`);
+    const change = changeOf(session, from, source, upgradeNote);
     const isMajor = needsCopy(from.process, change.to.process) || !sharesVolume(from.process, change.to.process);
     return (isMajor ? byCopy : inPlace)(change, options);
   });
@@ -63,19 +63,6 @@ async function namesIn(word: string | undefined): Promise<readonly [app: string,
   if (own === undefined)
     throw new UsageError('run this command in the project folder, where the new version is written');
   return [own, first];
-}
-
-function requireIdle({ app, view: { updates, lock, stopped } }: Selected): void {
-  if (updates[0]?.outcome === 'running')
-    throw new Error(`r${updates[0].release} of ${app} is being deployed; try again when that has ended`);
-  if (lock)
-    throw new Error(
-      `${app} is locked by ${lock.by}: ${lock.reason}\nTo release the lock:  stellwerk apps unlock ${app}`,
-    );
-  if (stopped)
-    throw new Error(
-      `${app} was stopped by ${stopped.by}${stopped.reason ? ` for ${stopped.reason}` : ''}. Start it first:  stellwerk apps start ${app}`,
-    );
 }
 
 /** A newer image of the same version, which opens the same files. */
@@ -104,6 +91,14 @@ function refusalOf({ from, to, release }: Change): string | null {
   return `${titleOf(to.facts)} needs a volume of its own, so that the old data stays. In the project, give ${from.name} the volume "${from.name}-${version.replace('.', '-')}" at ${to.engine.dataPath(version)} in place of "${from.process.volumes[0]}", and run this again.`;
 }
 
+/** The export checks this again, but by then the app is stopped. */
+async function exportRefusal(server: Server): Promise<string | null> {
+  return ask(server, 'exportable').then(
+    () => null,
+    (error: Error) => (error instanceof ToolFailure ? error.message : Promise.reject(error)),
+  );
+}
+
 async function spaceRefusal({ cluster, report }: Session, server: Server): Promise<string | null> {
   const { host } = server;
   const space = await ask(server, 'space');
@@ -121,7 +116,7 @@ async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> 
   const { session, from, to } = change;
   const { app, cluster, report } = session;
   const server = serverOf(cluster, from);
-  const refusal = refusalOf(change) ?? (await spaceRefusal(session, server));
+  const refusal = refusalOf(change) ?? (await exportRefusal(server)) ?? (await spaceRefusal(session, server));
   if (refusal !== null) throw new Error(`${refusal}\nNothing was changed.`);
   const named = await volumesOnlyOf(session, to, from);
   const taken = named.filter(({ host }) => host !== null);

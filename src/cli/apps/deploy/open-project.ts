@@ -7,7 +7,7 @@ import { type Project, projectAt, projectIn } from '../../../apps/project/locate
 import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { clusterOf } from '../../../apps/project/stages/select.ts';
-import type { DatabaseForm } from '../../../apps/project/starter/starter.ts';
+import { type DatabaseForm, databaseFormFor } from '../../../apps/project/starter/starter.ts';
 import { servesFolder } from '../../../apps/project/unbuilt-site.ts';
 import { appsView } from '../requests.ts';
 import type { ComposeDeployment } from './compose.ts';
@@ -45,13 +45,13 @@ export async function openProject(
   return { session, project };
 }
 
-/** An app keeps the database that version 0.3.0 has derived for it. That one needs the secret POSTGRES_PASSWORD. */
 async function databaseFormOf(session: Session): Promise<DatabaseForm> {
   const [{ secrets }, { earlier }] = await Promise.all([secretsOf(session), appsView(session.cluster, '')]);
-  // Only an explicit change of the project takes a database away.
-  if ((await servingRelease(session))?.processes.db?.database?.password !== undefined) return 'key';
-  if (Object.hasOwn(secrets, 'POSTGRES_PASSWORD') || earlier?.length !== 0) return 'process';
-  return Object.hasOwn(secrets, 'DATABASE_URL') ? 'secret' : 'key';
+  return databaseFormFor({
+    hasEntry: (await servingRelease(session))?.processes.db?.database?.password !== undefined,
+    secretNames: Object.keys(secrets),
+    isSupported: earlier?.length === 0,
+  });
 }
 
 /** Null: the app has another source. */

@@ -10,7 +10,7 @@ import { timeText } from '../../../base/time-text.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { aligned } from '../../../terminal/table.ts';
-import { appView } from '../requests.ts';
+import { appView, requireIdle } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
 import { possibleLosses } from '../written.ts';
 import { changedPasswords, warnOfEndedRuns } from './databases.ts';
@@ -165,15 +165,7 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
   const names = [...changes.keys()];
   const isRemoval = [...changes.values()].includes(null);
   const view = await appView(cluster, app);
-  // A release that is based on the serving one would cancel that update.
-  if (view?.updates[0]?.outcome === 'running')
-    throw new Error(`r${view.updates[0].release} of ${app} is being deployed; try again when that has ended`);
-  if (view?.lock)
-    throw new Error(
-      `${app} is locked by ${view.lock.by}: ${view.lock.reason}\nTo release the lock: stellwerk apps unlock ${app}`,
-    );
-  if (view?.stopped)
-    throw new Error(`${app} was stopped by ${view.stopped.by}. Start it first: stellwerk apps start ${app}`);
+  if (view !== null) requireIdle(view);
   const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
   if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
     await storeSecrets(session, changes, known);
