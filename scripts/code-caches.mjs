@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root, runQuietly } from './run.mjs';
+import { thriftyFlags } from './thrifty-flags.mjs';
 
 /** @type {Record<string, { module: string, commands: string[], resident?: true }>} */
 export const bundledCommands = JSON.parse(readFileSync(join(root, 'src/cli/program/bundles.json'), 'utf8'));
@@ -23,16 +24,6 @@ function bundles(isResident) {
 export function cacheCommands({ folder = root, node = process.execPath } = {}) {
   return runQuietly(node, [join(folder, 'dist', 'write-caches.cjs'), ...bundles(false)]);
 }
-
-/**
- * The daemons of a test end before saved memory or most optimized code pays off, so these flags save a seventh of their
- * CPU time.
- */
-export const thriftyFlags = [
-  ...['--no-optimize-for-size', '--no-flush-bytecode', '--no-memory-reducer', '--single-threaded-gc'],
-  // V8 has renamed the threshold from which it optimizes a function.
-  process.versions.node.startsWith('20.') ? '--interrupt-budget=1500000' : '--no-opt',
-];
 
 /**
  * V8 uses these caches only with the same flags, so daemons outside tests never load them.

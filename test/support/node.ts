@@ -1,4 +1,4 @@
-import { thriftyFlags } from '../../scripts/code-caches.mjs';
+import { thriftyFlags } from '../../scripts/thrifty-flags.mjs';
 import { isThorough } from './thorough.ts';
 
 /**

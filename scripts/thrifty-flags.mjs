@@ -1,0 +1,9 @@
+/**
+ * The daemons of a test end before saved memory or most optimized code pays off, so these flags save a seventh of their
+ * CPU time.
+ */
+export const thriftyFlags = [
+  ...['--no-optimize-for-size', '--no-flush-bytecode', '--no-memory-reducer', '--single-threaded-gc'],
+  // V8 has renamed the threshold from which it optimizes a function.
+  process.versions.node.startsWith('20.') ? '--interrupt-budget=1500000' : '--no-opt',
+];
