@@ -18,7 +18,9 @@ const { basename } = require('node:path');
 process.execArgv = [];
 vm.Script = class extends vm.Script {
   constructor(source, options) {
-    super(source, { ...options, filename: '/usr/lib/stellwerk/dist/' + basename(options.filename) });
+    // A copy, because V8 would also store the text of which the name is a slice.
+    const filename = Buffer.from('/usr/lib/stellwerk/dist/' + basename(options.filename)).toString();
+    super(source, { ...options, filename });
   }
   createCachedData() {
     for (const flag of ['--hash-seed=0', '--random-seed=0', '--flush-bytecode']) v8.setFlagsFromString(flag);
@@ -34,7 +36,7 @@ vm.Script = class extends vm.Script {
 export async function compileProgram(folder, architecture) {
   const emulator = emulatorOf(architecture);
   if (emulator === undefined) {
-    process.stdout.write(`qemu-user-static is missing: commands start 50 to 100 ms later on ${architecture}\n`);
+    process.stdout.write(`qemu-user-static is missing: commands start up to 50 ms later on ${architecture}\n`);
     return;
   }
   const work = join(root, 'build', 'package', `compile-${architecture}`);

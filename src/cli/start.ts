@@ -1,5 +1,5 @@
-// dist/start.cjs, which bin/stellwerk.js loads. It runs a frequent command without the loader of ES modules, which takes
-// a third of the time of a short one. main.ts handles all other cases.
+// dist/start.cjs, which bin/stellwerk.js loads. It runs a frequent command without the loader of ES modules, which is
+// slow to start. main.ts handles all other cases.
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { nameProcess } from '../base/process-name.ts';

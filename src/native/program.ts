@@ -1,5 +1,5 @@
 // Runs the bundles in dist/ that scripts/bundle.mjs writes as one function each. Unlike an ES module, such a bundle can
-// have a V8 code cache, which saves up to half of the time of a short command.
+// have a V8 code cache, so that a start compiles nothing.
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';

@@ -80,7 +80,8 @@ mkdir "$top/dev/pts" "$top/dev/shm" "$top/dev/net"
 mknod -m 666 "$top/dev/net/tun" c 10 200
 # Loop devices have no namespace, so the pool may get any number. A tmpfs does not show devices that are added later.
 mknod -m 600 "$top/dev/loop-control" c 10 237
-for number in $(seq 0 127); do mknod -m 600 "$top/dev/loop$number" b 7 "$number"; done
+python3 -IS -c 'import os, stat, sys
+for n in range(128): os.mknod(f"{sys.argv[1]}/loop{n}", stat.S_IFBLK | 0o600, os.makedev(7, n))' "$top/dev"
 mount -t devpts -o newinstance,ptmxmode=0666,mode=620,gid=5 devpts "$top/dev/pts"
 mount -t tmpfs -o mode=1777,nosuid,nodev tmpfs "$top/dev/shm"
 ln -s pts/ptmx "$top/dev/ptmx"
