@@ -9,7 +9,8 @@ import { serveImages } from '../../support/cluster/registry.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { probeImage } from '../../support/stack-images.ts';
-import { type Answers, answerAfter, type Project, readProjects, scriptPath, takeSteps } from './steps.ts';
+import { isThorough } from '../../support/thorough.ts';
+import { type Answers, answerAfter, type Project, readProjects, type Step, scriptPath, takeSteps } from './steps.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('dnsmasq', 'docker-registry', 'git');
 const quick = { update: { watch: '0s', drain: '1s' } };
@@ -26,10 +27,15 @@ it.skipIf(skipped(obstacle === null, 'Compose projects beside Docker', obstacle 
     const stellwerk = async ({ name }: Pick<Project, 'name'>, ...words: readonly string[]) =>
       (await succeed(cluster.run(words, { cwd: join(cluster.home, name), env }))).output;
 
+    /** The other projects would only repeat these steps with nothing to lose. The reboot still restarts all of them. */
+    const showsChange = ({ name, write }: Project, step: Step): boolean =>
+      isThorough || write !== undefined || ofDocker[name]?.[step] !== undefined;
+
     await takeSteps(
       {
         home: cluster.home,
         async deploy(project) {
+          if (outputs.has(project.name) && !project.edit && !showsChange(project, 'redeploy')) return;
           const cwd = join(cluster.home, project.name);
           const services = parse(readFileSync(join(cwd, 'compose.yaml'), 'utf8')).services as Record<string, object>;
           const used = Object.keys(services).filter((name) => !('profiles' in services[name]!));
@@ -38,7 +44,10 @@ it.skipIf(skipped(obstacle === null, 'Compose projects beside Docker', obstacle 
           execFileSync('sh', ['-c', 'git init -q && git add -A'], { cwd });
           outputs.set(project.name, await stellwerk(project, 'deploy'));
         },
-        restart: async (project) => void (await stellwerk(project, 'restart')),
+        async restart(project) {
+          if (showsChange(project, 'restart') || project.compose.includes('depends_on'))
+            await stellwerk(project, 'restart');
+        },
         async reboot() {
           await host.shutDown();
           await host.switchOn();
