@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-// CommonJS, by the package.json beside it. So it starts sooner, and an old Node.js can still print the message.
+// An ES module in the packages, and CommonJS in a checkout, where the package.json beside it saves the tests 30 ms for each
+// start. In a package, that file would break the launcher of version 0.3.0 during a downgrade.
+// No static imports, so that an old Node.js can still print the message.
 const [major, minor] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
   process.stderr.write(`stellwerk: Node.js ${process.versions.node} is too old; 20.19 or newer is needed\n`);
@@ -11,10 +13,9 @@ if (calledAs !== undefined) {
   delete process.env.STELLWERK_CALLED_AS;
   process.argv[1] = calledAs;
 }
-const start = require('node:path').join(__dirname, '..', 'dist', 'start.cjs');
-if (!require('node:fs').existsSync(start)) {
+const load = async (path) => (typeof require === 'function' ? require(path) : import(path));
+load('../dist/start.cjs').catch((error) => {
+  if (!/MODULE_NOT_FOUND$/.test(error?.code)) throw error;
   process.stderr.write('stellwerk: dist/start.cjs is missing. In a checkout, run "npm run build" first\n');
   process.exit(1);
-}
-const { failUnlessSettled, startFrequentCommand } = require(start);
-if (!startFrequentCommand()) failUnlessSettled(import('../dist/main.js'));
+});

@@ -41,7 +41,7 @@ function isUws(path) {
   return basename(path).startsWith('uws_');
 }
 function isProgram(path) {
-  return /^bin\/(?!.*\.(cjs|json)$)|^prebuilds\/.*\/[\w-]+$/.test(path);
+  return /^bin\/(?!.*\.cjs$)|^prebuilds\/.*\/[\w-]+$/.test(path);
 }
 
 /** The files listed in package.json. */

@@ -1,5 +1,5 @@
-// dist/start.cjs, which bin/stellwerk.js loads. It runs a frequent command without the loader of ES modules, which is
-// slow to start. main.ts handles all other cases.
+// dist/start.cjs, which bin/stellwerk.js loads. It runs a frequent command without further ES modules, which load slowly.
+// main.ts handles all other cases.
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { nameProcess } from '../base/process-name.ts';
@@ -9,8 +9,7 @@ import type { CommandName } from './program/names.ts';
 /** As Node.js does for an ES module whose top-level await never ends. */
 const unsettledCode = 13;
 
-/** False if it has started nothing. */
-export function startFrequentCommand(): boolean {
+async function start(): Promise<unknown> {
   const [, program = '', name = '', ...args] = process.argv;
   const isUsual =
     basename(program, '.js') === 'stellwerk' &&
@@ -18,17 +17,22 @@ export function startFrequentCommand(): boolean {
     process.platform === 'linux' &&
     existsSync(new URL(`../prebuilds/linux-${process.arch}`, import.meta.url));
   const bundle = isUsual ? bundleOf(name) : null;
-  if (bundle === null) return false;
+  if (bundle === null) return import(new URL('./main.js', import.meta.url).href);
   nameProcess('stellwerk');
-  failUnlessSettled(bundle.runCommand(name as CommandName, args));
-  return true;
+  return bundle.runCommand(name as CommandName, args);
 }
 
 /** Node.js would exit with 0 if a command waited for something that can never happen. */
-export function failUnlessSettled(work: Promise<unknown>): void {
-  const fail = (): void => {
-    process.exitCode ??= unsettledCode;
-  };
-  process.on('beforeExit', fail);
-  void work.finally(() => process.off('beforeExit', fail));
+function failUnsettled(): void {
+  process.exitCode ??= unsettledCode;
 }
+
+process.on('beforeExit', failUnsettled);
+start()
+  .finally(() => process.off('beforeExit', failUnsettled))
+  // An option of Node.js can make it ignore a rejection.
+  .catch((error: unknown) =>
+    process.nextTick(() => {
+      throw error;
+    }),
+  );

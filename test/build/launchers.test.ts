@@ -12,7 +12,7 @@ const at = (path: string): string => join(folder, path);
 function install(path: string): void {
   mkdirSync(at(join(path, 'bin')), { recursive: true });
   mkdirSync(at(join(path, 'dist')));
-  for (const name of ['package.json', 'stellwerk', 'stellwerk.js', 'vagga']) {
+  for (const name of ['stellwerk', 'stellwerk.js', 'vagga']) {
     cpSync(join(packageRoot(), 'bin', name), at(join(path, 'bin', name)));
   }
   cpSync(join(packageRoot(), 'dist/start.cjs'), at(join(path, 'dist/start.cjs')));
@@ -53,6 +53,17 @@ describe('bin/stellwerk', () => {
     link('usr/bin/stellwerk', '../lib/stellwerk/bin/stellwerk');
     expect(run('usr/bin/stellwerk').text).toBe('stellwerk.js ["a b",""] false\n');
     expect(run('usr/lib/stellwerk/bin/stellwerk').text).toBe('stellwerk.js ["a b",""] false\n');
+  });
+
+  it.each([
+    ['await new Promise(() => {})', 13],
+    ['throw new Error("broken")', 1],
+  ])('fails if the program does this: %s', (program, status) => {
+    install('own');
+    writeFileSync(at('own/dist/main.js'), program);
+    expect(run('own/bin/stellwerk', { ...process.env, NODE_OPTIONS: '--unhandled-rejections=none' }).status).toBe(
+      status,
+    );
   });
 
   it('passes a project’s own command name to the program', () => {

@@ -9,3 +9,16 @@ it.each(Object.values(bundles).flatMap(({ commands }) => commands))('%s starts f
   const words = [join(packageRoot(), 'bin/stellwerk.js'), name, '--help'];
   expect(execFileSync(process.execPath, words, { encoding: 'utf8' })).toMatch(new RegExp(`^Usage: .*\\b${name}\\b`));
 });
+
+it('V8 accepts the code cache of a command', () => {
+  const watch = `const vm = require('node:vm');
+vm.Script = class extends vm.Script {
+  constructor(...args) { super(...args); console.log('rejected:', this.cachedDataRejected); }
+};
+process.execArgv = [];
+process.argv = ['node', 'stellwerk', 'status', '--help'];
+require('./dist/start.cjs');`;
+  expect(execFileSync(process.execPath, ['-e', watch], { cwd: packageRoot(), encoding: 'utf8' })).toContain(
+    'rejected: false',
+  );
+});

@@ -4,6 +4,8 @@ import { pathToFileURL } from 'node:url';
 import type { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runScheduler, type SchedulerLimits } from '../../src/verwalter/scheduler/engine.ts';
+import { baseLibrary } from '../../src/verwalter/scheduler/library.ts';
+import { findLoaded } from '../../src/verwalter/scheduler/loaded.ts';
 import { type SchedulerRunner, startRunner } from '../../src/verwalter/scheduler/runner.ts';
 import { bundleWorker } from './worker-bundle.ts';
 
@@ -117,6 +119,8 @@ end }`;
     const firsts = [await play(1, 'a'), await play(2, 'b'), await play(3, 'c')];
     expect([await play(1, 'd'), await play(2, 'd'), await play(3, 'd')]).toEqual(firsts);
     expect(firsts[0]?.[1]).toBe('loaded');
+    const inputs = { sources: { 'main.lua': main, 'unused.lua': 'd' }, library: baseLibrary.files, isStrict: false };
+    expect(findLoaded(inputs) !== undefined).toBe(atLoad === '0');
   });
 
   it('forgets its globals', async () => {

@@ -28,14 +28,21 @@ export function factsOfImage(image: string): DatabaseFacts | null {
   return { engine: engine.name, ...(version !== undefined && { version }) };
 }
 
-/** Programs for which people use the image of a server, also with its volume. */
-const otherPrograms = [
-  ...['psql', String.raw`pg_(?!ctl)\w+`, 'mysql', 'mariadb', '(?:mysql|mariadb-)(?:dump|admin|backup)', 'mariabackup'],
-  ...['(?:redis|valkey)-(?:cli|sentinel)', 'tar', 'sleep', 'tail', 'crond?'],
-];
+/** People also use the image of a server for these programs, and may give them its volume. */
+const tools =
+  /^(?:psql|pg_(?!ctl)\w+|mysql|mariadb|(?:mysql|maria|mariadb-)(?:dump|admin|backup)|(?:redis|valkey)-(?:cli|sentinel))$/;
+const utilities = new Set(
+  ': [ cat cd cp cron crond date done echo export fi find gzip ls mkdir mv rm set sleep tail tar true'.split(' '),
+);
+
+function callsOnlyTools(line: string): boolean {
+  const lead = /^\s*(?:(?:\S*sh\s+-\w*c|exec|while|until|do|if|then|else|!|\w+=\S*)\s+)*(?:\S*\/)?/;
+  const programs = line.split(/[;|\n]|(?<!>)&/).map((command) => command.replace(lead, '').split(/\s/)[0] ?? '');
+  return programs.every((name) => name === '' || tools.test(name) || utilities.has(name));
+}
 
 function calls(line: string, programs: readonly string[]): boolean {
-  const start = String.raw`(?:^|[;&|\n]|\s-c\s|\b(?:exec|do)\s|\b(?:gosu|su-exec)\s+\S+\s|entrypoint\S*\s)\s*(?:\S*/)?`;
+  const start = String.raw`(?:^|[;&|\n]|\s-c\s|\bexec\s|\b(?:gosu|su-exec)\s+\S+\s|entrypoint\S*\s)\s*(?:\S*/)?`;
   return new RegExp(`${start}(?:${programs.join('|')})(?:\\s|$)`).test(line);
 }
 
@@ -46,9 +53,8 @@ function calls(line: string, programs: readonly string[]): boolean {
 export function startsServer(engine: Engine, line: string, mountPoints: readonly string[] = []): boolean {
   if (/^(?:\S*entrypoint\S*\s*)?(?:$|-|\S+\.conf\b)|entrypoint\S*\s+-/.test(line) || calls(line, engine.programs))
     return true;
-  // The path of the newest versions contains that of the older ones.
-  const data = `${engine.dataPath(`${Number.MAX_SAFE_INTEGER}`)}/`;
-  return mountPoints.some((point) => `${point}/`.startsWith(data)) && !calls(line, otherPrograms);
+  const dataPaths = ['0', `${Number.MAX_SAFE_INTEGER}`].map((version) => engine.dataPath(version));
+  return mountPoints.some((point) => dataPaths.includes(point)) && !callsOnlyTools(line);
 }
 
 /** A release of version 0.3.0 tells only the name of the image. */

@@ -4,7 +4,7 @@ import { formatBytes } from '../../base/quantities.ts';
 import { secretsNamedBy } from '../changes/contents.ts';
 import type { Program, Release } from '../model/release.ts';
 import { titleOf } from './engines.ts';
-import type { Database } from './of-release.ts';
+import { type Database, isEntry } from './of-release.ts';
 import { sharesVolume, versionStep } from './versions.ts';
 
 /** `old`, but with the database of `source` and the other programs that have its volume. */
@@ -61,19 +61,23 @@ export function upgradeNote({ name, facts }: Database): string {
   return `${name} with ${titleOf(facts)}`;
 }
 
+/** That of the release to which `--undo` switches. */
+export function undoNote({ name, facts }: Database): string {
+  return `${name} with its former ${titleOf(facts)}`;
+}
+
 /**
- * Whether `--undo` may return from `now` to `earlier`. `note` is that of the release after `earlier`. With the same version,
- * only it tells an upgrade from a reversal, or from a deployment with another volume.
+ * Whether `--undo` may return from `now` to `earlier`. Equal versions do not tell an upgrade from its reversal, or from a
+ * deployment with another volume. Then `seemsUpgraded` decides, which follows from the notes of the releases.
  */
-export function isUpgradeOf(earlier: Database, now: Database, note?: string): boolean {
-  const isEntry = ({ facts }: Database): boolean => facts.password !== undefined;
+export function isUpgradeOf(earlier: Database, now: Database, seemsUpgraded = false): boolean {
   const step = versionStep(earlier.facts, now.facts);
   return (
     earlier.name === now.name &&
     earlier.engine.family === now.engine.family &&
     isEntry(earlier) === isEntry(now) &&
     !sharesVolume(earlier.process, now.process) &&
-    (step > 0 || (step === 0 && note === upgradeNote(now)))
+    (step > 0 || (step === 0 && seemsUpgraded))
   );
 }
 

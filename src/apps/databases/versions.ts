@@ -38,9 +38,10 @@ export function versionRefusal(
     const [from, to] = [factsOf(before), factsOf(after)];
     if (!before?.volumes.some((volume) => filled.includes(volume)) || from === null || to === null) return [];
     const isShared = sharesVolume(before, after);
+    const start = after.volumes.some((volume) => filled.includes(volume)) ? 'start on other data' : 'start empty';
     const anyway = `${isShared ? `To start ${titleOf(to)} on these files anyway` : 'To start without that data'}, add ${allowOption}.`;
     if (from.password === undefined && to.password !== undefined && !isShared)
-      return `${name} has its data in the volume "${before.volumes[0]}", but the entry of databases would start empty. First run "stellwerk db dump ${app}/${name} FILE", then deploy with ${allowOption}, and run "stellwerk db load ${app}/${name} FILE".`;
+      return `${name} has its data in the volume "${before.volumes[0]}", but the entry of databases would ${start}. First run "stellwerk db dump ${app}/${name} FILE", then deploy with ${allowOption}, and run "stellwerk db load ${app}/${name} FILE".`;
     if (from.password === undefined && to.password !== undefined && !needsCopy(before, after)) {
       const { user, database } = engineNamed(to.engine)?.loginVariables ?? {};
       const root = engineNamed(to.engine)?.family === 'mysql' ? 'MYSQL_ROOT_PASSWORD' : undefined;
@@ -49,7 +50,7 @@ export function versionRefusal(
         return `The entry of databases would start on the files of ${name}, which may have another user and database. Give it the former values of ${names} in "environ", and deploy with ${allowOption}. The password becomes the secret ${to.password}.`;
     }
     if (from.password !== undefined && to.password === undefined && !isShared)
-      return `${name} has its data in the volume "${before.volumes[0]}", but the process would start empty. Write its keys under databases instead of processes. ${anyway}`;
+      return `${name} has its data in the volume "${before.volumes[0]}", but the process would ${start}. Write its keys under databases instead of processes. ${anyway}`;
     if (!needsCopy(before, after)) return [];
     const change = `${name} has data of ${titleOf(from)}, and this release has ${titleOf(to)}.`;
     if (from.engine !== to.engine) return `${change} Give the new database another name. ${anyway}`;

@@ -174,7 +174,6 @@ export function requireSchedule({ isLost }: Partial<AppsView>): void {
     );
 }
 
-/** Throws with a suggestion if there is no such app. */
 /** For a release that is based on the serving one. It would cancel an update, and the scheduler would refuse the other cases. */
 export function requireIdle({ name, updates, lock, stopped }: AppView): void {
   if (updates[0]?.outcome === 'running')
@@ -189,6 +188,7 @@ export function requireIdle({ name, updates, lock, stopped }: AppView): void {
     );
 }
 
+/** Throws with a suggestion if there is no such app. */
 export function appNamed(view: Partial<AppsView>, name: string): AppView {
   const found = view.apps?.find((app) => app.name === name);
   if (found !== undefined) return found;

@@ -46,7 +46,7 @@ export function watchCrashes(more: Environment, log: TreeLog): void {
 const minLifeMs = 1_000;
 
 const program = process.argv[1] ?? process.execPath;
-/** The files that this process runs: the program, its bundle and the addon. */
+/** Every version has these files, and each installation replaces them. */
 function parts(): readonly string[] {
   return [process.execPath, program, join(packageRoot(), 'dist', 'main.js'), nativeFile('container.node')];
 }

@@ -3,7 +3,7 @@ import { countDifferences, countsIn } from '../../../src/apps/databases/counts.t
 import { factsOfImage, startsServer } from '../../../src/apps/databases/engines.ts';
 import { databasesOf } from '../../../src/apps/databases/of-release.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
-import { isUpgradeOf, spaceShortage, upgradeNote, withDatabaseOf } from '../../../src/apps/databases/upgrade.ts';
+import { isUpgradeOf, spaceShortage, withDatabaseOf } from '../../../src/apps/databases/upgrade.ts';
 import { versionRefusal } from '../../../src/apps/databases/versions.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 
@@ -36,7 +36,11 @@ it.each([
 it.each([
   ['/start.sh', '/var/lib/postgresql/data', true],
   ['/start.sh', '/var/lib/postgresql', true],
-  ['/backup.sh', '/backups', false],
+  ['sleep 5; exec /start.sh', '/var/lib/postgresql/data', true],
+  ['sh -c until pg_isready -h primary; do sleep 1; done; /start.sh', '/var/lib/postgresql/data', true],
+  ['pg_ctl start && tail -f /dev/null', '/var/lib/postgresql/data', true],
+  ['/backup.sh', '/var/lib/postgresql/backups', false],
+  ['/bin/sh -c tar -c /var/lib/postgresql 2>&1 | gzip > /b/a.gz', '/var/lib/postgresql/data', false],
   ['sh -c while :; do pg_basebackup -D /b; done', '/var/lib/postgresql/data', false],
   ['sleep infinity', '/var/lib/postgresql/data', false],
 ])('the command %j with a volume at %s starts the server: %s', (line, point, starts) =>
@@ -117,8 +121,7 @@ describe('the reversal of an upgrade', () => {
 
   it('returns to the same version only from an upgrade', () => {
     const [earlier, now] = [of('17', 'old'), of('17', 'new')];
-    const notes = [upgradeNote(now), 'db with its former PostgreSQL 17', undefined];
-    expect(notes.map((note) => isUpgradeOf(earlier, now, note))).toEqual([true, false, false]);
+    expect([isUpgradeOf(earlier, now, true), isUpgradeOf(earlier, now, false)]).toEqual([true, false]);
   });
 
   it('does not turn an entry of databases back into a process', () =>

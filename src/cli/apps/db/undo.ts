@@ -1,7 +1,7 @@
 // `stellwerk db upgrade --undo`.
 import { titleOf } from '../../../apps/databases/engines.ts';
 import { databasesOf } from '../../../apps/databases/of-release.ts';
-import { isUpgradeOf } from '../../../apps/databases/upgrade.ts';
+import { isUpgradeOf, undoNote, upgradeNote } from '../../../apps/databases/upgrade.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
@@ -32,11 +32,15 @@ export async function undo(
   const { app, report } = session;
   const kept = await keptSource(session, from);
   const source = kept ?? ((await currentProject()) && (await builtSource(connect, from, options)));
-  if (!source || (kept === null && !databasesOf(source.release).some((each) => isUpgradeOf(each, from))))
+  if (
+    !source ||
+    (kept === null &&
+      !databasesOf(source.release).some((each) => isUpgradeOf(each, from, from.release.note !== undoNote(from))))
+  )
     throw new Error(
       `no kept release has ${from.title} with an older version. If it was upgraded, write the former version in the project, and run this in its folder`,
     );
-  const change = changeOf(session, from, source, ({ facts }) => `${from.name} with its former ${titleOf(facts)}`);
+  const change = changeOf(session, from, source, undoNote);
   const { to } = change;
   const volumes = await volumesOnlyOf(session, to, from);
   const gone = to.process.volumes.find((name) => !volumes.some((each) => each.name === name && hasData(each)));
@@ -82,7 +86,10 @@ async function keptSource(
     (each) => each.state === 'serving' || each.state === 'served',
   )) {
     const release = await storedRelease(session, number);
-    if (state === 'served' && databasesOf(release).some((each) => isUpgradeOf(each, from, nextNote)))
+    if (
+      state === 'served' &&
+      databasesOf(release).some((each) => isUpgradeOf(each, from, nextNote === upgradeNote(from)))
+    )
       return { release, images: [], upgradedMs };
     [upgradedMs, nextNote] = [at, release.note];
   }
