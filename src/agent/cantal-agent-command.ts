@@ -105,7 +105,7 @@ export function cantalAgentCommand(): Command {
     .version(version, '--version', 'print the version')
     .helpOption('--help', 'print this help')
     .action(async (options: CantalAgentOptions) => {
-      const { runCantalAgent } = loadProgram<typeof import('./cantal-agent.ts')>('cantal-agent');
+      const { runCantalAgent } = loadProgram<typeof import('./cantal-agent.ts')>('cantal-agent', true);
       process.exitCode = await runCantalAgent(options);
     });
   return withNotes(command, notes);

@@ -237,7 +237,7 @@ export function agentCommand(): Command {
     .version(version, '--version', 'print the version')
     .helpOption('--help', 'print this help')
     .action(async (options: AgentOptions, command: Command) => {
-      const { applyOptionsFile, runAgent } = loadProgram<typeof import('./agent.ts')>('agent');
+      const { applyOptionsFile, runAgent } = loadProgram<typeof import('./agent.ts')>('agent', true);
       const problems = applyOptionsFile(command, join(options.configDir, 'verwalter.yaml'));
       if (problems.length > 0) {
         for (const problem of problems) process.stderr.write(`stellwerk agent: ${problem}\n`);

@@ -72,6 +72,6 @@ async function run(name: string, args: readonly string[]): Promise<void> {
     return (await import('./program/completion/compgen.ts')).printCandidates(name, args.slice(1));
   // The agent implements the daemon.
   if (name === 'cantal' && args[0] === 'agent') return run('cantal-agent', args.slice(1));
-  const { runCommand } = bundleOf(name) ?? (await import('./program/run-command.ts'));
+  const { runCommand } = bundleOf(name, args) ?? (await import('./program/run-command.ts'));
   await runCommand(name, args);
 }

@@ -16,7 +16,7 @@ async function start(): Promise<unknown> {
     args[0] !== '_compgen' &&
     process.platform === 'linux' &&
     existsSync(new URL(`../prebuilds/linux-${process.arch}`, import.meta.url));
-  const bundle = isUsual ? bundleOf(name) : null;
+  const bundle = isUsual ? bundleOf(name, args) : null;
   if (bundle === null) return import(new URL('./main.js', import.meta.url).href);
   nameProcess('stellwerk');
   return bundle.runCommand(name as CommandName, args);

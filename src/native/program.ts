@@ -33,11 +33,15 @@ function readCache(file: string): Buffer | undefined {
   }
 }
 
-/** Returns the exports of dist/NAME.cjs. */
-export function loadProgram<Exports>(name: string): Exports {
+/**
+ * Returns the exports of dist/NAME.cjs. A daemon leaves the usual cache alone, which would put the bytecode of unused
+ * functions into its memory. It does use one that tests have written for their flags.
+ */
+export function loadProgram<Exports>(name: string, isDaemon = false): Exports {
   const { filename, source, cacheFile } = readProgram(name);
   const module = { exports: {} };
-  const run = new Script(source, { filename, cachedData: readCache(cacheFile) }).runInThisContext();
+  const cachedData = isDaemon && process.execArgv.length === 0 ? undefined : readCache(cacheFile);
+  const run = new Script(source, { filename, cachedData }).runInThisContext();
   run(module, createRequire(filename), filename, dirname(filename), pathToFileURL(filename).href);
   return module.exports as Exports;
 }

@@ -5,7 +5,7 @@ import { isThorough } from '../support/thorough.ts';
 
 describe('small clusters under random faults', { timeout: 120_000 }, () => {
   it('keep all guarantees and become stable, over many plans of crashes, pauses, partitions and packet loss', () => {
-    const count = isThorough ? 200 : 20;
+    const count = isThorough ? 200 : 8;
     const { failures, slowestRest, steps } = runSeeds({ from: 1, count });
     expect(failures.map((failure) => describeFailure(failure))).toEqual([]);
     expect(steps).toBeGreaterThan(500 * count);

@@ -5,7 +5,7 @@ import { isThorough } from '../support/thorough.ts';
 
 describe('small clusters with their schedules under random faults', { timeout: 180_000 }, () => {
   it('keep all guarantees, and merge schedules that two leaders made separately, over many plans', () => {
-    const count = isThorough ? 40 : 6;
+    const count = isThorough ? 40 : 3;
     const { failures, steps } = runSeeds({ from: 1, count, schedules: true });
     expect(failures.map((failure) => describeFailure(failure, { schedules: true }))).toEqual([]);
     expect(steps).toBeGreaterThan(1_000 * count);

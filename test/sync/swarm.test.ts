@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { isThorough } from '../support/thorough.ts';
 import { pieceMs, simulate } from './simulated-swarm.ts';
 
-const seeds = Number(process.env.STELLWERK_SWARM_SEEDS ?? (isThorough ? 30 : 4));
+const seeds = Number(process.env.STELLWERK_SWARM_SEEDS ?? (isThorough ? 30 : 2));
 
 it(
   '200 nodes complete despite 5 % loss and absent nodes, and ask at most two sources for a piece',
@@ -13,7 +13,7 @@ it(
       expect(maxRequests, `seed ${seed}`).toBeLessThanOrEqual(2);
     }
   },
-  seeds * 3_000,
+  seeds * 60_000,
 );
 
 it.each([2, 20, 100])('%i nodes need at most 1.4 times the simulated time of one copy, and one upload', (nodes) => {

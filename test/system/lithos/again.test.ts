@@ -108,8 +108,9 @@ describe('a tree re-executes itself', () => {
       await allRunning(2);
       const [before, { version }, pid] = [await identities(), await host.status(), host.treePid()];
       for (const name of readdirSync(join(installed, 'dist'))) {
-        if (!name.endsWith('.js')) continue;
         const file = join(installed, 'dist', name);
+        if (name.endsWith('.cache')) rmSync(file);
+        if (!/\.c?js$/.test(name)) continue;
         const text = readFileSync(file, 'utf8').replaceAll(JSON.stringify(version), '"next-version"');
         rmSync(file);
         writeFileSync(file, text);
