@@ -54,7 +54,10 @@ const unit = {
 type Project = TestProjectInlineConfiguration;
 
 function project(name: string, groupOrder: number, options: Project['test']): Project {
-  const setupFiles = [properties, 'test/support/cpu-time.ts', 'test/support/current-file.ts'];
+  const setupFiles = [
+    properties,
+    ...['cpu-time', 'current-file', 'free-buffers'].map((name) => `test/support/${name}.ts`),
+  ];
   const limits = { maxWorkers, expect, testTimeout: 240_000, hookTimeout: 120_000 };
   return { plugins: [sourceText], test: { name, setupFiles, sequence: { groupOrder }, ...limits, ...options } };
 }

@@ -5,7 +5,7 @@ import { packageRoot } from '../../../src/native/load.ts';
 import { alone } from '../../support/alone.ts';
 import { longOnly } from '../../support/thorough.ts';
 
-// self-healing.test.ts and lithos/again.test.ts have each of its faults. This adds random combinations.
+// Each fault of this seed has its own test in test/system. This adds random combinations.
 it.skipIf(longOnly('a seed of the soak of containers'))(
   'a cluster heals from random faults and keeps its guarantees',
   () => {

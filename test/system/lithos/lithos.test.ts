@@ -159,6 +159,23 @@ describe('a tree and its containers', () => {
     expect(after.restarts).toBe(1);
   });
 
+  it('keep running while their knot is frozen, and the tree starts others meanwhile', async () => {
+    await startWith({ sleeper: 1 });
+    await allRunning(1);
+    const [before] = [...(await host.running()).values()];
+    if (before?.knotPid == null) throw new Error('no knot');
+    process.kill(before.knotPid, 'SIGSTOP');
+    try {
+      expect(host.lithos('switch', '--master', host.master, 'box', host.file({ sleeper: 2 }))).toMatchObject({
+        code: 0,
+      });
+      await allRunning(2);
+    } finally {
+      process.kill(before.knotPid, 'SIGCONT');
+    }
+    expect((await host.running()).get(before.name)).toMatchObject({ pid: before.pid, restarts: 0 });
+  });
+
   it('that ignore SIGTERM are killed at their kill-timeout', async () => {
     await startWith({ deaf: 1 });
     await allRunning(1);
