@@ -51,6 +51,13 @@ const unit = {
   },
 };
 
+// Each project and each start of Vitest would otherwise transform the same sources again. Only in CI, because a run as root
+// leaves files that another user cannot replace.
+const experimental = {
+  fsModuleCache: Boolean(process.env.CI),
+  fsModuleCachePath: join(import.meta.dirname, 'build', 'test-modules'),
+};
+
 type Project = TestProjectInlineConfiguration;
 
 function project(name: string, groupOrder: number, options: Project['test']): Project {
@@ -59,7 +66,10 @@ function project(name: string, groupOrder: number, options: Project['test']): Pr
     ...['cpu-time', 'current-file', 'free-buffers'].map((name) => `test/support/${name}.ts`),
   ];
   const limits = { maxWorkers, expect, testTimeout: 240_000, hookTimeout: 120_000 };
-  return { plugins: [sourceText], test: { name, setupFiles, sequence: { groupOrder }, ...limits, ...options } };
+  return {
+    plugins: [sourceText],
+    test: { name, setupFiles, experimental, sequence: { groupOrder }, ...limits, ...options },
+  };
 }
 
 /** Files share their processes, because loading the modules again takes a second or more for each. */
@@ -74,6 +84,7 @@ function sharing(name: string, groupOrder: number, options: Project['test'] & { 
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
+    experimental,
     projects: [
       sharing('unit', 1, {
         ...unit,
