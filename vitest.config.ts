@@ -61,10 +61,9 @@ const experimental = {
 type Project = TestProjectInlineConfiguration;
 
 function project(name: string, groupOrder: number, options: Project['test']): Project {
-  const setupFiles = [
-    properties,
-    ...['cpu-time', 'current-file', 'free-buffers'].map((name) => `test/support/${name}.ts`),
-  ];
+  const setupFiles = [properties, 'test/support/cpu-time.ts', 'test/support/current-file.ts'];
+  // Only these files build large images in memory.
+  if (name === 'system') setupFiles.push('test/support/free-buffers.ts');
   const limits = { maxWorkers, expect, testTimeout: 240_000, hookTimeout: 120_000 };
   return {
     plugins: [sourceText],
