@@ -64,6 +64,11 @@ export function factsOf(process: ReleaseProcess | undefined): DatabaseFacts | nu
   return engineNamed(facts?.engine) ? facts : null;
 }
 
+/** False for a process that is defined by hand. */
+export function isEntry(facts: DatabaseFacts | undefined): boolean {
+  return facts?.password !== undefined;
+}
+
 export function titleOf({ engine, version }: DatabaseFacts): string {
   return `${engineNamed(engine)?.title ?? engine} ${version ?? ''}`.trimEnd();
 }

@@ -21,11 +21,6 @@ export function databasesOf({ app, processes }: Release): readonly Database[] {
   });
 }
 
-/** False for a process that is defined by hand. */
-export function isEntry({ facts }: Database): boolean {
-  return facts.password !== undefined;
-}
-
 export function portOf({ engine, process }: Database): number {
   return typeof process.port === 'number' ? process.port : engine.port;
 }

@@ -3,8 +3,8 @@
 import { formatBytes } from '../../base/quantities.ts';
 import { secretsNamedBy } from '../changes/contents.ts';
 import type { Program, Release } from '../model/release.ts';
-import { titleOf } from './engines.ts';
-import { type Database, isEntry } from './of-release.ts';
+import { isEntry, titleOf } from './engines.ts';
+import type { Database } from './of-release.ts';
 import { sharesVolume, versionStep } from './versions.ts';
 
 /** `old`, but with the database of `source` and the other programs that have its volume. */
@@ -75,7 +75,7 @@ export function isUpgradeOf(earlier: Database, now: Database, seemsUpgraded = fa
   return (
     earlier.name === now.name &&
     earlier.engine.family === now.engine.family &&
-    isEntry(earlier) === isEntry(now) &&
+    isEntry(earlier.facts) === isEntry(now.facts) &&
     !sharesVolume(earlier.process, now.process) &&
     (step > 0 || (step === 0 && seemsUpgraded))
   );

@@ -1,6 +1,6 @@
 // Finds the databases of a release that would start on files of another version, or without their data.
 import type { DatabaseFacts, Release, ReleaseProcess } from '../model/release.ts';
-import { engineNamed, factsOf, titleOf } from './engines.ts';
+import { engineNamed, factsOf, isEntry, titleOf } from './engines.ts';
 
 type Processes = Pick<Release, 'processes'>;
 
@@ -20,7 +20,7 @@ export function sharesVolume(a: ReleaseProcess, b: ReleaseProcess): boolean {
 export function needsCopy(before: ReleaseProcess, after: ReleaseProcess): boolean {
   const [from, to] = [factsOf(before), factsOf(after)];
   if (from === null || to === null) return false;
-  if (from.password !== undefined && to.password !== undefined && !sharesVolume(before, after)) return true;
+  if (isEntry(from) && isEntry(to) && !sharesVolume(before, after)) return true;
   const step = versionStep(from, to);
   if (engineNamed(to.engine)?.opensOlderFiles) return from.engine === to.engine && step < 0;
   return from.engine !== to.engine || step !== 0;
@@ -40,16 +40,16 @@ export function versionRefusal(
     const isShared = sharesVolume(before, after);
     const start = after.volumes.some((volume) => filled.includes(volume)) ? 'start on other data' : 'start empty';
     const anyway = `${isShared ? `To start ${titleOf(to)} on these files anyway` : 'To start without that data'}, add ${allowOption}.`;
-    if (from.password === undefined && to.password !== undefined && !isShared)
+    if (!isEntry(from) && isEntry(to) && !isShared)
       return `${name} has its data in the volume "${before.volumes[0]}", but the entry of databases would ${start}. First run "stellwerk db dump ${app}/${name} FILE", then deploy with ${allowOption}, and run "stellwerk db load ${app}/${name} FILE".`;
-    if (from.password === undefined && to.password !== undefined && !needsCopy(before, after)) {
+    if (!isEntry(from) && isEntry(to) && !needsCopy(before, after)) {
       const { user, database } = engineNamed(to.engine)?.loginVariables ?? {};
       const root = engineNamed(to.engine)?.family === 'mysql' ? 'MYSQL_ROOT_PASSWORD' : undefined;
       const names = [user, database, root].filter(Boolean).join(', ');
       if (names !== '')
         return `The entry of databases would start on the files of ${name}, which may have another user and database. Give it the former values of ${names} in "environ", and deploy with ${allowOption}. The password becomes the secret ${to.password}.`;
     }
-    if (from.password !== undefined && to.password === undefined && !isShared)
+    if (isEntry(from) && !isEntry(to) && !isShared)
       return `${name} has its data in the volume "${before.volumes[0]}", but the process would ${start}. Write its keys under databases instead of processes. ${anyway}`;
     if (!needsCopy(before, after)) return [];
     const change = `${name} has data of ${titleOf(from)}, and this release has ${titleOf(to)}.`;

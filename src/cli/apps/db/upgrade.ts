@@ -1,8 +1,7 @@
 // `stellwerk db upgrade`. Until the switch, the old volume is only read, and its release still serves.
 
 import { countDifferences, countsIn, countsText } from '../../../apps/databases/counts.ts';
-import { titleOf } from '../../../apps/databases/engines.ts';
-import { isEntry } from '../../../apps/databases/of-release.ts';
+import { isEntry, titleOf } from '../../../apps/databases/engines.ts';
 import { spaceShortage, upgradeNote } from '../../../apps/databases/upgrade.ts';
 import { needsCopy, sharesVolume, versionRefusal, versionStep } from '../../../apps/databases/versions.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
@@ -81,7 +80,11 @@ async function inPlace(change: Change, { yes }: UpgradeOptions): Promise<number>
 }
 
 function refusalOf({ from, to, release }: Change): string | null {
-  if (isEntry(from) !== isEntry(to) || from.engine.family !== to.engine.family || versionStep(from.facts, to.facts) < 0)
+  if (
+    isEntry(from.facts) !== isEntry(to.facts) ||
+    from.engine.family !== to.engine.family ||
+    versionStep(from.facts, to.facts) < 0
+  )
     return (
       versionRefusal(from.app, from.release, release, from.process.volumes) ??
       `${from.title} cannot become ${titleOf(to.facts)}`

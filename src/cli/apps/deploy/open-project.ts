@@ -1,5 +1,6 @@
 // Finds the project that `deploy` is to build, and connects to its cluster.
 
+import { isEntry } from '../../../apps/databases/engines.ts';
 import { type ComposeCandidate, composeCandidate } from '../../../apps/project/candidates.ts';
 import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
 import { withProjectDefaults } from '../../../apps/project/defaults.ts';
@@ -48,7 +49,7 @@ export async function openProject(
 async function databaseFormOf(session: Session): Promise<DatabaseForm> {
   const [{ secrets }, { earlier }] = await Promise.all([secretsOf(session), appsView(session.cluster, '')]);
   return databaseFormFor({
-    hasEntry: (await servingRelease(session))?.processes.db?.database?.password !== undefined,
+    hasEntry: isEntry((await servingRelease(session))?.processes.db?.database),
     secretNames: Object.keys(secrets),
     isSupported: earlier?.length === 0,
   });
