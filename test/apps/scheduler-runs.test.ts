@@ -37,6 +37,15 @@ describe('a failed job', { timeout }, () => {
     expect([shop.outcomes, shop.kinds]).toEqual([['done', 'failed'], []]);
   });
 
+  it('advises no further run while one is under way', async () => {
+    const shop = await jobShop(nightly);
+    shop.reported = failed;
+    await shop.pass(6);
+    shop.reported = running;
+    await shop.act('run-job');
+    expect(shop.problems).toMatchObject([{ advice: expect.stringContaining('Another run is under way') }]);
+  });
+
   it('is repeated with growing pauses, also by a new leader, and only then is a problem', async () => {
     const shop = await jobShop({ ...nightly, retries: 2 });
     shop.reported = failed;

@@ -3,7 +3,7 @@ import { isFailure, type JobState } from './job-state.ts';
 import { jobTimesOf } from './job-times.ts';
 import { historyOf } from './job-view.ts';
 import { reasonsText } from './process-text.ts';
-import type { AppState } from './state.ts';
+import type { AppState, InstanceState } from './state.ts';
 
 export interface JobWarning {
   readonly kind: 'job-failing' | 'job-missed' | 'job-skipped';
@@ -19,6 +19,8 @@ export interface JobCause {
   readonly run: number | undefined;
   /** Its host, if that was lost before it reported a result. */
   readonly lostOn?: string;
+  /** A later run or retry has started or is queued, so nobody should start another. */
+  readonly isRepeated?: true;
 }
 
 type Found = Omit<JobWarning, 'job'> | null;
@@ -30,7 +32,11 @@ const rareGapMs = 55 * 60_000;
 export function jobWarnings(app: AppState): readonly JobWarning[] {
   return Object.entries(app.halt ? {} : app.jobs).flatMap(([name, job]) => {
     const title = `The job ${app.name}/${name}`;
-    const found = [obstacle(title, job) ?? failure(title, job), skipped(title, job, app, name) ?? missed(title, job)];
+    const active = Object.values(app.instances).find(({ kind, process }) => kind && process === name);
+    const found = [
+      obstacle(title, job) ?? failure(title, job, active),
+      skipped(title, job, active) ?? missed(title, job),
+    ];
     return found.flatMap((each) => (each === null ? [] : { ...each, job: name }));
   });
 }
@@ -45,13 +51,17 @@ function obstacle(title: string, { timer, unplaced, suspended }: JobState): Foun
   return { kind: 'job-failing', text: `${title} is due, but no host can take it (${reasonsText(unplaced)}).` };
 }
 
-function failure(title: string, job: JobState): Found {
+function failure(title: string, job: JobState, active: InstanceState | undefined): Found {
   const { failures = 0 } = job;
   const last = failures === 0 ? undefined : historyOf(job).find(({ outcome }) => isFailure(outcome));
   if (last === undefined || (failures === 1 && !isRare(job, last.start))) return null;
   const once = last.attempt === undefined ? '. Its run' : ` in ${last.attempt} attempts. The last one`;
   const text = `${title} has failed${failures > 1 ? ` ${failures} times in a row. The last run` : once} ${last.text}.`;
-  const cause = { run: last.run, ...(last.outcome === 'unknown' && last.host && { lostOn: last.host }) };
+  const cause: JobCause = {
+    run: last.run,
+    ...(last.outcome === 'unknown' && last.host && { lostOn: last.host }),
+    ...((job.queued || (active && !active.result && !active.leaving)) && { isRepeated: true }),
+  };
   return { kind: 'job-failing', text, cause, sinceMs: job.failing ?? last.end };
 }
 
@@ -61,8 +71,7 @@ function isRare({ timer }: JobState, startMs: number): boolean {
   return hasOneMinute || (timer.next ?? Number.POSITIVE_INFINITY) - startMs >= rareGapMs;
 }
 
-function skipped(title: string, job: JobState, { instances }: AppState, name: string): Found {
-  const active = Object.values(instances).find(({ kind, process }) => kind && process === name);
+function skipped(title: string, job: JobState, active: InstanceState | undefined): Found {
   if (!job.skipped || active === undefined) return null;
   const text = `${title} skips its starts, because its run on ${active.host} has not ended.`;
   return { kind: 'job-skipped', text, cause: { run: active.index } };

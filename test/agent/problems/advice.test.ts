@@ -59,6 +59,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'job-failing': [
     { ...app, job: 'report' },
     { ...app, job: 'report', cause: { run: 17 } },
+    { ...app, job: 'report', cause: { run: 17, isRepeated: true } },
   ],
   'job-missed': [{ ...app, job: 'report' }],
   'job-skipped': [{ ...app, job: 'report', cause: { run: 17 } }],

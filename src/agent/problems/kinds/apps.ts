@@ -71,7 +71,9 @@ export const appKinds = {
     isOutage: true,
     advice(job) {
       if (job.cause === undefined) return advice`See ${stellwerk('status', job.app)}`;
-      const [{ lostOn }, log] = [job.cause, stellwerk('jobs', 'logs', runOf(job))];
+      const [{ lostOn, isRepeated }, log] = [job.cause, stellwerk('jobs', 'logs', runOf(job))];
+      if (isRepeated)
+        return advice`Read its log with ${log}. Another run is under way, and ends this problem if it succeeds: ${stellwerk('jobs', 'history', `${job.app}/${job.job}`)}`;
       return lostOn === undefined
         ? advice`Read its log with ${log} and correct the cause. Then start it again: ${runJob(job)}`
         : advice`It may have done a part or all of its work, or still run on ${lostOn}. While that host answers, ${log} shows how far it got. If it is safe to repeat: ${runJob(job)}`;
