@@ -35,7 +35,13 @@ const program: Complete<Program> = {
 const web: Complete<ReleaseProcess> = {
   ...program,
   plainImage: 'a0',
-  database: { engine: 'postgres', version: '17', password: 'DB_PASSWORD', args: ['-d'] },
+  database: {
+    engine: 'postgres',
+    version: '17',
+    password: 'DB_PASSWORD',
+    args: ['-d'],
+    environ: { POSTGRES_DB: 'app' },
+  },
   instances: 2,
   autoscale: {
     min: 0,

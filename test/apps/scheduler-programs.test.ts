@@ -38,6 +38,13 @@ describe('secrets of a program', () => {
   const of = (id: string, more: Release['secrets'] = {}) =>
     releaseOf(id, { processes, secrets: { ...secrets, ...more } });
 
+  it('include with "*" one that a variable refers to, but not the password of a database', async () => {
+    const web = service('w', { secrets: ['*'], references: { URL: ['KEY', 'OTHER'] } });
+    const db = service('d', { secrets: [], database: { engine: 'postgres', password: 'KEY' } });
+    const shop = await shopWith(releaseOf('a', { processes: { web, db }, secrets }), 1);
+    expect(Object.keys(configOf(shop, 'web-r1')?.['secret-environ'] ?? {}).sort()).toEqual(['OTHER', 'SHARED']);
+  });
+
   it('are those that it names', async () => {
     const shop = await shopWith(of('a'), 1);
     expect(configOf(shop, 'web-r1')?.['secret-environ']).toEqual({

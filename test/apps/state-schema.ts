@@ -119,6 +119,7 @@ const releaseProcess = record<ReleaseProcess>({
       version: optional(text),
       password: optional(text),
       args: optional(list(text)),
+      environ: optional(table(text)),
     }),
   ),
   update: record({

@@ -13,7 +13,9 @@ export interface ServerSettings {
   /** The user's own `args` follow these. */
   readonly args: readonly string[];
   readonly environ: Readonly<Record<string, string>>;
-  /** A shell script that succeeds when clients can log in with the password of this start. */
+  /** A shell script that gives the running server the password of this start. Absent: it needs none. */
+  readonly setPassword?: string;
+  /** A shell script that succeeds when clients can log in. */
   readonly check: string;
   readonly stopSignal?: number;
   readonly shmBytes?: number;

@@ -1,19 +1,19 @@
-import { afterPassword, type Engine, mebibyte, shareOf } from './engine.ts';
+import { type Engine, mebibyte, type ServerSettings, shareOf } from './engine.ts';
 
 const gibibyte = 1024 * mebibyte;
 
 /** Names that begin like the database also belong to the app, because Rails creates such ones. */
-function checkWith(client: string): string {
+function scriptsFor(client: string): Pick<ServerSettings, 'setPassword' | 'check'> {
   const account = `\\\`$MYSQL_USER\\\`@'%'`;
   const password = `$(printf %s "$MYSQL_PASSWORD" | sed "s/[\\\\']/&&/g")`;
   // The password must not reach a log in the volume.
   const statements = `SET sql_log_bin = 0, sql_log_off = 1; ALTER USER ${account} IDENTIFIED BY '${password}'; GRANT ALL ON \\\`$MYSQL_DATABASE%\\\`.* TO ${account}`;
   // The server of the entry point, which creates the database, does not listen on TCP.
   const listens = `${client}${client === 'mysql' ? '' : '-'}admin -h 127.0.0.1 ping > /dev/null 2>&1`;
-  return afterPassword(
-    `${listens} && printf '%s\\n' "${statements}" | MYSQL_PWD=$MYSQL_ROOT_PASSWORD ${client} -u root`,
-    `MYSQL_PWD=$MYSQL_PASSWORD ${client} -h 127.0.0.1 -u "$MYSQL_USER" -e 'DO 1'`,
-  );
+  return {
+    setPassword: `${listens} && printf '%s\\n' "${statements}" | MYSQL_PWD=$MYSQL_ROOT_PASSWORD ${client} -u root`,
+    check: `MYSQL_PWD=$MYSQL_PASSWORD ${client} -h 127.0.0.1 -u "$MYSQL_USER" -e 'DO 1'`,
+  };
 }
 
 /** root has no password, and can log in only through the socket in the container. */
@@ -57,7 +57,7 @@ export const mysql: Engine = {
       ...(memoryBytes < 2 * gibibyte ? ['--performance-schema=OFF'] : []),
     ],
     environ,
-    check: checkWith('mysql'),
+    ...scriptsFor('mysql'),
   }),
 };
 
@@ -73,6 +73,6 @@ export const mariadb: Engine = {
     args: ['mariadbd', bufferPool(memoryBytes)],
     // A tag such as 11 moves to later series, whose system tables differ.
     environ: { ...environ, MARIADB_AUTO_UPGRADE: '1' },
-    check: checkWith('mariadb'),
+    ...scriptsFor('mariadb'),
   }),
 };

@@ -1,4 +1,4 @@
-import { afterPassword, type Engine, mebibyte, shareOf } from './engine.ts';
+import { type Engine, mebibyte, shareOf } from './engine.ts';
 
 const sigint = 2;
 /** The server of the entry point, which creates the database, does not listen on TCP. */
@@ -40,7 +40,8 @@ export const postgres: Engine = {
     return {
       args: ['postgres', ...Object.entries(sizes).map(([name, size]) => `--${name}=${size}MB`)],
       environ: { POSTGRES_USER: 'postgres', POSTGRES_DB: 'app' },
-      check: afterPassword(setPassword, `pg_isready -q ${client}`),
+      setPassword,
+      check: `pg_isready -q ${client}`,
       // After SIGTERM, the server would wait for all clients to leave.
       stopSignal: sigint,
       // Parallel queries exchange their rows there.

@@ -20,6 +20,7 @@ import redis from './scripts/redis.sh';
  * - `trial KIB ARGUMENT...`: unpacks a tar stream of a volume, starts a server on it, and prints its `counts`. Exit code 1
  *   means that this data does not work. Any other means that the container cannot tell.
  * - `space`: prints the KiB of the data, and those that are free.
+ * - `stamp`: prints a time in seconds after its start, and changes the volume after that time, so that a later copy follows.
  */
 export type Verb =
   | 'ready'
@@ -34,7 +35,8 @@ export type Verb =
   | 'import'
   | 'counts'
   | 'trial'
-  | 'space';
+  | 'space'
+  | 'stamp';
 
 export interface ScriptTarget {
   readonly engine: Engine;

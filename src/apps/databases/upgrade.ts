@@ -2,6 +2,7 @@
 
 import { formatBytes } from '../../base/quantities.ts';
 import { secretsNamedBy } from '../changes/contents.ts';
+import type { StorageView } from '../model/api.ts';
 import type { Program, Release } from '../model/release.ts';
 import { isEntry, titleOf } from './engines.ts';
 import type { Database } from './of-release.ts';
@@ -66,6 +67,11 @@ export function undoNote({ name, facts }: Database): string {
   return `${name} with its former ${titleOf(facts)}`;
 }
 
+/** Whether the last switch to this version was an `--undo`. `notes` are those of the kept releases, newest first. */
+export function wasUndone(now: Database, notes: readonly (string | null)[]): boolean {
+  return notes.find((note) => note === upgradeNote(now) || note === undoNote(now)) === undoNote(now);
+}
+
 /**
  * Whether `--undo` may return from `now` to `earlier`. Equal versions do not tell an upgrade from its reversal, or from a
  * deployment with another volume. Then `seemsUpgraded` decides, which follows from the notes of the releases.
@@ -79,6 +85,20 @@ export function isUpgradeOf(earlier: Database, now: Database, seemsUpgraded = fa
     !sharesVolume(earlier.process, now.process) &&
     (step > 0 || (step === 0 && seemsUpgraded))
   );
+}
+
+/** The hosts whose copy of the new volume would be a database with a part of the data, which was complete at `filledMs`. */
+export function partialCopies(
+  storage: readonly StorageView[],
+  release: Release,
+  { process }: Database,
+  filledMs: number,
+): readonly string[] {
+  return storage
+    .filter(({ name }) => process.volumes.includes(name) && release.storage?.[name]?.copies !== 0)
+    .flatMap(({ copies }) =>
+      copies.flatMap(({ host, state, upTo }) => (state !== 'lost' && (upTo ?? 0) < filledMs ? host : [])),
+    );
 }
 
 /** `space` is the output of that verb. The log of the new server grows during the copy. Null: it fits. */

@@ -26,6 +26,29 @@ export function needsCopy(before: ReleaseProcess, after: ReleaseProcess): boolea
   return from.engine !== to.engine || step !== 0;
 }
 
+/** The image creates its user and database only in an empty volume, so other names would hide the data from the app. */
+export function renamingRefusal(
+  name: string,
+  { environ: before }: DatabaseFacts,
+  { environ: after }: DatabaseFacts,
+): string | null {
+  const changed = Object.entries(before ?? {}).filter(([key, value]) => (after?.[key] ?? value) !== value);
+  if (changed.length === 0) return null;
+  const values = changed.map(([key, value]) => `${key}: ${value}`).join(', ');
+  return `The data of ${name} belongs to {${values}}, and other values rename nothing. Write these in its "environ".`;
+}
+
+/** The entries of `databases` whose image in `release` is from before a `db upgrade` of `old`, or from after one elsewhere. */
+export function entriesWithOtherImages(old: Processes, release: Processes): readonly string[] {
+  const tagOf = ({ pulled }: ReleaseProcess): string | undefined => pulled?.split('@')[0];
+  return Object.entries(release.processes).flatMap(([name, after]) => {
+    const before = old.processes[name];
+    const [from, to] = [before?.database, after.database];
+    if (!(before && from && to && isEntry(from) && isEntry(to) && from.engine === to.engine)) return [];
+    return versionStep(from, to) < 0 || (tagOf(before) === tagOf(after) && before.pulled !== after.pulled) ? name : [];
+  });
+}
+
 /** Null: the release may replace the old one. `filled` are the volumes that exist. */
 export function versionRefusal(
   app: string,
@@ -51,7 +74,13 @@ export function versionRefusal(
     }
     if (isEntry(from) && !isEntry(to) && !isShared)
       return `${name} has its data in the volume "${before.volumes[0]}", but the process would ${start}. Write its keys under databases instead of processes. ${anyway}`;
-    if (!needsCopy(before, after)) return [];
+    if (!needsCopy(before, after)) {
+      const renaming = renamingRefusal(name, from, to);
+      const console = `stellwerk db console ${app}/${name}`;
+      return renaming === null
+        ? []
+        : `${renaming} Or first create the new ones with "${console}", and add ${allowOption}.`;
+    }
     const change = `${name} has data of ${titleOf(from)}, and this release has ${titleOf(to)}.`;
     if (from.engine !== to.engine) return `${change} Give the new database another name. ${anyway}`;
     if (versionStep(from, to) < 0)

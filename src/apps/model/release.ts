@@ -189,6 +189,8 @@ export interface DatabaseFacts {
   readonly password?: string;
   /** With `password`: the user's own `args`, which the server may need to open its files. */
   readonly args?: readonly string[];
+  /** With `password`: the variables that name the user and the database. The image reads them only at its first start. */
+  readonly environ?: Readonly<Record<string, string>>;
 }
 
 export interface ReleaseProcess extends Program {

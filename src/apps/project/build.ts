@@ -86,11 +86,14 @@ export async function buildVariants(
     found.id ??= pack(found.tree, 'an image', keptBy(draft.source, context)).id;
     return { plainImage: found.id };
   };
-  const workshop: Workshop = { drafts, sourceOf: openSources(context), imageOf, plainImageOf, uses: [] };
+  const sourceOf = openSources(context);
+  const workshop: Workshop = { drafts, sourceOf, imageOf, plainImageOf, uses: [] };
   const finishes: Finish[] = [];
   for (const { settings, ...own } of variants) {
     const project = withDatabases(own.project ?? context.project);
-    finishes.push(await addPrograms({ ...context, ...own, project }, settings, workshop));
+    const isPromoted = own.project !== undefined && project.stage === undefined;
+    const tools: Workshop = { ...workshop, sourceOf: (program) => sourceOf(program, isPromoted) };
+    finishes.push(await addPrograms({ ...context, ...own, project }, settings, tools));
     if (variants.length > 1 && finishes.length === 1)
       for (const draft of drafts.all) plain.set(draft, { tree: new Tree([...draft.tree.items]) });
   }

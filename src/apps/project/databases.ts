@@ -1,9 +1,11 @@
 // Converts the key `databases` to processes, volumes and secrets.
-import { type Engine, urlOf } from '../databases/engine.ts';
+
+import { afterPassword, type Engine, type ServerSettings, urlOf } from '../databases/engine.ts';
 import { engineNamed, engines, factsOfImage, versionIn } from '../databases/engines.ts';
 import type { DatabaseFacts } from '../model/release.ts';
 import { ManifestError } from './failure.ts';
 import type { Project } from './locate.ts';
+import type { Check, CommandCheck } from './manifest/check.ts';
 import { valueAt } from './manifest/defaults.ts';
 import type { ManifestKeys } from './manifest/keys.ts';
 import type { Declared, Manifest } from './manifest/manifest.ts';
@@ -108,6 +110,19 @@ function engineOf(manifest: Manifest, name: string, entry: Entry): readonly [Eng
   );
 }
 
+/** Null: the user's check cannot set the password. */
+function checkOf({ setPassword, check }: ServerSettings, own: Check | null | undefined): Check | null {
+  const run = (script: string, ...words: readonly string[]): CommandCheck['run'] => ({
+    kind: 'words',
+    words: ['sh', '-c', setPassword === undefined ? script : afterPassword(setPassword, script), ...words],
+  });
+  if (own == null) return { run: run(check), every: 30_000, timeout: 20_000, retries: 3 };
+  if (setPassword === undefined) return own;
+  if (typeof own === 'string' || !('run' in own)) return null;
+  const words = own.run.kind === 'words' ? own.run.words : ['sh', '-c', own.run.script];
+  return { ...own, run: run('exec "$@"', 'sh', ...words) };
+}
+
 function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
   const [engine, version] = engineOf(manifest, name, entry);
   const { engine: named, variable, args, ...own } = entry;
@@ -133,14 +148,19 @@ function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
     stopWithin: stopWithinMs,
     port: engine.port,
     http: [],
-    check: { run: { kind: 'words', words: ['sh', '-c', settings.check] }, every: 30_000, timeout: 20_000, retries: 3 },
     // An upgrade fills the volume of the next version beside this one.
     ...(!own.volumes && { volumes: new Map([[engine.dataPath(version), nameFrom(`${name}-${version}`)]]) }),
     update: { readyWithin: readyWithinMs, watch: null, drain: null, order: null, rollback: null },
   };
   const written = own.image ?? (own.build ? null : named);
   const image = written?.replace(new RegExp(`^${engine.name}(?=[:@])`), engine.officialImage) ?? null;
-  const keys = merged(usual, { ...own, image }) as Declared['keys'];
+  const check = checkOf(settings, own.check);
+  if (check === null)
+    throw manifest.errorAt(
+      `databases.${name}.check`,
+      'the check also gives the server its password, so it must be {run: COMMAND}',
+    );
+  const keys = merged(usual, { ...own, image, check }) as Declared['keys'];
   const { user = '', database = '' } = engine.loginVariables;
   const login = {
     user: encodeURIComponent(keys.environ?.get(user) ?? ''),
@@ -153,11 +173,18 @@ function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
       pathOf(`environ.${engine.loginVariables.password}`),
       `the password is the secret ${password}; remove this variable`,
     );
+  const environ = Object.fromEntries([...(keys.environ ?? [])].filter(([key]) => key === user || key === database));
   return {
     process: {
       name,
       keys,
-      database: { engine: engine.name, version, password, ...(args?.length && !own.run && { args }) },
+      database: {
+        engine: engine.name,
+        version,
+        password,
+        ...(args?.length && !own.run && { args }),
+        ...(user !== '' && { environ }),
+      },
       pathOf,
     },
     variable: variable ?? engine.urlVariable,

@@ -3,8 +3,18 @@ import { countDifferences, countsIn } from '../../../src/apps/databases/counts.t
 import { factsOfImage, startsServer } from '../../../src/apps/databases/engines.ts';
 import { databasesOf } from '../../../src/apps/databases/of-release.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
-import { isUpgradeOf, spaceShortage, withDatabaseOf } from '../../../src/apps/databases/upgrade.ts';
-import { versionRefusal } from '../../../src/apps/databases/versions.ts';
+import {
+  isUpgradeOf,
+  partialCopies,
+  spaceShortage,
+  undoNote,
+  upgradeNote,
+  wasUndone,
+  withDatabaseOf,
+} from '../../../src/apps/databases/upgrade.ts';
+import { entriesWithOtherImages, versionRefusal } from '../../../src/apps/databases/versions.ts';
+import type { Release } from '../../../src/apps/model/release.ts';
+import { databaseAndWords } from '../../../src/cli/apps/db/select.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 
 const withImage = (pulled: string) => ({ processes: { db: processOf('a', { pulled, volumes: ['data'] }) } });
@@ -124,8 +134,57 @@ describe('the reversal of an upgrade', () => {
     expect([isUpgradeOf(earlier, now, true), isUpgradeOf(earlier, now, false)]).toEqual([true, false]);
   });
 
+  it('knows the last switch, also behind later releases', () => {
+    const now = of('17', 'new');
+    const [up, back] = [upgradeNote(now), undoNote(now)];
+    expect([[null, back, up], ['secret A', up, back], []].map((notes) => wasUndone(now, notes))).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+
   it('does not turn an entry of databases back into a process', () =>
     expect(isUpgradeOf(of('16', 'data'), of('17', 'db-17', 'DB_PASSWORD'))).toBe(false));
+});
+
+it('an upgrade waits for the reachable copies that lack a part of the import', () => {
+  const db = processOf('a', { volumes: ['db-18'], database: { engine: 'postgres', version: '18' } });
+  const release = releaseOf('a', { processes: { db } });
+  const copies = [
+    { host: 'whole', state: 'current', upTo: 100 },
+    { host: 'partial', state: 'current', upTo: 99 },
+    { host: 'empty', state: 'new', upTo: null },
+    { host: 'lost', state: 'lost', upTo: 50 },
+  ];
+  const storage = ['db-17', 'db-18'].map((name) => ({ name, copies })) as never;
+  const awaited = (each: Release) => partialCopies(storage, each, databasesOf(each)[0]!, 100);
+  expect(awaited(release)).toEqual(['partial', 'empty']);
+  expect(awaited({ ...release, storage: { 'db-18': { copies: 0 } } })).toEqual([]);
+});
+
+it.each([
+  ['17@sha256:a', []],
+  ['17@sha256:b', ['db']],
+  ['16@sha256:b', ['db']],
+  ['17.5@sha256:b', []],
+])('a promotion of postgres:%s over 17@sha256:a is outdated for %j', (image, names) => {
+  const of = (tag: string) => {
+    const database = { engine: 'postgres', version: tag.slice(0, 2), password: 'DB_PASSWORD' };
+    return { processes: { db: processOf('a', { pulled: `postgres:${tag}`, database }) } };
+  };
+  expect(entriesWithOtherImages(of('17@sha256:a'), of(image))).toEqual(names);
+});
+
+it.each([
+  ['-- get key', [undefined, 'get', 'key']],
+  ['cache -- get key', ['cache', 'get', 'key']],
+  ['cache', ['cache']],
+  ['-- a -- b', [undefined, 'a', '--', 'b']],
+])('db console %s has the name and words %j', (line, expected) => {
+  const argv = line.split(' ');
+  const words = argv.filter((_, index) => index !== argv.indexOf('--'));
+  expect(databaseAndWords(words, ['db', 'console', ...argv])).toEqual(expected);
 });
 
 it('an upgrade needs space for the data and its log', () => {

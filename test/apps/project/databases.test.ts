@@ -1,10 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { hideValues } from '../../../src/agent/access/reading/hide-values.ts';
+import { versionRefusal } from '../../../src/apps/databases/versions.ts';
 import { withDatabases } from '../../../src/apps/project/databases.ts';
 import { withProjectDefaults } from '../../../src/apps/project/defaults.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
+import type { BuildContext } from '../../../src/apps/project/sources/source.ts';
+import { keptDigest } from '../../../src/apps/project/sources/tags.ts';
 import { databaseFormFor } from '../../../src/apps/project/starter/starter.ts';
 import { filledIn } from '../../../src/lithos/secrets/references.ts';
+import { processOf } from '../../support/model-cluster.ts';
 import { build, folder, lithosImage, useProjectFolder, write } from './project-folder.ts';
 
 useProjectFolder();
@@ -42,6 +46,40 @@ describe('the key databases', () => {
     expect(environ.DATABASE_URL).toMatch(/\/shop$/);
   });
 
+  it.each([
+    ['postgres:17', 'POSTGRES_DB: shop', '{POSTGRES_DB: app}'],
+    ['postgres:17', 'POSTGRES_USER: shop', '{POSTGRES_USER: postgres}'],
+    ['mariadb:11.4', 'MYSQL_DATABASE: shop', '{MYSQL_DATABASE: app}'],
+    ['postgres:17', 'TZ: UTC', null],
+  ])('of %s with data answers the new variable %s with %s', (image, variable, former) => {
+    const releaseWith = (environ: string) => {
+      write({ ...lithosImage, 'stellwerk.yaml': `databases: {db: {image: "${image}", environ: {${environ}}}}` });
+      const { database } = withDatabases(projectAt(folder)).manifest.processes[1]!;
+      return { processes: { db: processOf('a', { volumes: ['data'], database: database! }) } };
+    };
+    const refusal = versionRefusal('shop', releaseWith(''), releaseWith(variable), ['data']);
+    expect(refusal).toEqual(former && expect.stringContaining(former));
+  });
+
+  it.each(['postgres:17', 'mysql:8.4'])('sets the password of %s before an own check', (image) => {
+    const { check } = expand(`{db: {image: "${image}", check: {run: [ping, a b], retries: 5}}}`).db;
+    const script = expect.stringMatching(/ALTER (?:ROLE|USER) .* && exec "\$@"$/);
+    expect(check).toMatchObject({ run: { words: ['sh', '-c', script, 'sh', 'ping', 'a b'] }, retries: 5 });
+  });
+
+  it('keeps the image of its own app, and that of production for a promotion', () => {
+    write({ ...lithosImage, 'stellwerk.yaml': 'databases: {db: postgres:17}' });
+    const db = withDatabases(projectAt(folder)).manifest.processes[1]!;
+    const at = (digest: string) => ({ processes: { db: processOf('a', { pulled: `postgres:17@sha256:${digest}` }) } });
+    const context = { serving: at('own'), ofProduction: at('other') } as never as BuildContext;
+    expect([keptDigest(context, db), keptDigest(context, db, true)]).toEqual(['own', 'other']);
+    const { database: _, ...byHand } = db;
+    expect([db, byHand].map((each) => keptDigest({ ...context, upgraded: 'db' }, each))).toEqual([
+      undefined,
+      undefined,
+    ]);
+  });
+
   it('has args that viewers do not see', () => {
     const database = { engine: 'redis', version: '7', args: ['--masterauth', 'p4ssword'] };
     const reader = { grant: { role: 'view' } as never, isApp: () => true };
@@ -55,11 +93,22 @@ describe('the key databases', () => {
     ['{db: postgres}', 'write postgres:VERSION'],
     ['{a: postgres:17, b: mysql:8.4}', 'variable: OTHER_URL'],
     ['{web: postgres:17}', 'the name web'],
+    ['{db: {image: "postgres:17", check: tcp}}', 'gives the server its password'],
   ])('refuses %s', (databases, reason) => expect(() => expand(databases)).toThrow(reason));
 });
 
 describe('a variable with the name of a secret', () => {
   const manifest = `environ: {URL: "https://a:\${KEY:url}@b/\${TYPO}/\${lower}"}`;
+
+  it('gives it to no other program if the app lists its secrets', async () => {
+    write(lithosImage);
+    const processes = `{web: {}, worker: {run: [/bin/server], environ: {URL: "a/\${B}"}}}`;
+    const { content } = await build(`secrets: [A]\nprocesses: ${processes}`, [], [], { secretNames: ['A', 'B'] });
+    expect([content.processes.web?.secrets, content.processes.worker?.secrets]).toEqual([
+      ['A', '*'],
+      ['A', 'B', '*'],
+    ]);
+  });
 
   it('refers to it, and warns of a name that stays literal', async () => {
     write(lithosImage);

@@ -124,7 +124,10 @@ stages: {"*": {environ: {MODE: test}}}
     await output('db console cache -- set kept 1');
     await output('db dump cache cache.rdb');
     await output('db console cache -- set later 2');
+    expect(await run('db load cache cache.rdb --database 2')).toMatchObject({ code: 2 });
+    await output('exec shop/cache touch -t 202001010000 /data/stellwerk-swap-0.rdb');
     await output('db load cache cache.rdb');
+    expect(await output('exec shop/cache ls /data')).not.toContain('stellwerk-');
     expect((await succeed(run('db console cache', 'set third 3\nexists kept later\n'))).stdout).toBe('OK\n1\n');
   });
 
@@ -177,6 +180,13 @@ stages: {"*": {environ: {MODE: test}}}
       code: 1,
       stderr: expect.stringContaining('stellwerk db upgrade shop/db'),
     });
+    const renamed = readFileSync(at('stellwerk.yaml'), 'utf8').replace(
+      'memory: 128Mi',
+      '$&, environ: {POSTGRES_DB: b}',
+    );
+    writeFileSync(at('stellwerk.yaml'), renamed);
+    expect((await run('db upgrade')).stderr).toMatch(/POSTGRES_DB: app.*\nNothing was changed/);
+    writeManifest(17);
     await ask('CREATE DATABASE closed ALLOW_CONNECTIONS false');
     expect((await run('db upgrade')).stderr).toMatch(/closed allows no connections.*\nNothing was changed/);
     await ask('DROP DATABASE closed');

@@ -74,6 +74,15 @@ free_kibibytes() {
   df -Pk "$1" | { read -r _; read -r _ _ _ free _; echo "$free"; }
 }
 
+# The clock counts whole seconds, so the change must wait for the next one.
+do_stamp() {
+  folder=$(data_folder)
+  now=$(date +%s)
+  sleep 1
+  touch "$folder"
+  echo "$((now + 1))"
+}
+
 skip() {
   printf '%s\n' "$1" >&2
   exit 5

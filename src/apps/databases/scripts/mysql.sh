@@ -164,8 +164,10 @@ do_counts() {
   printf '%s\n' "$queries" | sql
 }
 
+data_folder() { sql -e 'SELECT @@datadir'; }
+
 do_space() {
-  folder=$(sql -e 'SELECT @@datadir')
+  folder=$(data_folder)
   du -sk "$folder" | cut -f 1
   free_kibibytes "$folder"
 }

@@ -153,9 +153,11 @@ SQL
   done
 }
 
+data_folder() { aside -c 'SHOW data_directory'; }
+
 do_space() {
   aside -c 'SELECT sum(pg_database_size(oid))::bigint / 1024 FROM pg_database'
-  free_kibibytes "$(aside -c 'SHOW data_directory')"
+  free_kibibytes "$(data_folder)"
 }
 
 find_data() {

@@ -90,9 +90,11 @@ do_counts() {
   done
 }
 
+data_folder() { config dir; }
+
 do_space() {
   echo "$(($(info memory used_memory) >> 9))"
-  free_kibibytes "$(config dir)"
+  free_kibibytes "$(data_folder)"
 }
 
 find_data() { { [ -d "$1/appendonlydir" ] || [ -e "$1/appendonly.aof" ] || [ -e "$1/dump.rdb" ]; } && echo "$1"; }

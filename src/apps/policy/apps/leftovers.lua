@@ -54,8 +54,11 @@ function leftovers.former_database(app, number, spec)
     if volume and volume ~= own.volumes[1] and not (app.renamed or {})[volume] then
       local differs = other.database and other.database.version ~= own.database.version
       if differs or not other.database and not app.volumes[volume] then
+        -- Only an upgrade can be undone, and it never turns a process into an entry.
+        local may_undo = (own.database.password == nil) == ((other.database or {}).password == nil)
         return ('%s has another version of %s, whose volume "%s" lacks the latest writes. '):format(number and 'r' .. number or 'The release', name, volume)
-          .. ('Deploy that code with the version of %s that serves now. To undo an upgrade: stellwerk db upgrade %s/%s --undo'):format(name, app.name, name)
+          .. ('Deploy that code with the version of %s that serves now.'):format(name)
+          .. (may_undo and (' To undo an upgrade: stellwerk db upgrade %s/%s --undo'):format(app.name, name) or '')
       end
     end
   end

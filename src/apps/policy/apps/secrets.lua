@@ -21,10 +21,8 @@ local function unnamed(spec)
   for _, program in pairs(next(rest) and programs_of(spec) or {}) do
     for _, name in ipairs(program.secrets or {}) do rest[name] = nil end
     for _, file in pairs(program.secretFiles or {}) do rest[file.secret or ''] = nil end
-    for _, names in pairs(program.references or {}) do
-      for _, name in ipairs(names) do rest[name] = nil end
-    end
   end
+  for _, process in pairs(next(rest) and spec.processes or {}) do rest[process.database and process.database.password or ''] = nil end
   return rest
 end
 

@@ -95,7 +95,7 @@ local release = record {
   processes = map(name, program {
     instances = optional(whole(0, shape.most_instances)),
     plainImage = optional(id),
-    database = optional(record { engine = name, version = optional(id), password = optional(variable), args = optional(list(text('', 65536))) }),
+    database = optional(record { engine = name, version = optional(id), password = optional(variable), args = optional(list(text('', 65536))), environ = optional(map(variable, text('', 65536))) }),
     autoscale = optional(autoscale),
     priority = optional(whole(-1000, 1000)),
     rebalance = off,

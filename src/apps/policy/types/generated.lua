@@ -328,6 +328,8 @@
 ---@field password? string
 --- With `password`: the user's own `args`, which the server may need to open its files.
 ---@field args? string[]
+--- With `password`: the variables that name the user and the database. The image reads them only at its first start.
+---@field environ? table<string, string>
 
 ---@class EndedRun
 --- The index of its instance. Absent, like the next two, for a missed start.

@@ -16,6 +16,11 @@ export function writtenVariables(
   return new Map([...shared, ...((!compose && keys.environ) || [])]);
 }
 
+/** Every NAME of `${NAME}` in these variables, whether it is a secret or not. */
+export function referredNames(project: Project, declared: Declared): readonly string[] {
+  return [...writtenVariables(project, declared).values()].flatMap(referencesIn);
+}
+
 /** The names of secrets by variable. `environ` has all variables of the program that are not sealed. */
 export function referencesOf(
   input: ProgramDraft,

@@ -1,9 +1,12 @@
 // Decides which sealed values a program gets.
+
 import type { Program, SecretFile } from '../../model/release.ts';
+import type { Declared } from '../manifest/manifest.ts';
 import { otherSecrets } from '../manifest/secret-keys.ts';
 import type { Ids } from '../sources/source.ts';
 import { privateAccess } from './bound-files.ts';
 import type { ProgramDraft } from './input.ts';
+import { referredNames } from './references.ts';
 
 type Secrets = Pick<Program, 'secrets' | 'sealed' | 'secretFiles'>;
 
@@ -41,19 +44,29 @@ export function secretsOf(input: ProgramDraft, user: Ids): Secrets {
 }
 
 /** Null: all secrets of the release. */
-function selection({ declared, project: { manifest }, choose }: ProgramDraft): readonly string[] | null {
+function selection({ declared, project, secretNames = [], choose }: ProgramDraft): readonly string[] | null {
+  const { manifest } = project;
   const shared = manifest.keys.secrets;
   if (declared.database) return [...(choose('secrets') ?? [])].sort();
+  const listed = [
+    ...(shared ?? secretNames),
+    ...manifest.processes.flatMap(({ database }) => database?.password ?? []),
+  ];
+  // A secret that is in the release only for a reference must have a name, or `*` would give it to all programs.
+  const referredBy = (program: Declared): readonly string[] =>
+    referredNames(project, program).filter((name) => secretNames.includes(name) && !listed.includes(name));
   if (!declared.keys.secrets) {
     // The release also has the secrets that only other programs name.
-    const hasOthers = [...manifest.processes, ...manifest.jobs].some(({ keys }) => keys.secrets || keys.secretFiles);
-    return shared && hasOthers ? [...shared, otherSecrets] : null;
+    const hasOthers = [...manifest.processes, ...manifest.jobs].some(
+      (each) => each.keys.secrets || each.keys.secretFiles || referredBy(each).length > 0,
+    );
+    return shared && hasOthers ? [...shared, ...new Set(referredBy(declared)), otherSecrets] : null;
   }
   const overridden = [declared.keys.environ, manifest.keys.environ, declared.sealed?.environ]
     .flatMap((variables) => [...(variables?.keys() ?? [])])
     .concat(declared.sealed?.unset ?? [])
     .filter((name) => /^[A-Za-z_]\w*$/.test(name));
-  return [...new Set([...(shared ?? []), ...(choose('secrets') ?? []), ...overridden])].sort();
+  return [...new Set([...(shared ?? []), ...(choose('secrets') ?? []), ...overridden, ...referredBy(declared)])].sort();
 }
 
 /** `words` are the arguments of the program and the words of its check. */

@@ -25,7 +25,7 @@ export function nothingToDeploy(folder: string): ManifestError {
 }
 
 /** Returns a function that finds the source of a program. The code for each kind is loaded on demand. */
-export function openSources(context: BuildContext): (program: Declared) => Promise<Source> {
+export function openSources(context: BuildContext): (program: Declared, isPromoted?: boolean) => Promise<Source> {
   const { folder, manifest, kind } = context.project;
   const builds = new Map<unknown, BuiltDockerfile>();
   const images = new Map<string, Promise<Source>>();
@@ -34,20 +34,26 @@ export function openSources(context: BuildContext): (program: Declared) => Promi
   const modeOf = modeChooser(context);
   const isOci = (program: Declared): boolean =>
     hasOwnImage(program) || (!program.keys.command && (kind === 'dockerfile' || context.project.starter !== undefined));
-  const openOci = async (program: Declared, origin: string, mountPoints: readonly string[] | null): Promise<Source> => {
+  const openOci = async (
+    program: Declared,
+    origin: string,
+    mountPoints: readonly string[] | null,
+    digest: string | undefined,
+  ): Promise<Source> => {
     const { imageSource, ociSource } = await import('./oci.ts');
-    if (program.keys.image) return ociSource(context, program.keys.image, mountPoints, keptDigest(context, program));
+    if (program.keys.image) return ociSource(context, program.keys.image, mountPoints, digest);
     const built = builds.get(origin) ?? (await (await import('./dockerfile.ts')).builtDockerfile(context, program));
     builds.set(origin, built);
     return { ...imageSource(context, built, built.title, mountPoints), id: built.id, madeFrom: built.madeFrom };
   };
-  const open = async (program: Declared, mode: Source['mode']): Promise<Source> => {
+  const open = async (program: Declared, mode: Source['mode'], isPromoted?: boolean): Promise<Source> => {
     const { image, build, command, volumes } = program.keys;
     if (isOci(program)) {
       const mountPoints = mode === 'image' ? null : [...(volumes?.keys() ?? [])];
       const origin = image ?? JSON.stringify(build ? buildKey.show(build) : null);
-      const key = `${origin} ${mode} ${mountPoints} ${keptDigest(context, program)}`;
-      const source = images.get(key) ?? openOci(program, origin, mountPoints);
+      const digest = keptDigest(context, program, isPromoted);
+      const key = `${origin} ${mode} ${mountPoints} ${digest}`;
+      const source = images.get(key) ?? openOci(program, origin, mountPoints, digest);
       images.set(key, source);
       return source;
     }
@@ -65,8 +71,8 @@ export function openSources(context: BuildContext): (program: Declared) => Promi
     const title = 'the folder as a lithos image';
     return { kind, title, origin: title, root, ...(name === undefined ? {} : { config: `/config/${name}.yaml` }) };
   };
-  return async (program) => {
+  return async (program, isPromoted) => {
     const mode = modeOf(program, isOci(program));
-    return { ...(await open(program, mode)), ...(mode && { mode }) };
+    return { ...(await open(program, mode, isPromoted)), ...(mode && { mode }) };
   };
 }

@@ -9,14 +9,19 @@ function digestIn(program: Program | undefined, image: string): string | undefin
   return program?.pulled?.startsWith(image + separator) ? program.pulled.slice((image + separator).length) : undefined;
 }
 
-/** The digest that the program keeps. Undefined: the registry decides. */
-export function keptDigest(context: BuildContext, { name, keys, database }: Declared): string | undefined {
+/** The digest that the program keeps. Undefined: the registry decides. `isPromoted`: a stage builds it for production. */
+export function keptDigest(
+  context: BuildContext,
+  { name, keys, database }: Declared,
+  isPromoted = false,
+): string | undefined {
   const { serving, pull, upgraded, ofProduction } = context;
   const { image } = keys;
-  if (database && image && keys.pull === 'missing')
-    return name === upgraded
-      ? undefined
-      : (digestIn(serving?.processes[name], image) ?? digestIn(ofProduction?.processes[name], image));
+  if (name === upgraded) return undefined;
+  if (database && image && keys.pull === 'missing') {
+    const [own, other] = [serving, ofProduction].map((release) => digestIn(release?.processes[name], image));
+    return isPromoted ? (other ?? own) : (own ?? other);
+  }
   if (!image || keys.pull !== 'missing' || pull || serving === undefined) return undefined;
   const programs: Readonly<Record<string, Program>> = { ...serving.processes, ...serving.jobs };
   // `prepare`, `run` and new programs follow the main program, whose image `shell` has, or else any other with that tag.

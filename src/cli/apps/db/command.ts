@@ -12,7 +12,7 @@ import type { UpgradeOptions } from './change.ts';
 import { dump } from './dump.ts';
 import { type DatabaseOption, list, openConsole, url } from './inspect.ts';
 import { load } from './load.ts';
-import { databaseAndFile } from './select.ts';
+import { databaseAndFile, databaseAndWords } from './select.ts';
 
 type Options = RemoteOptions & DatabaseOption;
 type Word = string | undefined;
@@ -42,12 +42,11 @@ function consoleCommand(): Command {
     .argument('[ARGUMENT...]', 'arguments of the client, after --')
     .action(async (_name: Word, _rest: readonly string[], options: Options) => {
       const { notStarted } = await import('../../cluster/containers/exec.ts');
-      const code = await inSession(options, (session) => openConsole(session, command.args, options)).catch(
-        (error: Error) => {
-          process.stderr.write(`stellwerk db console: ${error.message}\n`);
-          return error instanceof UsageError ? exits.usage : notStarted;
-        },
-      );
+      const words = databaseAndWords(command.args, process.argv);
+      const code = await inSession(options, (session) => openConsole(session, words, options)).catch((error: Error) => {
+        process.stderr.write(`stellwerk db console: ${error.message}\n`);
+        return error instanceof UsageError ? exits.usage : notStarted;
+      });
       // Standard input may keep the event loop alive.
       process.exit(code);
     });

@@ -11,7 +11,7 @@ import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { createWhole } from '../create-whole.ts';
 import type { DatabaseOption } from './inspect.ts';
-import { partTitle, select } from './select.ts';
+import { partTitle, requireSeparable, select } from './select.ts';
 import { outputOf, serverOf } from './server.ts';
 import { Meter, through } from './streams.ts';
 
@@ -27,6 +27,7 @@ export async function dump(
   if (/\.(?:zst|xz|bz2|zip)$/.test(file))
     throw new UsageError(`${file}: only .gz is compressed; for another format, use a pipe`);
   const selected = await select(session, word);
+  requireSeparable(selected, database);
   const { app, name, engine } = selected;
   const title = partTitle(selected, database);
   const server = serverOf(session.cluster, selected, database);

@@ -64,15 +64,14 @@ export async function url(session: Session, word: string | undefined, options: D
 /** Returns the exit code of the client. */
 export async function openConsole(
   session: Session,
-  words: readonly string[],
+  [name, ...words]: readonly [string | undefined, ...string[]],
   options: DatabaseOption,
 ): Promise<number> {
-  const hasName = words[0]?.startsWith('-') === false;
-  const server = serverOf(session.cluster, await select(session, hasName ? words[0] : undefined), options.database);
+  const server = serverOf(session.cluster, await select(session, name), options.database);
   return exec(session.cluster, {
     container: server.container,
     host: server.host,
-    argv: scriptCall(server, 'console', words.slice(hasName ? 1 : 0)),
+    argv: scriptCall(server, 'console', words),
     terminal: process.stdin.isTTY === true && process.stdout.isTTY === true,
     complain: (text) => process.stderr.write(plainText([`stellwerk db console: ${text}`])),
   });

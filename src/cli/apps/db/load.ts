@@ -12,7 +12,7 @@ import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import type { Session } from '../../remote/session.ts';
 import { operate, volumesOn, warn } from '../volume/requests.ts';
 import type { DatabaseOption } from './inspect.ts';
-import { partTitle, type Selected, select } from './select.ts';
+import { partTitle, requireSeparable, type Selected, select } from './select.ts';
 import { ask, type Server, serverOf, ToolFailure } from './server.ts';
 import { Meter, through } from './streams.ts';
 
@@ -23,6 +23,7 @@ export async function load(
 ): Promise<number> {
   if (file === '-' && process.stdin.isTTY) throw new UsageError('name a file, or redirect the input');
   const selected = await select(session, word);
+  requireSeparable(selected, database);
   const { app, name } = selected;
   const title = partTitle(selected, database);
   const server = serverOf(session.cluster, selected, database);

@@ -71,6 +71,21 @@ export function databaseAndFile(
   return second === undefined && /\.|^-$|^\//.test(first ?? '') ? [undefined, first ?? '-'] : [first, second ?? '-'];
 }
 
+/** The arguments [DATABASE] [-- ARGUMENT...]. Commander drops the `--` from `words`, so `argv` tells where it was. */
+export function databaseAndWords(
+  words: readonly string[],
+  argv: readonly string[],
+): readonly [string | undefined, ...string[]] {
+  const following = argv.includes('--') ? argv.length - argv.indexOf('--') - 1 : 0;
+  return words.length > following ? [words[0], ...words.slice(1)] : [undefined, ...words];
+}
+
+/** An RDB file has all numbered databases of a server, so a load would replace more than the user has named. */
+export function requireSeparable({ engine, title }: Database, database: string | undefined): void {
+  if (database !== undefined && engine.family === 'redis')
+    throw new UsageError(`a dump of ${engine.title} covers all numbered databases of ${title}; omit --database`);
+}
+
 /** `database` is the value of --database. */
 export function partTitle({ title }: Database, database: string | undefined): string {
   return database === undefined ? title : `${title} (${database})`;

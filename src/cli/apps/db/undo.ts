@@ -1,7 +1,9 @@
 // `stellwerk db upgrade --undo`.
+
 import { titleOf } from '../../../apps/databases/engines.ts';
 import { databasesOf } from '../../../apps/databases/of-release.ts';
-import { isUpgradeOf, undoNote, upgradeNote } from '../../../apps/databases/upgrade.ts';
+import { isUpgradeOf, undoNote, upgradeNote, wasUndone } from '../../../apps/databases/upgrade.ts';
+import type { ReleaseView } from '../../../apps/model/api.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
@@ -31,11 +33,11 @@ export async function undo(
 ): Promise<number> {
   const { app, report } = session;
   const kept = await keptSource(session, from);
+  const notes = servedReleases(from).map(({ note }) => note);
   const source = kept ?? ((await currentProject()) && (await builtSource(connect, from, options)));
   if (
     !source ||
-    (kept === null &&
-      !databasesOf(source.release).some((each) => isUpgradeOf(each, from, from.release.note !== undoNote(from))))
+    (kept === null && !databasesOf(source.release).some((each) => isUpgradeOf(each, from, !wasUndone(from, notes))))
   )
     throw new Error(
       `no kept release has ${from.title} with an older version. If it was upgraded, write the former version in the project, and run this in its folder`,
@@ -75,6 +77,10 @@ function hasData({ state, host }: VolumeView): boolean {
   return state === 'removed' || host !== null;
 }
 
+function servedReleases({ view }: Selected): readonly ReleaseView[] {
+  return view.releases.filter(({ state }) => state === 'serving' || state === 'served');
+}
+
 /** The last release that has served with the older version. */
 async function keptSource(
   session: Session,
@@ -82,9 +88,7 @@ async function keptSource(
 ): Promise<(Source & { readonly upgradedMs: number }) | null> {
   let upgradedMs = 0;
   let nextNote: string | undefined;
-  for (const { number, at, state } of from.view.releases.filter(
-    (each) => each.state === 'serving' || each.state === 'served',
-  )) {
+  for (const { number, at, state } of servedReleases(from)) {
     const release = await storedRelease(session, number);
     if (
       state === 'served' &&

@@ -2,12 +2,20 @@
 
 import { countDifferences, countsIn, countsText } from '../../../apps/databases/counts.ts';
 import { isEntry, titleOf } from '../../../apps/databases/engines.ts';
-import { spaceShortage, upgradeNote } from '../../../apps/databases/upgrade.ts';
-import { needsCopy, sharesVolume, versionRefusal, versionStep } from '../../../apps/databases/versions.ts';
+import type { Database } from '../../../apps/databases/of-release.ts';
+import { partialCopies, spaceShortage, upgradeNote } from '../../../apps/databases/upgrade.ts';
+import {
+  needsCopy,
+  renamingRefusal,
+  sharesVolume,
+  versionRefusal,
+  versionStep,
+} from '../../../apps/databases/versions.ts';
+import type { AppView } from '../../../apps/model/api.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
-import { formatBytes } from '../../../base/quantities.ts';
+import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps } from '../../remote/interrupt.ts';
@@ -49,6 +57,8 @@ export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'w
     if (options.undo) return undo(connect, session, from, options);
     const source = await builtSource(connect, from, options);
     const change = changeOf(session, from, source, upgradeNote);
+    const renaming = renamingRefusal(from.name, from.facts, change.to.facts);
+    if (renaming !== null) throw new Error(`${renaming}\nNothing was changed.`);
     const isMajor = needsCopy(from.process, change.to.process) || !sharesVolume(from.process, change.to.process);
     return (isMajor ? byCopy : inPlace)(change, options);
   });
@@ -68,13 +78,17 @@ async function namesIn(word: string | undefined): Promise<readonly [app: string,
 /** A newer image of the same version, which opens the same files. */
 async function inPlace(change: Change, { yes }: UpgradeOptions): Promise<number> {
   const { session, from, to, release, id } = change;
-  if (from.process.pulled === to.process.pulled) {
+  const imageOf = ({ process }: Database): string => process.pulled ?? process.plainImage ?? process.image;
+  if (imageOf(from) === imageOf(to)) {
     session.report.print({ kind: 'result', app: from.app, release: from.view.release, outcome: 'unchanged' }, [
       `${from.title} has the newest image of ${titleOf(from.facts)}. For another major version, write it in the project, and run this again.`,
     ]);
     return exits.fine;
   }
-  if (!yes && canAsk()) await confirm(`Restart ${from.title} with the image ${to.process.pulled}?`);
+  if (!yes && canAsk())
+    await confirm(
+      `Restart ${from.title} with ${to.process.pulled ? `the image ${to.process.pulled}` : 'its new image'}?`,
+    );
   await change.send();
   return start(session, release, id);
 }
@@ -149,8 +163,7 @@ async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> 
   for (const volume of taken) await removeVolume(session, volume);
 
   const isolation = new Isolation(cluster, app);
-  const returns = `${app} returns to ${titleOf(from.facts)}, with all its data. Without this command, that takes up to two minutes.`;
-  await inSteps(returns, () => copy(change, isolation, server.host)).catch((error: Error) =>
+  await inSteps(returnText(change), () => copy(change, isolation, server.host)).catch((error: Error) =>
     giveUp(change, isolation, error),
   );
   isolation.close();
@@ -160,11 +173,14 @@ async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> 
   return finish(change, code);
 }
 
-async function copy(
-  { session: { app, report }, from, to, id }: Change,
-  isolation: Isolation,
-  host: string,
-): Promise<void> {
+async function copy(change: Change, isolation: Isolation, host: string): Promise<void> {
+  const {
+    session: { app, report },
+    from,
+    to,
+    id,
+  } = change;
+  const startMs = performance.now();
   const [before, after] = [titleOf(from.facts), titleOf(to.facts)];
   report.progress('start', after);
   const target = await isolation.startServer(to, id, host);
@@ -192,13 +208,46 @@ async function copy(
   const differences = countDifferences(old, copied);
   if (differences.length > 0) throw new Error(['the copy differs:', ...differences.slice(0, 10)].join('\n  '));
   report.step('compare', `both have ${countsText(from.engine, old)}`);
+  const filledMs = Number(await ask(target, 'stamp')) * 1000;
   await isolation.endServers();
-  isolation.signal.throwIfAborted();
+  await untilCopied(change, filledMs, Math.max(volumeDeadlineMs, performance.now() - startMs), isolation.signal);
 }
 
-async function giveUp({ session, from, to }: Change, isolation: Isolation, { message }: Error): Promise<never> {
-  const { app, report } = session;
+/** After the switch, a failover would otherwise start the app on a snapshot from the middle of the import. */
+async function untilCopied(
+  { session, release, to }: Change,
+  filledMs: number,
+  withinMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const { app, cluster, report } = session;
+  const awaited = new Set<string>();
+  const look = async (): Promise<readonly string[]> => {
+    const hosts = partialCopies((await appView(cluster, app))?.storage ?? [], release, to, filledMs);
+    signal.throwIfAborted();
+    for (const host of hosts) awaited.add(host);
+    if (hosts.length > 0) report.progress('protect', `copying the new volume to ${hosts.join(', ')}`);
+    return hosts;
+  };
+  const late = await poll(withinMs, look, (hosts) => hosts.length === 0);
+  if (late.length > 0)
+    throw new Error(
+      `the new data has not reached ${late.join(', ')} within ${formatDuration(withinMs)}. See:  stellwerk status`,
+    );
+  if (awaited.size > 0) report.step('protect', 'the copy of the new volume is complete');
+}
+
+function giveUp(change: Change, isolation: Isolation, error: Error): Promise<never> {
   isolation.close();
+  return inSteps(returnText(change), () => returnToOld(change, isolation, error));
+}
+
+function returnText({ from }: Change): string {
+  return `${from.app} returns to ${titleOf(from.facts)}, with all its data. Without this command, that takes up to two minutes.`;
+}
+
+async function returnToOld({ session, from, to }: Change, isolation: Isolation, { message }: Error): Promise<never> {
+  const { app, report } = session;
   report.note(`The upgrade is given up.`);
   const kept = `${from.title} still has ${titleOf(from.facts)} and all its data.`;
   await isolation.endServers();
@@ -226,19 +275,14 @@ async function finish({ session, from, to }: Change, code: number): Promise<numb
     throw new PartlyDone(
       `${from.title} has switched to ${titleOf(to.facts)}, but ${app} is not ready. To return to ${titleOf(from.facts)}:  ${back}`,
     );
-  const hadCopies = from.view.storage?.some(
-    ({ name, copies }) => from.process.volumes.includes(name) && copies.some(({ state }) => state === 'current'),
-  );
-  const hasCopies = async (): Promise<boolean> => {
-    report.progress('protect', 'copying the new volume to another host');
-    const own = (await appView(cluster, app))?.storage?.filter(({ name }) => to.process.volumes.includes(name)) ?? [];
-    return own.length > 0 && own.every(({ copies }) => copies.some(({ upTo }) => upTo !== null && upTo >= switchedMs));
-  };
-  const switchedMs = (await appView(cluster, app))?.since ?? 0;
+  const hasCopies = ({ storage = [] }: Partial<AppView>, { process }: Database): boolean =>
+    storage.some(
+      ({ name, copies }) => process.volumes.includes(name) && copies.some(({ state }) => state === 'current'),
+    );
   const lines = await inSteps(
     `The upgrade is complete. The volume "${from.process.volumes[0]}" may stay; see:  stellwerk volumes list ${app}`,
     async () => {
-      if (hadCopies && !(await poll(volumeDeadlineMs, hasCopies, Boolean)))
+      if (hasCopies(from.view, from) && !hasCopies((await appView(cluster, app)) ?? {}, to))
         return [
           `No other host has the new data yet, so the volume "${from.process.volumes[0]}" stays until you remove it. See:  stellwerk volumes list ${app}`,
         ];

@@ -7,6 +7,7 @@ import type { AppView, SecretsView } from '../../../apps/model/api.ts';
 import type { DatabaseFacts, Release } from '../../../apps/model/release.ts';
 import { packRelease } from '../../../apps/project/build.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
+import { inSteps } from '../../remote/interrupt.ts';
 import { rollOut } from './follow.ts';
 import { filledVolumes } from './known-volumes.ts';
 import { hashOf, seal, storeSecrets } from './release-secrets.ts';
@@ -53,7 +54,9 @@ export function requireSameDatabases(
         secrets.includes(database?.password ?? '') ? variable : [],
       ),
     );
-    for (const variable of urls.filter((each) => Object.hasOwn(release.secrets, each)))
+    for (const variable of new Set(
+      urls.filter((each) => each !== database?.password && Object.hasOwn(release.secrets, each)),
+    ))
       report.warn(
         `The secret ${variable} replaces the URL of ${name}. To use ${name}, run:  stellwerk secrets remove ${app} ${variable}`,
       );
@@ -100,6 +103,8 @@ export async function alignPasswords(
   warnOfEndedRuns(session, view);
   await send(session, await signerOf(session), packed, []);
   const action = { action: 'switch', release: packed.id, from: view.release } as const;
-  if ((await rollOut({ client: cluster, app, action, report, wait: true })) === exits.fine) return 1;
+  const interrupted = `${app} gets the password, but the new release has not been sent. Repeat the command.`;
+  if ((await inSteps(interrupted, () => rollOut({ client: cluster, app, action, report, wait: true }))) === exits.fine)
+    return 1;
   throw new PartlyDone(`${app} is not ready with that password. See:  stellwerk status ${app}`);
 }

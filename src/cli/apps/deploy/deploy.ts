@@ -129,7 +129,7 @@ async function deployStored(session: Session, number: number, request: DeployReq
     return printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
   }
   await confirmWarnings(plan, request, dataChanges);
-  await alignPasswords(session, view, old, release);
+  if (plan.refusal === null) await alignPasswords(session, view, old, release);
   report.print({ kind: 'release', app, release: number }, [
     `${app} r${number}   made by ${view?.releases.find((each) => each.number === number)?.by ?? release.by}`,
     ...takeLines(plan),

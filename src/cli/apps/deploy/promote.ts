@@ -2,6 +2,7 @@
 
 import { inflateSync } from 'node:zlib';
 import { keptImagesOf } from '../../../apps/changes/contents.ts';
+import { allowOption, entriesWithOtherImages } from '../../../apps/databases/versions.ts';
 import type { ReleaseView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { production } from '../../../apps/model/stages.ts';
@@ -98,6 +99,11 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
     ...(commit && { commit }),
     note: note ? `${origin}: ${note}` : origin,
   };
+  const stale = old && stage === production && !options.allowVersionChange ? entriesWithOtherImages(old, release) : [];
+  if (stale.length > 0)
+    throw new Error(
+      `r${from} of ${source.app} was built for another image of ${stale.join(', ')} than the one in ${app}. Deploy the stage again with the version of ${app}, and promote that release. To replace the image anyway, add ${allowOption}.\nNothing was sent.`,
+    );
   const doubts = doubtsOf(release, old);
   for (const doubt of doubts) report.warn(doubt);
 

@@ -5,10 +5,9 @@ import type { Release } from '../../../apps/model/release.ts';
 import type { Project } from '../../../apps/project/locate.ts';
 import type { Manifest } from '../../../apps/project/manifest/manifest.ts';
 import { otherSecrets } from '../../../apps/project/manifest/secret-keys.ts';
-import { writtenVariables } from '../../../apps/project/program/references.ts';
+import { referredNames } from '../../../apps/project/program/references.ts';
 import type { Settings } from '../../../apps/project/settings.ts';
 import { accepted } from '../../../client/agent.ts';
-import { referencesIn } from '../../../lithos/secrets/references.ts';
 import { parseWire, sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
 import { patiently } from '../requests.ts';
 import type { Session } from './session.ts';
@@ -59,10 +58,9 @@ export function chooseSecrets(
 /** Those of `set` that a variable refers to. */
 function referredTo(project: Project, set: readonly string[]): ReadonlyMap<string, string> {
   const { processes, jobs } = project.manifest;
-  const texts = [...processes, ...jobs].flatMap((each) => [...writtenVariables(project, each).values()]);
   return new Map(
-    texts
-      .flatMap(referencesIn)
+    [...processes, ...jobs]
+      .flatMap((each) => referredNames(project, each))
       .filter((name) => set.includes(name))
       .map((name) => [name, 'environ']),
   );
