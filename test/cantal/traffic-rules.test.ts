@@ -60,6 +60,14 @@ describe('app-errors', () => {
     expect(router({ pid: '7' }).run(2, { requests: 20, errors: 20 })).toEqual(['']);
   });
 
+  it('ends before its waiting time after one short outage on a spare router, but not after a second one', () => {
+    const { run } = router();
+    run(2 / 6, { requests: 10, errors: 10 });
+    expect(run(2, {})).toEqual(['']);
+    run(1 / 6, { requests: 10, errors: 10 });
+    expect(run(2, {})).not.toContain('');
+  });
+
   it('does not flap near its limit, and ends when the requests stop', () => {
     const { run } = router();
     run(5, { requests: 100, errors: 6 });

@@ -33,6 +33,8 @@ const halfLifeMs = 60 * minuteMs;
 /** A condition ends at lower values than it starts at, so that an app near a limit does not flap. */
 const errorLimits = { start: { count: 10, share: 0.05 }, end: { count: 3, share: 0.025 } } as const;
 const slowLimits = { start: { factor: 3, riseMs: 300 }, end: { factor: 2, riseMs: 150 } } as const;
+/** Errors within this time are one short outage, such as the move of a volume. It is less than the rule's waiting time. */
+const burstMs = 20_000;
 /** The mean of fewer requests says little. */
 const minRequests = 20;
 /** After this time, the longer response time counts as the usual one. */
@@ -76,6 +78,10 @@ function errorShareOf(recent: readonly Interval[], isFailing: boolean, nowMs: nu
   const errors = total(recent, 'errors');
   const share = errors / total(recent, 'requests');
   if (errors < limit.count || share <= limit.share) return null;
+  // A spare router gets requests only during such an outage, so no later request shows that it has ended.
+  const times = recent.flatMap((each) => (each.errors > 0 ? each.endMs : []));
+  const [firstMs = nowMs, lastMs = nowMs] = [times[0], times.at(-1)];
+  if (lastMs - firstMs < burstMs && nowMs - firstMs >= burstMs) return null;
   // At this share, the last requests would have had five errors. Without them the fault has ended.
   const last = newest(recent, nowMs - minuteMs / 2, 5 / share);
   return last !== null && total(last, 'errors') <= total(last, 'requests') / 100 ? null : share;
