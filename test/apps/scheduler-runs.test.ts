@@ -3,6 +3,8 @@ import { hideValues } from '../../src/agent/access/reading/hide-values.ts';
 import { appEvents } from '../../src/agent/events/of-apps.ts';
 import { remember } from '../../src/agent/problems/memory.ts';
 import { appLines } from '../../src/cli/apps/status-text.ts';
+import { endedRunsLines } from '../../src/cli/apps/volume/restore.ts';
+import { processOf, programOf } from '../support/model-cluster.ts';
 import { failed, JobShop, jobShop, refusal, running, succeeded, withReport } from './job-shop.ts';
 
 const nightly = { at: '5 8 * * *' };
@@ -93,6 +95,28 @@ describe('a failed job', { timeout }, () => {
     await shop.pass(5);
     expect([shop.starts.size, shop.outcomes, shop.kinds]).toEqual([1, ['unknown'], ['job-failing']]);
     expect(shop.problems[0]?.advice).toMatch(/or still run on h\d\. .* If it is safe to repeat: /);
+  });
+
+  it('names the shutdown of its host, whose result arrives after the boot', async () => {
+    const shop = await jobShop(nightly);
+    shop.reported = running;
+    await shop.act('run-job');
+    const host = shop.host(shop.hostsOf('report')[0]);
+    const usual = host.more;
+    host.more = { ...usual, shutting_down: true };
+    await shop.settle();
+    [host.more, shop.reported] = [usual, failed];
+    await shop.settle();
+    expect(shop.view.jobRuns?.[0]?.text).toBe('was stopped by a shutdown of its host');
+  });
+
+  it('may not have started if its host was lost before any report', async () => {
+    const shop = await jobShop(nightly);
+    shop.reported = {};
+    await shop.act('run-job');
+    shop.host(shop.hostsOf('report')[0]).isDead = true;
+    await shop.pass(3);
+    expect(shop.view.jobRuns?.[0]?.text).toMatch(/^has no result and may not have started/);
   });
 
   it('stays in a history of bounded length', async () => {
@@ -284,6 +308,22 @@ describe('jobs cancel', { timeout }, () => {
     await shop.act('cancel-job', { run: 1 });
     expect(shop.outcomes).toEqual(['done']);
   });
+});
+
+it('a restore names the jobs and runs that have its volume, and status names an attached run', {
+  timeout,
+}, async () => {
+  const volumes = ['data'];
+  const shop = await jobShop(
+    { volumes },
+    { shell: { ...programOf('a'), volumes }, processes: { web: processOf('a', { volumes }) } },
+  );
+  shop.reported = running;
+  await shop.act('run-job');
+  await shop.act('run');
+  expect(endedRunsLines(shop.view, volumes)).toEqual([expect.stringMatching(/^This ends report\.\d, run\.\d,/)]);
+  expect(endedRunsLines(shop.view, ['other'])).toEqual([]);
+  expect(appLines({ ...shop.view, usage: null }, shop.nowMs).join('\n')).toMatch(/run\.\d +is running .* of anna/);
 });
 
 describe('a suspended job', { timeout }, () => {

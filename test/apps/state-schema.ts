@@ -285,6 +285,7 @@ const instance = record<InstanceState>({
   overdue: optional(mark),
   cancel: optional(text),
   interrupted: flag,
+  shut_down: flag,
   hostname_stem: optional(text),
   files: optional(record<KeptFiles>({ id: text, run: number, due: flag, leaving: optional(mark) })),
   excused_ends: optional(number),

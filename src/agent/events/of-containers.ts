@@ -79,6 +79,8 @@ function incidentsOf(container: Container, { before, apps, nowMs }: HostContaine
   const instance = appOfSandbox(sandbox) === null ? null : parseInstance(process);
   // Its user sees how `stellwerk run` ends.
   if (instance?.process === 'run') return [];
+  // The history of the job has the reason.
+  if (apps?.apps[appOfSandbox(sandbox) ?? '']?.instances[process]?.shut_down) return [];
   const who = instance === null ? name : `${instance.process} of r${instance.release}`;
   const place = { name, sandbox, process };
   const outOfMemory = {
@@ -107,7 +109,7 @@ function limitText({ sandbox, process }: Container, apps: AppsState | null): str
 }
 
 function endText({ failure, signal, exitCode }: ContainerEnd): string {
-  if (failure?.message === interruptedText) return `was ${interruptedText}`;
+  if (failure?.message === interruptedText) return 'was interrupted before its result was recorded';
   if (failure !== null) return `could not start (${failure.message.slice(0, 300)})`;
   if (signal !== null) return `was ended by signal ${signal}`;
   return exitCode === null ? 'was killed' : `exited with code ${exitCode}`;

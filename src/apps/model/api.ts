@@ -384,6 +384,9 @@ export interface InstanceView {
   readonly reason: string;
   readonly port: number | null;
   readonly since: number;
+  /** Of a job or run: who has started it, and the volumes that it has. */
+  readonly by?: string;
+  readonly volumes?: readonly string[];
 }
 
 export interface JobView {

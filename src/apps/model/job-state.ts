@@ -54,6 +54,8 @@ export interface ActiveRun extends RunOrigin {
   readonly cancel?: string;
   /** It has a result although its program has not ended, so the next run waits until its host has stopped it. */
   readonly interrupted?: true;
+  /** Its host has begun to shut down while it had no result. */
+  readonly shut_down?: true;
 }
 
 /** `unknown`: its host was lost. `missed`: it has never started. */

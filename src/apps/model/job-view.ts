@@ -1,5 +1,5 @@
 // What people see of jobs and their runs.
-import type { JobRunView, JobView } from './api.ts';
+import type { AppView, InstanceView, JobRunView, JobView } from './api.ts';
 import { detachedJob, type EndedRun, type JobState } from './job-state.ts';
 import { jobTimesOf } from './job-times.ts';
 import { type AppState, type InstanceState, specOf } from './state.ts';
@@ -68,6 +68,14 @@ function activityOf({ lost, held, was_ready, detail }: InstanceState): string {
 /** `nightly.17`, as `logs` and `jobs` take it. */
 export function runName({ job, run }: Pick<JobRunView, 'job' | 'run'>): string {
   return run === undefined ? job : `${job}.${run}`;
+}
+
+/** The containers of `run` without `--detach`, and of other commands that wait for them. They have no history. */
+export function attachedRuns({ runs, jobRuns = [] }: Pick<AppView, 'runs' | 'jobRuns'>): readonly InstanceView[] {
+  const detached = jobRuns.map(runName);
+  return runs.filter(
+    ({ name, state }) => name.startsWith(`${detachedJob}.`) && !detached.includes(name) && state !== 'leaving',
+  );
 }
 
 /** A cancelled run is no reason for attention. */

@@ -21,6 +21,7 @@ import {
   isStopped,
   type KeptRelease,
   specOf,
+  volumesOf,
 } from './state.ts';
 
 /** What the state does not contain, because it changes too often. */
@@ -127,6 +128,8 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
         port,
         since,
         ...(instance.files && { keepsFiles: true as const }),
+        ...(instance.by !== undefined && { by: instance.by }),
+        ...(instance.kind && { volumes: volumesOf(app, instance) }),
       };
     });
 }

@@ -21,8 +21,9 @@ export function instanceOf(app: AppView, part: string | undefined, host: string 
   if (app.stopped && all.length === 0)
     throw new Error(`${app.name} is stopped; use stellwerk run, or start it: stellwerk apps start ${app.name}`);
   const others = all.map((each) => `${each.name} on ${each.host}`).join(', ');
+  const way = lasting.some(({ lacksVolume }) => lacksVolume) ? `see stellwerk status ${app.name}` : 'use stellwerk run';
   throw new Error(
-    `${app.name}/${wanted} does not run on ${host ?? 'any host'}; ${others === '' ? 'use stellwerk run' : `there are: ${others}`}`,
+    `${app.name}/${wanted} does not run on ${host ?? 'any host'}; ${others === '' ? way : `there are: ${others}`}`,
   );
 }
 
@@ -48,11 +49,11 @@ export async function runOnce(
       interrupted = 128 + constants.signals[signal];
     });
   }
-  const lease = (action: 'keep-run' | 'end-run', patienceMs: number): Promise<unknown> =>
-    sendAction(cluster, app, { action, container }, patienceMs).catch((error: Error) =>
-      program.complain(`${action}: ${error.message}`),
+  const renew = (): Promise<unknown> =>
+    sendAction(cluster, app, { action: 'keep-run', container }, renewMs).catch((error: Error) =>
+      program.complain(`the program ends within two minutes unless the leader answers: ${error.message}`),
     );
-  const renewal = setInterval(() => void lease('keep-run', renewMs), renewMs);
+  const renewal = setInterval(renew, renewMs);
   try {
     await untilRunning(cluster, app, { container, host, revision }, () => interrupted !== null);
     const code = interrupted ?? (await exec(cluster, { ...program, container, host }));
@@ -63,7 +64,9 @@ export async function runOnce(
     return code;
   } finally {
     clearInterval(renewal);
-    await lease('end-run', 3_000);
+    await sendAction(cluster, app, { action: 'end-run', container }, 3_000).catch(() =>
+      program.complain('the leader does not answer, so the container stays for up to two minutes'),
+    );
   }
 }
 
@@ -74,7 +77,9 @@ async function stopCause(cluster: Pick<Cluster, 'get'>, app: string, container: 
   if (view === null || run?.state === 'ready') return null;
   if (view.stopped) return `${view.stopped.by} has stopped ${app}`;
   const moved = view.storage?.find(({ moving }) => moving?.late !== undefined);
-  return moved ? `its volume "${moved.name}" moves to ${moved.moving?.to}` : 'the scheduler has ended its container';
+  return moved
+    ? `its volume "${moved.name}" moves to ${moved.moving?.to}`
+    : 'a drain, a restore or "stellwerk jobs cancel" has ended it';
 }
 
 /** Waits for the container of a run that the leader has ordered at `revision`. Throws if it does not start. */

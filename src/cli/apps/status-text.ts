@@ -17,7 +17,7 @@ import { formatBytes } from '../../base/quantities.ts';
 import { timeText } from '../../base/time-text.ts';
 import { aligned } from '../../terminal/table.ts';
 import { durationText } from '../cluster/status/text.ts';
-import { detachedRows, lastText, nextText } from './jobs/text.ts';
+import { attachedRows, detachedRows, lastText, nextText } from './jobs/text.ts';
 import type { MeasuredApp } from './requests.ts';
 
 const mebibyte = 1024 * 1024;
@@ -42,6 +42,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
       ]),
       ...app.jobs.map((job) => [job.name, `${lastText(app, job, now)}   ${nextText(job, now)}`.trimEnd()]),
       ...detachedRows(app, now),
+      ...attachedRows(app, now),
     ]),
     ...[...notesOf(app, now), ...(app.hints ?? [])].map((note) => `  ${note}`),
     ...(app.stopped ? [] : processes)

@@ -97,6 +97,10 @@ export function reasonOf(error: unknown): string {
 }
 
 const plainReasons: ReadonlyMap<string | undefined, string> = new Map([
+  [
+    'ERR_SSL_WRONG_VERSION_NUMBER',
+    'the server does not speak TLS; if that is intended, begin its address with http://',
+  ],
   ['UND_ERR_HEADERS_TIMEOUT', 'the server does not answer'],
   ['UND_ERR_BODY_TIMEOUT', 'the server has stopped sending'],
   ['UND_ERR_RES_CONTENT_LENGTH_MISMATCH', 'the connection ended before the file was complete'],

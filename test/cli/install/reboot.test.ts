@@ -155,6 +155,7 @@ describe('the drain before a reboot', () => {
   it.each([
     ['the data of shop/db has not moved', outputOf(moving, { empty: false, left: [pinned] })],
     ['shop/web has not left in time', outputOf({ empty: false, left: [work('shop/web', null)] })],
+    ['jobs cancel shop/run', outputOf({ empty: false, left: [{ ...work('shop/run', null), isRun: true }] })],
     ['the drain has failed', 'stellwerk hosts drain: nothing was changed'],
   ])('stops, also with --force, if %s', (text, output) => {
     expect(drainResult(output, true).obstacles).toEqual([expect.stringContaining(text)]);

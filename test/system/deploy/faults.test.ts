@@ -151,6 +151,12 @@ jobs:
       await output('jobs run clock/slow --detach');
       await output('jobs cancel clock/slow');
       expect(await output('jobs history clock/slow')).toMatch(/^RUN .*\nslow\.\d+ .* cancelled/);
+      const attached = run('run clock', 'sh', '-c', 'echo began; sleep 600');
+      await expect.poll(() => attached.output(), patiently).toContain('began');
+      expect(await output('jobs list clock')).toMatch(/^clock\/run\.\d+ +attached +is running/m);
+      expect(await output('jobs cancel clock/run')).toContain('was killed');
+      expect(await attached).toMatchObject({ code: 137, stderr: expect.stringContaining('has ended it') });
+      expect(await run('jobs cancel clock/slow.9999')).toMatchObject({ code: 1 });
       await output('run --detach clock', 'sh', '-c', 'echo began; sleep 600');
       const leader = await shop.cluster.leader();
       await leader.kill('agent');

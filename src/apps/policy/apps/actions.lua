@@ -254,7 +254,7 @@ function of_app.run(round, app, button, sender)
   variables.load_release(round, app, number, spec)
   local instance, reasons, lacks_image = jobs.start(round, app, 'run', 'run', number)
   if not instance then return { error = place.text(spec.shell, reasons), retry = lacks_image } end
-  instance.expires = round.now + run_lease_ms
+  instance.expires, instance.by = round.now + run_lease_ms, text_of(button.by, nil)
   return { container = instances.container(app, instance), host = instance.host }
 end
 

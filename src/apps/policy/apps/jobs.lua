@@ -59,10 +59,12 @@ local function result_of(round, app, instance)
   end
   if instance.lost then
     local reason = round:host(instance.host).silent and 'the agent of its host was down' or 'its host was lost'
-    return round:reached(instance.lost + lost_ms) and { ok = false, text = 'has no result, because ' .. reason } or nil
+    local text = (instance.was_ready and 'has no result' or 'has no result and may not have started') .. ', because ' .. reason
+    return round:reached(instance.lost + lost_ms) and { ok = false, text = text } or nil
   end
   if round:host(instance.host).stopped then return { ok = false, text = 'was stopped by a drain' } end
   if facts.fatal then return { ok = false, text = facts.detail } end
+  if instance.shut_down and facts.result and not facts.result.ok then return { ok = false, text = 'was stopped by a shutdown of its host' } end
   return facts.result and { ok = facts.result.ok, text = facts.result.text }
 end
 
@@ -93,6 +95,8 @@ local function follow(round, app, instance)
     instance.pending = nil
     if instance.kind == 'once' then instance.since = round.now end
   end
+  -- The result may arrive only after the next boot.
+  if (round:host(instance.host).facts or {}).shutting_down and instance.began then instance.shut_down = true end
   local result = result_of(round, app, instance) or overdue(round, app, instance)
   if runs.has_history(instance) then runs.follow(round, app, instance, result) else instance.result = result end
   local is_distrusted = (releases.find(app, instance.release) or {}).distrusted

@@ -13,6 +13,8 @@
 ---@field cancel? string
 --- It has a result although its program has not ended, so the next run waits until its host has stopped it.
 ---@field interrupted? true
+--- Its host has begun to shut down while it had no result.
+---@field shut_down? true
 
 --- An automatic change of the instances of a process, kept until the hosts have added it to their timeline.
 ---@class Adjustment

@@ -1,12 +1,12 @@
 // `jobs cancel`, `jobs suspend` and `jobs resume`.
-import type { AppView, JobRunView } from '../../../apps/model/api.ts';
+import type { AppView, InstanceView, JobRunView } from '../../../apps/model/api.ts';
 import { detachedJob } from '../../../apps/model/job-state.ts';
-import { runName } from '../../../apps/model/job-view.ts';
+import { attachedRuns, runName } from '../../../apps/model/job-view.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
-import { appView } from '../requests.ts';
+import { appView, sendAction } from '../requests.ts';
 import { lateLines, requireOfHosts, spreadAction } from '../spread-action.ts';
 import { endText } from './follow.ts';
 import { jobIn, runsIn, type Selection, wholeJobIn } from './select.ts';
@@ -16,10 +16,15 @@ export async function cancel(session: Session, selection: Selection, { deadline 
   const { cluster, print } = session;
   const [app, job] = [selection.app.name, selection.job ?? jobIn(selection).name];
   requireOfHosts(cluster, selection.all, 'job-control');
+  const attached = attachedRun(selection);
+  if (attached !== undefined) return endAttached(session, app, attached, deadline);
   const meant = cancelledRun(selection);
-  const idle = `${app}/${runName({ job, ...(selection.run !== undefined && { run: selection.run }) })} is not running.`;
+  if (meant === undefined && selection.run !== undefined)
+    throw new Error(
+      `${app} has no run ${job}.${selection.run} under way or in its history. See:  stellwerk jobs history ${app}`,
+    );
   if (meant?.run === undefined) {
-    print({ app, job, cancelled: false }, idle);
+    print({ app, job, cancelled: false }, `${app}/${job} is not running.`);
     return exits.fine;
   }
   const { answer, late } = await spreadAction(cluster, app, { action: 'cancel-job', job, run: meant.run });
@@ -47,16 +52,45 @@ export async function cancel(session: Session, selection: Selection, { deadline 
   return mayRun || late.length > 0 ? exits.partly : exits.fine;
 }
 
+/** Undefined: another kind of run is meant. */
+function attachedRun(selection: Selection): InstanceView | undefined {
+  const { app, job, run } = selection;
+  const attached = job === detachedJob ? attachedRuns(app) : [];
+  if (run !== undefined) return attached.find(({ name }) => name === runName({ job: detachedJob, run }));
+  const detached = runsIn(selection).filter((each) => each.job === detachedJob && each.end === null);
+  const names = [...detached.map(runName), ...attached.map(({ name }) => name)];
+  if (names.length > 1)
+    throw new UsageError(`name one of the runs: ${names.map((name) => `${app.name}/${name}`).join(', ')}`);
+  return attached[0];
+}
+
+async function endAttached(
+  { cluster, print }: Session,
+  app: string,
+  { name, container, host }: InstanceView,
+  deadlineMs: number,
+): Promise<number> {
+  const { revision } = await sendAction(cluster, app, { action: 'end-run', container });
+  const stateIn = (view: AppView | null) => view?.runs.find((each) => each.container === container)?.state;
+  const isOver = (view: AppView | null): boolean =>
+    (view?.revision ?? revision) >= revision && (stateIn(view) ?? 'lost') === 'lost';
+  const view = await poll(deadlineMs, () => appView(cluster, app, ''), isOver);
+  const mayRun = stateIn(view) !== undefined;
+  print(
+    { app, job: detachedJob, run: Number(name.split('.')[1]), host, cancelled: true, mayRun },
+    mayRun
+      ? `${app}/${name} may still run, because ${host} has not confirmed its end.`
+      : `${app}/${name} was killed on ${host}.`,
+  );
+  return mayRun ? exits.partly : exits.fine;
+}
+
 /** The named run, else the one under way, else the one whose retry is waiting. */
 function cancelledRun(selection: Selection): JobRunView | undefined {
   const { app, job, run } = selection;
   const runs = runsIn(selection);
   if (run !== undefined) return runs[0];
   const active = runs.filter(({ end }) => end === null);
-  if (job === detachedJob && active.length > 1)
-    throw new UsageError(
-      `name one of the detached runs: ${active.map((each) => `${app.name}/${runName(each)}`).join(', ')}`,
-    );
   const first = app.jobs.find(({ name }) => name === job)?.queued?.first;
   return active[0] ?? (first === undefined ? undefined : runs.find((each) => (each.run ?? 0) >= first));
 }

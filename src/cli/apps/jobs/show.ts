@@ -1,6 +1,6 @@
 // `jobs list`, `jobs history` and `jobs logs`.
 import { isFailure } from '../../../apps/model/job-state.ts';
-import { hasFailed, runName } from '../../../apps/model/job-view.ts';
+import { attachedRuns, hasFailed, runName } from '../../../apps/model/job-view.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Session } from '../../remote/session.ts';
@@ -53,6 +53,8 @@ export interface LogsOptions {
 export async function logs({ cluster }: Session, selection: Selection, options: LogsOptions): Promise<number> {
   const [app, job] = [selection.app.name, selection.job ?? jobIn(selection).name];
   const run = runsIn(selection).find(({ outcome }) => outcome !== 'missed');
+  if (run === undefined && attachedRuns(selection.app).some(({ name }) => name === `${job}.${selection.run}`))
+    throw new Error(`${titleOf(selection)} has no log, because its output goes to the command that has started it`);
   if (run === undefined && selection.run === undefined) throw new Error(`${app}/${job} has not run yet`);
   if (run?.end === null && options.follow) {
     const isMeant = (each: LoggedRun): boolean => each.job === job && each.run === run.run;
@@ -75,6 +77,6 @@ export async function logs({ cluster }: Session, selection: Selection, options: 
   if (log.isEmpty() && run.end !== null)
     note(`${run.host ?? 'Its host'} has no log of it, or has deleted it to make room.`);
   const state = run.end === null ? `${app}/${runName(run)} ${run.text}.` : endText(app, run);
-  note(`${state} It started at ${timeText(run.start)}.`);
+  note(`${state} It ${run.outcome === 'unknown' ? 'was to start' : 'started'} at ${timeText(run.start)}.`);
   return exits.fine;
 }

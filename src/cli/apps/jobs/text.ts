@@ -2,7 +2,7 @@
 import { hiddenValue } from '../../../agent/access/reading/hide-values.ts';
 import type { AppView, JobRunView, JobView } from '../../../apps/model/api.ts';
 import { detachedJob, isFailure } from '../../../apps/model/job-state.ts';
-import { runName } from '../../../apps/model/job-view.ts';
+import { attachedRuns, runName } from '../../../apps/model/job-view.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { aligned } from '../../../terminal/table.ts';
@@ -68,6 +68,13 @@ export function detachedRows({ jobRuns = [] }: AppView, now: number): readonly (
     ]);
 }
 
+export function attachedRows(app: AppView, now: number): readonly (readonly [string, string])[] {
+  return attachedRuns(app).map(({ name, state, since, host, by }) => [
+    name,
+    `${state === 'lost' ? 'is out of reach' : 'is running'} on ${host}, started at ${momentText(since, now)} for a command${by === undefined ? '' : ` of ${by}`}`,
+  ]);
+}
+
 function programText({ argv = [] }: JobRunView): string {
   if (argv[0] === hiddenValue) return hiddenValue;
   const text = argv.join(' ').replace(/\s+/g, ' ');
@@ -83,6 +90,7 @@ export function jobTableLines(apps: readonly AppView[], now: number): readonly s
       nextText(job, now) || (app.stopped ? 'the app is stopped' : '-'),
     ]),
     ...detachedRows(app, now).map(([name, text]) => [`${app.name}/${name}`, 'detached', text, '-']),
+    ...attachedRows(app, now).map(([name, text]) => [`${app.name}/${name}`, 'attached', text, '-']),
   ]);
   return rows.length === 0 ? [] : aligned([['JOB', 'SCHEDULE', 'STATE', 'START'], ...rows]);
 }

@@ -35,9 +35,23 @@ export function usersOf(app: AppView | null, names: readonly string[]): readonly
     .map(({ name }) => name);
 }
 
+/** A sentence about the jobs and runs that end if the files of these volumes are replaced. */
+export function endedRunsLines(app: AppView | null, names: readonly string[]): readonly string[] {
+  const ended = (app?.runs ?? []).filter(
+    ({ volumes = [], state }) => ['starting', 'ready'].includes(state) && volumes.some((name) => names.includes(name)),
+  );
+  return ended.length === 0
+    ? []
+    : [
+        `This ends ${ended.map(({ name }) => name).join(', ')}, which ${ended.length === 1 ? 'has' : 'have'} these files.`,
+      ];
+}
+
 /** Says what replacing the files means, and asks on a terminal. */
 export async function announce(session: Session, app: string, names: readonly string[], yes: boolean): Promise<void> {
-  const stops = usersOf(await appView(session.cluster, app), names);
+  const view = await appView(session.cluster, app);
+  const stops = usersOf(view, names);
+  for (const line of endedRunsLines(view, names)) warn(line);
   const away = awayHostOf(lostAmong((await knownState(session.cluster))?.apps[app], names));
   if (away === undefined) {
     const stop = stops.length === 0 ? '' : `This stops ${stops.join(', ')} for a moment. `;

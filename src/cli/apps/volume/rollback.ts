@@ -1,4 +1,5 @@
 // `stellwerk rollback`, with or without the data.
+
 import { randomUUID } from 'node:crypto';
 import { type Landmark, type VolumesView, volumesPath } from '../../../apps/storage/model/view.ts';
 import { timeText } from '../../../base/time-text.ts';
@@ -12,7 +13,7 @@ import { Report } from '../deploy/report.ts';
 import { appView } from '../requests.ts';
 import { possibleLosses } from '../written.ts';
 import { volumesOn } from './requests.ts';
-import { undoCommand } from './restore.ts';
+import { endedRunsLines, undoCommand } from './restore.ts';
 import { agoText } from './time.ts';
 
 export interface RollbackOptions extends RemoteOptions {
@@ -69,6 +70,7 @@ export async function rollBack(
     `The files of ${volumes.map((name) => `${app}/${name}`).join(', ')} return to ${timeText(atMs)} (${agoText(atMs)}), when r${release} was replaced.`,
     'Their processes stop for a moment. The present files are kept as a snapshot for a week.',
   ]);
+  for (const line of endedRunsLines(await appView(session.cluster, app), volumes)) report.warn(line);
   if (careful) await confirm('Roll back with the data?');
   const code = await rollOut({
     ...wish,

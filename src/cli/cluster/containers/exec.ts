@@ -33,7 +33,7 @@ export async function exec(cluster: Cluster, execution: Execution): Promise<numb
   }
 }
 
-function converse(socket: WebSocket, { argv, terminal, complain }: Execution): Promise<number> {
+function converse(socket: WebSocket, { host, argv, terminal, complain }: Execution): Promise<number> {
   const send = (message: FromClient): void => {
     if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
   };
@@ -97,11 +97,12 @@ function converse(socket: WebSocket, { argv, terminal, complain }: Execution): P
     });
     const lost = (reason: string): void => {
       if (code !== null) return;
-      complain(reason);
+      const lostText = `the connection${host ? ` to ${host}` : ''} was lost${reason && ` (${reason})`}. The program is ended when its host notices that.`;
+      complain(wasOpen ? lostText : reason || 'the connection was lost');
       finish(wasOpen ? connectionLost : notStarted);
     };
     socket.on('error', (error) => lost(errorText(error)));
-    socket.on('close', (_code, reason) => lost(reason.toString() || 'the connection was lost'));
+    socket.on('close', (_code, reason) => lost(reason.toString()));
   });
 }
 

@@ -37,10 +37,13 @@ export function drainResult(output: string, force: boolean): DrainResult {
   const end = events.findLast(({ empty }) => empty !== undefined);
   if (end === undefined) return { staying: [], obstacles: ['the drain has failed'] };
   const moving = events.flatMap(({ app, process, to }) => (typeof to === 'string' ? `${app}/${process}` : []));
-  const obstacleOf = ({ name, app, stays }: Work): readonly string[] => {
+  const obstacleOf = ({ name, app, stays, isRun }: Work): readonly string[] => {
     if (moving.includes(name)) return [`the data of ${name} has not moved. --keep-volumes leaves it on the host`];
     if (app === null)
       return force ? [] : [`${name} belongs to no app and has not left. --force stops it with the host`];
+    // `prepare` belongs to an update, which `jobs` cannot cancel.
+    if (isRun && name !== `${app}/prepare`)
+      return [`${name} has not ended in time. To end it: stellwerk jobs cancel ${name}`];
     return stays === null ? [`${name} has not left in time. See: stellwerk status ${app}`] : [];
   };
   const left = end.left ?? [];

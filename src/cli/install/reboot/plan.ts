@@ -109,7 +109,13 @@ export interface Progress {
   readonly done: readonly string[];
   readonly left: readonly NamedHost[];
   /** The host that the command has drained or is rebooting. */
-  readonly current: { readonly name: string; readonly staysDrained: boolean; readonly isDown: boolean } | null;
+  readonly current: {
+    readonly name: string;
+    readonly staysDrained: boolean;
+    readonly isDown: boolean;
+    /** The drain was asked for, but has not answered. */
+    readonly isUnsure?: true;
+  } | null;
 }
 
 /** The state in which the command leaves the hosts, and the ways on. */
@@ -118,9 +124,9 @@ export function stopLines({ done, left, current }: Progress, options: RebootOpti
     options,
     left.map(({ target }) => target),
   );
-  const { name, staysDrained, isDown } = current ?? {};
+  const { name, staysDrained, isDown, isUnsure } = current ?? {};
   return [
-    `Finished: ${done.join(', ') || 'no host'}.${current === null ? '' : ` ${name} stays drained.`}`,
+    `Finished: ${done.join(', ') || 'no host'}.${current === null ? '' : ` ${name} ${isUnsure ? 'may be' : 'stays'} drained.`}`,
     ...(left.length === 0 ? [] : [`To continue${isDown ? ` when ${name} is back` : ''}: ${again}`]),
     ...(current === null || staysDrained ? [] : [`To give it work again instead: stellwerk hosts undrain ${name}`]),
   ];

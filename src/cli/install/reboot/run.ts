@@ -18,7 +18,7 @@ export function runReboot(targets: readonly string[], options: RebootOptions): P
   const wayOn = (): string =>
     progress === null
       ? 'Nothing was changed.'
-      : ['The silences end by themselves.', ...stopLines(progress, options)].join('\n');
+      : ['The silences end by themselves; see: stellwerk alerts', ...stopLines(progress, options)].join('\n');
   const note = (now: Progress): void => {
     progress = now;
   };

@@ -55,8 +55,8 @@ export async function takeTurn(turn: Turn): Promise<void> {
     // The first silence is a change, which the message after Ctrl-C must admit.
     report((before) => before);
     await silenceFor(turn, host, []);
-    noteDrained(false);
-    const staying = await drain(turn, host, staysDrained);
+    report((before) => ({ ...before, current: { name, staysDrained, isDown: false, isUnsure: true } }));
+    const staying = await drain(turn, host, staysDrained, () => noteDrained(false));
     if (options.run !== undefined) {
       say(`running: ${options.run}`);
       await runCommand(host, options.run, say);
@@ -101,6 +101,7 @@ async function drain(
   { options, say }: Turn,
   { shell, hostname }: Host,
   staysDrained: boolean,
+  onAnswer: () => void,
 ): Promise<readonly Work[]> {
   say('draining');
   const words = [
@@ -109,6 +110,7 @@ async function drain(
     ...(options.keepVolumes ? ['--keep-volumes'] : []),
   ];
   const onLine = (line: string): void => {
+    onAnswer();
     const text = drainProgress(line);
     if (text !== null) say(`  ${text}`);
   };
