@@ -61,8 +61,11 @@ export function versionRefusal(
     const [from, to] = [factsOf(before), factsOf(after)];
     if (!before?.volumes.some((volume) => filled.includes(volume)) || from === null || to === null) return [];
     const isShared = sharesVolume(before, after);
-    const start = after.volumes.some((volume) => filled.includes(volume)) ? 'start on other data' : 'start empty';
-    const anyway = `${isShared ? `To start ${titleOf(to)} on these files anyway` : 'To start without that data'}, add ${allowOption}.`;
+    const existing = after.volumes.find((volume) => filled.includes(volume));
+    const start = existing === undefined ? 'start empty' : 'start on other data';
+    const without =
+      existing === undefined ? 'To start without that data' : `To continue with the data in "${existing}" instead`;
+    const anyway = `${isShared ? `To start ${titleOf(to)} on these files anyway` : without}, add ${allowOption}.`;
     if (!isEntry(from) && isEntry(to) && !isShared)
       return `${name} has its data in the volume "${before.volumes[0]}", but the entry of databases would ${start}. First run "stellwerk db dump ${app}/${name} FILE", then deploy with ${allowOption}, and run "stellwerk db load ${app}/${name} FILE".`;
     if (!isEntry(from) && isEntry(to) && !needsCopy(before, after)) {

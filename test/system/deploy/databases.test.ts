@@ -231,5 +231,8 @@ stages: {"*": {environ: {MODE: test}}}
     await ask("INSERT INTO orders (note) VALUES ('given up')");
     expect(await output('db upgrade --undo')).toContain('All writes to shop/db since the upgrade at');
     await cluster.until('the old data', async () => Number(await count()) === copied);
+
+    await output('volumes remove shop/db-17 --undo');
+    expect((await run('db upgrade')).stderr).toMatch(/"db-17" exists, and may have writes.*\nNothing was changed/);
   });
 });

@@ -161,7 +161,9 @@ function of_app.rollback(round, app, button, sender)
   refused = snapshots and saving.inspect(round, app, snapshots)
   if refused then return refused end
   leftovers.adopt(round, app, spec)
-  local prepared = not snapshots and func.filter(app.releases, function(each) return each.prepare and each.number > number end)[1]
+  local switched = {}
+  for _, update in ipairs(app.updates) do switched[update.release] = switched[update.release] ~= false and update.switched == true end
+  local prepared = not snapshots and func.filter(app.releases, function(each) return each.prepare and each.number > number and not switched[each.number] end)[1]
   local begun = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false, snapshots)
   begun.token = snapshots and text_of(button.token, nil)
   return {

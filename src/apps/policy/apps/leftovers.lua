@@ -41,6 +41,14 @@ function leftovers.unused(app, spec)
   return texts
 end
 
+--- Orders versions such as 10.6 and 10.11.
+---@param version string?
+---@return number
+local function rank_of(version)
+  local major, minor = (version or ''):match '^(%d*)%.?(%d*)'
+  return (tonumber(major) or 0) * 1000 + (tonumber(minor) or 0)
+end
+
 --- A refusal if a release would start a database on the volume that an upgrade has left, or on an empty one.
 ---@param app AppState
 ---@param number integer? That of a rollback. A deployment is refused only for an entry of `databases`.
@@ -55,7 +63,8 @@ function leftovers.former_database(app, number, spec)
       local differs = other.database and other.database.version ~= own.database.version
       if differs or not other.database and not app.volumes[volume] then
         -- Only an upgrade can be undone, and it never turns a process into an entry.
-        local may_undo = (own.database.password == nil) == ((other.database or {}).password == nil)
+        local former = other.database or {}
+        local may_undo = (own.database.password == nil) == (former.password == nil) and rank_of(former.version) <= rank_of(own.database.version)
         return ('%s has another version of %s, whose volume "%s" lacks the latest writes. '):format(number and 'r' .. number or 'The release', name, volume)
           .. ('Deploy that code with the version of %s that serves now.'):format(name)
           .. (may_undo and (' To undo an upgrade: stellwerk db upgrade %s/%s --undo'):format(app.name, name) or '')

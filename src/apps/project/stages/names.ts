@@ -14,3 +14,8 @@ export function inStage(name: string, stage: string | undefined): string {
     throw new UsageError(`${staged} has more than ${maxLetters} characters; choose a shorter name for the stage`);
   return [staged, ...rest].join('/');
 }
+
+/** Without the option, the advised command would replace a secret of production. */
+export function adviceInStage(text: string, stage: string | undefined): string {
+  return stage === undefined ? text : text.replaceAll('stellwerk secrets set', `$& --stage ${stage}`);
+}

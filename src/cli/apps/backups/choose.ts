@@ -1,5 +1,7 @@
 // Chooses the backups for `backups restore`.
 
+import { otherBackupText, otherVersions } from '../../../apps/databases/other-versions.ts';
+import type { Release } from '../../../apps/model/release.ts';
 import type { BackupView } from '../../../apps/storage/backup/api.ts';
 import {
   type Chosen,
@@ -38,6 +40,27 @@ export function chooseBackups(all: readonly BackupView[], volumes: readonly stri
     throw new Error(`this cluster has no backup of ${volume}${until}${way}`);
   };
   return chooseSets(new Map(volumes.map((volume) => [volume, candidatesOf(volume)])), wishes);
+}
+
+/** Throws if the wish leads to a backup of a database from before or after its upgrade. `hosts` are by APP/VOLUME. */
+export function requireSameVersions(
+  serving: Release,
+  all: readonly BackupView[],
+  hosts: ReadonlyMap<string, string>,
+  wishes: Wishes,
+): void {
+  const { cluster, backup, at } = wishes;
+  const named = all.find(({ id }) => id === backup);
+  const own = all.filter(
+    (each) => each.cluster === cluster && each.subject.startsWith(`${serving.app}/`) && each.atMs <= (at ?? each.atMs),
+  );
+  for (const { id, subject } of backup === undefined ? own : named ? [named] : []) {
+    const [other] = otherVersions(serving, [subject.split('/')[1] ?? '']);
+    const present = `${serving.app}/${other?.database.process.volumes[0]}`;
+    const host = hosts.get(present);
+    if (other && host !== undefined && (named || !own.some((each) => each.subject === present)))
+      throw new Error(otherBackupText(other, id, host));
+  }
 }
 
 /** Those of a removed app's volumes that its last run has saved. All, if none has a backup. */

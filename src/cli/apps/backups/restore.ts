@@ -1,6 +1,6 @@
 // Restores volumes from their backups into a running cluster.
 
-import { type AppsState, appsStateOf, identityOf } from '../../../apps/model/state.ts';
+import { type AppsState, appsStateOf, identityOf, specOf } from '../../../apps/model/state.ts';
 import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
 import { setRulesOf } from '../../../apps/storage/backup/plan.ts';
 import { groupBy } from '../../../base/group-by.ts';
@@ -17,8 +17,10 @@ import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
 import { appView, patiently, sendAction } from '../requests.ts';
+import { volumesOn } from '../volume/requests.ts';
+import { undoCommand } from '../volume/restore.ts';
 import { post } from './change.ts';
-import { chooseBackups, lastSaved } from './choose.ts';
+import { chooseBackups, lastSaved, requireSameVersions } from './choose.ts';
 import { backupLines, backupsIn, backupsView } from './show.ts';
 
 export interface RestoreOptions extends WaitOptions {
@@ -80,7 +82,14 @@ export async function restoreVolumes(
   const nameOf = (volume: string): string => volume.slice(app.length + 1);
   const hostOf = (volume: string): string => options.host ?? hosts[nameOf(volume)] ?? '';
   const unknown = volumes.find((volume) => hostOf(volume) === '');
-  if (unknown !== undefined) throw new Error(`the cluster has no volume ${unknown}; to create it, add --host HOST`);
+  const serving = state && specOf(state, state.release);
+  if (unknown !== undefined) {
+    const [own] = serving?.processes[nameOf(unknown)]?.volumes ?? [];
+    const way = own === undefined ? 'to create it, add --host HOST' : `the process of that name has ${app}/${own}`;
+    throw new Error(`the cluster has no volume ${unknown}; ${way}`);
+  }
+  if (serving)
+    requireSameVersions({ ...serving, app }, all, new Map(volumes.map((each) => [each, hostOf(each)])), wishes);
   const chosen = chooseBackups(all, volumes, { ...wishes, ...rules });
   const others = saved.filter((volume) => !volumes.includes(volume));
   const way = others.every((volume) => whole.includes(volume))
@@ -103,6 +112,7 @@ export async function restoreVolumes(
     }).finally(progress.clear);
     snapshots[nameOf(volume)] = snapshot;
   }
+  const before = await volumesOn(cluster, app);
   let revision = 0;
   const byHost = groupBy(volumes, hostOf);
   for (const [host, own] of byHost) {
@@ -114,6 +124,8 @@ export async function restoreVolumes(
     revision = await (host === [...byHost.keys()].at(-1) ? restore() : inSteps(partlyDoneText, restore));
     print({ app, ...action }, `Restored on ${host}: ${own.join(', ')}. Former files there are kept.`);
   }
+  const undo = await undoCommand(session, before, app, Object.keys(snapshots));
+  if (undo !== null) print({ app, undo }, `To undo it:  ${undo}`);
   const names = ((await appView(cluster, app))?.processes ?? []).flatMap(({ name, volumes: used }) =>
     used.some((each) => Object.hasOwn(snapshots, each.name)) ? name : [],
   );

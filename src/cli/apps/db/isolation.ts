@@ -47,7 +47,9 @@ export class Isolation {
     ];
     for (const action of actions)
       sendAction(this.#cluster, this.#app, action, renewMs).catch((error: Error) => {
-        if (error instanceof Refusal) this.#abort.abort(error);
+        const why =
+          'somebody has ended its stop or its servers, or the cluster has not heard from this command for two minutes';
+        if (error instanceof Refusal) this.#abort.abort(new Error(`${why}: ${error.message}`));
       });
   }
 

@@ -39,6 +39,7 @@ import {
   volumesOnlyOf,
 } from './change.ts';
 import { Isolation } from './isolation.ts';
+import { leftovers } from './leftovers.ts';
 import { selectIn } from './select.ts';
 import { ask, outputOf, type Server, serverOf, ToolFailure } from './server.ts';
 import { undo } from './undo.ts';
@@ -135,12 +136,7 @@ async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> 
   const server = serverOf(cluster, from);
   const refusal = refusalOf(change) ?? (await exportRefusal(server)) ?? (await spaceRefusal(session, server));
   if (refusal !== null) throw new Error(`${refusal}\nNothing was changed.`);
-  const named = await volumesOnlyOf(session, to, from);
-  const taken = named.filter(({ host }) => host !== null);
-  for (const { name } of named.filter(({ state }) => state === 'removed'))
-    report.warn(
-      `A removed volume "${name}" is kept, as after --undo. The upgrade reuses its name, and then only "stellwerk volumes export --at" reaches its files.`,
-    );
+  const taken = await leftovers(change);
   const clients = Object.entries({ ...change.release.processes, ...change.release.jobs }).filter(
     ([, { pulled }]) => pulled !== undefined && pulled.split('@')[0] === from.process.pulled?.split('@')[0],
   );
@@ -148,13 +144,6 @@ async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> 
     report.warn(
       `${name} keeps the image of ${titleOf(from.facts)}, whose tools may refuse the new server. Deploy it with the new image afterwards.`,
     );
-  for (const { name, obstacle } of taken) {
-    if (obstacle !== null)
-      throw new Error(
-        `the volume "${name}" exists. If nothing in it is needed, run:  stellwerk volumes remove ${app}/${name}`,
-      );
-    report.warn(`The volume "${name}" exists, as after an interrupted upgrade. It is removed, and kept for a week.`);
-  }
   for (const text of await possibleLosses(cluster, app, 'the upgrade')) report.warn(text);
   const what = `${from.title} from ${titleOf(from.facts)} to ${titleOf(to.facts)}`;
   if (!yes && canAsk()) await confirm(`Upgrade ${what}? ${app} is stopped during the copy.`);

@@ -1,4 +1,5 @@
 // Builds a release from the project, with the secrets and images that the cluster has for its app.
+
 import type { SecretsView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
@@ -10,6 +11,7 @@ import { lastCommit } from '../../../apps/project/git.ts';
 import type { Project } from '../../../apps/project/locate.ts';
 import type { Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
+import { adviceInStage } from '../../../apps/project/stages/names.ts';
 import type { Signers } from '../../../sync/push/signer.ts';
 import { type Passwords, withPasswords } from './databases.ts';
 import { hostsForBuild } from './hosts.ts';
@@ -62,7 +64,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const context: BuildContext = {
     ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },
     tell: (text) => report.progress('build', text),
-    warn: (text) => report.warn(text),
+    warn: (text) => report.warn(adviceInStage(text, stageOf(app)?.stage)),
     secretNames: Object.keys(sealed),
     // A process keeps running only if its unchanged values are sealed as before.
     seal: (text) => seal(session, known, text, true),

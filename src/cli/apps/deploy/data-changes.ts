@@ -1,4 +1,5 @@
 import { changesAfterRemoval, type DataChanges, dataChanges, placesOf } from '../../../apps/changes/data-places.ts';
+import { otherVersions } from '../../../apps/databases/other-versions.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { usedVolumes } from '../../../apps/model/state.ts';
@@ -58,14 +59,16 @@ async function changesOf(
 ): Promise<DataChanges> {
   const nothing = { replaced: [], doubts: [] };
   const used = usedVolumes(release);
-  if (view?.release == null)
-    return used.length === 0
-      ? nothing
-      : changesAfterRemoval(
-          app,
-          (await keptVolumes(cluster, app)).volumes,
-          used.filter((name) => !seeded.includes(name)),
-        );
+  if (view?.release == null) {
+    const kept = used.length === 0 ? [] : (await keptVolumes(cluster, app)).volumes;
+    // A rename would give a server the files of another version.
+    const unfit = otherVersions(release, kept).map(({ volume }) => volume);
+    return changesAfterRemoval(
+      app,
+      kept.filter((name) => !unfit.includes(name)),
+      used.filter((name) => !seeded.includes(name)),
+    );
+  }
   const filled = filledVolumes(view);
   if (!old || filled.length === 0) return nothing;
   const serving = { number: view.release, release: old };

@@ -1,4 +1,5 @@
 // `deploy --data-from`. The copies are only snapshots until the scheduler accepts the release together with them.
+import { otherVersionRefusal, otherVersions } from '../../../apps/databases/other-versions.ts';
 import type { PlanAnswer } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { StageWishes } from '../../../apps/model/stages.ts';
@@ -39,9 +40,16 @@ export async function missingData(session: Session, source: string, release: Rel
   const offered = theirs.volumes.filter(({ state }) => ['ready', 'changing', 'lost'].includes(state));
   const found = offered.filter(({ name }) => names.includes(name) && !kept.includes(name));
   const empty = names.filter((name) => !kept.includes(name) && !found.some((each) => each.name === name));
+  const offeredNames = offered.map(({ name }) => name);
+  const wanted = otherVersions(release, offeredNames).some(({ database }) =>
+    empty.includes(database.process.volumes[0] ?? ''),
+  );
+  const refusal =
+    wanted && !session.options.allowVersionChange ? otherVersionRefusal(source, release, offeredNames) : null;
+  if (refusal !== null) throw new Error(`--data-from: ${refusal}`);
   if (found.length + kept.length === 0)
     throw new Error(
-      `--data-from: the volumes of ${source} (${offered.map(({ name }) => name).join(', ') || 'none'}) are not those of the stage (${names.join(', ') || 'none'})`,
+      `--data-from: the volumes of ${source} (${offeredNames.join(', ') || 'none'}) are not those of the stage (${names.join(', ') || 'none'})`,
     );
   for (const name of empty) report.warn(`${source} has no volume "${name}", so it starts without data.`);
   for (const volume of found) {

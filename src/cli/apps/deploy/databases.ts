@@ -1,7 +1,8 @@
 // The part of `deploy` and `releases promote` that is particular to databases.
 
 import { randomBytes } from 'node:crypto';
-import { factsOf } from '../../../apps/databases/engines.ts';
+import { factsOf, isEntry } from '../../../apps/databases/engines.ts';
+import { otherVersionRefusal } from '../../../apps/databases/other-versions.ts';
 import { allowOption, versionRefusal } from '../../../apps/databases/versions.ts';
 import type { AppView, SecretsView } from '../../../apps/model/api.ts';
 import type { DatabaseFacts, Release } from '../../../apps/model/release.ts';
@@ -9,7 +10,7 @@ import { packRelease } from '../../../apps/project/build.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import { rollOut } from './follow.ts';
-import { filledVolumes } from './known-volumes.ts';
+import { filledVolumes, keptVolumes } from './known-volumes.ts';
 import { hashOf, seal, storeSecrets } from './release-secrets.ts';
 import { send, signerOf } from './send.ts';
 import type { Session } from './session.ts';
@@ -41,12 +42,12 @@ export function withPasswords(
  * Throws unless each database keeps its data, and warns of secrets that hide the URL of one. Call it before the warnings
  * about volumes, which would advise a rename.
  */
-export function requireSameDatabases(
-  { app, options, report }: Session,
+export async function requireSameDatabases(
+  { app, cluster, options, report }: Session,
   view: AppView | null,
   old: Release | null | undefined,
   release: Release,
-): void {
+): Promise<void> {
   const programs = Object.values({ ...release.processes, ...release.jobs });
   for (const [name, { database }] of Object.entries(release.processes)) {
     const urls = programs.flatMap((each) =>
@@ -61,7 +62,13 @@ export function requireSameDatabases(
         `The secret ${variable} replaces the URL of ${name}. To use ${name}, run:  stellwerk secrets remove ${app} ${variable}`,
       );
   }
-  if (!view?.release || options.allowVersionChange) return;
+  if (options.allowVersionChange) return;
+  if (!view?.release) {
+    const hasEntries = Object.values(release.processes).some(({ database }) => isEntry(database));
+    const refusal = hasEntries ? otherVersionRefusal(app, release, (await keptVolumes(cluster, app)).volumes) : null;
+    if (refusal !== null) throw new Error(`${refusal}\nNothing was sent.`);
+    return;
+  }
   if (!old && Object.values(release.processes).some((each) => factsOf(each) !== null))
     throw new Error(
       `r${view.release} cannot be read, so the versions of its databases are unknown. Try again, or add ${allowOption}`,

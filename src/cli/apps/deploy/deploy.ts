@@ -119,7 +119,7 @@ async function deployStored(session: Session, number: number, request: DeployReq
   const release = await storedRelease(session, number);
   const view = await appView(session.cluster, app, '');
   const old = await servingRelease(session, view).catch(() => null);
-  requireSameDatabases(session, view, old, release);
+  await requireSameDatabases(session, view, old, release);
   const plan = await planOf(session, { release, bytes: 0 });
   const dataChanges = await warnOfData(session, view, old, { release, replaces: plan.replaces });
   await warnOfFormerSecrets(session, number);
@@ -162,7 +162,7 @@ async function deployProject(
   const serving = view?.releases.find(({ number }) => number === view.release);
   // A deployment should be able to replace a release that no host can read.
   const old = serving && (await storedRelease(session, serving.number).catch(() => undefined));
-  requireSameDatabases(session, view, old, release);
+  await requireSameDatabases(session, view, old, release);
   const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
   const site = judgeUnbuiltSite(project, release, old);

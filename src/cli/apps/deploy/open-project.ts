@@ -6,7 +6,7 @@ import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
 import { withProjectDefaults } from '../../../apps/project/defaults.ts';
 import { type Project, projectAt, projectIn } from '../../../apps/project/locate.ts';
 import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
-import { inStage } from '../../../apps/project/stages/names.ts';
+import { adviceInStage, inStage } from '../../../apps/project/stages/names.ts';
 import { clusterOf } from '../../../apps/project/stages/select.ts';
 import { type DatabaseForm, databaseFormFor } from '../../../apps/project/starter/starter.ts';
 import { servesFolder } from '../../../apps/project/unbuilt-site.ts';
@@ -42,7 +42,9 @@ export async function openProject(
   const project = await withProjectDefaults(given, isServed, () =>
     databaseFormOf({ ...session, app: inStage(session.app, stage) }),
   );
-  if (project.starter !== undefined) session.report.starter(project.starter);
+  const { starter } = project;
+  if (starter !== undefined)
+    session.report.starter({ ...starter, notes: starter.notes.map((note) => adviceInStage(note, stage)) });
   return { session, project };
 }
 

@@ -110,7 +110,7 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   const images = await Promise.all(keptImagesOf(release).map((id) => imageOf(source, id)));
   const present = old === null ? [] : keptImagesOf(old);
   const bytes = images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
-  requireSameDatabases(target, view, old, release);
+  await requireSameDatabases(target, view, old, release);
   const plan = await planOf(target, { release, bytes });
   const dataChanges = await warnOfData(target, view, old, { release, replaces: plan.replaces });
   if (sign === null) return printPlan(target, [], plan, null);

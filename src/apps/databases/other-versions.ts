@@ -1,0 +1,49 @@
+// The volume of an entry of `databases` has its version in its name. So names tell versions where no release does: after the
+// removal of an app, in another app, and in backups.
+import type { Release } from '../model/release.ts';
+import { isEntry, titleOf } from './engines.ts';
+import { type Database, databasesOf } from './of-release.ts';
+import { allowOption, versionStep } from './versions.ts';
+
+export interface OtherVersion {
+  readonly database: Database;
+  readonly volume: string;
+  readonly version: string;
+  readonly isNewer: boolean;
+}
+
+/** Those of `volumes` that have the files of another version of an entry, newest first. */
+export function otherVersions(release: Release, volumes: readonly string[]): readonly OtherVersion[] {
+  const found = databasesOf(release).flatMap((database) => {
+    const { name, facts, process } = database;
+    return volumes.flatMap((volume) => {
+      const [, stem, numbers] = /^(.*?)-(\d+(?:-\d+)?)$/.exec(volume) ?? [];
+      if (!isEntry(facts) || stem !== name || numbers === undefined || process.volumes.includes(volume)) return [];
+      const version = numbers.replace('-', '.');
+      return { database, volume, version, isNewer: versionStep(facts, { ...facts, version }) > 0 };
+    });
+  });
+  return found.sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }));
+}
+
+/** Null: the databases of `release` lose nothing of `volumes`, which the app `owner` has. */
+export function otherVersionRefusal(owner: string, release: Release, volumes: readonly string[]): string | null {
+  const found = otherVersions(release, volumes).find(
+    ({ database, isNewer }) => isNewer || !database.process.volumes.some((own) => volumes.includes(own)),
+  );
+  if (found === undefined) return null;
+  const { database, volume, version, isNewer } = found;
+  return [
+    `${owner} has data of ${database.name} in the volume "${volume}", but this release has ${titleOf(database.facts)}.`,
+    `Write the version ${version} in the project, and deploy${isNewer ? '' : '; then "stellwerk db upgrade" takes the data along'}.`,
+    `To start without that data, add ${allowOption}.`,
+  ].join(' ');
+}
+
+/** `host` is that of the present volume. */
+export function otherBackupText({ database, volume, version }: OtherVersion, id: string, host: string): string {
+  return [
+    `The backup ${id} has the volume "${volume}", whose files ${titleOf(database.facts)} cannot open. To return to it, run:  stellwerk backups restore ${database.app}/${volume} --backup ${id} --host ${host}`,
+    `Then write the version ${version} in the project, and deploy with ${allowOption}.`,
+  ].join('\n');
+}

@@ -1,0 +1,44 @@
+// What an upgrade does if the volume of the new version exists.
+import { upgradeNote } from '../../../apps/databases/upgrade.ts';
+import { allowOption } from '../../../apps/databases/versions.ts';
+import type { VolumeView } from '../../../apps/storage/model/view.ts';
+import { storedRelease } from '../deploy/session.ts';
+import { type Change, volumesOnlyOf } from './change.ts';
+
+/** The volumes that the upgrade removes first. Throws if one may have data that exists nowhere else. */
+export async function leftovers(change: Change): Promise<readonly VolumeView[]> {
+  const { session, from, to } = change;
+  const { app, report } = session;
+  const named = await volumesOnlyOf(session, to, from);
+  const taken = named.filter(({ host }) => host !== null);
+  const isLeftover = named.length > 0 && (await wasOnlyImported(change));
+  for (const { name } of isLeftover ? [] : named.filter(({ state }) => state === 'removed'))
+    report.warn(
+      `A removed volume "${name}" is kept. The upgrade reuses its name, and then only "stellwerk volumes export --at" reaches its files.`,
+    );
+  for (const { name, obstacle } of taken) {
+    const removal = `If nothing in it is needed, run:  stellwerk volumes remove ${app}/${name}`;
+    if (!isLeftover)
+      throw new Error(
+        `the volume "${name}" exists, and may have writes that "${from.process.volumes[0]}" lacks. To continue with its data, deploy with ${allowOption}. ${removal}\nNothing was changed.`,
+      );
+    if (obstacle !== null) throw new Error(`an interrupted upgrade has left the volume "${name}". ${removal}`);
+    report.warn(`An interrupted upgrade has left the volume "${name}". It is removed.`);
+  }
+  return taken;
+}
+
+/** Whether the last release with the new volume is that of an upgrade that has never switched. */
+async function wasOnlyImported({ session, from, to }: Change): Promise<boolean> {
+  for (const { number, state, note } of from.view.releases) {
+    if (state === 'superseded' && note === upgradeNote(to)) return true;
+    const { processes } = await storedRelease(session, number);
+    if (
+      processes[to.name]?.volumes.some(
+        (name) => to.process.volumes.includes(name) && !from.process.volumes.includes(name),
+      )
+    )
+      return false;
+  }
+  return false;
+}
