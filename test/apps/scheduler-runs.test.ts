@@ -107,7 +107,7 @@ describe('a failed job', { timeout }, () => {
     await shop.settle();
     [host.more, shop.reported] = [usual, failed];
     await shop.settle();
-    expect(shop.view.jobRuns?.[0]?.text).toBe('was stopped by a shutdown of its host');
+    expect(shop.view.jobRuns?.[0]?.text).toBe('ended with code 3 during a shutdown of its host');
   });
 
   it('may not have started if its host was lost before any report', async () => {

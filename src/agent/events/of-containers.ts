@@ -79,8 +79,6 @@ function incidentsOf(container: Container, { before, apps, nowMs }: HostContaine
   const instance = appOfSandbox(sandbox) === null ? null : parseInstance(process);
   // Its user sees how `stellwerk run` ends.
   if (instance?.process === 'run') return [];
-  // The history of the job has the reason.
-  if (apps?.apps[appOfSandbox(sandbox) ?? '']?.instances[process]?.shut_down) return [];
   const who = instance === null ? name : `${instance.process} of r${instance.release}`;
   const place = { name, sandbox, process };
   const outOfMemory = {
@@ -96,6 +94,8 @@ function incidentsOf(container: Container, { before, apps, nowMs }: HostContaine
     const isCounted = (seen?.oomKills ?? 0) > 0;
     return isCounted ? found : [...found, { ...outOfMemory, at: end.atMs, count, toleranceMs: seen ? 0 : 2_000 }];
   }
+  // The history of the job has the result and the reason.
+  if (apps?.apps[appOfSandbox(sandbox) ?? '']?.instances[process]?.shut_down) return found;
   // Only the tree knows whether it has asked for the end.
   const isCrash = phase === 'ended' ? end.exitCode !== 0 : failing != null && !awaitsKeeper(end);
   return isCrash ? [...found, { ...place, kind: 'crash', at: end.atMs, count, text: `${who} ${endText(end)}` }] : found;

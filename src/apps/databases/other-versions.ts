@@ -28,11 +28,12 @@ export function otherVersions(release: Release, volumes: readonly string[]): rea
 
 /** Null: the databases of `release` lose nothing of `volumes`, which the app `owner` has. */
 export function otherVersionRefusal(owner: string, release: Release, volumes: readonly string[]): string | null {
-  const found = otherVersions(release, volumes).find(
-    ({ database, isNewer }) => isNewer || !database.process.volumes.some((own) => volumes.includes(own)),
-  );
+  const [found] = otherVersions(release, volumes);
   if (found === undefined) return null;
   const { database, volume, version, isNewer } = found;
+  const own = database.process.volumes.find((each) => volumes.includes(each));
+  if (own !== undefined)
+    return `${owner} has data of ${database.name} in the volumes "${own}" and "${volume}". The newer one may be from an upgrade that was completed, interrupted or undone; see "stellwerk volumes list ${owner}". To start on "${own}", add ${allowOption}.`;
   return [
     `${owner} has data of ${database.name} in the volume "${volume}", but this release has ${titleOf(database.facts)}.`,
     `Write the version ${version} in the project, and deploy${isNewer ? '' : '; then "stellwerk db upgrade" takes the data along'}.`,
@@ -43,7 +44,7 @@ export function otherVersionRefusal(owner: string, release: Release, volumes: re
 /** `host` is that of the present volume. */
 export function otherBackupText({ database, volume, version }: OtherVersion, id: string, host: string): string {
   return [
-    `The backup ${id} has the volume "${volume}", whose files ${titleOf(database.facts)} cannot open. To return to it, run:  stellwerk backups restore ${database.app}/${volume} --backup ${id} --host ${host}`,
+    `The backup ${id} has the volume "${volume}", from another version than ${titleOf(database.facts)}. To return to it, run:  stellwerk backups restore ${database.app}/${volume} --backup ${id} --host ${host}`,
     `Then write the version ${version} in the project, and deploy with ${allowOption}.`,
   ].join('\n');
 }

@@ -64,7 +64,9 @@ export function versionRefusal(
     const existing = after.volumes.find((volume) => filled.includes(volume));
     const start = existing === undefined ? 'start empty' : 'start on other data';
     const without =
-      existing === undefined ? 'To start without that data' : `To continue with the data in "${existing}" instead`;
+      existing === undefined
+        ? 'To start without that data'
+        : `"${existing}" exists too, with earlier data or a part of a copy. To start on it`;
     const anyway = `${isShared ? `To start ${titleOf(to)} on these files anyway` : without}, add ${allowOption}.`;
     if (!isEntry(from) && isEntry(to) && !isShared)
       return `${name} has its data in the volume "${before.volumes[0]}", but the entry of databases would ${start}. First run "stellwerk db dump ${app}/${name} FILE", then deploy with ${allowOption}, and run "stellwerk db load ${app}/${name} FILE".`;

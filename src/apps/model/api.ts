@@ -384,6 +384,8 @@ export interface InstanceView {
   readonly reason: string;
   readonly port: number | null;
   readonly since: number;
+  /** It is that of a `stellwerk run` without `--detach`, which has not ended. */
+  readonly attached?: true;
   /** Of a job or run: who has started it, and the volumes that it has. */
   readonly by?: string;
   readonly volumes?: readonly string[];

@@ -70,12 +70,9 @@ export function runName({ job, run }: Pick<JobRunView, 'job' | 'run'>): string {
   return run === undefined ? job : `${job}.${run}`;
 }
 
-/** The containers of `run` without `--detach`, and of other commands that wait for them. They have no history. */
-export function attachedRuns({ runs, jobRuns = [] }: Pick<AppView, 'runs' | 'jobRuns'>): readonly InstanceView[] {
-  const detached = jobRuns.map(runName);
-  return runs.filter(
-    ({ name, state }) => name.startsWith(`${detachedJob}.`) && !detached.includes(name) && state !== 'leaving',
-  );
+/** The runs of `stellwerk run` without `--detach`. They have no history. */
+export function attachedRuns({ runs }: Pick<AppView, 'runs'>): readonly InstanceView[] {
+  return runs.filter(({ attached }) => attached);
 }
 
 /** A cancelled run is no reason for attention. */

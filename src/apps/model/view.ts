@@ -128,6 +128,8 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
         port,
         since,
         ...(instance.files && { keepsFiles: true as const }),
+        ...(instance.kind === 'run' &&
+          !(instance.argv ?? instance.of ?? instance.leaving) && { attached: true as const }),
         ...(instance.by !== undefined && { by: instance.by }),
         ...(instance.kind && { volumes: volumesOf(app, instance) }),
       };

@@ -6,7 +6,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { type Execution, exec } from '../cluster/containers/exec.ts';
 import { poll } from '../remote/watch.ts';
-import { appView, patiently, sendAction } from './requests.ts';
+import { appView, patiently, Refusal, sendAction } from './requests.ts';
 
 /** `part` is PROCESS or PROCESS.N; without it, `web` or the first process. Ready instances come first. */
 export function instanceOf(app: AppView, part: string | undefined, host: string | undefined): InstanceView {
@@ -51,7 +51,11 @@ export async function runOnce(
   }
   const renew = (): Promise<unknown> =>
     sendAction(cluster, app, { action: 'keep-run', container }, renewMs).catch((error: Error) =>
-      program.complain(`the program ends within two minutes unless the leader answers: ${error.message}`),
+      program.complain(
+        error instanceof Refusal
+          ? error.message
+          : `the program ends within two minutes unless the leader answers: ${error.message}`,
+      ),
     );
   const renewal = setInterval(renew, renewMs);
   try {
@@ -79,7 +83,7 @@ async function stopCause(cluster: Pick<Cluster, 'get'>, app: string, container: 
   const moved = view.storage?.find(({ moving }) => moving?.late !== undefined);
   return moved
     ? `its volume "${moved.name}" moves to ${moved.moving?.to}`
-    : 'a drain, a restore or "stellwerk jobs cancel" has ended it';
+    : 'the cluster has ended it, for example for a drain, a restore or "stellwerk jobs cancel"';
 }
 
 /** Waits for the container of a run that the leader has ordered at `revision`. Throws if it does not start. */

@@ -13,8 +13,9 @@ const withVersion = (version: string, password: object = { password: 'DB_PASSWOR
 it.each([
   [['db-11-4'], /Write the version 11.4 in the project, and deploy\./],
   [['db-10-6'], /Write the version 10.6 .* db upgrade/],
-  [['db-10-11', 'db-11-4'], /"db-11-4"/],
-  [['db-10-6', 'db-10-11'], null],
+  [['db-10-11', 'db-11-4'], /To start on "db-10-11"/],
+  [['db-10-6', 'db-10-11'], /To start on "db-10-11"/],
+  [['db-10-11'], null],
   [['db-files', 'other-11'], null],
 ])('version 10.11 on the kept volumes %j has the refusal %s', (volumes, text) =>
   expect(otherVersionRefusal('shop', withVersion('10.11'), volumes)).toEqual(text && expect.stringMatching(text)),

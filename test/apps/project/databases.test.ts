@@ -4,6 +4,7 @@ import { versionRefusal } from '../../../src/apps/databases/versions.ts';
 import { withDatabases } from '../../../src/apps/project/databases.ts';
 import { withProjectDefaults } from '../../../src/apps/project/defaults.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
+import { secretsOf } from '../../../src/apps/project/program/secrets.ts';
 import type { BuildContext } from '../../../src/apps/project/sources/source.ts';
 import { keptDigest } from '../../../src/apps/project/sources/tags.ts';
 import { databaseFormFor } from '../../../src/apps/project/starter/starter.ts';
@@ -108,6 +109,22 @@ describe('a variable with the name of a secret', () => {
       ['A', '*'],
       ['A', 'B', '*'],
     ]);
+  });
+
+  it('names a secret to which only a database refers, so that "*" excludes it', () => {
+    write({
+      ...lithosImage,
+      'stellwerk.yaml': `secrets: [A]\ndatabases: {db: {image: "mysql:8.4", environ: {X: "\${B}"}}}`,
+    });
+    const project = withDatabases(projectAt(folder));
+    const draft = {
+      project,
+      declared: project.manifest.processes[1],
+      secretNames: ['A', 'B'],
+      choose: () => [],
+      source: {},
+    };
+    expect(secretsOf(draft as never, { uid: 0, gid: 0 } as never).secrets).toEqual(['B']);
   });
 
   it('refers to it, and warns of a name that stays literal', async () => {

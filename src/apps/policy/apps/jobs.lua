@@ -64,7 +64,7 @@ local function result_of(round, app, instance)
   end
   if round:host(instance.host).stopped then return { ok = false, text = 'was stopped by a drain' } end
   if facts.fatal then return { ok = false, text = facts.detail } end
-  if instance.shut_down and facts.result and not facts.result.ok then return { ok = false, text = 'was stopped by a shutdown of its host' } end
+  if instance.shut_down and facts.result and not facts.result.ok then return { ok = false, text = facts.result.text .. ' during a shutdown of its host' } end
   return facts.result and { ok = facts.result.ok, text = facts.result.text }
 end
 

@@ -47,7 +47,6 @@ export function secretsOf(input: ProgramDraft, user: Ids): Secrets {
 function selection({ declared, project, secretNames = [], choose }: ProgramDraft): readonly string[] | null {
   const { manifest } = project;
   const shared = manifest.keys.secrets;
-  if (declared.database) return [...(choose('secrets') ?? [])].sort();
   const listed = [
     ...(shared ?? secretNames),
     ...manifest.processes.flatMap(({ database }) => database?.password ?? []),
@@ -55,6 +54,7 @@ function selection({ declared, project, secretNames = [], choose }: ProgramDraft
   // A secret that is in the release only for a reference must have a name, or `*` would give it to all programs.
   const referredBy = (program: Declared): readonly string[] =>
     referredNames(project, program).filter((name) => secretNames.includes(name) && !listed.includes(name));
+  if (declared.database) return [...new Set([...(choose('secrets') ?? []), ...referredBy(declared)])].sort();
   if (!declared.keys.secrets) {
     // The release also has the secrets that only other programs name.
     const hasOthers = [...manifest.processes, ...manifest.jobs].some(

@@ -136,7 +136,7 @@ function generalNotes(files: Files, recipe: Recipe): Lines {
     envFile !== undefined &&
       (copiesEnv
         ? `Your .dockerignore does not exclude ${envFile}. Add it there to keep its values out of the image.`
-        : `${envFile} is not copied into the image. Set the values for production with "stellwerk secrets set".`),
+        : `${envFile} is not copied into the image. Set the values for the cluster with "stellwerk secrets set".`),
   ];
 }
 

@@ -18,7 +18,7 @@ import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
 import { appView, patiently, sendAction } from '../requests.ts';
 import { volumesOn } from '../volume/requests.ts';
-import { undoCommand } from '../volume/restore.ts';
+import { endedRunsLines, undoCommand } from '../volume/restore.ts';
 import { post } from './change.ts';
 import { chooseBackups, lastSaved, requireSameVersions } from './choose.ts';
 import { backupLines, backupsIn, backupsView } from './show.ts';
@@ -92,11 +92,12 @@ export async function restoreVolumes(
     requireSameVersions({ ...serving, app }, all, new Map(volumes.map((each) => [each, hostOf(each)])), wishes);
   const chosen = chooseBackups(all, volumes, { ...wishes, ...rules });
   const others = saved.filter((volume) => !volumes.includes(volume));
-  const way = others.every((volume) => whole.includes(volume))
+  const way = [...others, ...volumes].every((volume) => whole.includes(volume))
     ? ` If it must match, restore all volumes:  stellwerk backups restore ${app}`
     : '';
   const rest = `The present data stays in ${others.join(', ')}.${way}`;
-  const warnings = [...chosen.warnings, ...(others.length === 0 ? [] : [rest])];
+  const ended = endedRunsLines(await appView(cluster, app), volumes.map(nameOf));
+  const warnings = [...chosen.warnings, ...ended, ...(others.length === 0 ? [] : [rest])];
   const backups = [...chosen.backups.values()];
   print({ backups, warnings }, ...backupLines(backups, false), ...warnings.map((text) => `warning: ${text}`));
   if (!options.yes && canAsk()) await confirm(`Stop the users of ${volumes.join(', ')}, and continue with this data?`);

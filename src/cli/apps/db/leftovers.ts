@@ -20,7 +20,7 @@ export async function leftovers(change: Change): Promise<readonly VolumeView[]> 
     const removal = `If nothing in it is needed, run:  stellwerk volumes remove ${app}/${name}`;
     if (!isLeftover)
       throw new Error(
-        `the volume "${name}" exists, and may have writes that "${from.process.volumes[0]}" lacks. To continue with its data, deploy with ${allowOption}. ${removal}\nNothing was changed.`,
+        `the volume "${name}" exists, and may have writes that "${from.process.volumes[0]}" lacks. If it is complete and you prefer it, deploy with ${allowOption}. ${removal}\nNothing was changed.`,
       );
     if (obstacle !== null) throw new Error(`an interrupted upgrade has left the volume "${name}". ${removal}`);
     report.warn(`An interrupted upgrade has left the volume "${name}". It is removed.`);
@@ -30,7 +30,10 @@ export async function leftovers(change: Change): Promise<readonly VolumeView[]> 
 
 /** Whether the last release with the new volume is that of an upgrade that has never switched. */
 async function wasOnlyImported({ session, from, to }: Change): Promise<boolean> {
-  for (const { number, state, note } of from.view.releases) {
+  const { releases } = from.view;
+  for (const [index, { number, state, note }] of releases.entries()) {
+    // A release that is no longer kept may have served with it.
+    if (number + index !== releases[0]?.number) return false;
     if (state === 'superseded' && note === upgradeNote(to)) return true;
     const { processes } = await storedRelease(session, number);
     if (

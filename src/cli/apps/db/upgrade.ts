@@ -109,6 +109,17 @@ function refusalOf({ from, to, release }: Change): string | null {
   return `${titleOf(to.facts)} needs a volume of its own, so that the old data stays. In the project, give ${from.name} the volume "${from.name}-${version.replace('.', '-')}" at ${to.engine.dataPath(version)} in place of "${from.process.volumes[0]}", and run this again.`;
 }
 
+const withoutCopies = 'To upgrade without a copy, first deploy "copies: 0" in its storage.';
+
+/** The upgrade would wait in vain for the copy of the new volume, while the app is stopped. */
+function copyRefusal({ from }: Change): string | null {
+  const own = from.view.storage?.filter(({ name }) => from.process.volumes.includes(name)) ?? [];
+  const late = own.flatMap(({ copies }) => copies).find(({ state }) => state === 'behind');
+  return late === undefined
+    ? null
+    : `the copy of ${from.title} on ${late.host} is behind${late.problem ? `: ${late.problem}` : ''}. ${withoutCopies}`;
+}
+
 /** The export checks this again, but by then the app is stopped. */
 async function exportRefusal(server: Server): Promise<string | null> {
   return ask(server, 'exportable').then(
@@ -134,7 +145,8 @@ async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> 
   const { session, from, to } = change;
   const { app, cluster, report } = session;
   const server = serverOf(cluster, from);
-  const refusal = refusalOf(change) ?? (await exportRefusal(server)) ?? (await spaceRefusal(session, server));
+  const refusal =
+    refusalOf(change) ?? copyRefusal(change) ?? (await exportRefusal(server)) ?? (await spaceRefusal(session, server));
   if (refusal !== null) throw new Error(`${refusal}\nNothing was changed.`);
   const taken = await leftovers(change);
   const clients = Object.entries({ ...change.release.processes, ...change.release.jobs }).filter(
@@ -211,8 +223,12 @@ async function untilCopied(
 ): Promise<void> {
   const { app, cluster, report } = session;
   const awaited = new Set<string>();
+  let problems: readonly string[] = [];
   const look = async (): Promise<readonly string[]> => {
-    const hosts = partialCopies((await appView(cluster, app))?.storage ?? [], release, to, filledMs);
+    const storage =
+      (await appView(cluster, app))?.storage?.filter(({ name }) => to.process.volumes.includes(name)) ?? [];
+    const hosts = partialCopies(storage, release, to, filledMs);
+    problems = storage.flatMap(({ copies }) => copies.flatMap(({ problem }) => problem ?? []));
     signal.throwIfAborted();
     for (const host of hosts) awaited.add(host);
     if (hosts.length > 0) report.progress('protect', `copying the new volume to ${hosts.join(', ')}`);
@@ -221,7 +237,7 @@ async function untilCopied(
   const late = await poll(withinMs, look, (hosts) => hosts.length === 0);
   if (late.length > 0)
     throw new Error(
-      `the new data has not reached ${late.join(', ')} within ${formatDuration(withinMs)}. See:  stellwerk status`,
+      `the new data has not reached ${late.join(', ')} within ${formatDuration(withinMs)}${problems.map((each) => `: ${each}`).join('')}. ${withoutCopies}`,
     );
   if (awaited.size > 0) report.step('protect', 'the copy of the new volume is complete');
 }

@@ -100,9 +100,12 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
     note: note ? `${origin}: ${note}` : origin,
   };
   const stale = old && stage === production && !options.allowVersionChange ? entriesWithOtherImages(old, release) : [];
+  // With another major version, the option would also give the database another volume.
+  const keepsData = stale.every((name) => `${old?.processes[name]?.volumes}` === `${release.processes[name]?.volumes}`);
+  const anyway = keepsData ? ` To replace the image anyway, add ${allowOption}.` : '';
   if (stale.length > 0)
     throw new Error(
-      `r${from} of ${source.app} was built for another image of ${stale.join(', ')} than the one in ${app}. Deploy the stage again with the version of ${app}, and promote that release. To replace the image anyway, add ${allowOption}.\nNothing was sent.`,
+      `r${from} of ${source.app} was built for another image of ${stale.join(', ')} than the one in ${app}. Deploy the stage again with the version of ${app}, and promote that release.${anyway}\nNothing was sent.`,
     );
   const doubts = doubtsOf(release, old);
   for (const doubt of doubts) report.warn(doubt);

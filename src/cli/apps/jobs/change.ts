@@ -67,7 +67,7 @@ function attachedRun(selection: Selection): InstanceView | undefined {
 async function endAttached(
   { cluster, print }: Session,
   app: string,
-  { name, container, host }: InstanceView,
+  { name, container, host, state }: InstanceView,
   deadlineMs: number,
 ): Promise<number> {
   const { revision } = await sendAction(cluster, app, { action: 'end-run', container });
@@ -75,7 +75,8 @@ async function endAttached(
   const isOver = (view: AppView | null): boolean =>
     (view?.revision ?? revision) >= revision && (stateIn(view) ?? 'lost') === 'lost';
   const view = await poll(deadlineMs, () => appView(cluster, app, ''), isOver);
-  const mayRun = stateIn(view) !== undefined;
+  // The scheduler forgets the run of a lost host at once.
+  const mayRun = state === 'lost' || stateIn(view) !== undefined;
   print(
     { app, job: detachedJob, run: Number(name.split('.')[1]), host, cancelled: true, mayRun },
     mayRun

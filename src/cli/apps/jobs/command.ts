@@ -115,9 +115,11 @@ function runCommand(): Command {
 function cancelCommand(): Command {
   const command = withWaiting(new Command('cancel').description('End a run and its retries'));
   return withNotes(withJob(command, ['<name>', ofRun], cancel), {
-    text: ['The program gets its stop signal, and is killed after stop-within. The job keeps its schedule.'],
+    text: [
+      'The program gets its stop signal, and is killed after stop-within. The job keeps its schedule. A run without --detach is killed at once.',
+    ],
     exitStatus: exitStatus(
-      'the run has ended, or there was none',
+      'the run has ended, or the job had none',
       'it is cancelled, but its host has not confirmed the end',
     ),
     examples: [['stellwerk jobs cancel shop/report', 'End the present run of the job.']],

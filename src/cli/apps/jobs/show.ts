@@ -77,6 +77,8 @@ export async function logs({ cluster }: Session, selection: Selection, options: 
   if (log.isEmpty() && run.end !== null)
     note(`${run.host ?? 'Its host'} has no log of it, or has deleted it to make room.`);
   const state = run.end === null ? `${app}/${runName(run)} ${run.text}.` : endText(app, run);
-  note(`${state} It ${run.outcome === 'unknown' ? 'was to start' : 'started'} at ${timeText(run.start)}.`);
+  note(
+    `${state} It ${run.text.includes('may not have started') ? 'was to start' : 'started'} at ${timeText(run.start)}.`,
+  );
   return exits.fine;
 }
