@@ -12,15 +12,37 @@ export const suites = {
   },
   system: {
     command: 'npm run test:system',
-    about: 'what needs root, other programs, a browser or packages, and the C++ tests',
+    about: 'what needs root, other programs, a browser or packages, long simulations, and the C++ tests',
     projects: ['system', 'system-waiting', 'system-timed', 'packages', 'integration', 'integration-isolated', 'vagga'],
   },
   long: { command: 'npm run test:long', about: 'more seeds, sizes and distributions, and QEMU', projects: [] },
   examples: { command: 'npm run test:examples', about: 'the example projects of vagga', projects: ['examples'] },
 };
 
-/** These run on every machine, but start clusters of daemons or simulate large ones. */
-const slow = ['datacenters/agents', 'datacenters/invariants', 'sim/hundred'].map((name) => `test/${name}.test.ts`);
+/** These run on every machine, but `npm test` may take six minutes. Quicker files of the same parts remain in it. */
+const slow = [
+  // Simulations with many seeds or hosts.
+  ...[
+    'apps/data-model',
+    'apps/pool-model',
+    'apps/replication/simulation',
+    'apps/scaling-model',
+    'apps/scheduler-orders',
+  ],
+  ...[
+    'datacenters/invariants',
+    'datacenters/policy',
+    'sync/reuse',
+    'sync/swarm',
+    'apps/scheduler-scaling',
+    'config/property',
+  ],
+  ...['sim/acceptance', 'sim/acceptance-schedules', 'sim/faults', 'sim/hundred', 'sim/peers', 'sim/schedules'],
+  // Daemons, builds and many commands.
+  ...['agent/http-threads/drop-in', 'agent/included-scheduler', 'agent/peer-tls', 'datacenters/agents'],
+  ...['agent/http-threads/front', 'cantal/exporter', 'verwalter/configuration', 'verwalter/shell'],
+  ...['build/building', 'build/self-contained', 'verwalter/replay', 'verwalter/time-travel'],
+].map((name) => `test/${name}.test.ts`);
 
 /**
  * The files beside the unit tests that `npm test` leaves out. A file that can skip a test needs more than a build does.

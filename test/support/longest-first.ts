@@ -14,6 +14,8 @@ const longest = [
   'datacenters/agents',
   'apps/data-model',
   'apps/scaling-model',
+  'apps/scheduler-orders',
+  'datacenters/policy',
   // system
   'system/storage/copies.test',
   'system/cluster/datacenters.test',
