@@ -1,8 +1,9 @@
 import { clusterObstacle, DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import { messageOf } from '../programs.ts';
 import { type BenchRow, failedRow } from '../row.ts';
-import { overhead, shutting } from './doors.ts';
+import { shutting } from './doors.ts';
 import { deployments, drains, hostOff, kills } from './failures.ts';
+import { overhead } from './overhead.ts';
 import { times } from './times.ts';
 import { wake } from './wake.ts';
 

@@ -1,73 +1,13 @@
-// What a door and the router's configuration cost, and how soon a door is shut.
+// How soon a door is shut.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import type { Host } from '../../test/support/cluster/host.ts';
 import { type BenchRow, benchRow, median } from '../row.ts';
-import { runWrk } from '../wrk.ts';
 import { roundsOr } from './failures.ts';
-import { peerUrl, startNginx } from './proxies.ts';
-import { appUrl, readyInstance, startApp } from './service.ts';
+import { readyInstance, startApp } from './service.ts';
 
 const bench = 'deploy';
-
-interface Speed {
-  /** With one connection. */
-  readonly medianMs: number;
-  /** With 50 connections. */
-  readonly perSecond: number;
-}
-
-/** All proxies run on the host of the only instance, and send GET requests to it. */
-export async function overhead(cluster: DeployCluster): Promise<readonly BenchRow[]> {
-  await startApp(cluster, 1);
-  const instance = await readyInstance(cluster, 0);
-  const host = cluster.host(instance.host);
-  const network = (await statusOf(host, instance.container))?.network;
-  const own: Speed[] = [];
-  const peers = [
-    { peer: 'nginx with only proxy_pass', keepsConnections: false, speeds: [] as Speed[] },
-    { peer: 'nginx with upstream keepalive, no log', keepsConnections: true, speeds: [] as Speed[] },
-  ];
-  for (let round = 0; round < roundsOr(9); round++) {
-    own.push(await speedOf(cluster, host, appUrl));
-    for (const { keepsConnections, speeds } of peers) {
-      const nginx = await startNginx(host, [`${network?.address}:${network?.port}`], keepsConnections);
-      speeds.push(await speedOf(cluster, host, peerUrl));
-      await nginx.stop();
-    }
-  }
-  for (const { peer, speeds } of [{ peer: 'stellwerk', speeds: own }, ...peers])
-    process.stderr.write(`${peer}: ${speeds.map(({ perSecond }) => perSecond.toFixed(0)).join(' ')} requests/s\n`);
-  return peers.flatMap(({ peer, speeds }) => {
-    const both = (key: keyof Speed) => ({
-      bench,
-      peer,
-      value: median(own.map((each) => each[key])),
-      peerValue: median(speeds.map((each) => each[key])),
-    });
-    const [time, rate] = [both('medianMs'), both('perSecond')];
-    return [
-      {
-        ...benchRow({ ...time, figure: 'request, p50', unit: 'ms' }),
-        aim: '≤ peer + 0.05 ms',
-        met: time.value <= time.peerValue + 0.05,
-      },
-      {
-        ...benchRow({ ...rate, figure: 'full load', unit: 'requests/s' }),
-        aim: '≥ 0.65 × peer',
-        met: rate.value >= 0.65 * rate.peerValue,
-      },
-    ];
-  });
-}
-
-async function speedOf(cluster: DeployCluster, { ip }: Host, url: string): Promise<Speed> {
-  const { hostname, port } = new URL(url);
-  const wrk = (connections: number) =>
-    runWrk((words) => cluster.exec(words), connections, '-H', `Host: ${hostname}`, `http://${ip}:${port || 80}/`);
-  return { medianMs: (await wrk(1)).medianMs, perSecond: (await wrk(50)).perSecond };
-}
 
 export async function shutting(cluster: DeployCluster): Promise<readonly BenchRow[]> {
   await startApp(cluster);
@@ -87,6 +27,6 @@ export async function shutting(cluster: DeployCluster): Promise<readonly BenchRo
   return [benchRow({ bench, figure, value: median(values), unit: 'ms' }, { maxValue: 50 })];
 }
 
-async function statusOf(host: Host, container: string): Promise<ContainerStatus | undefined> {
+export async function statusOf(host: Host, container: string): Promise<ContainerStatus | undefined> {
   return (await host.tree.status()).containers.find(({ name }) => name === container);
 }

@@ -35,7 +35,7 @@ export async function startKamalProxy(host: Host, targets: readonly string[]): P
   return { switchTo, stop: () => endProgram(daemon, 'SIGKILL') };
 }
 
-/** With `keepsConnections`, it reuses its connections to the program, which nginx does not do by default. */
+/** With `keepsConnections`, it reuses its connections to the program, which nginx does not do by default, and writes a log. */
 export async function startNginx(host: Host, targets: readonly string[], keepsConnections = true): Promise<PeerProxy> {
   const home = mkdtempSync(host.path('nginx-'));
   function configure(next: readonly string[]): void {
@@ -46,7 +46,7 @@ export async function startNginx(host: Host, targets: readonly string[], keepsCo
       `daemon off; pid nginx.pid; error_log stderr; worker_processes auto;
 events { worker_connections 8192; }
 http {
-  access_log off; keepalive_requests 100000; ${folders.join(' ')}
+  access_log ${keepsConnections ? 'access.log combined buffer=32k flush=200ms' : 'off'}; keepalive_requests 100000; ${folders.join(' ')}
   upstream shop { ${next.map((target) => `server ${target};`).join(' ')} ${keepsConnections ? 'keepalive 128;' : ''} }
   server { listen ${port}; location / { ${reuse} proxy_pass http://shop; } }
 }
