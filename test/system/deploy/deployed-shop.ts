@@ -48,7 +48,7 @@ export function deployedShop({ hosts = 3, first = {}, ...options }: ShopOptions 
         (await cluster.app('shop')).processes.flatMap(({ instances }) => instances.map(({ state }) => state));
       await expect.poll(async () => [...new Set(await states())], patiently).toEqual(['ready']);
     },
-    /** A POST never uses a kept connection, which might still lead to an old instance. */
+    /** After a pause, a POST uses no kept connection, which might still lead to an old instance. */
     async version(host = cluster.entry) {
       return (await host.http(url, { method: 'POST' })).body;
     },

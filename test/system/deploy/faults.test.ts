@@ -185,8 +185,8 @@ jobs:
         .poll(async () => (await shop.instances()).map((each) => each.host), patiently)
         .not.toContain(host.name);
       await shop.ready();
-      // A POST that the host had taken cannot be repeated.
-      expect((await load.stop()).failures.filter(({ method, at }) => method === 'GET' || at > offMs)).toEqual([]);
+      // A POST that the host had taken cannot be repeated, nor one on a connection that it had just answered.
+      expect((await load.stop()).failures.filter(({ method, at }) => method === 'GET' || at > offMs + 100)).toEqual([]);
     });
   },
 );

@@ -21,7 +21,7 @@ async function instanceAt(host: Host, app: string, cookie = ''): Promise<unknown
 async function untilAnswering(host: Host, app: string, count: number): Promise<void> {
   const found = new Set<unknown>();
   await cluster.until(`${count} instances of ${app}`, async () => {
-    // A POST has a connection of its own.
+    // After a pause, a POST has a connection of its own.
     const { status, headers } = await host.http(`http://${app}.test/`, { method: 'POST' });
     return status === 200 && found.add(headers['x-instance']).size === count;
   });

@@ -25,7 +25,7 @@ const tableOf = (host: AppHost): DoorTable => JSON.parse(readFileSync(host.path(
 async function untilAllAnswer(host: AppHost, count = 3, headers = {}): Promise<void> {
   const found = new Set<unknown>();
   await cluster.until(`${count} instances through ${host.name}`, async () => {
-    // A POST has a connection of its own.
+    // After a pause, a POST has a connection of its own.
     const answer = await host.http(`http://shop.test/headers?${secret}`, { method: 'POST', headers });
     return answer.status === 200 && found.add(answer.headers['x-instance']).size === count;
   });

@@ -60,7 +60,9 @@ async function program(request: IncomingMessage, response: ServerResponse): Prom
   if (url === '/crash' && socket.localAddress === addresses.first) socket.destroy();
   else if (url !== '/silent') {
     response.statusCode = url === '/error' ? 503 : 200;
-    response.end(JSON.stringify({ method, url, headers, bytes: body.length, door: socket.localPort }));
+    response.end(
+      JSON.stringify({ method, url, headers, bytes: body.length, door: socket.localPort, from: socket.remotePort }),
+    );
   }
 }
 
@@ -130,10 +132,20 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     });
   });
 
-  it('repeats a POST only if it was not sent, and gives it a connection of its own', async () => {
-    expect(await seen('http://shop.test/blog', post)).toMatchObject({ bytes: 5, headers: { connection: 'close' } });
+  it('repeats a POST only if it was not sent', async () => {
+    expect(await seen('http://shop.test/blog', post)).toMatchObject({ bytes: 5 });
     expect(await statusOf('http://shop.test/crash', post)).toBe(502);
     expect(received.filter((line) => line === 'POST /crash')).toHaveLength(1);
+  });
+
+  it('reuses the connection of a POST that has just ended, but never one that was kept for GET', async () => {
+    const portsOf = async (options: object) =>
+      (await Promise.all(Array.from({ length: 20 }, () => seen('http://shop.test/', options)))).map(({ from }) => from);
+    await until(async () => {
+      const [kept, ports] = [await portsOf({}), [...(await portsOf(post)), ...(await portsOf(post))]];
+      expect(ports.filter((port) => kept.includes(port))).toEqual([]);
+      return new Set(ports).size < ports.length;
+    });
   });
 
   it('says that an app is starting while no instance is ready', async () => {

@@ -53,7 +53,7 @@ export class MixedShop {
 
   async expectServed(version: string): Promise<void> {
     for (const host of this.cluster.hosts) {
-      // A POST never uses a kept connection, which might still lead to an old instance.
+      // After a pause, a POST uses no kept connection, which might still lead to an old instance.
       expect(await host.http(url, { method: 'POST' })).toMatchObject({ status: 200, body: version });
       expect((await host.http(`${url}environ`, { method: 'POST' })).body).toContain('KEY=sealed by the release\n');
     }
