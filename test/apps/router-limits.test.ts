@@ -91,7 +91,7 @@ it.each([
 it.each([
   [{}, []],
   [{ keeps_by_default: true }, ['keepalive 0;']],
-])('keeps connections to one upstream of a door only, with the features %j', (features, ofOthers) => {
+])('keeps connections to only two upstreams of a door, with the features %j', (features, ofOthers) => {
   const read = (name: string) =>
     readFileSync(join(import.meta.dirname, '../../templates/stellwerk/router', name), 'utf8');
   const names = ['upstreams.hbs', 'door.hbs', 'unkept.hbs'];
@@ -102,7 +102,7 @@ it.each([
   });
   const upstreams = [...text.matchAll(/upstream (\w+)-20000 \{([^}]*)\}/g)];
   expect(upstreams.map(([, name, body = '']) => [name, body.match(/keepalive \d+;/g) ?? []])).toEqual([
-    ['kept', ['keepalive 128;']],
+    ...['kept', 'brief'].map((name) => [name, ['keepalive 128;']]),
     ...['fresh', 'stream', 'tries', 'reserve'].map((name) => [name, ofOthers]),
   ]);
 });
