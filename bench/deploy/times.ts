@@ -77,7 +77,7 @@ async function secondsUntil(
 ): Promise<number> {
   const startMs = performance.now();
   let turn = 0;
-  // The router keeps its connections to old instances for GET requests, but not for POST requests.
+  // The router keeps its connections to old instances for GET requests, but not for POST requests after a pause.
   const answers = async () =>
     (await hosts[turn++ % hosts.length]?.http(url, { method: 'POST' }))?.body === version && performance.now();
   const [, endMs] = await Promise.all([

@@ -101,6 +101,7 @@ it.each([
     machine: { router: { ...features, addresses: {}, limits: {} } },
   });
   const upstreams = [...text.matchAll(/upstream (\w+)-20000 \{([^}]*)\}/g)];
+  expect(upstreams.find(([, name]) => name === 'brief')?.[2]).toContain('keepalive_timeout 10ms;');
   expect(upstreams.map(([, name, body = '']) => [name, body.match(/keepalive \d+;/g) ?? []])).toEqual([
     ...['kept', 'brief'].map((name) => [name, ['keepalive 128;']]),
     ...['fresh', 'stream', 'tries', 'reserve'].map((name) => [name, ofOthers]),

@@ -1,5 +1,6 @@
 // The volume of an entry of `databases` has its version in its name. So names tell versions where no release does: after the
 // removal of an app, in another app, and in backups.
+import { groupBy } from '../../base/group-by.ts';
 import type { Release } from '../model/release.ts';
 import { isEntry, titleOf } from './engines.ts';
 import { type Database, databasesOf } from './of-release.ts';
@@ -28,9 +29,17 @@ export function otherVersions(release: Release, volumes: readonly string[]): rea
 
 /** Null: the databases of `release` lose nothing of `volumes`, which the app `owner` has. */
 export function otherVersionRefusal(owner: string, release: Release, volumes: readonly string[]): string | null {
-  const [found] = otherVersions(release, volumes);
-  if (found === undefined) return null;
-  const { database, volume, version, isNewer } = found;
+  const byDatabase = groupBy(otherVersions(release, volumes), ({ database }) => database.name);
+  return (
+    [...byDatabase.values()].flatMap(([newest]) => (newest ? refusalOf(owner, newest, volumes) : [])).join('\n') || null
+  );
+}
+
+function refusalOf(
+  owner: string,
+  { database, volume, version, isNewer }: OtherVersion,
+  volumes: readonly string[],
+): string {
   const own = database.process.volumes.find((each) => volumes.includes(each));
   if (own !== undefined)
     return `${owner} has data of ${database.name} in the volumes "${own}" and "${volume}". The newer one may be from an upgrade that was completed, interrupted or undone; see "stellwerk volumes list ${owner}". To start on "${own}", add ${allowOption}.`;

@@ -21,6 +21,15 @@ it.each([
   expect(otherVersionRefusal('shop', withVersion('10.11'), volumes)).toEqual(text && expect.stringMatching(text)),
 );
 
+it('the refusal names each database that the option would affect', () => {
+  const database = { engine: 'redis', version: '8', password: 'CACHE_PASSWORD' };
+  const release = withVersion('11');
+  const processes = { ...release.processes, cache: processOf('a', { volumes: ['cache-8'], database }) };
+  expect(otherVersionRefusal('shop', { ...release, processes }, ['db-10', 'db-11', 'cache-7'])).toMatch(
+    /"db-11".*\n.*"cache-7"/,
+  );
+});
+
 it('the names of volumes that are defined by hand tell no version', () =>
   expect(otherVersionRefusal('shop', withVersion('11', {}), ['db-10'])).toBeNull());
 

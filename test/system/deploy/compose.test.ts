@@ -49,7 +49,7 @@ async function programsOf(...services: readonly string[]): Promise<readonly stri
   return found.map((each) => each.join(' '));
 }
 
-/** A POST never uses a kept connection, which might still lead to an old instance. */
+/** After a pause, a POST uses no kept connection, which might still lead to an old instance. */
 async function expectGreeting(word: string): Promise<void> {
   for (const host of cluster.hosts)
     expect((await host.http(url, { method: 'POST' })).body).toBe(`${word} from the word counter\n`);

@@ -6,7 +6,7 @@ import type { HostSettings } from '../../../src/apps/model/host-settings.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
 import { installRouter } from '../../../src/apps/router/install.ts';
 import { routerPath } from '../../../src/apps/router/layout.ts';
-import { nginxProblem } from '../../../src/apps/router/nginx.ts';
+import { featureReader, nginxProblem } from '../../../src/apps/router/nginx.ts';
 import { type RouterOptions, startRouter } from '../../../src/apps/router/start.ts';
 import { hashJson } from '../../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
@@ -20,6 +20,7 @@ import { until } from '../../support/until.ts';
 
 /** The variable selects another version. */
 const nginx = process.env.STELLWERK_NGINX ?? '/usr/sbin/nginx';
+export const reusesForPost = (): boolean => !featureReader(nginx)().before_1_20;
 export const routerObstacle = userInfo().uid === 0 ? nginxProblem(nginx) : 'it needs root';
 /** Take the place of the doors. */
 export const addresses = {

@@ -21,7 +21,15 @@ import { fullLogBytes } from '../../../src/apps/router/request-logs.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
 import { until } from '../../support/until.ts';
-import { addresses, alone, type RouterHost, routerHost, routerObstacle, trustedProxy } from './router-host.ts';
+import {
+  addresses,
+  alone,
+  type RouterHost,
+  reusesForPost,
+  routerHost,
+  routerObstacle,
+  trustedProxy,
+} from './router-host.ts';
 
 const [door = 0, farDoor = 0, shutDoor = 0] = await freePorts(3);
 const limits = { bodyBytes: 2_000_000, timeMs: 30_000 };
@@ -144,7 +152,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     await until(async () => {
       const [kept, ports] = [await portsOf({}), [...(await portsOf(post)), ...(await portsOf(post))]];
       expect(ports.filter((port) => kept.includes(port))).toEqual([]);
-      return new Set(ports).size < ports.length;
+      return new Set(ports).size < ports.length === reusesForPost();
     });
   });
 

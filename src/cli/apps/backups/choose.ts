@@ -58,7 +58,7 @@ export function requireSameVersions(
     const [other] = otherVersions(serving, [subject.split('/')[1] ?? '']);
     const present = `${serving.app}/${other?.database.process.volumes[0]}`;
     const host = hosts.get(present);
-    if (named && other?.database.engine.opensOlderFiles && !other.isNewer) continue;
+    if (named && hosts.size === 1 && other?.database.engine.opensOlderFiles && !other.isNewer) continue;
     if (other && host !== undefined && (named || !own.some((each) => each.subject === present)))
       throw new Error(otherBackupText(other, id, host));
   }

@@ -109,10 +109,12 @@ function refusalOf({ from, to, release }: Change): string | null {
   return `${titleOf(to.facts)} needs a volume of its own, so that the old data stays. In the project, give ${from.name} the volume "${from.name}-${version.replace('.', '-')}" at ${to.engine.dataPath(version)} in place of "${from.process.volumes[0]}", and run this again.`;
 }
 
-const withoutCopies = 'To upgrade without a copy, first deploy "copies: 0" in its storage.';
+const withoutCopies =
+  'Try again when copies work. Or write "copies: 0" without "failover: auto" in its storage, and run this again.';
 
 /** The upgrade would wait in vain for the copy of the new volume, while the app is stopped. */
-function copyRefusal({ from }: Change): string | null {
+function copyRefusal({ from, to, release }: Change): string | null {
+  if (to.process.volumes.every((name) => release.storage?.[name]?.copies === 0)) return null;
   const own = from.view.storage?.filter(({ name }) => from.process.volumes.includes(name)) ?? [];
   const late = own.flatMap(({ copies }) => copies).find(({ state }) => state === 'behind');
   return late === undefined
