@@ -11,7 +11,7 @@ import {
   versionRefusal,
   versionStep,
 } from '../../../apps/databases/versions.ts';
-import type { AppView } from '../../../apps/model/api.ts';
+import type { AppView, CopyView } from '../../../apps/model/api.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
@@ -109,14 +109,17 @@ function refusalOf({ from, to, release }: Change): string | null {
   return `${titleOf(to.facts)} needs a volume of its own, so that the old data stays. In the project, give ${from.name} the volume "${from.name}-${version.replace('.', '-')}" at ${to.engine.dataPath(version)} in place of "${from.process.volumes[0]}", and run this again.`;
 }
 
+function copiesOf(view: AppView | null, { process }: Database): readonly CopyView[] {
+  return (view?.storage ?? []).flatMap(({ name, copies }) => (process.volumes.includes(name) ? copies : []));
+}
+
 const withoutCopies =
   'Try again when copies work. Or write "copies: 0" without "failover: auto" in its storage, and run this again.';
 
 /** The upgrade would wait in vain for the copy of the new volume, while the app is stopped. */
 function copyRefusal({ from, to, release }: Change): string | null {
   if (to.process.volumes.every((name) => release.storage?.[name]?.copies === 0)) return null;
-  const own = from.view.storage?.filter(({ name }) => from.process.volumes.includes(name)) ?? [];
-  const late = own.flatMap(({ copies }) => copies).find(({ state }) => state === 'behind');
+  const late = copiesOf(from.view, from).find(({ state }) => state === 'behind');
   return late === undefined
     ? null
     : `the copy of ${from.title} on ${late.host} is behind${late.problem ? `: ${late.problem}` : ''}. ${withoutCopies}`;
@@ -224,15 +227,14 @@ async function untilCopied(
   signal: AbortSignal,
 ): Promise<void> {
   const { app, cluster, report } = session;
-  const awaited = new Set<string>();
+  let hasWaited = false;
   let problems: readonly string[] = [];
   const look = async (): Promise<readonly string[]> => {
-    const storage =
-      (await appView(cluster, app))?.storage?.filter(({ name }) => to.process.volumes.includes(name)) ?? [];
-    const hosts = partialCopies(storage, release, to, filledMs);
-    problems = storage.flatMap(({ copies }) => copies.flatMap(({ problem }) => problem ?? []));
+    const view = await appView(cluster, app);
+    const hosts = partialCopies(view?.storage ?? [], release, to, filledMs);
+    problems = copiesOf(view, to).flatMap(({ problem }) => problem ?? []);
     signal.throwIfAborted();
-    for (const host of hosts) awaited.add(host);
+    hasWaited ||= hosts.length > 0;
     if (hosts.length > 0) report.progress('protect', `copying the new volume to ${hosts.join(', ')}`);
     return hosts;
   };
@@ -241,7 +243,7 @@ async function untilCopied(
     throw new Error(
       `the new data has not reached ${late.join(', ')} within ${formatDuration(withinMs)}${problems.map((each) => `: ${each}`).join('')}. ${withoutCopies}`,
     );
-  if (awaited.size > 0) report.step('protect', 'the copy of the new volume is complete');
+  if (hasWaited) report.step('protect', 'the copy of the new volume is complete');
 }
 
 function giveUp(change: Change, isolation: Isolation, error: Error): Promise<never> {
@@ -282,14 +284,12 @@ async function finish({ session, from, to }: Change, code: number): Promise<numb
     throw new PartlyDone(
       `${from.title} has switched to ${titleOf(to.facts)}, but ${app} is not ready. To return to ${titleOf(from.facts)}:  ${back}`,
     );
-  const hasCopies = ({ storage = [] }: Partial<AppView>, { process }: Database): boolean =>
-    storage.some(
-      ({ name, copies }) => process.volumes.includes(name) && copies.some(({ state }) => state === 'current'),
-    );
+  const hasCopies = (view: AppView | null, database: Database): boolean =>
+    copiesOf(view, database).some(({ state }) => state === 'current');
   const lines = await inSteps(
     `The upgrade is complete. The volume "${from.process.volumes[0]}" may stay; see:  stellwerk volumes list ${app}`,
     async () => {
-      if (hasCopies(from.view, from) && !hasCopies((await appView(cluster, app)) ?? {}, to))
+      if (hasCopies(from.view, from) && !hasCopies(await appView(cluster, app), to))
         return [
           `No other host has the new data yet, so the volume "${from.process.volumes[0]}" stays until you remove it. See:  stellwerk volumes list ${app}`,
         ];
