@@ -45,6 +45,24 @@ describe('the door network', () => {
     expect(rules('app@blog')).toEqual([]);
   });
 
+  it('leads the third attempt to another host than the second, although instances change between them', () => {
+    const [lost, living] = ['192.0.2.2', '192.0.2.3'];
+    const hostsAt = (within: string, remote: Record<string, number>, leases: readonly Lease[]) => {
+      const doors = [{ port: 20_000, sandbox: lease.sandbox, name: 'web', remote }];
+      const table = { version: '', hosts: [lost, living], doors };
+      const { chains } = rulesetOf({ table, leases, resolvers: new Map(), uplinks: [] });
+      const rules = chains.find(({ name }) => name === 'door-20000')?.rules ?? [];
+      return rules
+        .filter((rule) => rule.some((term) => term.kind === 'destination' && term.within === within))
+        .flatMap((rule) => rule.flatMap((term) => (term.kind === 'dnat' ? term.address : [])));
+    };
+    expect(hostsAt('10.82.0.2', { [lost]: 2, [living]: 1 }, [])).toEqual([lost]);
+    expect(hostsAt('10.82.0.3', { [lost]: 2, [living]: 1 }, [open])).toEqual([living]);
+    expect(hostsAt('10.82.0.3', { [living]: 1, [lost]: 1 }, [])).toEqual([living]);
+    expect(hostsAt('10.82.0.2', { [lost]: 1 }, [open])).toEqual([open.address]);
+    expect(hostsAt('10.82.0.3', { [lost]: 1 }, [open])).toEqual([lost]);
+  });
+
   it('uses the servers behind systemd-resolved, and keeps the search list', () => {
     const read = (file: string): string => `nameserver ${file === 'own' ? '127.0.0.53' : '192.0.2.1'}\n`;
     expect(resolversOf('own', read)).toEqual(['192.0.2.1']);

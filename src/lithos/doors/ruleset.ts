@@ -237,12 +237,15 @@ function doorLists(doors: readonly Door[], { sideDoors }: Routes): readonly Chai
   ];
 }
 
-/** Two groups without a common target, unless there is only one. */
+/**
+ * Two groups without a common target, unless there is only one. A second can pass between the attempts of a request, and
+ * instances start and end meanwhile. So the group of a host depends only on which other hosts have an instance.
+ */
 function fallbacks(local: readonly Target[], remote: readonly Target[]): [readonly Target[], readonly Target[]] {
-  if (local.length > 0 && remote.length > 0) return [local, remote];
-  const all = [...local, ...remote];
+  const all = remote.length > 0 ? remote.toSorted((a, b) => (a.address < b.address ? -1 : 1)) : local;
   const half = Math.ceil(all.length / 2);
-  return all.length < 2 ? [all, all] : [all.slice(0, half), all.slice(half)];
+  const [second, third] = all.length < 2 ? [all, all] : [all.slice(0, half), all.slice(half)];
+  return [local.length > 0 && remote.length > 0 ? local : second, third];
 }
 
 function filterChains(

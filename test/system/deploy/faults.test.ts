@@ -1,11 +1,27 @@
 import { describe, expect, it } from 'vitest';
 import type { InstanceView } from '../../../src/apps/model/api.ts';
+import { groupBy } from '../../../src/base/group-by.ts';
+import { fallbackAddresses } from '../../../src/lithos/doors/api.ts';
 import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
+import type { Host } from '../../support/cluster/host.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
+
+/** Which addresses the router of a host has tried in vain, and what its tree did meanwhile. */
+function storyOf(host: Host): string {
+  const attempts = host
+    .log('stdio/stellwerk-router/nginx.0')
+    .matchAll(/^(.{19}).*?\((\d+):.*upstream: "\w+:\/\/([\d.]+)/gm);
+  const groups = groupBy([...attempts], ([, second, errno, address]) => {
+    const isFallback = fallbackAddresses.some((each) => each === address);
+    return `${second} ${isFallback ? address : 'first attempt'} errno ${errno}`;
+  });
+  const counts = [...groups].slice(-15).map(([what, { length }]) => `${what}: ${length}`);
+  return [`--- ${host.name}`, ...counts, ...host.log('master').trimEnd().split('\n').slice(-8)].join('\n');
+}
 
 describe.skipIf(skipped(obstacle === null, 'apps under faults', obstacle ?? ''))(
   'an app under faults',
@@ -173,11 +189,9 @@ jobs:
 
     it('replaces the instances of a host that is switched off', async () => {
       const { host } = await first();
-      const load = shop.cluster.load(
-        url,
-        60,
-        shop.cluster.hosts.filter((each) => each !== host),
-      );
+      const others = shop.cluster.hosts.filter((each) => each !== host);
+      const placed = (await shop.instances()).map((each) => each.host);
+      const load = shop.cluster.load(url, 60, others);
       await expect.poll(() => load.report.sent, patiently).toBeGreaterThan(30);
       await host.switchOff();
       const offMs = Date.now();
@@ -186,7 +200,9 @@ jobs:
         .not.toContain(host.name);
       await shop.ready();
       // A POST that the host had taken cannot be repeated, nor one on a connection that it had just answered.
-      expect((await load.stop()).failures.filter(({ method, at }) => method === 'GET' || at > offMs + 100)).toEqual([]);
+      const failures = (await load.stop()).failures.filter(({ method, at }) => method === 'GET' || at > offMs + 100);
+      const story = [`${host.name} of ${placed} was off at ${new Date(offMs).toISOString()}`, ...others.map(storyOf)];
+      expect(failures, story.join('\n')).toEqual([]);
     });
   },
 );
