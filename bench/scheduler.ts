@@ -5,7 +5,7 @@ import type { Json, JsonObject } from '../src/base/json.ts';
 import { packageRoot } from '../src/native/load.ts';
 import type { Member } from '../src/verwalter/ports.ts';
 import { type InputParts, schedulerInput } from '../src/verwalter/round/input.ts';
-import { runInput } from '../src/verwalter/round/round.ts';
+import { runInput } from '../src/verwalter/round/run-input.ts';
 import { defaultLimits, runScheduler } from '../src/verwalter/scheduler/engine.ts';
 import { type SchedulerRunner, startRunner } from '../src/verwalter/scheduler/runner.ts';
 import { ModelCluster, releaseOf } from '../test/support/model-cluster.ts';

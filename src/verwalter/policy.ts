@@ -2,6 +2,13 @@ import type { Json, JsonObject } from '../base/json.ts';
 import type { HttpRequest } from '../http/route.ts';
 import type { Library } from './scheduler/library.ts';
 
+/** A round that handles only a part of the cluster. */
+export interface Narrowed {
+  readonly input: JsonObject;
+  /** Makes its schedule that of a whole round. Null: the result concerns the rest too, so a whole round must run. */
+  widen(schedule: JsonObject): JsonObject | null;
+}
+
 /**
  * What verwalter must know about the Lua modules that its caller adds. Any scheduler may use them, so the rules for
  * actions get the last known schedule. It is undefined while there is none.
@@ -10,6 +17,8 @@ export interface Policy {
   readonly library: Library;
   /** When the included scheduler must run again, although its input stays the same. */
   wakeMs(schedule: JsonObject): number | undefined;
+  /** For the included scheduler. `last` is the input of the round that has made the parent. Null: nothing can be omitted. */
+  narrow(last: JsonObject, input: JsonObject): Narrowed | null;
   /** The apps that a round has left out although nobody removed them. `parents` are sorted newest first. */
   dropped(parents: readonly JsonObject[], next: JsonObject): readonly string[];
   /** `next` with the state that must outlive any scheduler. Returns `next` itself if it lacks nothing. */

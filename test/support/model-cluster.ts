@@ -3,7 +3,7 @@ import type { Program, Release, ReleaseProcess } from '../../src/apps/model/rele
 import { type AppsState, appsOf, appsStateOf, specOf } from '../../src/apps/model/state.ts';
 import { includedScheduler } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
-import { runInput } from '../../src/verwalter/round/round.ts';
+import { runInput } from '../../src/verwalter/round/run-input.ts';
 import { timezonesFor } from '../../src/verwalter/round/timezones.ts';
 import { runWithApps } from './run-with-apps.ts';
 

@@ -1,9 +1,11 @@
 // What verwalter must know about `stellwerk/apps`: when it wakes, what it must keep, and who may send which of its actions.
+
 import { isObject, type Json } from '../../base/json.ts';
 import type { HttpRequest } from '../../http/route.ts';
 import type { Policy } from '../../verwalter/policy.ts';
 import { droppedApps, keepApps } from './dropped.ts';
 import { appsLibrary } from './library.ts';
+import { narrowRound } from './narrow.ts';
 
 export const appsPolicy: Policy = {
   library: appsLibrary,
@@ -11,6 +13,7 @@ export const appsPolicy: Policy = {
     const apps = isObject(state) ? state['stellwerk/apps'] : undefined;
     return isObject(apps) && typeof apps.wake === 'number' ? apps.wake : undefined;
   },
+  narrow: narrowRound,
   dropped: droppedApps,
   keep: keepApps,
   mayInheritRights: mayBeStage,

@@ -4,7 +4,7 @@ import { isObject, type Json, type JsonObject, parseJson } from '../../base/json
 import { readTextFile } from '../../base/text-file.ts';
 import { readSandbox } from '../render/sandbox.ts';
 import { readTemplateTree } from '../render/template-tree.ts';
-import { hostsOf } from '../round/round.ts';
+import { hostsOf } from '../round/run-input.ts';
 import { luaSyntaxProblem, runScheduler } from '../scheduler/engine.ts';
 import type { Library } from '../scheduler/library.ts';
 import { checkOutput } from '../scheduler/output.ts';

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { hashJson } from '../../base/canonical-json.ts';
 import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
@@ -93,14 +94,19 @@ export function fingerprintOf(plan: PlannedRole, treeHash: string, machine: Json
   return hashJson({ variables: plan.variables, removed: plan.removed, tree: treeHash, machine });
 }
 
-/** Returns a function like `fingerprintOf`. A role that has not changed costs only a comparison of two texts. */
+/**
+ * Returns a function like `fingerprintOf`. A schedule shares its unchanged objects with the last one, so the comparison
+ * ends early for a role that has not changed.
+ */
 export function fingerprinter(): { of: typeof fingerprintOf; forgetUnused(): void } {
-  let [earlier, used] = [new Map<string, string>(), new Map<string, string>()];
+  type Known = Map<string, { readonly grounds: unknown; readonly fingerprint: string }>;
+  let [earlier, used]: [Known, Known] = [new Map(), new Map()];
   return {
     of(plan, treeHash, machine) {
-      const text = JSON.stringify([plan.variables, plan.removed, treeHash, machine]);
-      const fingerprint = earlier.get(text) ?? fingerprintOf(plan, treeHash, machine);
-      used.set(text, fingerprint);
+      const [known, grounds] = [earlier.get(plan.role), [plan.variables, plan.removed, treeHash, machine]];
+      const isSame = known !== undefined && isDeepStrictEqual(known.grounds, grounds);
+      const fingerprint = isSame ? known.fingerprint : fingerprintOf(plan, treeHash, machine);
+      used.set(plan.role, { grounds, fingerprint });
       return fingerprint;
     },
     forgetUnused() {

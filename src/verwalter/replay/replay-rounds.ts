@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../base/json.ts';
 import type { RecordedRound } from '../recording/recorded-round.ts';
-import { runInput } from '../round/round.ts';
+import { type InputResult, runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { SchedulerRequest, SchedulerRun } from '../scheduler/engine.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
@@ -67,10 +67,7 @@ export function movesKey(moves: readonly Move[]): string {
   return JSON.stringify(moves.map(({ why: _, ...move }) => move));
 }
 
-function difference(
-  round: RecordedRound,
-  { outcome, log }: Awaited<ReturnType<typeof runInput>>,
-): ReplayedRound['differs'] {
+function difference(round: RecordedRound, { outcome, log }: InputResult): ReplayedRound['differs'] {
   // A bare input has no output to compare with.
   if (round.ok && round.output === null) return null;
   if (!outcome.ok) return !round.ok && (outcome.error === round.error || isLimit(round.error)) ? null : 'error';

@@ -19,12 +19,15 @@ export interface Rest {
 /** Rules that do not ask `round:reached`, such as the expiry of old static files, apply this late at most. */
 export const longestRestMs = 600_000;
 
+export function isIncluded({ files }: RestParts['sources'], policy: Policy): boolean {
+  return files['main.lua'] === policy.library.main && Object.keys(files).length === 1;
+}
+
 /** Null: the next round must run. Only the included scheduler is known to say when the time matters. */
 export function restAfter(parts: RestParts, result: RoundResult, policy: Policy): Rest | null {
   const { outcome, atMs } = result;
   const { parents, actions } = parts.effect;
-  const { files } = parts.sources;
-  if (files['main.lua'] !== policy.library.main || Object.keys(files).length > 1) return null;
+  if (!isIncluded(parts.sources, policy)) return null;
   if (!outcome.ok || actions.length > 0 || parents.length !== 1 || parents[0]?.hash !== outcome.hash) return null;
   const wakeMs = policy.wakeMs(outcome.data) ?? Number.POSITIVE_INFINITY;
   return { result, grounds: groundsOf(parts), untilMs: Math.min(atMs + longestRestMs, wakeMs) };

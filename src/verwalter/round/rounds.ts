@@ -7,7 +7,7 @@ import type { SchedulerRunner } from '../scheduler/runner.ts';
 import type { TimeTravel } from '../time-travel/time-travel.ts';
 import type { VerwalterOptions } from '../verwalter.ts';
 import { type CollectedMetrics, metricsCollector } from './metrics.ts';
-import { isResting, type Rest, restAfter } from './rest.ts';
+import { isIncluded, isResting, type Rest, restAfter } from './rest.ts';
 import { performRound, type RoundResult, type RoundSummary } from './round.ts';
 
 type StartRound = Extract<Effect, { kind: 'start-round' }>;
@@ -41,6 +41,8 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
   let last: ReturnType<Rounds['last']> = null;
   let warnings: readonly string[] = [];
   let rest: Rest | null = null;
+  /** The hash of the schedule that the included scheduler has made from the last input. */
+  let madeHash: string | null = null;
 
   async function collect(parent: JsonObject | null): Promise<CollectedMetrics> {
     try {
@@ -59,6 +61,9 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
       if (sources === null) throw new Error(errors.all().get('scheduler_load') ?? 'no scheduler is loaded');
       const metrics = await collect(effect.parents[0]?.data ?? null);
       const members = options.peers.members();
+      const isOurs = isIncluded(sources, options.policy);
+      const lastInput = effect.parents[0]?.hash === madeHash ? last?.input : undefined;
+      const narrow = (input: JsonObject) => (lastInput ? options.policy.narrow(lastInput, input) : null);
       const given = {
         effect,
         sources,
@@ -75,6 +80,7 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
         lastRound: last?.summary ?? null,
         strictScheduler: options.strictScheduler ?? false,
         strictSchedule: options.strictSchedule ?? false,
+        narrow: isOurs ? narrow : undefined,
       };
       // A shadow scheduler may depend on the time in any way.
       if (rest !== null && parts.timeTravel.shadow() === null && isResting(rest, given, Date.now()))
@@ -82,6 +88,7 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
       const result = await performRound(given);
       rest = restAfter(given, result, options.policy);
       const { input, durationMs, ok, atMs } = result;
+      madeHash = isOurs && result.outcome.ok ? result.outcome.hash : null;
       last = { input, log: result.log, summary: { durationMs, ok, atMs } };
       report(effect, result);
       parts.timeTravel.roundEnded(effect, sources, result);

@@ -57,6 +57,12 @@ export function patched(before: JsonObject, { removed, added, changed }: Patch):
   return Object.fromEntries([...entries, ...kept.slice(next)]);
 }
 
+/** The same value as `after`. Its unchanged parts are the objects of `before`, which later steps can recognize. */
+export function sharing(before: JsonObject, after: JsonObject): JsonObject {
+  const patch = patchOf(before, after);
+  return isEmpty(patch) ? before : patched(before, patch);
+}
+
 /** Several times faster than a comparison of the values, and it also notices another order of keys. */
 function isSame(a: Json, b: Json): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b);

@@ -4,7 +4,7 @@ import type { QueuedAction } from '../decide/state.ts';
 import type { RoundToRecord } from '../recording/body-of-round.ts';
 import { type InputParts, schedulerInput } from '../round/input.ts';
 import { recordedOutcome } from '../round/recorded-outcome.ts';
-import { runInput } from '../round/round.ts';
+import { runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';

@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../base/json.ts';
 import type { RecordedRound, RoundHead } from '../recording/recorded-round.ts';
-import { type RoundResult, runInput } from '../round/round.ts';
+import type { RoundResult } from '../round/round.ts';
+import { runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';

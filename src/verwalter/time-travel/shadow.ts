@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '../../base/json.ts';
-import { runInput } from '../round/round.ts';
+import { runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { Library } from '../scheduler/library.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';

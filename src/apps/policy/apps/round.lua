@@ -42,6 +42,8 @@ end
 local function host_of(input, name, is_alive, id)
   local facts = is_alive and (input.hosts or {})[name] or {}
   local memory = facts.memory and facts.memory - math.max(least_reserved, facts.memory * reserved_share // 1) or 0
+  -- The room of the apps that the agent has left out of this round; see narrow.ts.
+  local reserved = (input.reserved or {})[name] or { memory = 0, cpu = 0 }
   return {
     name = name,
     id = facts.id or id,
@@ -52,8 +54,8 @@ local function host_of(input, name, is_alive, id)
     labels = facts.labels or {},
     memory = memory,
     cpu = facts.cpu or 0,
-    free_memory = memory,
-    free_cpu = facts.cpu or 0,
+    free_memory = memory - reserved.memory,
+    free_cpu = (facts.cpu or 0) - reserved.cpu,
   }
 end
 

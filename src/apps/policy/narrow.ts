@@ -1,0 +1,114 @@
+// Takes the settled apps out of the input of a round, and puts their part of the last schedule into its result.
+import { isDeepStrictEqual } from 'node:util';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import type { Narrowed } from '../../verwalter/policy.ts';
+import { type AppState, type AppsState, appsStateOf, specOf } from '../model/state.ts';
+import { appOfKey, commonState, type Grounds, settledApps, sitesOf } from './settled.ts';
+
+const stateKey = 'stellwerk/apps';
+
+/** A path to tables whose keys tell which app an entry belongs to. `*` stands for each key. */
+type Place = readonly [path: readonly string[], isSettled: (key: string) => boolean];
+
+/** Null: a round with this input must handle all apps. */
+function groundsOf(input: JsonObject): Grounds | null {
+  const [parent, ...others] = Array.isArray(input.parents) ? input.parents : [];
+  const state = isObject(parent) && others.length === 0 ? appsStateOf(parent) : null;
+  if (state === null) return null;
+  const peers = Object.entries(tableOf(input.peers)).map(([id, peer]) => {
+    const { hostname, liveness } = tableOf(peer);
+    return [id, hostname, liveness];
+  });
+  const cluster = [input.current_host, input.current_id, input.drained, peers];
+  return { state, hosts: tableOf(input.hosts) as unknown as Grounds['hosts'], cluster };
+}
+
+function tableOf(value: Json | undefined): JsonObject {
+  return isObject(value) ? value : {};
+}
+
+function without(value: Json, [[key, ...below], isSettled]: Place): Json {
+  if (key === undefined && Array.isArray(value)) return value.filter((each) => !isSettled(String(each)));
+  if (!isObject(value)) return value;
+  const entries = Object.entries(value).flatMap(([name, each]): (readonly [string, Json])[] => {
+    if (key === undefined) return isSettled(name) ? [] : [[name, each]];
+    return [[name, key === '*' || key === name ? without(each, [below, isSettled]) : each]];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** `value` with the entries of `former` that `without` omits. Keys are sorted, as in the output of a scheduler. */
+function restored(value: Json | undefined, former: Json, [[key, ...below], isSettled]: Place): Json | undefined {
+  const added = Object.entries(tableOf(former)).flatMap(([name, each]): (readonly [string, Json])[] => {
+    if (key === undefined) return isSettled(name) ? [[name, each]] : [];
+    const own = isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+    const found = key === '*' || key === name ? restored(own, each, [below, isSettled]) : undefined;
+    return found === undefined ? [] : [[name, found]];
+  });
+  if (added.length === 0) return value;
+  // A host without a router has no entry unless it runs an instance.
+  const base = value === undefined && key !== undefined ? { ...tableOf(former) } : tableOf(value);
+  const entries = new Map([...Object.entries(base), ...added]);
+  return Object.fromEntries([...entries].sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** What the instances reserve, by host. */
+function roomOf(apps: readonly AppState[]): JsonObject {
+  const room = new Map<string, { memory: number; cpu: number }>();
+  for (const app of apps) {
+    for (const { host, process } of Object.values(app.instances)) {
+      const { memory = 0, cpu = 0 } = specOf(app, app.release)?.processes[process] ?? {};
+      const sum = room.get(host) ?? { memory: 0, cpu: 0 };
+      room.set(host, { memory: sum.memory + memory, cpu: sum.cpu + cpu });
+    }
+  }
+  return Object.fromEntries(room);
+}
+
+/** Whether the round has done something that needs all apps: an action of its own, or a choice of port numbers. */
+function concernsAll(before: AppsState, after: AppsState): boolean {
+  const shared = (app: AppState | undefined): unknown => [app?.revision, app?.doors, app?.side_doors];
+  return (
+    !isDeepStrictEqual(commonState(before), commonState(after)) ||
+    Object.values(after.apps).some((app) => !isDeepStrictEqual(shared(before.apps[app.name]), shared(app)))
+  );
+}
+
+/** `last` is the input of the round whose result is the parent in `input`. */
+export function narrowRound(last: JsonObject, input: JsonObject): Narrowed | null {
+  const [before, now] = [groundsOf(last), groundsOf(input)];
+  // Admission compares the addresses, ports and connections of all apps.
+  if (before === null || now === null || Object.keys(tableOf(input.actions)).length > 0) return null;
+  const settled = settledApps(before, now);
+  if (settled.length === 0) return null;
+  const names = new Set(settled.map(({ name }) => name));
+  const sites = new Set(settled.flatMap((app) => [...sitesOf(now.state, app)]));
+  const isApp = (name: string): boolean => names.has(name);
+  const inSchedule: readonly Place[] = [
+    [['state', stateKey, 'apps'], isApp],
+    [['roles'], isApp],
+    [['roles', 'router', 'sites'], (site) => sites.has(site)],
+    [['roles', 'router', 'files'], isApp],
+    [['roles', 'router', 'paused'], isApp],
+    [['nodes', '*', 'roles'], isApp],
+    [['explain'], isApp],
+  ];
+  const inInput: readonly Place[] = [
+    [['runtime', 'releases'], isApp],
+    [['hosts', '*', 'apps', 'instances'], (key) => isApp(appOfKey(key))],
+    [['images', '*'], (path) => path.startsWith('/apps/') && isApp(appOfKey(path.slice('/apps/'.length)))],
+  ];
+  const parent = (input.parents as readonly Json[])[0] ?? null;
+  return {
+    input: {
+      ...tableOf(inInput.reduce(without, input)),
+      parents: [inSchedule.reduce(without, parent)],
+      reserved: roomOf(settled),
+    },
+    widen(output) {
+      const state = appsStateOf(output);
+      if (state === null || concernsAll(now.state, state)) return null;
+      return inSchedule.reduce((all, place) => tableOf(restored(all, parent, place)), output);
+    },
+  };
+}

@@ -1,0 +1,64 @@
+import { isObject, type JsonObject } from '../../base/json.ts';
+import { type Output, readOutput } from '../../datacenters/report.ts';
+import { checkOutput } from '../scheduler/output.ts';
+import type { SchedulerRunner } from '../scheduler/runner.ts';
+import type { SchedulerSources } from '../scheduler/sources.ts';
+
+export interface InputResult {
+  readonly input: JsonObject;
+  readonly durationMs: number;
+  /** The debug log. After a failure it ends with the error and the traceback. */
+  readonly log: string;
+  readonly outcome:
+    | {
+        readonly ok: true;
+        readonly data: JsonObject;
+        readonly hash: string;
+        readonly answers: Readonly<Record<string, unknown>>;
+        readonly datacenters: Output;
+        readonly warnings: readonly string[];
+      }
+    | { readonly ok: false; readonly error: string };
+}
+
+export interface InputRun {
+  readonly runner: Pick<SchedulerRunner, 'run'>;
+  readonly sources: SchedulerSources['files'];
+  readonly input: JsonObject;
+  /** Hosts that the schedule may name; default: the leader and the peers in the input. */
+  readonly hosts?: ReadonlySet<string>;
+  readonly strictScheduler: boolean;
+  readonly strictSchedule: boolean;
+}
+
+/** Runs the scheduler on a current or recorded input and checks its output. */
+export async function runInput(parts: InputRun): Promise<InputResult> {
+  const { input, hosts = hostsOf(input) } = parts;
+  const run = await parts.runner.run({
+    sources: parts.sources,
+    input,
+    seed: typeof input.seed === 'number' ? Math.trunc(input.seed) : 0,
+    strict: parts.strictScheduler,
+  });
+  const done = { input, durationMs: run.durationMs };
+  if (!run.ok) {
+    const log = `${run.log}\n${run.message}\n${run.traceback}`;
+    return { ...done, log, outcome: { ok: false, error: run.message } };
+  }
+  const { output: datacenters, problems } = readOutput(run.datacenters);
+  const output = checkOutput(run.text ?? '', hosts, {
+    warnings: [...run.warnings, ...problems],
+    strict: parts.strictSchedule,
+  });
+  return { ...done, log: run.log, outcome: output.ok ? { ...output, answers: run.answers, datacenters } : output };
+}
+
+/** Short names of the leader and its peers in the input. */
+export function hostsOf(input: JsonObject): ReadonlySet<string> {
+  const hosts = new Set<string>();
+  if (typeof input.current_host === 'string') hosts.add(input.current_host);
+  for (const peer of Object.values(isObject(input.peers) ? input.peers : {})) {
+    if (isObject(peer) && typeof peer.hostname === 'string') hosts.add(peer.hostname);
+  }
+  return hosts;
+}
