@@ -1,9 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { canonicalJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import type { Event } from '../../src/verwalter/decide/state.ts';
 import { fetchSchedule, scheduleReplies } from '../../src/verwalter/schedule/fetch.ts';
-import { patched, patchOf } from '../../src/verwalter/schedule/patch.ts';
+import { patched, patchOf, sharing } from '../../src/verwalter/schedule/patch.ts';
+import { scheduleText } from '../../src/verwalter/schedule/schedule-text.ts';
 
 const overTheWire = <T>(value: T): T => JSON.parse(JSON.stringify(value));
 
@@ -17,6 +19,21 @@ it('a patch gives exactly the other object, with the order of its keys', () => {
       expect(JSON.stringify(patched(before, overTheWire(patchOf(before, after))))).toBe(JSON.stringify(after));
     }),
     { numRuns: 150 },
+  );
+});
+
+it('the text of a schedule that shares objects with the last one is that of a new one', () => {
+  const key = fc.constantFrom(...'abcdefghijk"', '10', '9', '__proto__');
+  const table = (value: fc.Arbitrary<unknown>) => fc.dictionary(key, value, { maxKeys: 12, size: 'max' });
+  const object = table(fc.oneof(fc.constantFrom(null, 'é', [{ b: 1, a: 2 }]), table(table(fc.nat(1))))).map(
+    (each) => overTheWire(each) as JsonObject,
+  );
+  fc.assert(
+    fc.property(object, object, (before, changes) => {
+      for (const data of [before, sharing(before, overTheWire({ ...before, ...changes }))])
+        expect(scheduleText(data)).toEqual({ json: JSON.stringify(data), canonical: canonicalJson(data) });
+    }),
+    { numRuns: 50 },
   );
 });
 

@@ -1,5 +1,6 @@
 import { hashText } from '../../base/canonical-json.ts';
-import type { Json } from '../../base/json.ts';
+import { isObject, type Json } from '../../base/json.ts';
+import { scheduleText } from '../schedule/schedule-text.ts';
 import type { Body, InputPart } from './frame.ts';
 import type { RecordedRound } from './recorded-round.ts';
 
@@ -34,7 +35,8 @@ export function bodyOfRound(round: RoundToRecord, table: BlobTable): Body {
     blobs.push(Buffer.from(text()));
     return number;
   };
-  const schedule = (hash: string, data: Json): number => numberOf(`schedule ${hash}`, () => JSON.stringify(data));
+  const schedule = (hash: string, data: Json): number =>
+    numberOf(`schedule ${hash}`, () => (isObject(data) ? scheduleText(data).json : JSON.stringify(data)));
   const parentsFit = Array.isArray(round.input.parents) && round.input.parents.length === round.parentHashes.length;
 
   const input: InputPart[] = [];

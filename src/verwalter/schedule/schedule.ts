@@ -1,7 +1,8 @@
-import { hashJson } from '../../base/canonical-json.ts';
+import { hashText } from '../../base/canonical-json.ts';
 import { errorText } from '../../base/error-text.ts';
 import { isDeeper, isObject, type JsonObject } from '../../base/json.ts';
 import type { ScheduleStamp } from '../ports.ts';
+import { scheduleText } from './schedule-text.ts';
 
 /** A schedule as it is sent and stored. */
 export interface Schedule extends ScheduleStamp {
@@ -31,7 +32,7 @@ export function readSchedule(body: unknown, expected?: string): Schedule | { rea
   if (isDeeper(data, maxNesting)) return { error: `data: nested too deeply; expected at most ${maxNesting} levels` };
   if (expected !== undefined && hash !== expected) return { error: `hash: ${hash} where ${expected} was asked for` };
   try {
-    if (hashJson(data) !== hash) return { error: 'data: does not have the hash it claims' };
+    if (hashText(scheduleText(data).canonical) !== hash) return { error: 'data: does not have the hash it claims' };
   } catch (error) {
     return { error: `data: ${errorText(error)}` };
   }

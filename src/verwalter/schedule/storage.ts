@@ -4,6 +4,7 @@ import { parseJson } from '../../base/json.ts';
 import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
 import { replaceDurably } from '../render/file-journal.ts';
 import { readSchedule, type Schedule } from './schedule.ts';
+import { scheduleText } from './schedule-text.ts';
 import { snapshotPattern } from './snapshots.ts';
 
 function fileOf(storageDir: string): string {
@@ -93,7 +94,8 @@ function writeCopy(storageDir: string, bytes: Buffer): void {
 }
 
 function bytesOf({ timestamp, hash, data, origin }: Schedule): Buffer {
-  return Buffer.from(JSON.stringify({ timestamp, hash, data, origin }));
+  const [stamp, end] = [JSON.stringify({ timestamp, hash }), JSON.stringify({ origin })];
+  return Buffer.from(`${stamp.slice(0, -1)},"data":${scheduleText(data).json},${end.slice(1)}`);
 }
 
 function write(file: string, bytes: Buffer): void {
