@@ -4,7 +4,7 @@ import type { Release } from '../../src/apps/model/release.ts';
 import { appsStateOf } from '../../src/apps/model/state.ts';
 import { narrowRound } from '../../src/apps/policy/narrow.ts';
 import { hashJson } from '../../src/base/canonical-json.ts';
-import type { JsonObject } from '../../src/base/json.ts';
+import { type JsonObject, objectOf } from '../../src/base/json.ts';
 import { seeded } from '../../src/base/random.ts';
 import { runNarrowed } from '../../src/verwalter/round/narrow-round.ts';
 import { ModelCluster, processOf, programOf, releaseOf } from '../support/model-cluster.ts';
@@ -30,6 +30,12 @@ class Twice extends ModelCluster {
   narrowed = 0;
   /** The apps that Lua has seen in the last round. */
   seen: string[] = [];
+
+  override input(buttons: readonly object[]) {
+    const { hosts, ...rest } = super.input(buttons);
+    const withIds = Object.entries(objectOf(hosts)).map(([id, facts]) => [id, { ...objectOf(facts), id }]);
+    return { ...rest, hosts: Object.fromEntries(withIds) };
+  }
 
   override async round(...buttons: readonly object[]) {
     const input = { ...this.input(buttons), now: this.nowMs + 1_000 };
@@ -107,6 +113,30 @@ describe('a round without the settled apps', { timeout: 120_000 }, () => {
 
   it.each(seeds)('has the result of a whole round under random changes with seed %d', async (seed) => {
     expect(await play(seed)).toBeGreaterThan(0);
+  });
+
+  it('has the same result beside a role of another scheduler, on a host without a router', async () => {
+    const cluster = new Twice(3);
+    Object.assign(cluster.hosts.get('h2') ?? {}, { more: { router: undefined } });
+    cluster.parents = [{ roles: { own: { template: 'own/v1' } }, nodes: { h1: { roles: { own: {} } } } }];
+    await cluster.deploy('plain', 'v1');
+    await cluster.rounds(8);
+    expect(cluster.seen).toEqual([]);
+  });
+
+  it('has the same figure for the free cores', async () => {
+    const cluster = new Twice(1);
+    const deploy = (app: string, cpu: number) =>
+      cluster.round(cluster.upload(releaseOf('v1', { app, processes: { web: processOf('v1', { cpu }) } })));
+    for (const app of ['a', 'c', 'd']) await deploy(app, 0.025);
+    await deploy('b', 1.2);
+    await cluster.rounds(6);
+    await cluster.round({ role: 'b', action: 'scale', process: 'web', instances: 6 });
+    await cluster.rounds(4);
+    expect([cluster.seen, cluster.state.apps.b?.processes.web?.unplaced?.h1]).toEqual([
+      ['b'],
+      expect.stringContaining('of 4 cores free'),
+    ]);
   });
 
   it('handles only the app that is being updated', async () => {

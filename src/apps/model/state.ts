@@ -386,9 +386,12 @@ export interface ProcessState {
   readonly answer?: { readonly status: number; readonly location?: string; readonly routed?: true };
 }
 
+/** In `state` of the schedule. */
+export const stateKey = 'stellwerk/apps';
+
 /** Null: the scheduler does not use stellwerk/apps. */
 export function appsStateOf(schedule: JsonObject | undefined): AppsState | null {
-  const state = isObject(schedule?.state) ? schedule.state['stellwerk/apps'] : undefined;
+  const state = isObject(schedule?.state) ? schedule.state[stateKey] : undefined;
   return isObject(state) && isObject(state.apps) && isObject(state.hosts) ? (state as unknown as AppsState) : null;
 }
 

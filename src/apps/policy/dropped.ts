@@ -1,7 +1,6 @@
 // Finds the apps that a scheduler has left out although nobody removed them, and keeps their state.
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
-
-const key = 'stellwerk/apps';
+import { stateKey as key } from '../model/state.ts';
 
 /** Any scheduler can write these values, so none of them has a certain form. */
 function objectAt(value: Json | undefined, ...path: readonly string[]): JsonObject | undefined {

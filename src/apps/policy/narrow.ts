@@ -1,11 +1,9 @@
 // Takes the settled apps out of the input of a round, and puts their part of the last schedule into its result.
 import { isDeepStrictEqual } from 'node:util';
-import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { isObject, type Json, type JsonObject, objectOf } from '../../base/json.ts';
 import type { Narrowed } from '../../verwalter/policy.ts';
-import { type AppState, type AppsState, appsStateOf, specOf } from '../model/state.ts';
+import { type AppState, type AppsState, appsStateOf, specOf, stateKey } from '../model/state.ts';
 import { appOfKey, commonState, type Grounds, settledApps, sitesOf } from './settled.ts';
-
-const stateKey = 'stellwerk/apps';
 
 /** A path to tables whose keys tell which app an entry belongs to. `*` stands for each key. */
 type Place = readonly [path: readonly string[], isSettled: (key: string) => boolean];
@@ -15,16 +13,12 @@ function groundsOf(input: JsonObject): Grounds | null {
   const [parent, ...others] = Array.isArray(input.parents) ? input.parents : [];
   const state = isObject(parent) && others.length === 0 ? appsStateOf(parent) : null;
   if (state === null) return null;
-  const peers = Object.entries(tableOf(input.peers)).map(([id, peer]) => {
-    const { hostname, liveness } = tableOf(peer);
+  const peers = Object.entries(objectOf(input.peers)).map(([id, peer]) => {
+    const { hostname, liveness } = objectOf(peer);
     return [id, hostname, liveness];
   });
   const cluster = [input.current_host, input.current_id, input.drained, peers];
-  return { state, hosts: tableOf(input.hosts) as unknown as Grounds['hosts'], cluster };
-}
-
-function tableOf(value: Json | undefined): JsonObject {
-  return isObject(value) ? value : {};
+  return { state, hosts: objectOf(input.hosts) as unknown as Grounds['hosts'], cluster };
 }
 
 function without(value: Json, [[key, ...below], isSettled]: Place): Json {
@@ -39,7 +33,7 @@ function without(value: Json, [[key, ...below], isSettled]: Place): Json {
 
 /** `value` with the entries of `former` that `without` omits. Keys are sorted, as in the output of a scheduler. */
 function restored(value: Json | undefined, former: Json, [[key, ...below], isSettled]: Place): Json | undefined {
-  const added = Object.entries(tableOf(former)).flatMap(([name, each]): (readonly [string, Json])[] => {
+  const added = Object.entries(objectOf(former)).flatMap(([name, each]): (readonly [string, Json])[] => {
     if (key === undefined) return isSettled(name) ? [[name, each]] : [];
     const own = isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
     const found = key === '*' || key === name ? restored(own, each, [below, isSettled]) : undefined;
@@ -47,7 +41,7 @@ function restored(value: Json | undefined, former: Json, [[key, ...below], isSet
   });
   if (added.length === 0) return value;
   // A host without a router has no entry unless it runs an instance.
-  const base = value === undefined && key !== undefined ? { ...tableOf(former) } : tableOf(value);
+  const base = value === undefined && key !== undefined ? { ...objectOf(former) } : objectOf(value);
   const entries = new Map([...Object.entries(base), ...added]);
   return Object.fromEntries([...entries].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
@@ -67,18 +61,31 @@ function roomOf(apps: readonly AppState[]): JsonObject {
 
 /** Whether the round has done something that needs all apps: an action of its own, or a choice of port numbers. */
 function concernsAll(before: AppsState, after: AppsState): boolean {
-  const shared = (app: AppState | undefined): unknown => [app?.revision, app?.doors, app?.side_doors];
+  const shared = (app: AppState | undefined): unknown => [
+    [app?.revision, app?.regression?.text],
+    [app?.doors, app?.side_doors],
+  ];
   return (
     !isDeepStrictEqual(commonState(before), commonState(after)) ||
-    Object.values(after.apps).some((app) => !isDeepStrictEqual(shared(before.apps[app.name]), shared(app)))
+    Object.values(after.apps).some((app) => !isDeepStrictEqual(shared(before.apps[app.name]), shared(app))) ||
+    // The last digit of this text of place.lua depends on the order in which the reservations were added.
+    JSON.stringify(after).includes(' cores free')
   );
+}
+
+/** Beside the roles of another scheduler, a host without a router gets its id only together with an app. */
+function lacksMachineId(parent: Json, { nodes }: JsonObject): boolean {
+  return Object.entries(objectOf(nodes)).some(([name, node]) => {
+    const id = objectOf(objectOf(objectOf(parent).nodes)[name]).machine_id;
+    return id !== undefined && objectOf(node).machine_id === undefined;
+  });
 }
 
 /** `last` is the input of the round whose result is the parent in `input`. */
 export function narrowRound(last: JsonObject, input: JsonObject): Narrowed | null {
   const [before, now] = [groundsOf(last), groundsOf(input)];
   // Admission compares the addresses, ports and connections of all apps.
-  if (before === null || now === null || Object.keys(tableOf(input.actions)).length > 0) return null;
+  if (before === null || now === null || Object.keys(objectOf(input.actions)).length > 0) return null;
   const settled = settledApps(before, now);
   if (settled.length === 0) return null;
   const names = new Set(settled.map(({ name }) => name));
@@ -101,14 +108,14 @@ export function narrowRound(last: JsonObject, input: JsonObject): Narrowed | nul
   const parent = (input.parents as readonly Json[])[0] ?? null;
   return {
     input: {
-      ...tableOf(inInput.reduce(without, input)),
+      ...objectOf(inInput.reduce(without, input)),
       parents: [inSchedule.reduce(without, parent)],
       reserved: roomOf(settled),
     },
     widen(output) {
       const state = appsStateOf(output);
-      if (state === null || concernsAll(now.state, state)) return null;
-      return inSchedule.reduce((all, place) => tableOf(restored(all, parent, place)), output);
+      if (state === null || concernsAll(now.state, state) || lacksMachineId(parent, output)) return null;
+      return inSchedule.reduce((all, place) => objectOf(restored(all, parent, place)), output);
     },
   };
 }

@@ -62,7 +62,7 @@ function isCrowded(instances: readonly InstanceState[]): boolean {
   );
 }
 
-function isPlain(app: AppState, hostCount: number): boolean {
+function isPlain(app: AppState): boolean {
   const instances = Object.values(app.instances);
   return (
     hasOnly(app, appFields) &&
@@ -71,7 +71,7 @@ function isPlain(app: AppState, hostCount: number): boolean {
     [app.jobs, app.volumes, app.identities, ...Object.values(app.specs).map(({ jobs }) => jobs)].every(isEmpty) &&
     Object.values(app.processes).every((process) => hasOnly(process, processFields)) &&
     instances.every(isSteady) &&
-    (hostCount === 1 || !isCrowded(instances))
+    !isCrowded(instances)
   );
 }
 
@@ -101,7 +101,7 @@ export function appOfKey(key: string): string {
 /** Divides the facts by the apps that they concern. */
 function divided({ apps, ...host }: HostFacts) {
   const {
-    // Only an app with a mark or an update reads these.
+    // Only an action, or an app with a mark or an update, reads these.
     applied: _applied,
     partlyRouted: _partlyRouted,
     disk: _disk,
@@ -158,8 +158,7 @@ export function settledApps(last: Grounds, now: Grounds): readonly AppState[] {
     if (apps === null) return [];
     for (const app of apps) unsettled.add(app);
   }
-  const hostCount = Object.keys(state.hosts).length;
   return Object.values(state.apps).filter(
-    (app) => !unsettled.has(app.name) && isDeepStrictEqual(last.state.apps[app.name], app) && isPlain(app, hostCount),
+    (app) => !unsettled.has(app.name) && isDeepStrictEqual(last.state.apps[app.name], app) && isPlain(app),
   );
 }

@@ -239,7 +239,7 @@ function doorLists(doors: readonly Door[], { sideDoors }: Routes): readonly Chai
 
 /**
  * Two groups without a common target, unless there is only one. A second can pass between the attempts of a request, and
- * instances start and end meanwhile. So the group of a host depends only on which other hosts have an instance.
+ * an instance can start here meanwhile. So the third attempt goes to the same hosts with and without a local instance.
  */
 function fallbacks(local: readonly Target[], remote: readonly Target[]): [readonly Target[], readonly Target[]] {
   const all = remote.length > 0 ? remote.toSorted((a, b) => (a.address < b.address ? -1 : 1)) : local;

@@ -1,4 +1,4 @@
-import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { emptyRecord, isObject, type Json, type JsonObject, objectOf } from '../../base/json.ts';
 
 /**
  * Merges variables two levels deep; earlier layers take precedence. If the winning value is an object, its missing
@@ -18,10 +18,6 @@ export function mergeVariables(layers: readonly JsonObject[]): JsonObject {
     }
   }
   return result;
-}
-
-function objectOf(value: Json | undefined): JsonObject {
-  return isObject(value) ? value : {};
 }
 
 /**

@@ -85,6 +85,8 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
       // A shadow scheduler may depend on the time in any way.
       if (rest !== null && parts.timeTravel.shadow() === null && isResting(rest, given, Date.now()))
         return report(effect, rest.result);
+      // If this round throws, the next one gets the whole input.
+      madeHash = null;
       const result = await performRound(given);
       rest = restAfter(given, result, options.policy);
       const { input, durationMs, ok, atMs } = result;

@@ -1,4 +1,4 @@
-import { isObject, type Json } from '../../../base/json.ts';
+import { type Json, objectOf } from '../../../base/json.ts';
 
 /**
  * Formats GET /v1/status for `verwalter status`. `problems` comes from GET /v1/problems. `fine` is true if nothing
@@ -46,10 +46,6 @@ export function statusText(
     text: `${lines.map((line) => line.replaceAll('\n', '\n           ')).join('\n')}\n`,
     fine: errors.length === 0 && failed.length === 0 && others.length === 0 && top.schedule_status === 'ok',
   };
-}
-
-function objectOf(value: Json | undefined): Readonly<Record<string, Json>> {
-  return isObject(value) ? value : {};
 }
 function listOf(value: Json | undefined): readonly Json[] {
   return Array.isArray(value) ? value : [];
