@@ -135,5 +135,20 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       expect(await on(web2, 'stat -c "%U:%G %a" /etc/verwalter/receive.key')).toBe('stellwerk:deploy 440\n');
       await web2.until('! pgrep -u stellwerk nginx');
     });
+
+    it('a keeper without volumes ends, stays stopped on request, and starts for the first volume', async () => {
+      const starts = 'systemctl show -P ExecMainStartTimestampMonotonic stellwerk-keeper';
+      await web1.until('[ $(systemctl is-active stellwerk-keeper) = inactive ]');
+      const before = await on(web1, starts);
+      expect(await on(web1, 'stellwerk hosts disk web1')).not.toContain('does not run');
+      expect(await on(web1, starts)).toBe(before);
+      const claim = `curl -sSf -X PUT --unix-socket /run/lithos/tree.sock http://tree/v1/volumes/app@shop/data -d @-`;
+      await on(web1, `systemctl stop stellwerk-agent; ${claim}`, '{"id":"first","generation":1,"content":"create"}');
+      await web1.until('systemctl is-active stellwerk-keeper && [ ! -e /run/lithos/keeper-idle.json ]');
+
+      await web2.until('[ -e /run/lithos/keeper-idle.json ]');
+      await on(web2, 'systemctl stop stellwerk-keeper');
+      expect((await web2.run('stellwerk hosts disk web2')).output).toContain('the volume service does not run');
+    });
   },
 );

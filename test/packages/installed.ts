@@ -38,6 +38,9 @@ export async function expectPoolAndTunnel(host: Booted, peers: number): Promise<
   expect(await host.must('findmnt --noheadings --output FSTYPE,SOURCE /var/lib/stellwerk/volumes')).toMatch(
     /^btrfs +\/dev\/loop\d+\n$/,
   );
+  // The keeper of a host without volumes runs only on demand.
+  const list = 'curl -sSf -X POST --unix-socket /run/lithos/keeper.sock http://keeper/v1/list';
+  expect(JSON.parse(await host.must(list)).value.pool).toMatchObject({ kind: 'file', obstacle: null });
   await host.must('systemctl is-active stellwerk-keeper');
   await host.until(`wg show stellwerk0 && [ $(wg show stellwerk0 peers | wc -l) = ${peers} ]`);
 }

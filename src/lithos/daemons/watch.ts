@@ -1,9 +1,11 @@
 // Kills the daemons that are frozen. The tree then starts nginx again, and systemd the others.
 import { connect, type NetConnectOpts } from 'node:net';
 import { join } from 'node:path';
+import { appPattern, patternOf } from '../config/pattern.ts';
 import type { Instance } from '../supervise/state.ts';
 import { tunnelInterface } from '../tunnel/api.ts';
 import { type DaemonName, type Freeze, freezesKeptMs, nginxSandbox } from './api.ts';
+import { wakeIdleKeeper } from './idle-keeper.ts';
 import { servicePid } from './services.ts';
 import { freezeOf, lookMs, needsCall, newVigil, type Vigil, vigilAfter } from './step.ts';
 import { busyDescendantsOf, childrenOf, readThread, threadIdsOf } from './threads.ts';
@@ -93,11 +95,16 @@ export function daemonWatch(options: DaemonWatchOptions): DaemonWatch {
       examine('router', serving.router);
       examine('tunnel', serving.tunnel);
       examine('keeper', keeper());
+      if ([...instances()].some(usesPool)) wakeIdleKeeper(runtimeDir);
       // A program without a child or thread may still be loading its libraries.
       onServing(Object.values(serving).flatMap(({ pids, threadIds }) => (threadIds.length > pids.length ? pids : [])));
     },
     freezes: recent,
   };
+}
+
+function usesPool({ sandbox, phase, desired }: Pick<Instance, 'sandbox' | 'phase' | 'desired'>): boolean {
+  return desired?.volumes !== undefined && phase === 'running' && patternOf(sandbox) === appPattern;
 }
 
 function pidsOf(service: 'tunnel' | 'keeper'): readonly number[] {

@@ -1,4 +1,5 @@
 import { refusalTexts } from '../config/load-desired.ts';
+import { wakeIdleKeeper } from '../daemons/idle-keeper.ts';
 import { instanceNames } from '../instance/state-dirs.ts';
 import { BadRequest } from '../tree/bad-request.ts';
 import { extendLeases, type LeaseEnds } from '../tree/leases.ts';
@@ -29,6 +30,7 @@ export function volumeRequests({ master, log, nowMs }: ShellOptions, { state, co
     claimVolume(name, claim) {
       const text = claimNamedVolume(master, name, claim, { holderOf: holder, nowMs: nowMs() });
       if (text !== null) log.info(text);
+      wakeIdleKeeper(master.runtimeDir);
     },
     removeVolumes(sandbox) {
       // Commands have only a state dir, and a refused process starts as soon as its image arrives.

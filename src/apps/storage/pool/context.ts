@@ -65,8 +65,9 @@ export class Context {
     return [...new Set(keys)].sort().reduceRight((inner, key) => () => this.inTurn(key, inner), work)();
   }
 
-  isAtWork(key: string): boolean {
-    return this.#queues.has(key);
+  /** Without `key`: whether any work is running or waiting. */
+  isAtWork(key?: string): boolean {
+    return key === undefined ? this.#queues.size > 0 : this.#queues.has(key);
   }
 
   /** The snapshots stay until the returned function is called. */

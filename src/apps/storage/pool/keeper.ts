@@ -34,6 +34,7 @@ export interface LocalKeeper {
   readonly scrubber: Scrubber;
   giveWay(): Promise<void>;
   shrink(): Promise<void>;
+  isAtWork(): boolean;
   /** Starts the work that needs no call, and returns the function that stops it. */
   start(): () => void;
 }
@@ -137,5 +138,6 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     };
   }
 
-  return { operations, upkeep, scrubber, giveWay: () => relief.giveWay(), shrink, start };
+  const isAtWork = (): boolean => context.isAtWork() || scrubber.isScrubbing();
+  return { operations, upkeep, scrubber, giveWay: () => relief.giveWay(), shrink, isAtWork, start };
 }

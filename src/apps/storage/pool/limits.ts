@@ -9,12 +9,15 @@ import { poolObstacle } from './pool.ts';
 import { run } from './programs.ts';
 import { volumesBelow } from './store.ts';
 
+/** In the folder of the snapshots, while quotas are on because of the keeper. */
+export const quotasMark = '.quotas';
+
 /** Makes the kernel enforce the limit in the notes of a volume, or none. */
 export function applyLimit(context: Context, volume: string): Promise<void> {
   const { store, host } = context;
   const path = context.live(volume);
   // Quotas that the administrator has switched on stay on.
-  const ownMark = join(store.folder, '.quotas');
+  const ownMark = join(store.folder, quotasMark);
   return context.inTurn('limits', async () => {
     if (!isSubvolume(path) || poolObstacle(host.root) !== null) return;
     const { limitBytes } = store.notes(volume);
@@ -52,7 +55,7 @@ export async function chargedBytesOf(path: string): Promise<number | null> {
 export function repairQuotas(context: Context): Promise<void> {
   const { store, host } = context;
   return context.inTurn('limits', async () => {
-    if (!existsSync(join(store.folder, '.quotas'))) return;
+    if (!existsSync(join(store.folder, quotasMark))) return;
     const shown = await run('sh', '-c', 'btrfs qgroup show "$1" 2>&1', 'sh', host.root);
     if (/inconsistent/.test(shown)) await run('btrfs', 'quota', 'rescan', host.root).catch(() => {});
     if (/<stale>/.test(shown)) await run('btrfs', 'qgroup', 'clear-stale', host.root).catch(() => {});

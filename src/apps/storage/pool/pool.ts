@@ -31,9 +31,14 @@ export function poolFileOf(root: string): string {
   return join(poolFolderOf(root), 'btrfs.img');
 }
 
+/** Unlike access(2), this uses the agent's capability to look into the folders of root. */
+function isThere(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false }) !== undefined;
+}
+
 export function readPoolSettings(root: string): PoolSettings | null {
   const file = join(poolFolderOf(root), 'settings.json');
-  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PoolSettings) : null;
+  return isThere(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PoolSettings) : null;
 }
 
 export function writePoolSettings(root: string, settings: PoolSettings): void {
@@ -63,12 +68,18 @@ function noPoolYet(): string {
 
 const sysfsByDevice = new Map<number, string | null>();
 
-/** statfs(2) of btrfs does not count data that is still in the page cache. */
-function unwrittenBytes(path: string): number {
+/** As `sysfsOf`, but cheap enough for each check. */
+export function knownSysfsOf(path: string): string | null {
   const { dev } = statSync(path);
   const known = sysfsByDevice.get(dev);
   const folder = known && existsSync(known) ? known : sysfsOf(path);
   sysfsByDevice.set(dev, folder);
+  return folder;
+}
+
+/** statfs(2) of btrfs does not count data that is still in the page cache. */
+function unwrittenBytes(path: string): number {
+  const folder = knownSysfsOf(path);
   return folder === null ? 0 : Number(readFileSync(join(folder, 'allocation/data/bytes_may_use'), 'utf8'));
 }
 
@@ -80,7 +91,7 @@ export function spaceOf(path: string): Space {
 
 function growthLeft(root: string): number {
   const settings = readPoolSettings(root);
-  if (settings?.kind !== 'file' || unmountedProblem(root) !== null || !existsSync(poolFileOf(root))) return 0;
+  if (settings?.kind !== 'file' || unmountedProblem(root) !== null || !isThere(poolFileOf(root))) return 0;
   const allowed = (settings.mostBytes ?? Number.POSITIVE_INFINITY) - statSync(poolFileOf(root)).size;
   return Math.max(0, Math.floor(Math.min(spareBytes(spaceOf(poolFolderOf(root))), allowed)));
 }
@@ -157,9 +168,14 @@ export function shrinkPool(root: string, toBytes: number): Promise<void> {
 }
 
 /** A copy of the pool file may have holes, and fstrim(8) punches some where discards cannot be switched off. */
-export async function fillHoles(root: string): Promise<void> {
+export function hasHoles(root: string): boolean {
   const { size, blocks } = statSync(poolFileOf(root));
-  if (blocks * 512 < size) await run('fallocate', '--length', String(size), poolFileOf(root));
+  return blocks * 512 < size;
+}
+
+export async function fillHoles(root: string): Promise<void> {
+  const file = poolFileOf(root);
+  if (hasHoles(root)) await run('fallocate', '--length', String(statSync(file).size), file);
 }
 
 /** Returns the bytes that were added. */

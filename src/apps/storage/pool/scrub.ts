@@ -95,6 +95,10 @@ export class Scrubber {
     return this.#scrubbing;
   }
 
+  isScrubbing(): boolean {
+    return this.#scrubbing !== null;
+  }
+
   stop(): void {
     this.#child?.kill('SIGINT');
   }

@@ -56,9 +56,9 @@ async function answer(operations: Operations, asked: IncomingMessage, reply: Ser
   await finished(stream);
 }
 
-/** `users` may use it, besides root. */
+/** `place` is a path, or a socket that is listening already. `users` may use it, besides root. */
 export async function serveKeeper(
-  path: string,
+  place: string | { readonly fd: number },
   users: readonly number[],
   operations: Operations,
   log: (text: string) => void,
@@ -78,8 +78,8 @@ export async function serveKeeper(
     else fail(new KeeperError('invalid', `uid ${user ?? 'unknown'} may not use the keeper`));
   };
   const server = createServer({ requestTimeout: 0, maxHeaderSize: 2 ** 18 }, handle).on('checkContinue', handle);
-  rmSync(path, { force: true });
-  await once(server.listen(path), 'listening');
-  chmodSync(path, 0o666);
+  if (typeof place === 'string') rmSync(place, { force: true });
+  await once(server.listen(place), 'listening');
+  if (typeof place === 'string') chmodSync(place, 0o666);
   return server;
 }

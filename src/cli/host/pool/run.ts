@@ -5,6 +5,7 @@ import { keeperSocketOf } from '../../../apps/storage/pool/api.ts';
 import { completeSwitch } from '../../../apps/storage/pool/create-pool.ts';
 import { installedHost, volumesRootOf } from '../../../apps/storage/pool/installed.ts';
 import { localKeeper } from '../../../apps/storage/pool/keeper.ts';
+import { endWhenIdle, givenSocket } from '../../../apps/storage/pool/on-demand.ts';
 import {
   growPool,
   isPoolMounted,
@@ -62,9 +63,12 @@ export async function keep(options: PoolOptions): Promise<number> {
   becomeKeeper(master);
   for (const name of readdirSync(master.runtimeDir).filter((each) => each.startsWith('keeper-')))
     rmSync(join(master.runtimeDir, name), { recursive: true });
-  const keeper = localKeeper(installedHost(master, machineId, say));
-  await serveKeeper(keeperSocketOf(join(master.runtimeDir, 'tree.sock')), master.controlUsers, keeper.operations, say);
+  const host = installedHost(master, machineId, say);
+  const [keeper, path] = [localKeeper(host), keeperSocketOf(join(master.runtimeDir, 'tree.sock'))];
+  const given = givenSocket(path);
+  const server = await serveKeeper(given ?? path, master.controlUsers, keeper.operations, say);
   keeper.start();
+  if (given !== null) endWhenIdle(keeper, server, host, () => process.exit(exits.fine));
   return new Promise(() => {});
 }
 
