@@ -1,8 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { statSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { sysfsOf } from '../../../src/apps/storage/pool/btrfs.ts';
+import { allChanges } from '../../../src/apps/storage/pool/commits.ts';
 import { Context } from '../../../src/apps/storage/pool/context.ts';
 import { Relief } from '../../../src/apps/storage/pool/give-way.ts';
+import { idleList, vacantPool, writeIdleNote } from '../../../src/apps/storage/pool/idle-note.ts';
 import { mountPool, poolFileOf, shrinkPool, unmountPool } from '../../../src/apps/storage/pool/pool.ts';
 import { shrinker } from '../../../src/apps/storage/pool/shrink.ts';
 import { calmMs } from '../../../src/apps/storage/pool/space.ts';
@@ -28,6 +31,52 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     host = new LocalHost();
   });
   afterEach(() => host.stop());
+
+  it('is known without the keeper only while the pool is mounted and has nothing in it', async () => {
+    await host.start({});
+    expect(idleList(host.dir)).toBeNull();
+    const list = await host.keeper.list();
+    writeIdleNote(host.dir, { root: host.root, pool: list.pool });
+    const space = { freeBytes: expect.any(Number), growthBytes: 0 };
+    expect(idleList(host.dir)).toEqual({ pool: { ...list.pool, ...space }, volumes: {} });
+    for (const path of [
+      'shop/.data.locked',
+      '.snapshots/.removed/shop.1',
+      '.snapshots/.work/a',
+      '../volumes.pool/plain/shop/a',
+    ]) {
+      mkdirSync(host.path(path), { recursive: true });
+      expect(idleList(host.dir), path).toBeNull();
+      rmSync(host.path(path), { recursive: true });
+      expect(idleList(host.dir), path).not.toBeNull();
+    }
+    await unmountPool(host.root);
+    expect(idleList(host.dir)).toBeNull();
+    await mountPool(host.root);
+    await host.create('shop/data', 'true');
+    expect(idleList(host.dir)).toBeNull();
+    await host.keeper.remove('shop/data');
+    expect(vacantPool(host.root)).toBeNull();
+    host.aheadMs = 8 * 24 * 3600_000;
+    await host.local.upkeep.round();
+    expect(vacantPool(host.root)).not.toBeNull();
+  });
+
+  it('is listed without a call of btrfs while nothing changes, and shows the next write', async () => {
+    await host.start({});
+    await host.create('shop/data', 'echo 1 > row');
+    await host.snapshot('shop/data');
+    const isChanged = async () => (await host.keeper.list()).volumes['shop/data']?.live?.changed;
+    for (const script of ['echo 2 | dd of=row conv=notrunc', 'touch other', 'echo 3 | dd of=row conv=notrunc,fsync']) {
+      expect([await isChanged(), await isChanged()]).toEqual([false, false]);
+      // A new listing would be a new object.
+      if (existsSync(`${sysfsOf(host.root)}/generation`))
+        expect(await allChanges(host.root)).toBe(await allChanges(host.root));
+      host.sh('shop/data', script);
+      expect(await isChanged(), script).toBe(true);
+      await host.snapshot('shop/data');
+    }
+  });
 
   it('is freed by the snapshots that hold it, beginning with the app that has taken it', async () => {
     await host.start({});

@@ -5,9 +5,9 @@ import { backingOf, isSubvolume } from '../../../lithos/volumes/pool.ts';
 import { contentOf, inspectVolume, readVolumeRecord } from '../../../lithos/volumes/record.ts';
 import type { KeepRequest, Snapshot, SnapshotMark, SnapshotMeta, SnapshotRequest } from './api.ts';
 import { describeSubvolume, lastChanges, snapshotSubvolume } from './btrfs.ts';
+import { allChanges, committedChanges } from './commits.ts';
 import { appOf, type Context } from './context.ts';
 import { poolObstacle } from './pool.ts';
-import { syncDisk } from './programs.ts';
 import { newSnapshotId } from './store.ts';
 
 /** Why the live folder can have no snapshots, or null. */
@@ -105,8 +105,9 @@ export async function lastChangeOf(context: Context, volume: string): Promise<nu
 /** Those of these subvolumes that have the files of their last snapshot. */
 export async function unchangedOf(context: Context, volumes: readonly string[]): Promise<readonly string[]> {
   const { root } = context.host;
-  const sift = async (candidates: readonly string[]): Promise<readonly string[]> => {
-    const changes = candidates.length === 0 ? new Map<string, number>() : await lastChanges(root);
+  const sift = async (candidates: readonly string[], list: typeof allChanges): Promise<readonly string[]> => {
+    if (candidates.length === 0) return [];
+    const changes = await list(root);
     const same: string[] = [];
     for (const volume of candidates) {
       const { last } = context.store.notes(volume);
@@ -115,11 +116,9 @@ export async function unchangedOf(context: Context, volumes: readonly string[]):
     }
     return same;
   };
-  const candidates = await sift(volumes.filter((volume) => isOfRecord(context, volume)));
-  if (candidates.length === 0) return [];
-  // Writes count only when they are committed. This costs nothing on an idle pool.
-  await syncDisk(root);
-  return sift(candidates);
+  const ofRecords = volumes.filter((volume) => isOfRecord(context, volume));
+  // Writes count only when they are committed. A volume that is known to have changed needs no commit.
+  return sift(await sift(ofRecords, committedChanges), allChanges);
 }
 
 /** A snapshot of an earlier generation does not stand for the live folder, even with the same files. */
