@@ -31,7 +31,7 @@ async function pgbench(cluster: DeployCluster, server: Server, options: string):
   return (await succeed(cluster.exec(words, { env }))).stdout;
 }
 
-function rateIn(output: string): number {
+export function rateIn(output: string): number {
   const [, rate] = /^tps = ([\d.]+)/m.exec(output) ?? [];
   if (rate === undefined) throw new Error(`pgbench reports no rate: ${output}`);
   return Number(rate);

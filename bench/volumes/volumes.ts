@@ -2,6 +2,7 @@ import { databasesObstacle } from '../../test/soak/apps/volumes/databases.ts';
 import { clusterObstacle, DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import { messageOf } from '../programs.ts';
 import { type BenchRow, failedRow } from '../row.ts';
+import { deviceRates } from './devices.ts';
 import { type Content, idle, moves } from './moves.ts';
 import { postgresLoad } from './postgres.ts';
 
@@ -21,8 +22,7 @@ function movePart(content: Content): Part {
   return { bytes: content.files * content.fileBytes, run: (cluster) => moves(cluster, content) };
 }
 
-function allParts(): Readonly<Record<string, Part>> {
-  const seconds = setting('VOLUMES_SECONDS', 30);
+function clusterParts(seconds: number): Readonly<Record<string, Part>> {
   const [small, large] = [setting('VOLUMES_MB', 1_000), setting('VOLUMES_LARGE_MB', 10_000)];
   const files = setting('VOLUMES_FILES', 100_000);
   return {
@@ -34,12 +34,13 @@ function allParts(): Readonly<Record<string, Part>> {
   };
 }
 
-/** Each part gets a new cluster of two hosts. VOLUMES_PART selects parts. */
+/** Each part but `devices` gets a new cluster of two hosts. VOLUMES_PART selects parts. */
 export async function measure(): Promise<readonly BenchRow[]> {
   const obstacle = clusterObstacle() ?? databasesObstacle();
   if (obstacle !== null) throw new Error(obstacle);
-  const parts = allParts();
-  const names = Object.keys(parts);
+  const seconds = setting('VOLUMES_SECONDS', 30);
+  const parts = clusterParts(seconds);
+  const names = [...Object.keys(parts), 'devices'];
   const wanted = process.env.VOLUMES_PART?.split(',') ?? names.filter((name) => name !== 'large');
   if (!wanted.every((name) => names.includes(name))) throw new Error(`VOLUMES_PART: choose from ${names.join(',')}`);
   const rows: BenchRow[] = [];
@@ -57,6 +58,10 @@ export async function measure(): Promise<readonly BenchRow[]> {
       await cluster.stop();
     }
     process.stderr.write(`volumes: the part ${name} took ${Math.round((performance.now() - startMs) / 1000)} s\n`);
+  }
+  if (wanted.includes('devices')) {
+    const failed = (error: unknown): readonly BenchRow[] => [failedRow('volumes', 'devices', messageOf(error))];
+    rows.push(...(await deviceRates(Math.ceil(seconds / 5)).catch(failed)));
   }
   return rows;
 }
