@@ -8,6 +8,7 @@ const packages: Readonly<Record<string, string>> = {
   busybox: 'busybox-static',
   bwrap: 'bubblewrap',
   'c++': 'g++',
+  caddy: 'caddy',
   cc: 'gcc',
   conmon: 'conmon',
   crun: 'crun',
@@ -34,7 +35,10 @@ const packages: Readonly<Record<string, string>> = {
   wrk: 'wrk',
 };
 
-/** The path of a program. Throws an error with its Debian package if PATH has no such program. */
+/** Debian lacks these. */
+const condaPrograms: readonly string[] = ['nomad', 'traefik'];
+
+/** The path of a program. Throws an error with its package if PATH has no such program. */
 export function need(program: string): string {
   if (program.includes('/')) return program;
   for (const folder of (process.env.PATH ?? '').split(':')) {
@@ -46,6 +50,7 @@ export function need(program: string): string {
       // The next folder may have it.
     }
   }
+  if (condaPrograms.includes(program)) throw new Error(`${program} is not installed (conda-forge package ${program})`);
   const name = packages[program];
   throw new Error(`${program} is not installed${name === undefined ? '' : ` (Debian package ${name})`}`);
 }

@@ -4,7 +4,9 @@ import { buildAll, buildTools } from './build.mjs';
 import { ownArchitecture } from './package/architectures.mjs';
 import { bundledNode } from './package/node.mjs';
 import { root, run } from './run.mjs';
+import { useTestTools } from './test-tools.mjs';
 
+useTestTools();
 await buildAll();
 await buildTools();
 // Users run the Node.js of the packages, so the figures are measured with it.

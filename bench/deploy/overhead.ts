@@ -3,11 +3,13 @@ import { join } from 'node:path';
 import { ensureText } from '../../src/apps/setup/files.ts';
 import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import type { Host } from '../../test/support/cluster/host.ts';
-import { type BenchRow, benchRow, median } from '../row.ts';
+import { Peers } from '../peers.ts';
+import { type Aim, type BenchRow, median } from '../row.ts';
 import { runWrk } from '../wrk.ts';
 import { statusOf } from './doors.ts';
 import { roundsOr } from './failures.ts';
-import { peerUrl, type StartProxy, startNginx } from './proxies.ts';
+import { type StartFixedProxy, startCaddy, startTraefik } from './fixed-proxies.ts';
+import { peerUrl, startNginx } from './proxies.ts';
 import { appUrl, readyInstance, startApp } from './service.ts';
 
 const bench = 'deploy';
@@ -22,7 +24,7 @@ interface Speed {
 
 interface Peer {
   readonly peer: string;
-  readonly start: StartProxy;
+  readonly start: StartFixedProxy;
   /** The part of its rate that the router should reach. */
   readonly share: number;
 }
@@ -30,6 +32,8 @@ interface Peer {
 const peers: readonly Peer[] = [
   { peer: 'nginx with only proxy_pass', start: (host, targets) => startNginx(host, targets, false), share: 1 },
   { peer: 'nginx with upstream keepalive and a log', start: startNginx, share: 0.75 },
+  { peer: 'Traefik', start: startTraefik, share: 1 },
+  { peer: 'Caddy', start: startCaddy, share: 1 },
 ];
 
 /** All proxies run on the host of the only instance. */
@@ -39,42 +43,33 @@ export async function overhead(cluster: DeployCluster): Promise<readonly BenchRo
   const host = cluster.host(instance.host);
   const network = (await statusOf(host, instance.container))?.network;
   const own: Speed[] = [];
-  const measured = peers.map((each) => ({ ...each, speeds: [] as Speed[] }));
+  const measured = new Peers<Speed>();
   for (let round = 0; round < roundsOr(9); round++) {
     own.push(await speedOf(cluster, host, appUrl));
-    for (const { start, speeds } of measured) {
-      const proxy = await start(host, [`${network?.address}:${network?.port}`]);
-      speeds.push(await speedOf(cluster, host, peerUrl).finally(proxy.stop));
+    for (const { peer, start } of peers) {
+      await measured.measure(peer, async () => {
+        const proxy = await start(host, [`${network?.address}:${network?.port}`]);
+        return speedOf(cluster, host, peerUrl).finally(proxy.stop);
+      });
     }
   }
-  for (const { peer, speeds } of [{ peer: 'stellwerk', speeds: own }, ...measured])
-    process.stderr.write(
-      `${peer}, GET/POST: ${speeds.map(({ get, post }) => `${get.toFixed(0)}/${post.toFixed(0)}`).join(' ')}\n`,
-    );
-  return measured.flatMap(({ peer, speeds, share }) => {
-    const both = (key: keyof Speed) => ({
-      bench,
-      peer,
-      value: median(own.map((each) => each[key])),
-      peerValue: median(speeds.map((each) => each[key])),
-    });
-    const time = both('medianMs');
-    const rateRow = (key: 'get' | 'post'): BenchRow => {
-      const rate = both(key);
-      return {
-        ...benchRow({ ...rate, figure: `${key.toUpperCase()} at full load`, unit: 'requests/s' }),
-        aim: `≥ ${share} × peer`,
-        met: rate.value >= share * rate.peerValue,
-      };
+  const print = (name: string, speeds: readonly Speed[]): void => {
+    const rates = speeds.map(({ get, post }) => `${get.toFixed(0)}/${post.toFixed(0)}`);
+    process.stderr.write(`${name}, GET/POST: ${rates.join(' ')}\n`);
+  };
+  print('stellwerk', own);
+  for (const { peer } of peers) print(peer, measured.values(peer));
+  return peers.flatMap(({ peer, share }) => {
+    const row = (key: keyof Speed, figure: string, unit: string, aim?: Aim): BenchRow => {
+      const of = (speed: Speed): number => speed[key];
+      return measured.row({ bench, figure, unit, value: median(own.map(of)) }, peer, of, aim);
     };
+    const time = row('medianMs', 'request, p50', 'ms');
+    const met = time.value === null || time.peerValue === null ? null : time.value <= time.peerValue + 0.05;
     return [
-      {
-        ...benchRow({ ...time, figure: 'request, p50', unit: 'ms' }),
-        aim: '≤ peer + 0.05 ms',
-        met: time.value <= time.peerValue + 0.05,
-      },
-      rateRow('get'),
-      rateRow('post'),
+      { ...time, aim: '≤ peer + 0.05 ms', met },
+      row('get', 'GET at full load', 'requests/s', { minRatio: share }),
+      row('post', 'POST at full load', 'requests/s', { minRatio: share }),
     ];
   });
 }

@@ -16,13 +16,20 @@ export interface PeerProxy {
 
 export type StartProxy = (host: Host, targets: readonly string[]) => Promise<PeerProxy>;
 
-const port = 8000;
-export const peerUrl = `http://shop.apps.test:${port}/`;
+export const peerPort = 8000;
+export const peerUrl = `http://shop.apps.test:${peerPort}/`;
 
 export async function startKamalProxy(host: Host, targets: readonly string[]): Promise<PeerProxy> {
   const home = mkdtempSync(host.path('kamal-'));
   const program = ['env', `HOME=${home}`, `XDG_RUNTIME_DIR=${home}`, need('kamal-proxy')];
-  const daemon = host.spawn('kamal', [...program, 'run', '--http-port', `${port}`, '--https-port', `${port + 1}`]);
+  const daemon = host.spawn('kamal', [
+    ...program,
+    'run',
+    '--http-port',
+    `${peerPort}`,
+    '--https-port',
+    `${peerPort + 1}`,
+  ]);
   async function switchTo(next: readonly string[]): Promise<void> {
     await succeed(host.exec([...program, 'deploy', 'shop', ...next.flatMap((target) => ['--target', target])]));
   }
@@ -48,7 +55,7 @@ events { worker_connections 8192; }
 http {
   access_log ${keepsConnections ? 'access.log combined buffer=32k flush=200ms' : 'off'}; keepalive_requests 100000; ${folders.join(' ')}
   upstream shop { ${next.map((target) => `server ${target};`).join(' ')} ${keepsConnections ? 'keepalive 128;' : ''} }
-  server { listen ${port}; location / { ${reuse} proxy_pass http://shop; } }
+  server { listen ${peerPort}; location / { ${reuse} proxy_pass http://shop; } }
 }
 `,
     );

@@ -27,7 +27,7 @@ interface Usage {
   readonly mib: number;
 }
 
-const platformGroup = /\/(?<unit>(?:stellwerk-\w+|lithos-tree|docker|containerd)\.service)|\/(?:lithos|docker)\b/;
+const platformGroup = /\/(?<unit>(?:stellwerk-\w+|lithos-tree|docker|containerd|nomad)\.service)|\/(?:lithos|docker)\b/;
 const appProgram = 'busybox';
 
 function usages({ booted }: Machine): ReadonlyMap<string, Usage> {

@@ -7,6 +7,21 @@ const firstPort = 9_000;
 /** Docker's default. It starts a process in the container for each check, and would saturate two cores at our interval. */
 const checkInterval = '30s';
 
+/** Nomad would pull an image with the tag `latest`. */
+export const appImage = 'app:1';
+
+export async function importAppImage({ booted }: Machine): Promise<void> {
+  await booted.must(`set -e; mkdir -p /root/image/bin /root/image/www; cd /root/image; cp /bin/busybox bin
+    ln -s busybox bin/sh; printf app > www/index.html; tar -c . | docker import - ${appImage}`);
+}
+
+export async function untilPortsServe(client: Machine, server: Machine, ports: readonly number[]): Promise<void> {
+  for (const port of ports) {
+    const answers = async (): Promise<boolean> => (await bodyOf(client, server, `http://docker:${port}/`)) === 'app';
+    await until(answers, { ...patiently, what: `an answer of Docker on port ${port}` });
+  }
+}
+
 export class DockerHost {
   readonly machine: Machine;
   readonly #client: Machine;
@@ -18,23 +33,17 @@ export class DockerHost {
 
   async growTo(count: number): Promise<void> {
     const { booted } = this.machine;
-    if (this.#count === 0) {
-      await booted.must(`set -e; mkdir -p /root/image/bin /root/image/www; cd /root/image; cp /bin/busybox bin
-        ln -s busybox bin/sh; printf app > www/index.html; tar -c . | docker import - app`);
-    }
+    if (this.#count === 0) await importAppImage(this.machine);
     const check = `--health-cmd '/bin/busybox wget -q --spider http://127.0.0.1:8080/' --health-interval ${checkInterval}`;
     while (this.#count < count) {
       const options = `--restart always --memory ${appMib}m --publish ${firstPort + this.#count++}:8080 ${check}`;
-      await booted.must(`docker run --detach ${options} app ${appCommand.join(' ')}`);
+      await booted.must(`docker run --detach ${options} ${appImage} ${appCommand.join(' ')}`);
     }
     await this.untilServing();
   }
 
-  async untilServing(): Promise<void> {
-    for (let port = firstPort; port < firstPort + this.#count; port++) {
-      const answers = async (): Promise<boolean> =>
-        (await bodyOf(this.#client, this.machine, `http://docker:${port}/`)) === 'app';
-      await until(answers, { ...patiently, what: `an answer of Docker on port ${port}` });
-    }
+  untilServing(): Promise<void> {
+    const ports = Array.from({ length: this.#count }, (_, at) => firstPort + at);
+    return untilPortsServe(this.#client, this.machine, ports);
   }
 }

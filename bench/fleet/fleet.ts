@@ -8,6 +8,7 @@ import { secondsOf } from '../elapsed.ts';
 import { itself, Peers } from '../peers.ts';
 import { messageOf, must } from '../programs.ts';
 import { type Aim, type BenchRow, benchRow, failedRow } from '../row.ts';
+import { measureBesideNomad } from './beside-nomad.ts';
 import { FleetCluster } from './cluster.ts';
 import { type Cost, costOver, costText } from './cost.ts';
 import { DockerHost } from './docker.ts';
@@ -17,9 +18,10 @@ import { measureWaits, type Waits } from './waits.ts';
 
 const hostCount = Number(process.env.FLEET_HOSTS ?? 3);
 const [few, many] = [10, Number(process.env.FLEET_APPS ?? 100)];
+const besideNomad = Number(process.env.FLEET_NOMAD_APPS ?? 30);
 /** Of each measurement at rest. The hosts get as long to settle before it. */
 const restSeconds = Number(process.env.FLEET_SECONDS ?? 60);
-const chosen = (process.env.FLEET_PART ?? 'apps,small').split(',');
+const chosen = (process.env.FLEET_PART ?? 'apps,small,nomad').split(',');
 
 const own = (figure: string, value: number, unit: string) => ({ bench: 'fleet', figure, value, unit });
 const say = (text: string): void => void process.stderr.write(`fleet: ${text}\n`);
@@ -28,7 +30,11 @@ export async function measure(): Promise<readonly BenchRow[]> {
   const obstacle = cannotBoot();
   if (obstacle !== null) throw new Error(obstacle);
   const deb = builtPackage();
-  const parts = { apps: measureApps, small: (lab: Lab) => measureSmallHost(lab, deb, restSeconds) };
+  const parts = {
+    apps: measureApps,
+    small: (lab: Lab) => measureSmallHost(lab, deb, restSeconds),
+    nomad: (lab: Lab) => measureBesideNomad(lab, deb, besideNomad, restSeconds),
+  };
   const rows: BenchRow[] = [];
   for (const [name, part] of Object.entries(parts).filter(([each]) => chosen.includes(each))) {
     const lab = new Lab();
