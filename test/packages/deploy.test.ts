@@ -123,6 +123,27 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       expect((await asAnna('ssh deploy@10.78.0.1 id')).output).toContain('Permission denied');
     });
 
+    it('a keeper without volumes ends, and starts for the first volume without the agent', async () => {
+      const starts = 'systemctl show -P ExecMainStartTimestampMonotonic stellwerk-keeper';
+      await web1.until('[ $(systemctl is-active stellwerk-keeper) = inactive ]');
+      const before = await on(web1, starts);
+      expect(await on(web1, 'stellwerk hosts disk web1')).toMatch(/pool: .* free/);
+      expect(await on(web1, starts)).toBe(before);
+      const claim = 'curl -sSf -X PUT --unix-socket /run/lithos/tree.sock http://tree/v1/volumes/app@shop/data -d @-';
+      await on(web1, `systemctl stop stellwerk-agent; ${claim}`, '{"id":"first","generation":1,"content":"create"}');
+      await web1.until('systemctl is-active stellwerk-keeper && [ ! -e /run/lithos/keeper-idle.json ]');
+      await on(web1, 'systemctl start stellwerk-agent');
+    });
+
+    it('an idle keeper that is stopped, or cannot start, is reported', async () => {
+      const [disk, absent] = ['stellwerk hosts disk web2', 'the volume service does not run'];
+      await web2.until('[ -e /run/lithos/keeper-idle.json ]');
+      expect((await web2.run(`systemctl stop stellwerk-keeper; ${disk}`)).output).toContain(absent);
+      // Another keeper seems to run while this command has the lock.
+      const failing = `flock /run/lithos/keeper.lock sh -c 'systemctl start stellwerk-keeper; ${disk}'`;
+      expect((await web2.run(failing)).output).toContain(absent);
+    });
+
     it('setup reports a login that only a trial shows to be broken', async () => {
       const output = await on(web1, 'usermod --shell /usr/sbin/nologin deploy; stellwerk setup');
       expect(output).toMatch(/^warning: a test login as deploy at 127.0.0.1:22 has failed.*\n +fix: check the shell/m);
@@ -134,21 +155,6 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       expect(output).toContain('the user nobody was not created by stellwerk setup');
       expect(await on(web2, 'stat -c "%U:%G %a" /etc/verwalter/receive.key')).toBe('stellwerk:deploy 440\n');
       await web2.until('! pgrep -u stellwerk nginx');
-    });
-
-    it('a keeper without volumes ends, stays stopped on request, and starts for the first volume', async () => {
-      const starts = 'systemctl show -P ExecMainStartTimestampMonotonic stellwerk-keeper';
-      await web1.until('[ $(systemctl is-active stellwerk-keeper) = inactive ]');
-      const before = await on(web1, starts);
-      expect(await on(web1, 'stellwerk hosts disk web1')).not.toContain('does not run');
-      expect(await on(web1, starts)).toBe(before);
-      const claim = `curl -sSf -X PUT --unix-socket /run/lithos/tree.sock http://tree/v1/volumes/app@shop/data -d @-`;
-      await on(web1, `systemctl stop stellwerk-agent; ${claim}`, '{"id":"first","generation":1,"content":"create"}');
-      await web1.until('systemctl is-active stellwerk-keeper && [ ! -e /run/lithos/keeper-idle.json ]');
-
-      await web2.until('[ -e /run/lithos/keeper-idle.json ]');
-      await on(web2, 'systemctl stop stellwerk-keeper');
-      expect((await web2.run('stellwerk hosts disk web2')).output).toContain('the volume service does not run');
     });
   },
 );
