@@ -3,6 +3,7 @@
 #include "sync/entries.hpp"
 #include "sync/listing.hpp"
 #include "sync/spans.hpp"
+#include "sync/unchanged.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -159,6 +160,23 @@ template <auto Adopt> Napi::Value adoptRows(const Napi::CallbackInfo& info) {
   });
 }
 
+Napi::Value linkUnchangedRows(const Napi::CallbackInfo& info) {
+  Rows rows(info, 1, 6);
+  const auto digests = bytesOf(info[3]);
+  if (!rows.isValid || digests.size() != rows.count * sizeof(ChunkDigest) || !info[4].IsNumber() || !info[5].IsNumber()) {
+    return wrongArguments(info.Env(), "linkUnchanged(root, paths, numbers, digests, donor, threads)");
+  }
+  std::vector<SmallFile> files(rows.count);
+  for (std::size_t row = 0; row < rows.count; ++row) {
+    files[row].entry = rows.entry();
+    std::copy_n(&digests[row * sizeof(ChunkDigest)], sizeof(ChunkDigest), files[row].digest.begin());
+  }
+  auto flags = Napi::Uint8Array::New(info.Env(), rows.count);
+  linkUnchanged(info[4].As<Napi::Number>().Int32Value(), rows.root, files, info[5].As<Napi::Number>().Uint32Value(),
+                flags.Data());
+  return flags;
+}
+
 Napi::Value openBeneath(const Napi::CallbackInfo& info) {
   if (!info[0].IsNumber() || !info[1].IsBuffer() || !info[2].IsNumber()) {
     return wrongArguments(info.Env(), "openBeneath(folder, path, flags)");
@@ -219,6 +237,7 @@ Napi::Object initialise(Napi::Env env, Napi::Object exports) {
   exports.Set("makeFolders", Napi::Function::New(env, makeFolders));
   exports.Set("seal", Napi::Function::New(env, sealRows));
   exports.Set("link", Napi::Function::New(env, adoptRows<linkEntry>));
+  exports.Set("linkUnchanged", Napi::Function::New(env, linkUnchangedRows));
   exports.Set("copy", Napi::Function::New(env, adoptRows<copyEntry>));
   exports.Set("openBeneath", Napi::Function::New(env, openBeneath));
   exports.Set("rename", Napi::Function::New(env, renameFolder));

@@ -26,8 +26,8 @@ bool isOwned(const struct stat& stats, const ImageEntry& entry) {
 }
 
 // Not open unless it is a regular file of the entry's size.
-Fd openSource(int donor, const std::string& source, const ImageEntry& entry, struct stat& stats) {
-  auto file = openInImage(donor, source, O_RDONLY);
+Fd openSource(int donor, const std::string& source, const ImageEntry& entry, int flags, struct stat& stats) {
+  auto file = openInImage(donor, source, O_RDONLY | flags);
   const bool fits = file && fstat(file.value().get(), &stats) == 0 && S_ISREG(stats.st_mode) && stats.st_size == entry.size;
   return fits ? std::move(file).value() : Fd();
 }
@@ -68,13 +68,20 @@ Result<Done> sealEntry(int root, const ImageEntry& entry) {
   return Done{};
 }
 
-bool linkEntry(int donor, const std::string& source, int root, const ImageEntry& entry) {
+Fd openLinkable(int donor, const std::string& source, const ImageEntry& entry, int flags) {
   struct stat stats;
-  const Fd file = openSource(donor, source, entry, stats);
-  if (!file || !isOwned(stats, entry) || (stats.st_mode & 07777) != modeOf(entry) || stats.st_mtim.tv_sec != entry.mtime ||
-      stats.st_mtim.tv_nsec != 0) {
-    return false;
-  }
+  Fd file = openSource(donor, source, entry, flags, stats);
+  const bool fits = file && isOwned(stats, entry) && (stats.st_mode & 07777) == modeOf(entry) &&
+                    stats.st_mtim.tv_sec == entry.mtime && stats.st_mtim.tv_nsec == 0;
+  return fits ? std::move(file) : Fd();
+}
+
+bool linkEntry(int donor, const std::string& source, int root, const ImageEntry& entry) {
+  const Fd file = openLinkable(donor, source, entry, 0);
+  return file && linkOpenFile(file, root, entry);
+}
+
+bool linkOpenFile(const Fd& file, int root, const ImageEntry& entry) {
   // Links the open file, because its name may belong to another one by now. Before Linux 6.10, the faster form needs a
   // capability.
   const auto link = [&] {
@@ -87,7 +94,7 @@ bool linkEntry(int donor, const std::string& source, int root, const ImageEntry&
 
 Result<bool> copyEntry(int donor, const std::string& source, int root, const ImageEntry& entry) {
   struct stat stats;
-  const Fd from = openSource(donor, source, entry, stats);
+  const Fd from = openSource(donor, source, entry, 0, stats);
   if (!from) {
     return false;
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/failure.hpp"
+#include "base/fd.hpp"
 
 #include <cstdint>
 #include <string>
@@ -30,5 +31,9 @@ Result<Done> sealEntry(int root, const ImageEntry& entry);
 // A link needs a source with the attributes of the entry.
 bool linkEntry(int donor, const std::string& source, int root, const ImageEntry& entry);
 Result<bool> copyEntry(int donor, const std::string& source, int root, const ImageEntry& entry);
+
+// The two steps of linkEntry(). The file is not open if the source is unusable.
+Fd openLinkable(int donor, const std::string& source, const ImageEntry& entry, int flags);
+bool linkOpenFile(const Fd& file, int root, const ImageEntry& entry);
 
 } // namespace stellwerk

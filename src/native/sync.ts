@@ -48,6 +48,7 @@ interface SyncAddon {
   makeFolders(...table: Table): RowFlags;
   seal(...table: Table): RowFlags;
   link(...words: [...Table, donor: number]): RowFlags;
+  linkUnchanged(...words: [...Table, digests: Buffer, donor: number, threads: number]): Uint8Array;
   copy(...words: [...Table, donor: number]): RowFlags;
   openBeneath(folder: number, path: Buffer, flags: number): number | NativeFailure;
   rename(from: string, to: string, exchange: boolean): null | NativeFailure;
@@ -141,6 +142,21 @@ export function adoptFiles<Pair extends { readonly source: string; readonly file
   const rows = table(root, pairs, ({ source, file }, numbers) => `${source}\0${addEntry(file, numbers)}`);
   const flags = orThrow(addon()[method](...rows, donor));
   return pairs.filter((_, index) => flags[index] === 1);
+}
+
+/**
+ * Links the files that have the same path, attributes and content in the donor, and returns them. Each must have one
+ * chunk.
+ */
+export function linkUnchanged<File extends NativeEntry & { readonly digests: readonly string[] }>(
+  donor: number,
+  root: number,
+  files: readonly File[],
+  threads: number,
+): readonly File[] {
+  const digests = Buffer.from(files.map((file) => file.digests[0]).join(''), 'hex');
+  const flags = addon().linkUnchanged(...table(root, files, addEntry), digests, donor, threads);
+  return files.filter((_, index) => flags[index] === 1);
 }
 
 /** Follows no symbolic link and never leaves the folder. New files have mode 0600. */

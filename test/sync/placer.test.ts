@@ -100,6 +100,18 @@ describe('placing', () => {
     expect(['a', 'b "c"'].map((name) => statSync(node.at(`c/${name}`)).nlink)).toEqual([2, 2]);
   });
 
+  it('links the unchanged ones among many small files, and notices a change that keeps size and time', async () => {
+    const node = new LocalPlacer();
+    const names = Array.from({ length: 100 }, (_, index) => `d${index % 3}/f${index}`);
+    const files = Object.fromEntries(names.map((name, index) => [name, randomBytes(1 + 37 * index)]));
+    await node.push(node.tree(files), '/s/a');
+    const before = describeTree(node.at('a'));
+    const next = node.tree({ ...files, 'd1/f40': randomBytes(1481) });
+    expect((await node.push(next, '/s/b')).sent).toBe(1481);
+    expect(names.filter((name) => statSync(node.at(`b/${name}`)).nlink !== 2)).toEqual(['d1/f40']);
+    expect([describeTree(node.at('a')), describeTree(node.at('b'))]).toEqual([before, describeTree(next)]);
+  });
+
   it('does not inherit a damaged file, and serves nothing through a link in a placed image', async () => {
     const node = new LocalPlacer();
     const root = node.tree({ 'd/file': 'right' });

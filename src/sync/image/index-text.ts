@@ -152,6 +152,8 @@ function readEntry(line: string): Entry {
   if (length === undefined) return { kind: 'folder', path, mode, uid, gid, mtime };
   const size = Number(length);
   const count = Math.ceil(size / chunkBytes);
+  if (count === 1 && list.length === 64 && !list.includes(','))
+    return { kind: 'file', path, mode, uid, gid, mtime, size, digests: [list] };
   const digests = size > 0 && list.length === count * 65 - 1 ? list.split(',', count) : [];
   if (digests.length !== count || digests.some((each) => each.length !== 64) || (size === 0) !== (list === '-')) {
     throw new Error('the size does not match the digests');
@@ -159,7 +161,11 @@ function readEntry(line: string): Entry {
   return { kind: 'file', path, mode, uid, gid, mtime, size, digests };
 }
 
+/** A JSON string without escapes. */
+const plainString = /^"[ !#-[\]-\xff]*"$/;
+
 function readBytes(quoted: string): string {
+  if (quoted.length <= 4_000 && plainString.test(quoted)) return quoted.slice(1, -1);
   const text: string = JSON.parse(quoted);
   // A character above 255 would be truncated to another byte, such as a slash.
   if (text.length > 4_000 || text.includes('\0') || /[\u0100-\uffff]/.test(text)) throw new Error('invalid path');

@@ -18,9 +18,14 @@ export function spansOf<File extends Omit<Span, 'offset'>>(files: readonly File[
   return spans;
 }
 
-export function* batchesOf<T>(items: readonly T[], bytesOf: (item: T) => number = () => 0): Generator<readonly T[]> {
+/** `threads` share the system calls of a batch. */
+export function* batchesOf<T>(
+  items: readonly T[],
+  bytesOf: (item: T) => number = () => 0,
+  threads = 1,
+): Generator<readonly T[]> {
   for (let start = 0, end = 0; start < items.length; start = end) {
-    const limit = Math.min(items.length, start + batch.items);
+    const limit = Math.min(items.length, start + threads * batch.items);
     for (let bytes = 0; end < limit && bytes < batch.bytes; end++) bytes += bytesOf(items[end]!);
     yield items.slice(start, end);
   }

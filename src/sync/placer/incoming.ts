@@ -17,6 +17,7 @@ import {
   type BufferSpan,
   chunkBytes,
   digestSpans,
+  linkUnchanged,
   makeImageFolders,
   sealEntries,
   writeSpans,
@@ -47,7 +48,7 @@ interface Match {
 }
 
 const blockBytes = 4_096;
-/** For hashing. They inherit the placer's low priority. */
+/** For hashing and linking. They inherit the placer's low priority. */
 const threads = Math.min(4, availableParallelism());
 /** Indexes of donors are searched up to this size, plus the size of the files that are still missing. */
 const minSearchedBytes = 64 * 1024;
@@ -112,6 +113,7 @@ export class Incoming {
     }
     for (const file of this.layout.files) this.#gaps.set(file, null);
     if (isResumed) await this.#resume(this.layout.files);
+    if (donors[0]?.mayLink) await this.#linkUnchanged(donors[0]);
     let searchedBytes = 0;
     for (const donor of donors) {
       const missing = [...this.#gaps.keys()].filter(({ size }) => size > 0);
@@ -173,6 +175,25 @@ export class Incoming {
       else this.#gaps.set(file, gaps);
     }
     await this.#sealMany(own.filter((file) => !wrong.has(file)));
+  }
+
+  /** Most files of a new version are small and have not moved. They need no search, and are opened only once. */
+  async #linkUnchanged({ folder }: Donor): Promise<void> {
+    if (!existsSync(folder)) return;
+    const small = [...this.#gaps.keys()].filter(({ digests }) => digests.length === 1);
+    const donor = openFolder(folder);
+    try {
+      for (const batch of batchesOf(small, ({ size }) => size, threads)) {
+        await letOthersRun();
+        for (const file of linkUnchanged(donor, this.#root, batch, threads)) {
+          this.#linked.add(file);
+          this.#gaps.delete(file);
+          this.#reusedBytes += file.size;
+        }
+      }
+    } finally {
+      closeSync(donor);
+    }
   }
 
   async #reuse({ folder, mayLink }: Donor, matches: readonly Match[]): Promise<void> {

@@ -11,6 +11,8 @@ const maxLayouts = 4;
 export class Indexes {
   readonly #folder: string;
   readonly #layouts = new Map<string, Layout>();
+  /** An index is parsed right after it has arrived, which need not inflate and verify it again. */
+  #arrived: { readonly id: string; readonly text: Buffer } | null = null;
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -18,8 +20,10 @@ export class Indexes {
 
   /** False: it is not the index that the ticket names. */
   store({ id, indexBytes }: Ticket, deflated: Buffer): boolean {
-    if (verified(() => deflated, id, indexBytes) === null) return false;
+    const text = verified(() => deflated, id, indexBytes);
+    if (text === null) return false;
     if (this.text(id) === null) writeFileSync(join(this.#folder, id), deflated, { mode: 0o600 });
+    this.#arrived = { id, text };
     return true;
   }
 
@@ -35,7 +39,8 @@ export class Indexes {
   layout(id: string): Layout | null {
     let layout = this.#layouts.get(id);
     if (layout === undefined) {
-      const text = this.text(id);
+      const text = this.#arrived?.id === id ? this.#arrived.text : this.text(id);
+      this.#arrived = null;
       if (text === null) return null;
       layout = layoutOf(readIndex(text));
     }
@@ -50,6 +55,7 @@ export class Indexes {
       if (ids.has(id)) continue;
       rmSync(join(this.#folder, id));
       this.#layouts.delete(id);
+      if (this.#arrived?.id === id) this.#arrived = null;
     }
   }
 }
