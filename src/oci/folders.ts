@@ -18,11 +18,11 @@ export function recordedFolders(root: string): Folders {
       for (const each of folders.keys()) if (each.startsWith(`${path}/`)) folders.delete(each);
     },
     settle() {
-      const realRoot = realpathSync(root);
+      const realRoot = realpathSync.native(root);
       for (const [path, { mode, mtime }] of [...folders].reverse()) {
         if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) continue;
         // Last defence against a symbolic link in the path, which could lead to a folder outside the image.
-        if (realpathSync(path) !== realRoot + path.slice(root.length)) continue;
+        if (realpathSync.native(path) !== realRoot + path.slice(root.length)) continue;
         chmodSync(path, mode);
         lutimesSync(path, mtime, mtime);
       }

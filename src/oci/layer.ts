@@ -1,14 +1,19 @@
 import {
   chmodSync,
-  createWriteStream,
+  closeSync,
+  fchmodSync,
+  fchownSync,
+  futimesSync,
   lchownSync,
   linkSync,
   lstatSync,
   lutimesSync,
   mkdirSync,
+  openSync,
   readdirSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { Readable } from 'node:stream';
@@ -16,7 +21,7 @@ import { pipeline } from 'node:stream/promises';
 import { extract, type Header } from 'tar-stream';
 import { containerAddon, isFailure } from '../native/container.ts';
 import type { Folders } from './folders.ts';
-import { partsOf, placeIn } from './place.ts';
+import { Places, partsOf } from './place.ts';
 import { Refusal } from './refusal.ts';
 import { wholeTar } from './whole-tar.ts';
 
@@ -38,11 +43,16 @@ export interface LayerContext {
   readonly onWritten?: (path: string, header: Header) => void;
 }
 
+interface Unpacking extends LayerContext {
+  readonly places: Places;
+}
+
 const whiteout = '.wh.';
 const opaque = '.wh..wh..opq';
 
 /** Applies one layer to the existing files (OCI image-spec, layer.md). `tar` is the uncompressed archive. */
-export async function applyLayer(tar: Readable, context: LayerContext): Promise<void> {
+export async function applyLayer(tar: Readable, given: LayerContext): Promise<void> {
+  const context: Unpacking = { ...given, places: new Places(given.root) };
   const unpack = extract();
   const written = new Set<string>();
   const aboveWritten = new Set<string>();
@@ -62,9 +72,14 @@ export async function applyLayer(tar: Readable, context: LayerContext): Promise<
       hide(context, parts, name, (path) => written.has(path) || aboveWritten.has(path));
       continue;
     }
-    const path = placeIn(context.root, parts, true);
+    const path = context.places.of(parts, true);
     if (path === null) throw new Refusal(`${header.name}: no place for it`);
-    await put(context, header, path, Readable.from(entry));
+    refuseDamaged(header);
+    if (isFileType(header)) await putFile(context, header, path, entry as AsyncIterable<Buffer>);
+    else {
+      putOther(context, header, path);
+      entry.resume();
+    }
     context.onWritten?.(path, header);
     written.add(path);
     for (
@@ -79,24 +94,15 @@ export async function applyLayer(tar: Readable, context: LayerContext): Promise<
 }
 
 /** Whiteouts apply only to lower layers, regardless of the order of entries in this layer. */
-function hide(
-  { root, folders }: LayerContext,
-  parts: readonly string[],
-  name: string,
-  isWritten: (path: string) => boolean,
-): void {
-  const place = placeIn(root, parts, false);
+function hide(context: Unpacking, parts: readonly string[], name: string, isWritten: (path: string) => boolean): void {
+  const place = context.places.of(parts, false);
   if (place === null) return;
   const folder = join(place, '..');
-  const remove = (path: string): void => {
-    rmSync(path, { recursive: true, force: true });
-    folders.forget(path);
-  };
   if (name === opaque) {
     const clear = (dir: string): void => {
       for (const each of readdirSync(dir)) {
         const path = join(dir, each);
-        if (!isWritten(path)) remove(path);
+        if (!isWritten(path)) remove(context, path);
         else if (lstatSync(path).isDirectory()) clear(path);
       }
     };
@@ -107,7 +113,15 @@ function hide(
   if (hidden === '' || hidden === '.' || hidden === '..')
     throw new Refusal(`${parts.join('/')}: invalid whiteout name`);
   const path = join(folder, hidden);
-  if (!isWritten(path)) remove(path);
+  if (!isWritten(path)) remove(context, path);
+}
+
+function remove({ folders, places }: Unpacking, path: string): void {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return;
+  rmSync(path, { recursive: true, force: true });
+  if (stats.isDirectory()) folders.forget(path);
+  if (!stats.isFile()) places.forget();
 }
 
 /** The highest 32-bit value is not a valid id: it means "unchanged" (chown(2)). */
@@ -127,56 +141,93 @@ export function refuseDamaged({ name, uid = 0, gid = 0, mode = 0, mtime }: Heade
   if (damaged !== null) throw new Refusal(`${name}: the field of its ${damaged} is damaged`);
 }
 
-async function put(context: LayerContext, header: Header, path: string, content: Readable): Promise<void> {
-  refuseDamaged(header);
-  const there = lstatSync(path, { throwIfNoEntry: false });
-  const { type } = header;
-  if (there !== undefined && !(type === 'directory' && there.isDirectory())) {
-    rmSync(path, { recursive: true, force: true });
-    context.folders.forget(path);
+export function isFileType({ type }: Header): boolean {
+  return ['file', 'contiguous-file'].includes(type ?? 'file');
+}
+
+/** An error names the path, by which `readLayer` tells a full disk from a damaged archive. */
+export function writeContent(fd: number, path: string, bytes: Buffer): void {
+  try {
+    writeFileSync(fd, bytes);
+  } catch (error) {
+    throw Object.assign(error as Error, { path, message: `${(error as Error).message} '${path}'` });
   }
-  const mode = (header.mode ?? 0o644) & 0o7777;
-  const mtime = header.mtime ?? new Date(0);
+}
+
+/** Removes what is at the path. True: it is a folder, which stays because the entry is one too. */
+function makeRoom(context: Unpacking, { type }: Header, path: string): boolean {
+  const there = lstatSync(path, { throwIfNoEntry: false });
+  if (there?.isDirectory() && type === 'directory') return true;
+  if (there !== undefined) remove(context, path);
+  return false;
+}
+
+/** Most paths are free, so it looks only if the creation fails. O_EXCL follows no link. */
+function createFile(context: Unpacking, path: string): number {
+  try {
+    return openSync(path, 'wx', 0o600);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    remove(context, path);
+    return openSync(path, 'wx', 0o600);
+  }
+}
+
+/** It uses blocking calls on one descriptor: a stream for each file would cost many times more than its system calls. */
+async function putFile(
+  context: Unpacking,
+  header: Header,
+  path: string,
+  content: AsyncIterable<Buffer>,
+): Promise<void> {
+  const { mode = 0o644, mtime = new Date(0) } = header;
+  const fd = createFile(context, path);
+  try {
+    for await (const chunk of content) {
+      context.count(chunk.length);
+      writeContent(fd, path, chunk);
+    }
+    own(context, header, (uid, gid) => fchownSync(fd, uid, gid));
+    // Must follow the change of owner, which clears setuid bits.
+    fchmodSync(fd, mode & 0o7777);
+    attributes(context, header, path);
+    futimesSync(fd, mtime, mtime);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function putOther(context: Unpacking, header: Header, path: string): void {
+  const isKept = makeRoom(context, header, path);
+  const { type, mode = 0o644, mtime = new Date(0) } = header;
+  const chown = (uid: number, gid: number): void => lchownSync(path, uid, gid);
   switch (type) {
     case 'directory':
-      if (there?.isDirectory() !== true) mkdirSync(path);
+      if (!isKept) mkdirSync(path);
       chmodSync(path, 0o700);
-      own(context, header, path);
-      context.folders.record(path, mode, mtime);
-      break;
-    case 'file':
-    case 'contiguous-file':
-    case null:
-    case undefined:
-      content.on('data', (chunk: Buffer) => context.count(chunk.length));
-      await pipeline(content, createWriteStream(path, { mode: 0o600, flags: 'wx' }));
-      own(context, header, path);
-      // Must follow the change of owner, which clears setuid bits.
-      chmodSync(path, mode);
+      own(context, header, chown);
+      context.folders.record(path, mode & 0o7777, mtime);
+      attributes(context, header, path);
       break;
     case 'symlink':
       symlinkSync(header.linkname ?? '', path);
-      own(context, header, path);
+      own(context, header, chown);
+      attributes(context, header, path);
+      lutimesSync(path, mtime, mtime);
       break;
     case 'link':
-      linkSync(linkTarget(context.root, header), path);
-      content.resume();
-      return;
+      linkSync(linkTarget(context, header), path);
+      break;
     default:
       // Device files and FIFOs: containers are nodev, and get a /dev of their own.
       context.losses.devices += 1;
-      content.resume();
-      return;
   }
-  content.resume();
-  attributes(context, header, path);
-  if (type !== 'directory') lutimesSync(path, mtime, mtime);
 }
 
-function linkTarget(root: string, { name, linkname }: Header): string {
+function linkTarget({ root, places }: Unpacking, { name, linkname }: Header): string {
   const parts = partsOf(linkname ?? '');
   if (parts === null || parts.length === 0) throw new Refusal(`${name}: its hard link leads out of the image`);
-  const target = placeIn(root, parts, false);
+  const target = places.of(parts, false);
   const stats = target === null ? undefined : lstatSync(target, { throwIfNoEntry: false });
   if (target === null || stats === undefined || stats.isDirectory() || relative(root, target).startsWith('..')) {
     throw new Refusal(`${name}: its hard link to ${linkname} finds no file`);
@@ -184,13 +235,17 @@ function linkTarget(root: string, { name, linkname }: Header): string {
   return target;
 }
 
-function own({ isRoot, losses }: LayerContext, { uid = 0, gid = 0 }: Header, path: string): void {
+function own(
+  { isRoot, losses }: LayerContext,
+  { uid = 0, gid = 0 }: Header,
+  chown: (uid: number, gid: number) => void,
+): void {
   if (!isRoot) {
     if (uid !== process.geteuid?.()) losses.owners += 1;
     return;
   }
   try {
-    lchownSync(path, uid, gid);
+    chown(uid, gid);
   } catch (error) {
     // EINVAL means that the id is not mapped in the user namespace (user_namespaces(7)).
     if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error;

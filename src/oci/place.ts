@@ -15,16 +15,54 @@ export function partsOf(name: string): readonly string[] | null {
  * folders if `make` is set. The result is always below `root`, and its last component is not followed.
  */
 export function placeIn(root: string, parts: readonly string[], make: boolean): string | null {
-  let folder = '/';
-  for (const part of parts.slice(0, -1)) {
-    const inside = folder === '/' ? `/${part}` : `${folder}/${part}`;
-    if (make && lstatSync(join(root, inside), { throwIfNoEntry: false }) === undefined) mkdirSync(join(root, inside));
-    const found = resolveInView({ root, mounts: new Map() }, inside);
-    if (found.kind !== 'found' || !found.stats.isDirectory()) {
-      if (!make) return null;
-      throw new Refusal(`${parts.join('/')}: ${found.kind === 'refused' ? found.reason : `${inside} is not a folder`}`);
-    }
-    folder = found.path;
+  return new Places(root).of(parts, make);
+}
+
+/** `placeIn` for many entries. It resolves each folder once, so nobody else may change the root meanwhile. */
+export class Places {
+  readonly #root: string;
+  /** Paths in the image without links, by the names that lead to them. */
+  readonly #folders = new Map<string, string>();
+
+  constructor(root: string) {
+    this.#root = root;
   }
-  return join(root, folder, parts.at(-1) ?? '');
+
+  of(parts: readonly string[], make: boolean): string | null {
+    const folder = this.#folderOf(parts, parts.length - 1, make);
+    return folder === null ? null : join(this.#root, folder, parts.at(-1) ?? '');
+  }
+
+  /** Call when a folder or a link has been removed. Through links, any folder may have depended on it. */
+  forget(): void {
+    this.#folders.clear();
+  }
+
+  #folderOf(parts: readonly string[], depth: number, make: boolean): string | null {
+    const known = this.#folders.get(parts.slice(0, depth).join('/'));
+    if (known !== undefined) return known;
+    let [names, folder] = ['', '/'];
+    for (const part of parts.slice(0, depth)) {
+      names = names === '' ? part : `${names}/${part}`;
+      const next = this.#folders.get(names) ?? this.#enter(folder, part, parts, make);
+      if (next === null) return null;
+      this.#folders.set(names, next);
+      folder = next;
+    }
+    return folder;
+  }
+
+  #enter(folder: string, name: string, parts: readonly string[], make: boolean): string | null {
+    const root = this.#root;
+    const inside = folder === '/' ? `/${name}` : `${folder}/${name}`;
+    if (make) {
+      const stats = lstatSync(join(root, inside), { throwIfNoEntry: false });
+      if (stats === undefined) mkdirSync(join(root, inside));
+      if (stats === undefined || stats.isDirectory()) return inside;
+    }
+    const found = resolveInView({ root, mounts: new Map() }, inside);
+    if (found.kind === 'found' && found.stats.isDirectory()) return found.path;
+    if (!make) return null;
+    throw new Refusal(`${parts.join('/')}: ${found.kind === 'refused' ? found.reason : `${inside} is not a folder`}`);
+  }
 }

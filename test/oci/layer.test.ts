@@ -124,6 +124,28 @@ describe('layers', () => {
     );
   });
 
+  it('write nothing through a link that has replaced a folder of an earlier entry', async () => {
+    fresh();
+    const tar = await tarOf([
+      [{ name: 'a/first' }, 'x'],
+      [{ name: 'a', type: 'symlink', linkname: join(dir, 'victim') }, ''],
+      [{ name: 'a/file' }, 'touched'],
+    ]);
+    await expect(apply(tar)).rejects.toThrow('is not there');
+    expect(readFileSync(join(dir, 'victim/file'), 'utf8')).toBe('untouched');
+  });
+
+  it('follow a link to its new target after it has been replaced', async () => {
+    fresh();
+    const through = (linkname: string): readonly (readonly [Partial<Header>, string])[] => [
+      [{ name: linkname, type: 'directory', mode: 0o755 }, ''],
+      [{ name: 'link', type: 'symlink', linkname }, ''],
+      [{ name: 'link/file' }, linkname],
+    ];
+    await apply(await tarOf([...through('a'), ...through('b')]));
+    expect(['a', 'b'].map((name) => readFileSync(join(root, name, 'file'), 'utf8'))).toEqual(['a', 'b']);
+  });
+
   it('keep the files of a lower layer unless an upper one hides them', async () => {
     const names = fc.uniqueArray(fc.constantFrom<string>('a', 'b', 'c', 'd/e', 'd/f'), { maxLength: 5 });
     await fc.assert(

@@ -1,27 +1,30 @@
 // Unpacks the archives of ADD.
-import { chmodSync, copyFileSync, lstatSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, closeSync, createReadStream, lstatSync, openSync } from 'node:fs';
 import { recordedFolders } from '../../../oci/folders.ts';
 import { type Destination, makeFolders, type Owner, setOwner, textPath } from './copy-files.ts';
-import type { Overlays } from './overlays.ts';
 
 const blockBytes = 512;
+/** Each read is a round trip to another thread. */
+const readBytes = 1024 * 1024;
 
 /**
  * False: the file is not a tar archive, compressed or plain. As in Docker, its name does not count, and `path` is the root
  * for the links in its way.
  */
-export function unpackArchive(file: Buffer, to: Destination, path: string, overlays: Overlays): Promise<boolean> {
-  return overlays.scratch(async (scratch) => {
-    const [{ decompressed }, { applyLayer }] = await Promise.all([
-      import('../../build/tar.ts'),
-      import('../../../oci/layer.ts'),
-    ]);
-    const archive = join(scratch, 'archive');
-    copyFileSync(file, archive);
+export async function unpackArchive(file: Buffer, to: Destination, path: string): Promise<boolean> {
+  const [{ decompressed }, { applyLayer }] = await Promise.all([
+    import('../../build/tar.ts'),
+    import('../../../oci/layer.ts'),
+  ]);
+  const fd = openSync(file, 'r');
+  try {
+    // The name of the file need not be UTF-8.
+    const archive = `/proc/self/fd/${fd}`;
     if (!(await beginsWithHeader((await decompressed(archive)).stream))) return false;
     const root = textPath(to.root, makeFolders(to.root, path, to.owner));
-    const { stream, ended } = await decompressed(archive);
+    const { stream, ended } = await decompressed(archive, () =>
+      createReadStream(archive, { highWaterMark: readBytes }),
+    );
     const [losses, folders] = [{ owners: 0, devices: 0, attributes: 0 }, recordedFolders(root)];
     const onWritten = (written: string): void => {
       if (to.owner !== null) changeOwner(written, to.owner);
@@ -30,7 +33,9 @@ export function unpackArchive(file: Buffer, to: Destination, path: string, overl
     await ended;
     folders.settle();
     return true;
-  });
+  } finally {
+    closeSync(fd);
+  }
 }
 
 /** Keeps the set-id bits. Devices and pipes have been skipped, so they do not exist. */

@@ -89,13 +89,17 @@ export function copyMatch(
     else if (entry.kind === 'link') symlinkSync(Buffer.from(entry.target, 'latin1'), target);
     else copyFileSync(source, target, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
     if (entry.inode !== null) firstNames.set(entry.inode, target);
-    // Otherwise the layer would not match its key.
-    if (from.mayChange && entry.kind === 'file' && stampOf(lstatSync(source)) !== entry.stamp)
-      throw new Error(`${fromBytes(entry.path.slice(1))} changed during the build; build again`);
+    if (from.mayChange && entry.kind === 'file') expectUnchanged(source, entry);
     setAttributes(target, entry, to);
   }
   // The content of a folder changes its time.
   for (const [target, entry] of folders.reverse()) setAttributes(target, entry, to);
+}
+
+/** Call after reading a file of the context. If it has changed, the layer would not match its key. */
+export function expectUnchanged(source: Buffer, { path, stamp }: Selected): void {
+  if (stampOf(lstatSync(source)) !== stamp)
+    throw new Error(`${fromBytes(path.slice(1))} changed during the build; build again`);
 }
 
 /** Like Docker, this does not follow a link, such as /lib. */

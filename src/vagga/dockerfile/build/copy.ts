@@ -4,7 +4,7 @@ import { join, posix } from 'node:path';
 import { toBytes } from '../../../base/byte-text.ts';
 import type { Copy, CopySource, MakeFolder } from '../plan.ts';
 import { unpackArchive } from './copy-archive.ts';
-import { copyMatch, type Destination, makeFolders, type Owner } from './copy-files.ts';
+import { copyMatch, type Destination, expectUnchanged, makeFolders, type Owner } from './copy-files.ts';
 import type { Overlays } from './overlays.ts';
 import { hostPath, resolveIn, statIn, textIn } from './root-paths.ts';
 import { type Match, select } from './select.ts';
@@ -60,10 +60,13 @@ async function copySource(
   const unpacks = source.kind !== 'text' && source.unpacks;
   const copyAll = async (root: string, matches: readonly Match[], mayChange = false): Promise<void> => {
     for (const match of matches) {
-      const { kind, path } = match.entries[0]!;
+      const top = match.entries[0]!;
+      const { kind, path } = top;
       const archiveTo = { ...to, owner: action.chown === null ? null : to.owner };
-      if (unpacks && kind === 'file' && (await unpackArchive(hostPath(root, path), archiveTo, destination, overlays)))
+      if (unpacks && kind === 'file' && (await unpackArchive(hostPath(root, path), archiveTo, destination))) {
+        if (mayChange) expectUnchanged(hostPath(root, path), top);
         continue;
+      }
       const real = resolveIn(to.root, destination);
       const isInto = kind !== 'folder' && (destination.endsWith('/') || statIn(to.root, real)?.isDirectory());
       copyMatch({ root, mayChange }, match, to, isInto ? posix.join(real, posix.basename(match.name)) : real);
