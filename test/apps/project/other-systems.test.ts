@@ -3,12 +3,12 @@ import { chmodSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync }
 import { join, win32 } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
+import { BuildCache } from '../../../src/apps/project/cache.ts';
 import { pack } from '../../../src/apps/project/image/pack.ts';
 import { type Items, Tree } from '../../../src/apps/project/image/tree.ts';
 import { lockFolder } from '../../../src/apps/project/portable-lock.ts';
 import { drivePathOf, placeOf } from '../../../src/apps/project/sources/image-place.ts';
 import { unpackFlat } from '../../../src/apps/project/sources/oci-flat.ts';
-import { unpack } from '../../../src/apps/project/sources/oci-unpack.ts';
 import { localPaths } from '../../../src/base/local-path.ts';
 import { linuxOnlyText } from '../../../src/cli/program/linux-only.ts';
 import { isBelow } from '../../../src/config/paths.ts';
@@ -21,6 +21,7 @@ import type { OpenImage } from '../../../src/vagga/build/oci/open-image.ts';
 import { skippedWithout } from '../../support/skipped.ts';
 import { type TarEntry, tarOf } from './oci-archive.ts';
 import { build, folder, top, useProjectFolder, write } from './project-folder.ts';
+import { unpackOnDisk } from './unpack-on-disk.ts';
 
 const noGit = skippedWithout('projects in git', 'git');
 
@@ -85,8 +86,17 @@ describe('without the addons', () => {
     const indexOf = (items: Items) =>
       (['all', 'nothing'] as const).map((kept) => String(pack(new Tree(items), '', kept).scan.index()));
     return {
-      flat: async () => indexOf(await unpackFlat(opened, found, join(top, 'flat'), () => {})),
-      usual: async () => indexOf((await unpack(opened, found, join(top, 'usual'), () => {})).root),
+      flat: async () =>
+        indexOf(
+          await unpackFlat(
+            opened,
+            found,
+            join(top, 'flat'),
+            new BuildCache({ XDG_CACHE_HOME: join(top, 'layers') }),
+            () => {},
+          ),
+        ),
+      usual: async () => indexOf(await unpackOnDisk(opened, found, join(top, 'usual'))),
     };
   }
 

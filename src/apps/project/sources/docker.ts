@@ -117,7 +117,7 @@ export function savedImage(
         cache: cache.downloads(),
       };
       return await withImage(places, `./${basename(archive)}`, platform, tell, (opened, found) =>
-        unpack(opened, found, root, tell),
+        unpack(opened, found, root, context),
       );
     } finally {
       rmSync(archive, { force: true });

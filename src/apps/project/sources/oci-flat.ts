@@ -1,153 +1,161 @@
-// Unpacks an OCI image without the help of the file system. Those of macOS and Windows ignore the case of names, and that
-// of Windows also lacks modes, links and many characters. So the tree is in memory, and contents are in numbered files.
-import { createWriteStream, readdirSync, rmSync } from 'node:fs';
+// Merges the layers of an OCI image without the help of the file system. Those of macOS and Windows ignore the case of
+// names, and that of Windows also lacks modes, links and many characters. So the tree is in memory.
+import { constants, copyFileSync, linkSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { extract, type Header } from 'tar-stream';
-import { toBytes } from '../../../base/byte-text.ts';
-import { refuseDamaged } from '../../../oci/layer.ts';
-import type { Image } from '../../../oci/layout.ts';
+import { fromBytes, toBytes } from '../../../base/byte-text.ts';
+import type { Image, Layer } from '../../../oci/layout.ts';
 import { partsOf } from '../../../oci/place.ts';
 import { Refusal } from '../../../oci/refusal.ts';
 import { readLayer } from '../../../oci/unpack.ts';
-import { wholeTar } from '../../../oci/whole-tar.ts';
 import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
-import { digestsOf } from '../image/read-folder.ts';
-import { type Attributes, type Items, Tree } from '../image/tree.ts';
+import type { BuildCache } from '../cache.ts';
+import { type Items, Tree } from '../image/tree.ts';
+import { type FlatEntry, flatLayerFormat, readFlatLayer, whiteout } from './oci-flat-layer.ts';
 
-const whiteout = '.wh.';
 const opaque = '.wh..wh..opq';
 
-/** Gives the same items as unpacking into a folder, apart from the places of their contents. */
+/**
+ * Gives the same items as unpacking into a folder, apart from the places of their contents, which are in `folder`. A layer
+ * that is in the cache is neither downloaded nor unpacked.
+ */
 export async function unpackFlat(
   opened: Pick<OpenImage, 'bring' | 'source'>,
   { layers }: Pick<Image, 'layers'>,
   folder: string,
+  cache: BuildCache,
   tell: (text: string) => void,
 ): Promise<Items> {
-  const image = new FlatImage(folder);
-  for (const [index, layer] of layers.entries()) {
-    tell(`layer ${index + 1} of ${layers.length}`);
+  const unpackLayer = async (layer: Layer, files: string): Promise<readonly FlatEntry[]> => {
+    let entries: readonly FlatEntry[] = [];
     await opened.bring(layer);
-    await readLayer(opened.source, layer, (tar) => image.apply(tar));
+    // It throws unless the archive has the digest of the key.
+    await readLayer(opened.source, layer, async (tar) => {
+      entries = await readFlatLayer(tar, files);
+    });
+    return entries;
+  };
+  const image = new FlatImage();
+  for (const [index, layer] of layers.entries()) {
+    tell(`layer ${index + 1} of ${layers.length}${layer.size === null ? '' : `, ${(layer.size / 1e6).toFixed(1)} MB`}`);
+    image.apply(
+      await cache.once(`layer ${flatLayerFormat} ${layer.diffId}`, tell, (files) => unpackLayer(layer, files)),
+    );
   }
-  return image.finish();
+  return withContentsIn(folder, image.items());
 }
 
-export function attributesOf({ uid = 0, gid = 0, mode = 0o644, mtime }: Header): Attributes {
-  return { uid, gid, mode: mode & 0o7777, mtime: Math.max(0, Math.floor((mtime?.getTime() ?? 0) / 1000)) };
+/** The cache removes layers and images independently, so an image has its own names for the contents. */
+function withContentsIn(folder: string, items: Items): Items {
+  const places = new Map<string, string>();
+  return items.map(([path, item]) => {
+    if (item.kind !== 'file') return [path, item];
+    const source = String(item.content);
+    let place = places.get(source);
+    if (place === undefined) {
+      place = join(folder, `${places.size}`);
+      linkOrCopy(fromBytes(source), place);
+      places.set(source, place);
+    }
+    return [path, { ...item, content: toBytes(place) }];
+  });
+}
+
+/** FAT and some shared folders have no hard links. */
+function linkOrCopy(source: string, target: string): void {
+  try {
+    linkSync(source, target);
+  } catch {
+    copyFileSync(source, target, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
+  }
 }
 
 class FlatImage {
   readonly #tree = new Tree();
-  readonly #folder: string;
-  #count = 0;
-
-  constructor(folder: string) {
-    this.#folder = folder;
-  }
+  /** The paths in each folder, so that a whiteout need not search the whole image. */
+  readonly #children = new Map<string, Set<string>>();
+  #inodes = 0;
 
   /** Applies a layer (OCI image-spec, layer.md). */
-  async apply(tar: Readable): Promise<void> {
-    const entries = extract();
+  apply(entries: readonly FlatEntry[]): void {
     /** What this layer has written, and the folders above it. Whiteouts apply only to lower layers. */
     const kept = new Set(['/']);
-    const feeding = pipeline(Readable.from(wholeTar(tar, false), { objectMode: false }), entries);
-    // The error is reported after reading.
-    feeding.catch(() => {});
-    for await (const entry of entries) {
-      const { header } = entry;
-      const parts = partsOf(header.name);
-      if (parts === null) throw new Refusal(`${JSON.stringify(header.name)} leads out of the image`);
-      const name = parts.at(-1);
-      if (name?.startsWith(whiteout)) this.#hide(parts, name, kept);
-      else if (name !== undefined) {
-        const path = await this.#put(parts, header, entry);
-        for (let each = path; !kept.has(each); each = posix.dirname(each)) kept.add(each);
+    for (const entry of entries) {
+      if (entry.kind === 'whiteout') {
+        this.#hide(entry.parts, kept);
+        continue;
       }
-      entry.resume();
+      const path = this.#put(entry);
+      for (let each = path; !kept.has(each); each = posix.dirname(each)) kept.add(each);
     }
-    await feeding;
   }
 
-  /** Hashes the files that no later layer has removed, and deletes the others. */
-  finish(): Items {
-    const digests = new Map<string, readonly string[]>();
-    const items = [...this.#tree.items].flatMap(([path, item]): Items => {
-      if (item.kind !== 'file') return path === '/' ? [] : [[path, item]];
-      const content = String(item.content);
-      digests.set(content, digests.get(content) ?? digestsOf(Buffer.from(content, 'latin1'), item.size));
-      return [[path, { ...item, digests: digests.get(content) ?? [] }]];
-    });
-    for (const file of readdirSync(this.#folder).map((name) => join(this.#folder, name)))
-      if (!digests.has(toBytes(file))) rmSync(file);
-    return items;
+  items(): Items {
+    return [...this.#tree.items].filter(([path]) => path !== '/');
   }
 
   /** Follows links in all components but the last. */
   #placeOf(parts: readonly string[]): string {
+    const path = toBytes(`/${parts.join('/')}`);
+    // No link leads to a folder that the tree has under this very path.
+    if (this.#tree.items.get(posix.dirname(path))?.kind === 'folder') return path;
     return toBytes(posix.join(this.#tree.resolve(`/${parts.slice(0, -1).join('/')}`), parts.at(-1) ?? ''));
   }
 
-  #removeBelow(folder: string, kept?: ReadonlySet<string>): void {
-    const { items } = this.#tree;
-    if (items.get(folder)?.kind !== 'folder') return;
-    const prefix = folder === '/' ? folder : `${folder}/`;
-    for (const path of items.keys()) if (path.startsWith(prefix) && !kept?.has(path)) items.delete(path);
+  #addToParents(path: string): void {
+    const parent = posix.dirname(path);
+    const siblings = this.#children.get(parent);
+    this.#children.set(parent, (siblings ?? new Set<string>()).add(path));
+    if (siblings === undefined && parent !== '/') this.#addToParents(parent);
+  }
+
+  #clear(folder: string, kept: ReadonlySet<string>): void {
+    for (const path of this.#children.get(folder) ?? []) {
+      if (kept.has(path)) this.#clear(path, kept);
+      else this.#remove(path);
+    }
   }
 
   #remove(path: string): void {
-    this.#removeBelow(path);
+    for (const child of this.#children.get(path) ?? []) this.#remove(child);
+    this.#children.delete(path);
+    this.#children.get(posix.dirname(path))?.delete(path);
     this.#tree.items.delete(path);
   }
 
-  #hide(parts: readonly string[], name: string, kept: ReadonlySet<string>): void {
+  #hide(parts: readonly string[], kept: ReadonlySet<string>): void {
+    const name = parts.at(-1) ?? '';
     const folder = posix.dirname(this.#placeOf(parts));
     const hidden = name.slice(whiteout.length);
     if (['', '.', '..'].includes(hidden)) throw new Refusal(`${parts.join('/')}: invalid whiteout name`);
     const path = posix.join(folder, toBytes(hidden));
-    if (name === opaque) this.#removeBelow(folder, kept);
+    if (name === opaque) this.#clear(folder, kept);
     else if (!kept.has(path)) this.#remove(path);
   }
 
-  /** Returns the path of the entry. Devices and FIFOs are left out. */
-  async #put(parts: readonly string[], header: Header, bytes: AsyncIterable<unknown>): Promise<string> {
-    refuseDamaged(header);
+  /** Returns the path of the entry. */
+  #put(entry: Exclude<FlatEntry, { kind: 'whiteout' }>): string {
+    const { parts } = entry;
     const { items } = this.#tree;
     const path = this.#placeOf(parts);
     const parent = items.get(posix.dirname(path));
     if (parent === undefined) this.#tree.makeFolder(`/${parts.slice(0, -1).join('/')}`);
-    else if (parent.kind !== 'folder') throw new Refusal(`${header.name}: its parent is not a folder`);
-    const attributes = attributesOf(header);
-    const type = header.type ?? 'file';
-    if (type !== 'directory') this.#remove(path);
-    if (type === 'directory') items.set(path, { kind: 'folder', attributes });
-    else if (type === 'symlink') items.set(path, { kind: 'link', target: toBytes(header.linkname ?? ''), attributes });
-    else if (type === 'link') this.#link(path, header);
-    else if (type === 'file' || type === 'contiguous-file') {
-      const file = join(this.#folder, `${this.#count++}`);
-      const output = createWriteStream(file, { mode: 0o600 });
-      await pipeline(Readable.from(bytes), output);
-      const facts = {
-        isExecutable: (attributes.mode & 0o111) !== 0,
-        mtime: attributes.mtime,
-        size: output.bytesWritten,
-      };
-      items.set(path, { kind: 'file', ...facts, digests: [], content: toBytes(file), attributes });
-    }
+    else if (parent.kind !== 'folder') throw new Refusal(`${parts.join('/')}: its parent is not a folder`);
+    if (entry.kind !== 'item' || entry.item.kind !== 'folder') this.#remove(path);
+    if (entry.kind === 'item') items.set(path, entry.item);
+    else if (entry.kind === 'hard-link') this.#link(path, parts.join('/'), entry.target);
+    this.#addToParents(path);
     return path;
   }
 
-  #link(path: string, { name, linkname }: Header): void {
+  #link(path: string, name: string, linkname: string): void {
     const { items } = this.#tree;
-    const parts = partsOf(linkname ?? '');
+    const parts = partsOf(linkname);
     if (parts === null) throw new Refusal(`${name}: its hard link leads out of the image`);
     const place = this.#placeOf(parts);
     const target = items.get(place);
     if (target?.attributes === undefined || target.kind === 'folder')
       throw new Refusal(`${name}: its hard link to ${linkname} finds no file`);
-    const linked = { ...target, attributes: { inode: this.#count++, ...target.attributes } };
+    const linked = { ...target, attributes: { inode: this.#inodes++, ...target.attributes } };
     items.set(place, linked).set(path, linked);
   }
 }

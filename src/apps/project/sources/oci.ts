@@ -152,7 +152,7 @@ function unpacked(context: BuildContext, image: string): Promise<Pulled> {
   if (stats?.isFile()) {
     const key = `archive ${unpackedFormat} ${image} ${architectures} ${path} ${stats.ino} ${stats.size} ${stats.ctimeMs}`;
     return inTurn(() =>
-      cache.once(key, tell, (root) => open((opened, found) => unpack(opened, found, root, tell, image))),
+      cache.once(key, tell, (root) => open((opened, found) => unpack(opened, found, root, context, image))),
     );
   }
   return openOrLastUsed(context, image, open);
@@ -167,7 +167,7 @@ async function openOrLastUsed(context: BuildContext, image: string, open: Open):
     return await open(async (opened, found) => {
       isResolved = true;
       const result = await inTurn(() =>
-        cache.once(`oci ${unpackedFormat} ${found.id}`, tell, (root) => unpack(opened, found, root, tell, image)),
+        cache.once(`oci ${unpackedFormat} ${found.id}`, tell, (root) => unpack(opened, found, root, context, image)),
       );
       if (isRemote(opened.reference))
         cache.write(key, { id: found.id, digest: found.digest, atMs: Date.now() } satisfies LastUse);
