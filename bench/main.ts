@@ -65,6 +65,10 @@ const benches: Readonly<Record<string, Entry>> = {
     about: 'requests a second of an agent with 10 000 metrics beside a plain server of the same library',
     load: () => import('./http.ts'),
   },
+  image: {
+    about: 'a large image: one changed file beside a tiny image, and ADD beside tar; needs root',
+    load: () => import('./image/image.ts'),
+  },
   archive: { about: 'the disk for thirty days of history with a hundred apps', load: () => import('./archive.ts') },
   journal: { about: 'what it costs that a killed agent loses next to nothing', load: () => import('./journal.ts') },
   'peer-tls': {
