@@ -82,8 +82,20 @@ function newName(): string {
 }
 const namePattern = /^[0-9a-f]{32}$/;
 
-/** Calls `run` with the store's lock held. */
-export async function withStore<T>({ folder }: LayerStore, run: () => T): Promise<T> {
+/** By the folder of a store: the last call of this process. */
+const lastTurns = new Map<string, Promise<unknown>>();
+
+/** Calls `run` with the store's lock held. Calls of one process take turns, because a held lock is only polled. */
+export function withStore<T>({ folder }: LayerStore, run: () => T): Promise<T> {
+  const result = (lastTurns.get(folder) ?? Promise.resolve()).then(() => withLock(folder, run));
+  lastTurns.set(
+    folder,
+    result.catch(() => {}),
+  );
+  return result;
+}
+
+async function withLock<T>(folder: string, run: () => T): Promise<T> {
   mkdirSync(folder, { recursive: true, mode: 0o755 });
   for (const name of ['keys', 'kept', 'building', 'trash', 'empty']) mkdirSync(join(folder, name), { recursive: true });
   const lock = await lockFile(join(folder, 'lock'), true, () => {});
