@@ -135,6 +135,19 @@ describe.skipIf(skipped(missing === null, 'the cache of Dockerfile builds', miss
     expect(readdirSync(store('kept'))).toHaveLength(4);
   });
 
+  it('keeps no layer of an archive that changed after it was hashed', async () => {
+    const pack = (text: string): void => {
+      write({ file: text });
+      spawnSync('tar', ['-cf', 'files.tar', 'file'], { cwd: inProject('') });
+    };
+    write({ Dockerfile: 'FROM scratch\nADD files.tar /' });
+    pack('first');
+    const onEvent = (event: BuildEvent): void => void (event.kind === 'start' && pack('second'));
+    await expect(build({ onEvent })).rejects.toThrow('files.tar changed during the build');
+    expect(readdirSync(store('keys'))).toEqual([]);
+    expect((await build()).read('/file')).toBe('second');
+  });
+
   it('whose worker is killed leaves a usable cache', async () => {
     write({
       Dockerfile:
