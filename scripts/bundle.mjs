@@ -211,4 +211,6 @@ export async function bundleTools(outdir = 'build/tools') {
       'soak-power-cuts-guest': 'test/soak/power-cuts/guest/main.ts',
     },
   });
+  await build({ ...program(outdir), entryPoints: { 'bench-build-program': 'bench/build/program.ts' } });
+  appendHash(join(root, outdir, 'bench-build-program.cjs'));
 }

@@ -54,6 +54,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
     };
     const ours = (...words: readonly string[]): number =>
       timed(process.execPath, [join(packageRoot(), 'build/tools/bench-build.js'), ...words]);
+    ours('--write-cache');
     ours();
     const cases = [
       { figure: 'first build', words: ['--no-cache'], maxRatio: 1, own: [] as number[] },
