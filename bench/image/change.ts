@@ -45,7 +45,9 @@ export async function measureChanges(
       const { output } = await succeed(cluster.run(['deploy'], { cwd, env: { NODE_OPTIONS: printPeak } }));
       const seconds = (performance.now() - startMs) / 1000;
       process.stderr.write(output);
-      if (round >= 0) costs.push({ seconds, mebibytes: Number(/^peak (\d+)$/m.exec(output)?.[1]) / 1024 });
+      // The worker of the build prints its own peak before the command does.
+      const kibibytes = Number([...output.matchAll(/^peak (\d+)$/gm)].at(-1)?.[1]);
+      if (round >= 0) costs.push({ seconds, mebibytes: kibibytes / 1024 });
     }
   }
   return apps.map(({ costs }) => ({

@@ -145,10 +145,10 @@ export function isFileType({ type }: Header): boolean {
   return ['file', 'contiguous-file'].includes(type ?? 'file');
 }
 
-/** An error names the path, by which `readLayer` tells a full disk from a damaged archive. */
-export function writeContent(fd: number, path: string, bytes: Buffer): void {
+/** For calls on a descriptor. Their errors lack the path, by which `readLayer` tells a full disk from a damaged archive. */
+export function namingPath(path: string, call: () => void): void {
   try {
-    writeFileSync(fd, bytes);
+    call();
   } catch (error) {
     throw Object.assign(error as Error, { path, message: `${(error as Error).message} '${path}'` });
   }
@@ -185,13 +185,15 @@ async function putFile(
   try {
     for await (const chunk of content) {
       context.count(chunk.length);
-      writeContent(fd, path, chunk);
+      namingPath(path, () => writeFileSync(fd, chunk));
     }
-    own(context, header, (uid, gid) => fchownSync(fd, uid, gid));
-    // Must follow the change of owner, which clears setuid bits.
-    fchmodSync(fd, mode & 0o7777);
-    attributes(context, header, path);
-    futimesSync(fd, mtime, mtime);
+    namingPath(path, () => {
+      own(context, header, (uid, gid) => fchownSync(fd, uid, gid));
+      // Must follow the change of owner, which clears setuid bits.
+      fchmodSync(fd, mode & 0o7777);
+      attributes(context, header, path);
+      futimesSync(fd, mtime, mtime);
+    });
   } finally {
     closeSync(fd);
   }

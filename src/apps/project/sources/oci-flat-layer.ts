@@ -1,12 +1,12 @@
 // Unpacks one layer of an OCI image without the layers below it, so that all images with this layer share the result.
 // Contents are in numbered files: no name of the archive reaches the file system.
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { extract, type Header } from 'tar-stream';
 import { toBytes } from '../../../base/byte-text.ts';
-import { isFileType, refuseDamaged, writeContent } from '../../../oci/layer.ts';
+import { isFileType, namingPath, refuseDamaged } from '../../../oci/layer.ts';
 import { partsOf } from '../../../oci/place.ts';
 import { Refusal } from '../../../oci/refusal.ts';
 import { wholeTar } from '../../../oci/whole-tar.ts';
@@ -83,7 +83,7 @@ async function store(bytes: AsyncIterable<Buffer>, file: string): Promise<number
   let size = 0;
   try {
     for await (const chunk of bytes) {
-      writeContent(fd, file, chunk);
+      namingPath(file, () => writeFileSync(fd, chunk));
       size += chunk.length;
     }
     return size;
