@@ -14,7 +14,7 @@ import { scratchFolder } from '../../support/scratch.ts';
 import { type TarEntry, tarOf } from './oci-archive.ts';
 import { unpackOnDisk } from './unpack-on-disk.ts';
 
-const { dir, remove } = scratchFolder('layers-', 'disk');
+const { dir, remove } = scratchFolder('layers-');
 afterAll(remove);
 
 const newFolder = (): string => mkdtempSync(join(dir, 'folder-'));
