@@ -1,7 +1,7 @@
 // Bundles the program into `dist/`, so that nothing is loaded from node_modules at run time.
 import { createHash } from 'node:crypto';
 import { appendFileSync, copyFileSync, existsSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { bundledCommands } from './code-caches.mjs';
 import { onDemand } from './on-demand.mjs';
 import { root } from './run.mjs';
@@ -212,5 +212,5 @@ export async function bundleTools(outdir = 'build/tools') {
     },
   });
   await build({ ...program(outdir), entryPoints: { 'bench-build-program': 'bench/build/program.ts' } });
-  appendHash(join(root, outdir, 'bench-build-program.cjs'));
+  appendHash(resolve(root, outdir, 'bench-build-program.cjs'));
 }
