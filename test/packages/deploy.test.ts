@@ -137,11 +137,14 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
 
     it('an idle keeper that is stopped, or cannot start, is reported', async () => {
       const [disk, absent] = ['stellwerk hosts disk web2', 'the volume service does not run'];
+      // Another keeper seems to run while this command has the lock.
+      const noteGone = 'while [ -e /run/lithos/keeper-idle.json ]; do sleep 0.2; done';
+      await web2.until('[ $(systemctl is-active stellwerk-keeper) = inactive ]');
+      const failing = `flock /run/lithos/keeper.lock sh -c 'systemctl start stellwerk-keeper; ${noteGone}; ${disk}'`;
+      expect((await web2.run(failing)).output).toContain(absent);
       await web2.until('[ -e /run/lithos/keeper-idle.json ]');
       expect((await web2.run(`systemctl stop stellwerk-keeper; ${disk}`)).output).toContain(absent);
-      // Another keeper seems to run while this command has the lock.
-      const failing = `flock /run/lithos/keeper.lock sh -c 'systemctl start stellwerk-keeper; ${disk}'`;
-      expect((await web2.run(failing)).output).toContain(absent);
+      await on(web2, 'systemctl start stellwerk-keeper');
     });
 
     it('setup reports a login that only a trial shows to be broken', async () => {

@@ -133,8 +133,11 @@ async function send({ host, file }: Step<Host>, contents: Contents): Promise<str
 
 /** Does what the installation of the package does. */
 async function restartServices({ shell }: Host): Promise<void> {
+  // An idle keeper starts too, so that a fault of the new one shows. Older installations lack these units.
+  const keeper =
+    'systemctl -q is-active stellwerk-keeper.socket && systemctl restart stellwerk-keeper || systemctl try-restart stellwerk-keeper || true';
   await shell.must(
-    'systemctl try-reload-or-restart lithos-tree && systemctl try-restart stellwerk-agent && { systemctl try-restart stellwerk-keeper || true; }',
+    `systemctl try-reload-or-restart lithos-tree && systemctl try-restart stellwerk-agent && { ${keeper}; }`,
   );
 }
 

@@ -37,7 +37,12 @@ describe('a keeper without volumes', () => {
     expect(isSettled({ ...small, growthBytes: 0 }, -gibibyte)).toBe(true);
     expect(isSettled(small, spare)).toBe(false);
     expect(isSettled({ ...pool, bytes: 9 * gibibyte, freeBytes: 8.9 * gibibyte }, spare)).toBe(false);
-    expect(isSettled({ ...pool, kind: 'btrfs', freeBytes: 0 }, 0)).toBe(false);
+    expect(isSettled({ ...pool, kind: 'device', freeBytes: 0 }, 0)).toBe(false);
+  });
+
+  it('stays if the pool is a file system with other data', () => {
+    expect(isSettled({ ...pool, kind: 'device' }, spare)).toBe(true);
+    expect(isSettled({ ...pool, kind: 'btrfs' }, spare)).toBe(false);
   });
 
   it('is listed with the present space, until the pool or its obstacle changes', () => {

@@ -49,6 +49,9 @@ function dropping(hook: string, match: string): string {
   return `chain ${hook} { type filter hook ${hook} priority -300; ${match} udp dport ${tunnelPort} drop; }`;
 }
 
+/** On a host without volumes, it runs for 15 s after a request. */
+const wakeKeeper = 'curl -m 5 --unix-socket /run/lithos/keeper.sock http://keeper/ > /dev/null 2>&1';
+
 /** The host must replace the processes by itself. `list` prints their ids. */
 async function freeze({ operator, host, end }: Strike, what: string, list: string): Promise<Mend> {
   const pids = (await host.run(list)).output
@@ -164,7 +167,7 @@ const faults: Readonly<Record<FaultKind, (strike: Strike) => Promise<Mend>>> = {
   },
   'freeze nginx': (strike) => freeze(strike, 'nginx', 'pgrep -x nginx'),
   'freeze wireguard': (strike) => freeze(strike, 'wireguard-go', mainPidOf('stellwerk-tunnel')),
-  'freeze keeper': (strike) => freeze(strike, 'keeper', mainPidOf('stellwerk-keeper')),
+  'freeze keeper': (strike) => freeze(strike, 'keeper', `${wakeKeeper}; ${mainPidOf('stellwerk-keeper')}`),
   'many streams': holdStreams,
 };
 

@@ -13,10 +13,11 @@ export function isBlank({ pool, volumes, shortage, earlyDeletions }: KeeperList)
   return Object.keys(volumes).length === 0 && reports.every((each) => each === undefined);
 }
 
-/** Whether a pool is neither nearly full nor due to grow or shrink. `spareBytes` is that of the host's disk. */
+/** Whether a pool needs no watch, and is neither nearly full nor due to grow or shrink. `spareBytes` is that of the host's disk. */
 export function isSettled(pool: Space & Pick<PoolState, 'kind' | 'growthBytes'>, spareBytes: number): boolean {
   if (pool.kind === 'none') return true;
-  if (pool.freeBytes < lowBytes(pool)) return false;
+  // That is a file system of the host, which the keeper scrubs and watches as a whole.
+  if (pool.kind === 'btrfs' || pool.freeBytes < lowBytes(pool)) return false;
   if (pool.kind !== 'file') return true;
   return growthOf(pool, pool.growthBytes) + excessBytes(pool) + shrinkageOf(pool, spareBytes, null, 0) === 0;
 }

@@ -13,6 +13,8 @@ import type { LocalKeeper } from './keeper.ts';
 const unitSocket = '/run/lithos/keeper.sock';
 /** The package creates it before another version replaces it. */
 const stayName = 'keeper.stay';
+/** Exists while the socket unit is active. */
+const listeningName = 'keeper.listening';
 const lookEveryMs = 2_000;
 
 /** The socket from systemd. Null: there is none, or clients use another one because `runtime-dir` is changed. */
@@ -33,8 +35,8 @@ export function endWhenIdle(keeper: LocalKeeper, server: Server, host: KeeperHos
 
   async function look(): Promise<void> {
     // With volumes, this ends at the first folder, and runs no program.
-    const list = vacantPool(root) && (await keeper.operations.list());
-    if (list === null || !isBlank(list)) return writeIdleNote(runtimeDir, null);
+    const list = existsSync(join(runtimeDir, listeningName)) && vacantPool(root) && (await keeper.operations.list());
+    if (!list || !isBlank(list)) return writeIdleNote(runtimeDir, null);
     if (keeper.isAtWork()) return;
     writeIdleNote(runtimeDir, { root, pool: list.pool });
     const isWanted = connections > 0 || performance.now() - usedAtMs < lingerMs;
