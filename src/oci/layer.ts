@@ -47,8 +47,8 @@ interface Unpacking extends LayerContext {
   readonly places: Places;
 }
 
-const whiteout = '.wh.';
-const opaque = '.wh..wh..opq';
+export const whiteout = '.wh.';
+export const opaque = '.wh..wh..opq';
 
 /** Applies one layer to the existing files (OCI image-spec, layer.md). `tar` is the uncompressed archive. */
 export async function applyLayer(tar: Readable, given: LayerContext): Promise<void> {

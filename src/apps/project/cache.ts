@@ -1,4 +1,5 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
@@ -52,14 +53,22 @@ export class BuildCache {
     replaceFile(file, JSON.stringify(value), { mode: 0o600, temporary: `${file}.${process.pid}`, durable: false });
   }
 
-  /** Computes a value once, also if several commands need it at the same time. `make` gets an empty folder. */
-  async once<T>(key: string, tell: (text: string) => void, make: (folder: string) => Promise<T>): Promise<T> {
+  /**
+   * Computes a value once, also if several commands need it at the same time. `make` gets an empty folder. It runs again
+   * for a value that is not intact.
+   */
+  async once<T>(
+    key: string,
+    tell: (text: string) => void,
+    make: (folder: string) => Promise<T>,
+    isIntact: (value: T) => boolean = () => true,
+  ): Promise<T> {
     const release = await lock(this.#folderOf(key), tell);
     try {
       const known = this.read<T>(key);
-      if (known !== null) return known;
+      if (known !== null && isIntact(known)) return known;
       const files = join(this.#folderOf(key), 'files');
-      rmSync(files, { recursive: true, force: true });
+      for (const path of [join(this.#folderOf(key), valueFile), files]) rmSync(path, { recursive: true, force: true });
       mkdirSync(files);
       const value = await make(files);
       this.write(key, value);
@@ -73,8 +82,15 @@ export class BuildCache {
     for (const name of readdirSync(this.#top)) {
       const folder = join(this.#top, name);
       if (Date.now() - (statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? 0) < keepMs) continue;
-      // The value goes first, so that it never refers to missing files.
-      for (const path of [join(folder, valueFile), folder]) rmSync(path, { recursive: true, force: true });
+      // Another command may need the key while its files are being deleted. It then gets a new folder.
+      const trash = join(this.#top, `unused-${randomUUID()}`);
+      try {
+        renameSync(folder, trash);
+      } catch {
+        // Another command has removed it, or has one of its files open on Windows.
+        continue;
+      }
+      rmSync(trash, { recursive: true, force: true });
     }
   }
 }

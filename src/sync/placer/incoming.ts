@@ -6,6 +6,7 @@ import {
   linkSync,
   lstatSync,
   mkdirSync,
+  statSync,
   symlinkSync,
   truncateSync,
   unlinkSync,
@@ -179,7 +180,7 @@ export class Incoming {
 
   /** Most files of a new version are small and have not moved. They need no search, and are opened only once. */
   async #linkUnchanged({ folder }: Donor): Promise<void> {
-    if (!existsSync(folder)) return;
+    if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return;
     const small = [...this.#gaps.keys()].filter(({ digests }) => digests.length === 1);
     const donor = openFolder(folder);
     try {

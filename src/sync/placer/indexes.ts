@@ -38,9 +38,10 @@ export class Indexes {
   /** Throws InvalidIndex. */
   layout(id: string): Layout | null {
     let layout = this.#layouts.get(id);
+    const arrived = this.#arrived;
+    this.#arrived = null;
     if (layout === undefined) {
-      const text = this.#arrived?.id === id ? this.#arrived.text : this.text(id);
-      this.#arrived = null;
+      const text = arrived?.id === id ? arrived.text : this.text(id);
       if (text === null) return null;
       layout = layoutOf(readIndex(text));
     }

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
@@ -50,6 +50,23 @@ it('images share a layer, and keep their files when the cache has lost it', asyn
   expect([first.brought, second.brought]).toEqual([['0', '1'], ['1']]);
   rmSync(cache, { recursive: true });
   expect(items.map(textsOf)).toEqual([{ '/b': 'first' }, { '/a': 'base', '/b': 'base', '/c': 'second' }]);
+});
+
+it.each([rmSync, truncateSync])('a cached layer with a damaged file is unpacked again', async (damage) => {
+  const cache = newFolder();
+  const image = imageOf([await tarOf([{ name: 'a', content: 'base' }])]);
+  await image.unpack(cache);
+  const files = readdirSync(cache, { recursive: true, encoding: 'utf8' }).filter((path) => /files.0$/.test(path));
+  for (const file of files) damage(join(cache, file));
+  expect(textsOf(await image.unpack(cache))).toEqual({ '/a': 'base' });
+  expect(image.brought).toEqual(['0', '0']);
+});
+
+it.each<[string, TarEntry]>([
+  ['longer than 255 bytes', { name: 'a'.repeat(256), content: '' }],
+  ['has no target', { name: 'a', type: 'symlink', linkname: '' }],
+])('refuses what Linux cannot store: %s', async (message, entry) => {
+  await expect(imageOf([await tarOf([entry])]).unpack(newFolder())).rejects.toThrow(message);
 });
 
 it('a layer with a wrong digest does not reach the next image', async () => {

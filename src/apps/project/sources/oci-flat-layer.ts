@@ -1,12 +1,12 @@
 // Unpacks one layer of an OCI image without the layers below it, so that all images with this layer share the result.
 // Contents are in numbered files: no name of the archive reaches the file system.
-import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { extract, type Header } from 'tar-stream';
-import { toBytes } from '../../../base/byte-text.ts';
-import { isFileType, namingPath, refuseDamaged } from '../../../oci/layer.ts';
+import { fromBytes, toBytes } from '../../../base/byte-text.ts';
+import { isFileType, namingPath, refuseDamaged, whiteout } from '../../../oci/layer.ts';
 import { partsOf } from '../../../oci/place.ts';
 import { Refusal } from '../../../oci/refusal.ts';
 import { wholeTar } from '../../../oci/whole-tar.ts';
@@ -16,7 +16,8 @@ import type { Attributes, Item } from '../image/tree.ts';
 /** Part of the cache key of a layer. It increases with each change of `FlatEntry`. */
 export const flatLayerFormat = 1;
 
-export const whiteout = '.wh.';
+/** NAME_MAX of Linux. */
+const maxNameBytes = 255;
 
 /** An entry of the archive. `parts` are the names of its path, and at least one. */
 export type FlatEntry = { readonly parts: readonly string[] } & (
@@ -52,6 +53,14 @@ export async function readFlatLayer(tar: Readable, folder: string): Promise<read
   return entries;
 }
 
+/** False after a power cut has truncated a file, or after the cache was moved or partly deleted. */
+export function hasContents(entries: readonly FlatEntry[]): boolean {
+  return entries.every((entry) => {
+    if (entry.kind !== 'item' || entry.item.kind !== 'file') return true;
+    return statSync(fromBytes(String(entry.item.content)), { throwIfNoEntry: false })?.size === entry.item.size;
+  });
+}
+
 async function entryOf(
   parts: readonly string[],
   header: Header,
@@ -61,6 +70,9 @@ async function entryOf(
   refuseDamaged(header);
   const attributes = attributesOf(header);
   const target = header.linkname ?? '';
+  if (parts.some((part) => Buffer.byteLength(part) > maxNameBytes))
+    throw new Refusal(`${header.name}: a name is longer than ${maxNameBytes} bytes`);
+  if (header.type === 'symlink' && target === '') throw new Refusal(`${header.name}: the link has no target`);
   const withItem = (item: Item): FlatEntry => ({ kind: 'item', parts, item });
   if (header.type === 'directory') return withItem({ kind: 'folder', attributes });
   if (header.type === 'symlink') return withItem({ kind: 'link', target: toBytes(target), attributes });

@@ -1,8 +1,10 @@
 // Merges the layers of an OCI image without the help of the file system. Those of macOS and Windows ignore the case of
 // names, and that of Windows also lacks modes, links and many characters. So the tree is in memory.
+
 import { constants, copyFileSync, linkSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
+import { opaque, whiteout } from '../../../oci/layer.ts';
 import type { Image, Layer } from '../../../oci/layout.ts';
 import { partsOf } from '../../../oci/place.ts';
 import { Refusal } from '../../../oci/refusal.ts';
@@ -10,9 +12,7 @@ import { readLayer } from '../../../oci/unpack.ts';
 import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
 import type { BuildCache } from '../cache.ts';
 import { type Items, Tree } from '../image/tree.ts';
-import { type FlatEntry, flatLayerFormat, readFlatLayer, whiteout } from './oci-flat-layer.ts';
-
-const opaque = '.wh..wh..opq';
+import { type FlatEntry, flatLayerFormat, hasContents, readFlatLayer } from './oci-flat-layer.ts';
 
 /**
  * Gives the same items as unpacking into a folder, apart from the places of their contents, which are in `folder`. A layer
@@ -37,9 +37,8 @@ export async function unpackFlat(
   const image = new FlatImage();
   for (const [index, layer] of layers.entries()) {
     tell(`layer ${index + 1} of ${layers.length}${layer.size === null ? '' : `, ${(layer.size / 1e6).toFixed(1)} MB`}`);
-    image.apply(
-      await cache.once(`layer ${flatLayerFormat} ${layer.diffId}`, tell, (files) => unpackLayer(layer, files)),
-    );
+    const key = `layer ${flatLayerFormat} ${layer.diffId}`;
+    image.apply(await cache.once(key, tell, (files) => unpackLayer(layer, files), hasContents));
   }
   return withContentsIn(folder, image.items());
 }

@@ -32,7 +32,7 @@ interface LastUse {
 
 let previous: Promise<unknown> = Promise.resolve();
 
-/** Images often share layers. Unpacked at the same time, each would download them. */
+/** Images often share layers. Unpacked at the same time, they would poll each other's locks and mix their progress. */
 function inTurn<T>(work: () => Promise<T>): Promise<T> {
   const result = previous.then(work);
   previous = result.catch(() => {});
