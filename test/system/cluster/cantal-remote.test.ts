@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { freePorts } from '../../support/free-port.ts';
+import { preferSession } from '../../support/proc.ts';
 import { shortWaits, timeScale } from '../../support/short-waits.ts';
 import { until } from '../../support/until.ts';
 
@@ -41,10 +42,11 @@ function start(number: number): void {
       'error',
     ],
   ];
-  agents.set(
-    number,
-    spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'inherit'], env: { ...process.env, ...shortWaits } }),
-  );
+  const env = { ...process.env, ...shortWaits };
+  const agent = spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'inherit'], env, detached: true });
+  // Beside the clusters of other tests, three agents in one session scanned only every four seconds.
+  preferSession(agent.pid);
+  agents.set(number, agent);
 }
 
 async function end(number: number, signal: NodeJS.Signals): Promise<void> {
