@@ -1,4 +1,5 @@
 import { clusterObstacle, DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
+import { chosenParts } from '../parts.ts';
 import { messageOf } from '../programs.ts';
 import { type BenchRow, failedRow } from '../row.ts';
 import { shutting } from './doors.ts';
@@ -13,9 +14,7 @@ const parts = { times, deployments, drains, kills, overhead, door: shutting, off
 export async function measure(): Promise<readonly BenchRow[]> {
   const obstacle = clusterObstacle();
   if (obstacle !== null) throw new Error(obstacle);
-  const names = Object.keys(parts);
-  const wanted = process.env.DEPLOY_PART?.split(',') ?? names;
-  if (!wanted.every((name) => names.includes(name))) throw new Error(`DEPLOY_PART: choose from ${names.join(',')}`);
+  const wanted = chosenParts('DEPLOY_PART', Object.keys(parts));
   const rows: BenchRow[] = [];
   for (const [name, part] of Object.entries(parts)) {
     if (!wanted.includes(name)) continue;

@@ -1,6 +1,7 @@
 // What a large image costs: a deployment of one changed file, and ADD of its tar file.
 import { join } from 'node:path';
 import { clusterObstacle, DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
+import { chosenParts } from '../parts.ts';
 import { type BenchRow, benchRow } from '../row.ts';
 import { measureAdd } from './add.ts';
 import { type ImageSize, writeRootArchive } from './archive.ts';
@@ -18,9 +19,7 @@ const parts = { change, add, growth };
 export async function measure(): Promise<readonly BenchRow[]> {
   const obstacle = clusterObstacle();
   if (obstacle !== null) throw new Error(obstacle);
-  const names = Object.keys(parts);
-  const wanted = process.env.IMAGE_PART?.split(',') ?? ['change', 'add'];
-  if (!wanted.every((name) => names.includes(name))) throw new Error(`IMAGE_PART: choose from ${names.join(',')}`);
+  const wanted = chosenParts('IMAGE_PART', Object.keys(parts), ['change', 'add']);
   const rows: BenchRow[] = [];
   for (const [name, part] of Object.entries(parts)) {
     if (!wanted.includes(name)) continue;

@@ -1,5 +1,6 @@
 import { databasesObstacle } from '../../test/soak/apps/volumes/databases.ts';
 import { clusterObstacle, DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
+import { chosenParts } from '../parts.ts';
 import { messageOf } from '../programs.ts';
 import { type BenchRow, failedRow } from '../row.ts';
 import { deviceRates } from './devices.ts';
@@ -41,8 +42,8 @@ export async function measure(): Promise<readonly BenchRow[]> {
   const seconds = setting('VOLUMES_SECONDS', 30);
   const parts = clusterParts(seconds);
   const names = [...Object.keys(parts), 'devices'];
-  const wanted = process.env.VOLUMES_PART?.split(',') ?? names.filter((name) => name !== 'large');
-  if (!wanted.every((name) => names.includes(name))) throw new Error(`VOLUMES_PART: choose from ${names.join(',')}`);
+  const usual = names.filter((name) => name !== 'large');
+  const wanted = chosenParts('VOLUMES_PART', names, usual);
   const rows: BenchRow[] = [];
   for (const [name, { bytes, run }] of Object.entries(parts)) {
     if (!wanted.includes(name)) continue;

@@ -41,7 +41,7 @@ function restored(value: Json | undefined, former: Json, [[key, ...below], isSet
   });
   if (added.length === 0) return value;
   // A host without a router has no entry unless it runs an instance.
-  const base = value === undefined && key !== undefined ? { ...objectOf(former) } : objectOf(value);
+  const base = objectOf(value === undefined && key !== undefined ? former : value);
   const entries = new Map([...Object.entries(base), ...added]);
   return Object.fromEntries([...entries].sort(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -3,6 +3,7 @@
 import { isObject, type Json } from '../../base/json.ts';
 import type { HttpRequest } from '../../http/route.ts';
 import type { Policy } from '../../verwalter/policy.ts';
+import { stateKey } from '../model/state.ts';
 import { droppedApps, keepApps } from './dropped.ts';
 import { appsLibrary } from './library.ts';
 import { narrowRound } from './narrow.ts';
@@ -10,7 +11,7 @@ import { narrowRound } from './narrow.ts';
 export const appsPolicy: Policy = {
   library: appsLibrary,
   wakeMs({ state }) {
-    const apps = isObject(state) ? state['stellwerk/apps'] : undefined;
+    const apps = isObject(state) ? state[stateKey] : undefined;
     return isObject(apps) && typeof apps.wake === 'number' ? apps.wake : undefined;
   },
   narrow: narrowRound,
@@ -36,7 +37,7 @@ function adminProblem({ grant, body }: HttpRequest, schedule: unknown): string |
 }
 
 function mayRunApps(schedule: unknown): boolean {
-  return !isObject(schedule) || (isObject(schedule.state) && 'stellwerk/apps' in schedule.state);
+  return !isObject(schedule) || (isObject(schedule.state) && stateKey in schedule.state);
 }
 
 /**

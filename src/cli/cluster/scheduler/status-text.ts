@@ -47,6 +47,7 @@ export function statusText(
     fine: errors.length === 0 && failed.length === 0 && others.length === 0 && top.schedule_status === 'ok',
   };
 }
+
 function listOf(value: Json | undefined): readonly Json[] {
   return Array.isArray(value) ? value : [];
 }
