@@ -80,7 +80,7 @@ Maintainer: ${maintainer}
 Installed-Size: ${kibibytes}
 Depends: ${depends.join(', ')}
 Recommends: btrfs-progs, dnsmasq-base, gpgv, restic, uidmap, wireguard-tools, xz-utils, zstd
-Suggests: bzip2, git, lego, nginx, openssh-client, openssh-server, slirp4netns, sudo
+Suggests: bzip2, git, keepalived, lego, nginx, openssh-client, openssh-server, slirp4netns, sudo
 Section: admin
 Priority: optional
 Description: ${summary}

@@ -45,6 +45,7 @@ export const capabilities = {
   databases: { level: 3, what: 'databases and references to secrets' },
   disk: { level: 3, what: 'the report of its disk' },
   distrust: { level: 3, what: 'the distrust of stolen keys' },
+  ingress: { level: 3, what: 'floating addresses and DNS that follows the routers' },
   'job-control': { level: 3, what: 'the control and the history of jobs' },
   'kept-files': { level: 3, what: 'written files on the disk' },
   'key-changes': { level: 3, what: 'the replacement of keys' },

@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { isLoopback, joinAddr, splitAddr } from '../base/address.ts';
 import { plainIp } from './wire/ips.ts';
@@ -16,6 +17,21 @@ export interface InterfaceAddress {
 export function systemAddresses(): InterfaceAddress[] {
   const all = Object.entries<NetworkInterfaceInfo[] | undefined>(networkInterfaces());
   return all.flatMap(([name, list]) => (list ?? []).map(({ address }) => ({ interface: name, ip: address })));
+}
+
+/** Without the temporary addresses of IPv6 (RFC 8981), which disappear within days. */
+export function lastingAddresses(): readonly InterfaceAddress[] {
+  const list = '/proc/net/if_inet6';
+  const temporary = existsSync(list) ? temporaryAddresses(readFileSync(list, 'utf8')) : [];
+  return systemAddresses().filter(({ ip }) => !temporary.includes(ip));
+}
+
+/** The addresses with the flag IFA_F_TEMPORARY in the text of /proc/net/if_inet6. */
+export function temporaryAddresses(text: string): readonly string[] {
+  return text.split('\n').flatMap((line) => {
+    const [hex = '', , , , flags = ''] = line.split(/\s+/);
+    return (Number.parseInt(flags, 16) & 1) === 1 ? [plainIp(hex.replaceAll(/(.{4})(?!$)/g, '$1:'))] : [];
+  });
 }
 
 export function isWildcardAddr(addr: string): boolean {

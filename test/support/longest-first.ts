@@ -27,6 +27,7 @@ const longest = [
   'system/deploy/databases.test',
   'system/deploy/sleep.test',
   'system/deploy/events.test',
+  'system/ingress/ingress.test',
   'system/deploy/faults.test',
   'system/deploy/holders.test',
   'system/deploy/scaling.test',

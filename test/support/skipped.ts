@@ -26,6 +26,7 @@ const packages = {
   gpgconf: 'gnupg',
   ip: 'iproute2',
   jq: 'jq',
+  keepalived: 'keepalived',
   knotd: 'knot',
   lego: 'lego',
   'lua5.3': 'lua5.3',

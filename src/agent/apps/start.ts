@@ -10,6 +10,7 @@ import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
 import { PeerPaths } from '../../apps/host/paths/peer-paths.ts';
 import { type Absence, deadHosts } from '../../apps/host/silence/decide.ts';
 import { Witness } from '../../apps/host/silence/witness.ts';
+import { startIngress } from '../../apps/ingress/start.ts';
 import { type HostSettings, hostSettingsOf } from '../../apps/model/host-settings.ts';
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
@@ -34,6 +35,7 @@ import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { TreeAccess } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
+import { drainedKind } from '../peers/drain.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
 import { removalOf, removedKind } from '../removal/follow.ts';
@@ -80,9 +82,10 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   const { verwalter, cluster: peers, sync, records, http, tree } = options;
   const settings = () => (options.dryRun ? null : hostSettingsOf(verwalter.metadata().machine));
   const state = () => appsStateOf(verwalter.schedule()?.data);
+  const role = routerRole(verwalter, peers.self);
   const router = startRouter({
     settings,
-    role: routerRole(verwalter, peers.self),
+    role,
     onChange: verwalter.onChange,
     treeStatus: tree.status,
     keys: options.keys,
@@ -93,6 +96,17 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     http,
     log: warn,
     rerender: verwalter.recheckRender,
+  });
+  const isRemovedHost = (id: string): boolean => records.get(`${removedKind}/${id}`) != null;
+  const ingress = startIngress({
+    ...{ peers, http, records, settings, state },
+    tree: tree.client,
+    sites: () => Object.keys(role()?.sites ?? {}),
+    isDrained: (id) => records.get(`${drainedKind}/${id}`) !== null,
+    isRemoved: isRemovedHost,
+    configDir: options.configDir,
+    onChange: verwalter.onChange,
+    log: warn,
   });
   const exchange = new FactExchange({
     peers,
@@ -111,7 +125,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     peers,
     state: () => (settings() && !isRemoved() ? state() : null),
     table: () => host.table,
-    isRemoved: (id) => records.get(`${removedKind}/${id}`) != null,
+    isRemoved: isRemovedHost,
     isTakenBack: (id) => records.isUnset(`${removedKind}/${id}`),
     onChange: () => loop.wake(),
     warn,
@@ -193,6 +207,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   let changesOf: AppRoutesOptions['changesOf'] = () => undefined;
   stops.push(
     () => router.stop(),
+    ingress.stop,
     () => host.stop(),
     () => witness.stop(),
     () => exchange.stop(),
@@ -220,7 +235,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     },
     hosts: () => exchange.all(),
     absences: () => witness.absences(),
-    machine: (role) => (role === 'router' && settings() !== null ? { router: router.machine() } : {}),
+    machine: (name) => (name === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [
       ...appRoutes({
         state,
@@ -254,6 +269,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         (app) => saltingOf(state(), keyFileOf(options.configDir, 'secrets'), app),
       ),
       ...router.routes,
+      ...ingress.routes,
       exchange.route,
       notes.route,
       paths.route,
@@ -267,6 +283,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),
       absences: witness.absences(),
+      ingress: ingress.facts(),
       kept: storage.kept(),
     }),
   };

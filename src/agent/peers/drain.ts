@@ -4,7 +4,7 @@ import type { Peers } from '../../verwalter/ports.ts';
 import type { RecordStore } from '../records/store.ts';
 
 /** Kind of the shared records for drained nodes: `drained/MACHINE-ID` = `{hostname, reason, at, by}`. */
-const drainedKind = 'drained';
+export const drainedKind = 'drained';
 
 export interface DrainOptions {
   readonly records: Pick<RecordStore, 'all' | 'set'>;

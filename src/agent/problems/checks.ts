@@ -10,6 +10,7 @@ import type { ClusterFacts, NodeFacts } from './facts.ts';
 import { freezeFindings } from './freezes.ts';
 import { hostFaultFindings } from './host-faults.ts';
 import { missingImageFindings, revokedImageFindings } from './images.ts';
+import { ingressFindings } from './ingress.ts';
 import { pathFindings } from './paths.ts';
 import type { Finding } from './problem.ts';
 import { receiverFindings } from './receivers.ts';
@@ -46,6 +47,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   damageFindings,
   divergedFindings,
   tunnelFindings,
+  ingressFindings,
   missingImageFindings,
   revokedImageFindings,
   backupFindings,

@@ -1,5 +1,6 @@
 import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
 import type { Absence } from '../../apps/host/silence/decide.ts';
+import type { IngressFacts } from '../../apps/ingress/start.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import type { Overload } from '../../apps/router/overload.ts';
@@ -144,6 +145,8 @@ export interface AppsFacts {
   readonly held?: AppsState | null;
   /** By the name of a host with apps that gossip does not hear. */
   readonly absences?: ReadonlyMap<string, Absence> | undefined;
+  /** Null unless this node watches the routers. */
+  readonly ingress?: IngressFacts | null;
   /** The last answer of the keeper. */
   readonly kept?: KeeperList | null;
 }

@@ -29,6 +29,7 @@ const maxBytesOf: Readonly<Record<string, number>> = {
   'app-secrets': 24 * 1024,
   backups: 24 * 1024,
   'acme-dns': 24 * 1024,
+  'ingress-dns': 24 * 1024,
   notify: 24 * 1024,
 };
 const keyPattern = /^[a-z][a-z-]{0,31}\/[\w.:@-]{1,128}$/;

@@ -6,6 +6,7 @@ import { readPrivateKeys } from '../../ssh/private-key.ts';
 const kinds = {
   acme: { namespace: 'stellwerk.acme', what: 'the credentials' },
   backups: { namespace: 'stellwerk.backups', what: 'the credentials of the repository' },
+  ingress: { namespace: 'stellwerk.ingress', what: 'the credentials of the DNS provider' },
   notify: { namespace: 'stellwerk.notify', what: 'its URL' },
 } as const;
 

@@ -4,6 +4,7 @@ import { parseDocument, stringify } from 'yaml';
 import { readTextFile } from '../../base/text-file.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { loadMaster, type MasterConfig } from '../../lithos/config/master.ts';
+import { floatingFolder } from '../../lithos/floating/api.ts';
 import { keysOfText, type PrivateKey, publicLineOf } from '../../ssh/private-key.ts';
 import { publicKeyLine } from '../../ssh/public-key.ts';
 import { readMetadata } from '../../verwalter/configuration/metadata.ts';
@@ -68,6 +69,7 @@ export function writeHostFiles(setup: HostSetup): boolean {
   const { images, volumes, state } = settings;
   ensureFolder(volumes, 0o755);
   ensureFolder(state, 0o750, agent);
+  if (router) ensureFolder(floatingFolder(setup.lithosMaster), 0o700);
   const patternOf = ({ images, volumes, router }: HostSettings): string =>
     appSandboxText({ images, volumes, secretsKeyFile, ...(router && { routerPorts: [router.http, router.https] }) });
   const before = readHostSettings(configDir);

@@ -1,7 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
-import { checkedVariables } from '../../apps/certificates/credentials.ts';
-import type { AppsView } from '../../apps/model/api.ts';
 import { sealCredentials } from '../../apps/model/credentials.ts';
 import { joinAddr, splitAddr } from '../../base/address.ts';
 import { withNotes } from '../../base/command-notes.ts';
@@ -12,6 +10,7 @@ import { askLine, canAsk } from '../../terminal/ask.ts';
 import { duration } from '../remote/duration-option.ts';
 import { type RemoteOptions, type WaitOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
+import { appsWildcard, readVariables } from './dns-options.ts';
 import { acmeView, awaitOrders, changeMs, orderText, withOrderDeadline } from './orders.ts';
 
 interface DnsOptions extends WaitOptions {
@@ -117,35 +116,6 @@ async function setProvider(
   for (const order of orders) print(order, orderText(order));
   const isFine = ({ notAfter, problem }: OrderView): boolean => notAfter !== null && problem === null;
   return orders.every(isFine) ? exits.fine : exits.partly;
-}
-
-async function appsWildcard({ cluster }: Session): Promise<string> {
-  const { domain } = accepted(await cluster.get('/v1/apps')) as AppsView;
-  if (!domain) throw new UsageError("the cluster has no domain for apps; name a certificate, such as '*.example.com'");
-  return `*.${domain}`;
-}
-
-/** Returns them as JSON. */
-async function readVariables(file: string | undefined): Promise<string> {
-  const lines = file === undefined && canAsk() ? await askLines() : readTextFile(file ?? 0).split(/\r?\n/);
-  const entries = lines.flatMap((line, index) => {
-    if (/^\s*(?:#|$)/.test(line)) return [];
-    const [, name, , value = ''] = /^\s*(?:export\s+)?(\w+)=(["']?)(.*?)\2\s*$/.exec(line) ?? [];
-    if (name === undefined) throw new UsageError(`${file ?? 'standard input'}:${index + 1}: expected NAME=VALUE`);
-    return [name.endsWith('_FILE') ? [name.slice(0, -5), readTextFile(value).trimEnd()] : [name, value]];
-  });
-  const text = JSON.stringify(Object.fromEntries(entries));
-  try {
-    checkedVariables(text);
-  } catch (error) {
-    throw new UsageError((error as Error).message);
-  }
-  return text;
-}
-
-async function askLines(): Promise<readonly string[]> {
-  const line = await askLine('NAME=VALUE (hidden; an empty line ends): ', false);
-  return line === '' ? [] : [line, ...(await askLines())];
 }
 
 async function setBinding(session: Session, keyId: string | undefined): Promise<number> {

@@ -94,6 +94,8 @@ async function definition(name: CurrentName): Promise<Command> {
       return (await import('../cluster/events/command.ts')).eventsCommand();
     case 'certificates':
       return (await import('../apps/certificate.ts')).certificatesCommand();
+    case 'ingress':
+      return (await import('../cluster/ingress/command.ts')).ingressCommand();
     case 'acme':
       return (await import('../apps/acme.ts')).acmeCommand();
     case 'receivers':

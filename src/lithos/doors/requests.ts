@@ -1,7 +1,7 @@
 // Validates what the agent sends. It has fewer privileges than the tree.
 import { isIP, isIPv4 } from 'node:net';
 import { namePattern, sandboxNamePattern } from '../config/common.ts';
-import { BadRequest } from '../tree/bad-request.ts';
+import { expect, fieldsOf, integerOf, listOf } from '../tree/fields.ts';
 import { type TunnelPeer, type TunnelTable, tunnelNetwork } from '../tunnel/api.ts';
 import { isTunnelKey } from '../tunnel/keys.ts';
 import {
@@ -17,21 +17,6 @@ import {
 } from './api.ts';
 import { containerNetwork, contains } from './networks.ts';
 
-function expect(holds: boolean, key: string, what: string): asserts holds {
-  if (!holds) throw new BadRequest(`${key}: expected ${what}`);
-}
-
-function fieldsOf(value: unknown, key: string): Readonly<Record<string, unknown>> {
-  expect(typeof value === 'object' && value !== null && !Array.isArray(value), key, 'an object');
-  return value as Readonly<Record<string, unknown>>;
-}
-
-function integerOf(value: unknown, key: string, first: number, last: number): number {
-  const holds = typeof value === 'number' && Number.isInteger(value) && value >= first && value <= last;
-  expect(holds, key, `an integer from ${first} to ${last}`);
-  return value;
-}
-
 /** Omits addresses that no door can use, so that the doors of this host still work. */
 function hostsOf(values: readonly unknown[], key: string): readonly string[] {
   return values.flatMap((value) => {
@@ -39,11 +24,6 @@ function hostsOf(values: readonly unknown[], key: string): readonly string[] {
     const isLocal = [containerNetwork, '127.0.0.0/8', '0.0.0.0/8'].some((network) => contains(network, value));
     return isIPv4(value) && !isLocal ? [value] : [];
   });
-}
-
-function listOf<T>(value: unknown, key: string, read: (each: unknown, key: string) => T): readonly T[] {
-  expect(Array.isArray(value), key, 'a list');
-  return value.map((each, index) => read(each, `${key}[${index}]`));
 }
 
 function remoteOf(value: unknown, key: string): Door['remote'] {

@@ -20,7 +20,7 @@ export interface Route {
 
 /** Asks the kernel, and sends nothing. Null: there is no route. */
 export function routeTo({ ask }: Netlink, address: string): Route | null {
-  const bytes = isIPv4(address) ? addressBytes(address) : ipv6Bytes(address);
+  const bytes = ipBytes(address);
   const header = Buffer.alloc(headerBytes);
   header.set([isIPv4(address) ? ipv4Family : ipv6Family, 8 * bytes.length]);
   const request = message(types.getRoute, 0, header, attribute(route.destination, bytes));
@@ -37,7 +37,9 @@ export function replaceDefaultRoute({ ask }: Netlink, gateway: string, mtu: numb
   ask('replace the default route', message(types.newRoute, flags.create | replaceFlag, ...parts));
 }
 
-function ipv6Bytes(text: string): Buffer {
+/** In network order. */
+export function ipBytes(text: string): Buffer {
+  if (isIPv4(text)) return addressBytes(text);
   const { address } = new SocketAddress({ address: text, family: 'ipv6' });
   const [before = [], after = []] = address.split('::').map((part) => part.split(':').filter(Boolean));
   const groups = [...before, ...Array<string>(8 - before.length - after.length).fill('0'), ...after];

@@ -10,6 +10,7 @@ import { serviceManager } from '../../native/systemd.ts';
 import { folderProblems, foldersOf } from '../config/host-folders.ts';
 import { loadMaster } from '../config/master.ts';
 import type { LogLevel, MasterConfig } from '../config/master-config.ts';
+import { floatingAddresses } from '../floating/floating.ts';
 import { execs } from '../instance/exec.ts';
 import { knotMissing } from '../instance/knots.ts';
 import { listeners } from '../instance/listeners.ts';
@@ -96,7 +97,12 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   sockets.adopt(containerAddon().ownSockets());
   // From here on, cgroups need cleanup. The start is synchronous, so the handler runs after it.
   for (const signal of ['SIGTERM', 'SIGINT'] as const)
-    process.on(signal, () => manager.needsTime(tree.shutdown() + cleanUpMs));
+    process.on(signal, () => manager.needsTime(shutdown() + cleanUpMs));
+  const floating = floatingAddresses(master, (message) => log.warn(message));
+  const shutdown = (): number => {
+    floating.shutdown();
+    return tree.shutdown();
+  };
   const programs = execs({ master, log, entranceOf: (name) => tree.entranceOf(name) });
   const changes = changeFeed();
   const tree: Supervisor = supervisor({
@@ -129,7 +135,9 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     // Listens first: `lithos switch` assumes that a tree without a socket has yet to read the configs. Requests wait
     // until the start is complete, because the event loop does not poll in between.
     server = await serveSocket(socketPath, master.controlUsers, {
-      ...socketHandlers(tree, again),
+      ...socketHandlers({ ...tree, shutdown }, again),
+      floating: floating.status,
+      putFloating: floating.put,
       changes,
       exec: programs.open,
     });
@@ -147,6 +155,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     else tree.remember();
   } finally {
     tree.close();
+    floating.close();
     server?.close();
     server?.closeAllConnections();
     for (const path of [socketPath, pidFile]) rmSync(path, { force: true });

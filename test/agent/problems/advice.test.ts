@@ -43,6 +43,12 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   firewall: [{ fix: 'accept the packets' }],
   'path-blocked': [{ where: 'web2', ports: 'TCP 8379' }],
   'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel, outdated: [] })),
+  'address-hook': [{ ip: '192.0.2.80' }],
+  'address-obstacle': (['no-keepalived', 'not-set-up', 'no-interface', 'failed'] as const).map((obstacle) => ({
+    obstacle,
+  })),
+  'dns-stale': [{ provider: 'rfc2136' }],
+  'dns-omitted': [{ host: 'web2' }],
   'router-full': [app],
   'tracking-full': [{ isRefused: true, entries: 524_288 }],
   'instance-failing': [{ name: 'shop/web', end: 'other', hints: [] }],

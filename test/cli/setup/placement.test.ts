@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { temporaryAddresses } from '../../../src/cli/host/setup/addresses.ts';
 import { addressProblem, choosePlacement, type PlacementFacts } from '../../../src/cli/host/setup/placement.ts';
+import { temporaryAddresses } from '../../../src/cluster/own-addresses.ts';
 
 const [inside, outside, vpn] = ['172.31.0.5', '203.0.113.7', '10.8.0.2'];
 const fresh: PlacementFacts = { given: undefined, configured: null, own: ['127.0.0.1', inside, vpn], path: null };

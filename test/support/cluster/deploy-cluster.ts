@@ -129,7 +129,7 @@ export class DeployCluster extends Cluster<AppHost> {
 
   /** Runs `stellwerk` on the user's computer. */
   run([command = '', ...words]: readonly string[], { to = [this.entry.addr], ...options }: RunOptions = {}): Running {
-    const subcommand = command === 'sync' ? words.splice(0, 1) : [];
+    const subcommand = ['sync', 'ingress'].includes(command) ? words.splice(0, 1) : [];
     return this.exec(
       [...stellwerk, command, ...subcommand, ...to.flatMap((addr) => ['--to', addr]), ...words],
       options,

@@ -6,17 +6,14 @@ import { join } from 'node:path';
 import { freePorts } from '../../support/free-port.ts';
 import { until } from '../../support/until.ts';
 
-/** Knot DNS with the zone `test`, which accepts updates (RFC 2136) with a TSIG key. All its names lead to 127.0.0.1. */
-export async function startKnot(dir: string) {
+/** Knot DNS with the zone `test`, which accepts updates (RFC 2136) with a TSIG key. By default, all its names lead to 127.0.0.1. */
+export async function startKnot(dir: string, { ip = '127.0.0.1', records = '* 5 A 127.0.0.1\n' } = {}) {
   const [port] = await freePorts(1);
   const folder = mkdtempSync(join(dir, 'knot-'));
   const secret = randomBytes(32).toString('base64');
-  writeFileSync(
-    join(folder, 'test.zone'),
-    '@ 5 SOA ns admin 1 60 60 600 5\n@ 5 NS ns\n* 5 A 127.0.0.1\nns 5 A 127.0.0.1\n',
-  );
+  writeFileSync(join(folder, 'test.zone'), `@ 5 SOA ns admin 1 60 60 600 5\n@ 5 NS ns\nns 5 A 127.0.0.1\n${records}`);
   const config = `server:
-  listen: 127.0.0.1@${port}
+  listen: ${ip}@${port}
   rundir: ${folder}
 database:
   storage: ${folder}
@@ -35,7 +32,7 @@ zone:
 `;
   writeFileSync(join(folder, 'knot.conf'), config);
   const child = spawn('knotd', ['-c', join(folder, 'knot.conf')], { stdio: 'ignore' });
-  const addr = `127.0.0.1:${port}`;
+  const addr = `${ip}:${port}`;
   const resolver = new Resolver({ timeout: 1_000 });
   resolver.setServers([addr]);
   const serial = async (): Promise<number> => (await resolver.resolveSoa('test')).serial;
@@ -43,6 +40,7 @@ zone:
   return {
     addr,
     secret,
+    resolver,
     /** Counts the updates. */
     serial,
     challenges: (name: string): Promise<readonly string[][]> =>

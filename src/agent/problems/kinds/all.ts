@@ -1,4 +1,5 @@
 // Each kind of problem is declared once, in a file of this folder. The checks only find and describe the cases.
+
 import { adviceText } from '../../../base/advice.ts';
 import type { Severity } from '../../../base/severity.ts';
 import { appKinds } from './apps.ts';
@@ -13,6 +14,7 @@ import { diskKinds } from './disks.ts';
 import { divergedKinds } from './diverged.ts';
 import { hostKinds } from './hosts.ts';
 import { imageKinds } from './images.ts';
+import { ingressKinds } from './ingress.ts';
 import { monitoringKinds, ruleCauses } from './monitoring.ts';
 import { networkKinds } from './network.ts';
 import { schedulingKinds } from './scheduling.ts';
@@ -23,6 +25,7 @@ export const problemKinds = {
   ...daemonKinds,
   ...diskKinds,
   ...networkKinds,
+  ...ingressKinds,
   ...connectionKinds,
   ...containerKinds,
   ...schedulingKinds,

@@ -1,12 +1,12 @@
-import { joinAddr, splitAddr } from '../../../base/address.ts';
+import { splitAddr } from '../../../base/address.ts';
 import { type Repeater, repeater } from '../../../base/repeater.ts';
-import { shortRequest } from '../../../http/short-request.ts';
 import type { DoorTable } from '../../../lithos/doors/api.ts';
 import { type PathResult, sampleDoors, testDoor } from '../../../lithos/paths/api.ts';
 import { connectToDoor, testConnection } from '../../../lithos/paths/echo.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { Sighting } from '../../model/sighting.ts';
 import type { AppsState } from '../../model/state.ts';
+import { readinessAt } from '../../router/readiness.ts';
 import { wayTo } from '../ways.ts';
 import { type Absence, doorsOn, type Signs, sightingOf, type Watched, watchedAfter } from './decide.ts';
 
@@ -142,11 +142,7 @@ export class Witness {
   }
 }
 
-/** Any other machine may have got the address of a lost host, so an open port is not enough. */
 async function hasRouter({ hosts }: AppsState, name: string): Promise<boolean> {
   const { address = '', router } = hosts[name] ?? {};
-  if (router === undefined) return false;
-  const url = `http://${joinAddr(address, router)}/.well-known/stellwerk/ready`;
-  const answer = await shortRequest(url, { timeoutMs: routerMs }).catch(() => null);
-  return answer?.headers['stellwerk-router'] !== undefined;
+  return router !== undefined && (await readinessAt(address, router, routerMs)) !== 'down';
 }

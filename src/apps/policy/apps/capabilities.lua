@@ -40,6 +40,7 @@ local capabilities = {}
 ---| 'databases'
 ---| 'disk'
 ---| 'distrust'
+---| 'ingress'
 ---| 'job-control'
 ---| 'kept-files'
 ---| 'key-changes'
@@ -91,6 +92,7 @@ local levels = {
   ['databases'] = 3,
   ['disk'] = 3,
   ['distrust'] = 3,
+  ['ingress'] = 3,
   ['job-control'] = 3,
   ['kept-files'] = 3,
   ['key-changes'] = 3,

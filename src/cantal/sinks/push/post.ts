@@ -1,9 +1,5 @@
-import { ProxyAgent, fetch as proxiedFetch } from 'undici';
 import { redactCredentials } from '../../../base/credentials.ts';
-import { errorText } from '../../../base/error-text.ts';
-import { allowSlowHandshakes } from '../../../base/slow-handshakes.ts';
-import { destinationOf, proxyFor } from '../../../http/proxy/choose.ts';
-import { proxyOptions } from '../../../http/proxy/options.ts';
+import { type Connector, connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
 import { retryAfterMs } from '../../../http/retry-after.ts';
 import { type Endpoint, requestTo } from './endpoint.ts';
 import type { Protocol } from './protocol.ts';
@@ -33,37 +29,34 @@ export async function post(options: PostOptions, body: Uint8Array | null, stoppe
   const { protocol, userAgent, hasSecretPath, timeoutMs = usualTimeoutMs } = options;
   const hidden: string[] = [];
   const safe = (text: string): string => printable(redactCredentials(text, hidden));
-  let note = '';
-  let dispatcher: ProxyAgent | null = null;
+  let connector: Connector | undefined;
   try {
     const { url, headers, secrets } = requestTo(options);
     hidden.push(...secrets, ...(hasSecretPath ? [new URL(url).pathname.slice(1)] : []));
-    allowSlowHandshakes();
-    const proxy = proxyFor(destinationOf(url), process.env);
-    note = proxy?.note ?? '';
-    dispatcher = proxy && new ProxyAgent({ ...proxyOptions, uri: proxy.url });
-    const request = {
+    connector = connectorTo(url);
+    const reply = await connector.fetch({
       method: body === null ? 'GET' : 'POST',
       headers: { 'user-agent': userAgent, ...protocol.headers, ...headers },
       body,
-      // A redirect could send the token to another host.
-      redirect: 'error',
       signal: AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]),
-    } as const;
-    // Only a host with a proxy loads the library.
-    const reply = await (dispatcher === null ? fetch(url, request) : proxiedFetch(url, { ...request, dispatcher }));
+    });
     const said = await read(reply.body as AsyncIterable<Uint8Array> | null);
     if (reply.ok) {
       const partly = protocol.partly?.(said) ?? null;
       return { kind: 'taken', refused: partly?.samples ?? 0, reason: partly && safe(partly.reason) };
     }
-    const reason = [reply.status, safe(Buffer.from(said).toString())].filter((word) => word !== '').join(': ') + note;
+    const reason =
+      [reply.status, safe(Buffer.from(said).toString())].filter((word) => word !== '').join(': ') + connector.note;
     if (!protocol.retries(reply.status)) return { kind: 'refused', reason };
     return { kind: 'later', reason, afterMs: retryAfterMs(reply.headers.get('retry-after')) };
   } catch (error) {
-    return { kind: 'later', reason: safe(reasonOf(error as Error, timeoutMs)) + note, afterMs: null };
+    return {
+      kind: 'later',
+      reason: safe(reasonOf(error as Error, timeoutMs)) + (connector?.note ?? ''),
+      afterMs: null,
+    };
   } finally {
-    await dispatcher?.destroy();
+    await connector?.close();
   }
 }
 
@@ -87,9 +80,5 @@ function printable(text: string): string {
 }
 
 function reasonOf(error: Error, timeoutMs: number): string {
-  if (error.name === 'TimeoutError') return `the receiver did not answer within ${timeoutMs} ms`;
-  const cause = (error.cause ?? error) as NodeJS.ErrnoException;
-  // fetch calls a tunnel that a proxy refuses a cancellation, and has the status in a further cause.
-  if (cause instanceof DOMException && cause.cause instanceof Error) return cause.cause.message;
-  return cause.code === undefined ? errorText(cause) : `${cause.code}: ${errorText(cause)}`;
+  return error.name === 'TimeoutError' ? `the receiver did not answer within ${timeoutMs} ms` : fetchFailure(error);
 }

@@ -23,6 +23,7 @@ export function drainCommand(): Command {
   return withNotes(command, {
     text: [
       'An instance of an app stops when its successor is ready. A process with a volume moves with its data, and is stopped while the last changes are sent. Without a pool on both hosts, it is stopped for the whole transfer. The router of the host continues to forward requests.',
+      'A floating address leaves the host first. With "stellwerk ingress dns", the command also waits until the host has left DNS and the TTL has passed.',
       'A move waits for the jobs and runs that have its volume, and stops them at the deadline. Other runs are stopped only by --stop-rest.',
       'Your own scheduler moves the work in its next run, if it takes its hosts from the module stellwerk/nodes or looks at input.drained. The host stays drained after the deadline and after a restart, until "stellwerk hosts undrain".',
     ],
@@ -30,7 +31,10 @@ export function drainCommand(): Command {
       ['0', 'no container except the router is left on the host'],
       ['1', 'the agent refused it'],
       ['3', 'no agent answered'],
-      ['4', 'the host gets no more work, but containers are still there, or a majority has not confirmed it'],
+      [
+        '4',
+        'the host gets no more work, but containers are still there, an address or DNS still leads there, or a majority has not confirmed it',
+      ],
     ],
     examples: [['stellwerk hosts drain web2 --reason "kernel update"', 'Empty web2 before it is restarted.']],
   });

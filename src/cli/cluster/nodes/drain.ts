@@ -10,6 +10,8 @@ import { inSteps } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
+import { awaitVisitors, moveAddresses } from '../ingress/drain.ts';
+import type { Way } from '../ingress/leaving.ts';
 import { moveVolumes } from './drain-volumes.ts';
 import {
   gainedHosts,
@@ -47,6 +49,7 @@ export async function drain(session: Session, node: string, options: DrainOption
 
 async function empty(session: Session, host: string, apps: readonly AppView[], options: DrainOptions): Promise<number> {
   const { cluster, print } = session;
+  const hasIngress = await moveAddresses(session, host, options.deadline);
   const stall = stallText(host, await overviewOf(cluster), apps);
   if (stall !== null) throw new PartlyDone(stall);
   let left = await followMoves(session, host, apps, options);
@@ -65,7 +68,8 @@ async function empty(session: Session, host: string, apps: readonly AppView[], o
     );
     return exits.partly;
   }
-  if (left.length > 0) return reportRest(session, host, left, options);
+  const visitors = hasIngress ? await awaitVisitors(session, host, options.deadline) : [];
+  if (left.length + visitors.length > 0) return reportRest(session, host, left, visitors, options);
   const prefix = stopped.length === 0 ? '' : `${stopped.join(', ')} ${stopped.length === 1 ? 'has' : 'have'} stopped. `;
   print(
     { host, empty: true, stopped },
@@ -133,10 +137,21 @@ async function followMoves(
   return left;
 }
 
-function reportRest({ print }: Session, host: string, left: readonly Work[], { stopRest }: DrainOptions): number {
+function reportRest(
+  { print }: Session,
+  host: string,
+  left: readonly Work[],
+  visitors: readonly Way[],
+  { stopRest }: DrainOptions,
+): number {
   const stoppable = left.filter(({ app }) => app !== null && !stopRest);
   const others = left.filter((work) => !stoppable.includes(work));
-  print({ host, empty: false, left }, ...(stoppable.length === 0 ? [] : [restText(host, stoppable)]));
+  print(
+    { host, empty: false, left, ...(visitors.length > 0 && { visitors }) },
+    ...(stoppable.length === 0 ? [] : [restText(host, stoppable)]),
+    ...visitors.map(({ pending }) => `${pending}.`),
+    ...(visitors.length === 0 ? [] : [`These visitors fail while ${host} is down. Repeat the command to wait again.`]),
+  );
   if (others.length > 0)
     process.stderr.write(`${others.length} containers are still there: ${others.map(labelOf).join(', ')}\n`);
   return exits.partly;

@@ -16,6 +16,7 @@ import { localAddr, readAgentConfig } from '../setup/agent-config.ts';
 import { sshFinding } from '../setup/ssh.ts';
 import { receiveLine } from '../setup/ssh-keys.ts';
 import { writtenOptions } from '../setup/written-options.ts';
+import { domains } from './domains.ts';
 import type { Finding } from './finding.ts';
 import { forwarding } from './forwarding.ts';
 import { tcpIsFree } from './host.ts';
@@ -36,7 +37,11 @@ export async function apps(examine = allFindings): Promise<readonly Finding[]> {
 /** `setup` prints only `appFindings`, because it must not question its own options. */
 async function allFindings(options: AgentOptions): Promise<readonly Finding[]> {
   const found = await appFindings(options);
-  return [...found, ...switchedOff(options), ...(found.length > 0 ? dnsFindings() : [])];
+  return [
+    ...found,
+    ...switchedOff(options),
+    ...(found.length > 0 ? [...dnsFindings(), ...(await domains(options))] : []),
+  ];
 }
 
 function dnsFindings(): readonly Finding[] {

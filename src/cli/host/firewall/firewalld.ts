@@ -16,8 +16,11 @@ function xml(tag: string, attributes: string, description: string, lines: readon
   return `<?xml version="1.0" encoding="utf-8"?>\n<${tag}${attributes}>\n${body}</${tag}>\n`;
 }
 
-function writeService(name: string, ports: readonly Port[]): boolean {
-  const lines = ports.map(({ protocol, port }) => `<port protocol="${protocol}" port="${port}"/>`);
+function writeService(name: string, ports: readonly Port[], hasVrrp = false): boolean {
+  const lines = [
+    ...ports.map(({ protocol, port }) => `<port protocol="${protocol}" port="${port}"/>`),
+    ...(hasVrrp ? ['<protocol value="vrrp"/>'] : []),
+  ];
   return ensureText(`${folder}/services/${name}.xml`, xml('service', '', 'stellwerk setup replaces this file.', lines));
 }
 
@@ -86,7 +89,7 @@ export function setUpFirewalld(needs: Needs): Outcome {
   const isRunning = run('firewall-cmd', '--state').ok;
   const running = isRunning ? parseZones(must('firewall-cmd', '--list-all-zones')) : null;
   const written = [
-    writeService(services.cluster, needs.cluster),
+    writeService(services.cluster, needs.cluster, needs.hasVrrp),
     writeService(services.router, needs.router),
     writeZoneAndPolicies(),
   ];

@@ -20,9 +20,11 @@ export interface Needs {
   readonly toDoors: readonly string[];
   /** A published port may lead to another host, without passing a link of a container. */
   readonly passesOn: boolean;
+  /** keepalived may agree with other hosts on a floating address. */
+  readonly hasVrrp?: boolean;
 }
 
-export interface HostNetwork extends Pick<Needs, 'clusterInterface'> {
+export interface HostNetwork extends Pick<Needs, 'clusterInterface' | 'hasVrrp'> {
   readonly hasRouter: boolean;
   readonly hasTunnel: boolean;
 }
@@ -30,7 +32,7 @@ export interface HostNetwork extends Pick<Needs, 'clusterInterface'> {
 export function needsOf(
   agent: AgentPorts,
   { http, https, publishPorts }: Pick<Choices, 'http' | 'https' | 'publishPorts'>,
-  { clusterInterface, hasRouter, hasTunnel }: HostNetwork,
+  { clusterInterface, hasRouter, hasTunnel, hasVrrp }: HostNetwork,
 ): Needs {
   const on = (protocol: Port['protocol'], ports: readonly number[]): readonly Port[] =>
     ports.map((each) => ({ protocol, port: each }));
@@ -40,6 +42,7 @@ export function needsOf(
     clusterInterface,
     toDoors: [...(clusterInterface === null ? [] : [clusterInterface]), ...(hasTunnel ? [tunnelInterface] : [])],
     passesOn: hasRouter && publishPorts.length > 0,
+    ...(hasRouter && hasVrrp && { hasVrrp }),
   };
 }
 

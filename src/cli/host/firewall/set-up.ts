@@ -53,7 +53,7 @@ export function setUpFirewalls(
   const own = addresses.find(({ ip }) => ip === options.host) ?? candidates(addresses)[0];
   // An alias such as eth0:1 is no interface of its own.
   const clusterInterface = own?.interface.replace(/:.*/, '') ?? null;
-  const needs = needsOf(options, choices, { ...host, clusterInterface });
+  const needs = needsOf(options, choices, { ...host, clusterInterface, hasVrrp: findProgram('keepalived') !== null });
   return tools
     .filter((tool) => tool.isInstalled())
     .map((tool) => apply(tool, needs))
@@ -64,7 +64,7 @@ function apply(tool: Tool, needs: Needs): boolean {
   const say = (line: string): void => void process.stdout.write(`${line}\n`);
   try {
     const { isChanged, note = '', obstacle } = tool.setUp(needs);
-    const ports = [...needs.cluster, ...needs.router].map(portText).join(', ');
+    const ports = [...[...needs.cluster, ...needs.router].map(portText), ...(needs.hasVrrp ? ['VRRP'] : [])].join(', ');
     if (obstacle !== undefined) say(`warning: ${obstacle.detail}\n  fix: ${obstacle.fix}`);
     else if (isChanged) say(`Firewall: ${tool.announce(ports)} ${note}`.trimEnd());
     return isChanged;

@@ -16,6 +16,7 @@ export function ufwRules(needs: Needs, deniesOutgoing: boolean): readonly string
     `route allow out on ${containerLinks}`,
     `allow in on ${containerLinks} to any port 53`,
     ...[...needs.cluster, ...needs.router].map((each) => `allow ${portText(each)}`),
+    ...(needs.hasVrrp ? ['allow to any proto vrrp', ...(deniesOutgoing ? ['allow out to any proto vrrp'] : [])] : []),
     ...(needs.passesOn ? toDoors(['tcp', 'udp']).map((rule) => `route allow ${rule}`) : []),
     ...(deniesOutgoing ? [...outgoing, ...toDoors(['tcp'])].map((rule) => `allow ${rule}`) : []),
   ];
@@ -43,11 +44,14 @@ export function ufwCommands(added: string, wanted: readonly string[]): readonly 
 /** An inactive ufw stores the rules, and stays inactive. */
 export function setUpUfw(needs: Needs): Outcome {
   const deniesOutgoing = /^DEFAULT_OUTPUT_POLICY="?(DROP|REJECT)/m.test(readIfThere('/etc/default/ufw') ?? '');
-  const commands = ufwCommands(must('ufw', 'show', 'added'), ufwRules(needs, deniesOutgoing));
+  const lacksVrrp = needs.hasVrrp === true && /^ufw 0\.(?:[12]\d|3[0-5]|36(?:\.1)?$)/m.test(must('ufw', 'version'));
+  const wanted = ufwRules({ ...needs, ...(lacksVrrp && { hasVrrp: false }) }, deniesOutgoing);
+  const commands = ufwCommands(must('ufw', 'show', 'added'), wanted);
   for (const command of commands) must('ufw', ...command.split(' '));
   const isActive = /^ENABLED="?yes/m.test(readIfThere('/etc/ufw/ufw.conf') ?? '');
-  return {
-    isChanged: commands.length > 0,
-    ...(!isActive && { note: 'It stays inactive; allow SSH before you enable it.' }),
-  };
+  const notes = [
+    ...(lacksVrrp ? ['The rule for VRRP is missing, because it needs ufw 0.36.2; see docs/ingress.md.'] : []),
+    ...(isActive ? [] : ['It stays inactive; allow SSH before you enable it.']),
+  ];
+  return { isChanged: commands.length > 0, ...(notes.length > 0 && { note: notes.join(' ') }) };
 }

@@ -1,7 +1,6 @@
 import { BlockList, isIP } from 'node:net';
 import { isLoopback } from '../../../base/address.ts';
 import { type InterfaceAddress, ownAddresses } from '../../../cluster/own-addresses.ts';
-import { plainIp } from '../../../cluster/wire/ips.ts';
 
 const privateNetworks = new BlockList();
 for (const [network, bits] of [
@@ -48,12 +47,4 @@ export function candidates(interfaces: readonly InterfaceAddress[]): readonly Ca
   const real = all.filter((each) => !containerBridge.test(each.interface));
   const usable = [real.filter(isIp4), real, all].find((list) => list.length > 0) ?? [];
   return [...usable.filter(({ ip }) => isPrivate(ip)), ...usable.filter(({ ip }) => !isPrivate(ip))];
-}
-
-/** The addresses with the flag IFA_F_TEMPORARY in the text of /proc/net/if_inet6. */
-export function temporaryAddresses(text: string): readonly string[] {
-  return text.split('\n').flatMap((line) => {
-    const [hex = '', , , , flags = ''] = line.split(/\s+/);
-    return (Number.parseInt(flags, 16) & 1) === 1 ? [plainIp(hex.replaceAll(/(.{4})(?!$)/g, '$1:'))] : [];
-  });
 }

@@ -84,5 +84,6 @@ export function remoteNextSteps(
       : `The cluster has ${hosts.length} hosts: ${hosts.join(', ')}. The leader is ${leader}.`,
     ...(hosts.length === 2 ? [twoHosts] : []),
     ...(domain === undefined ? [] : [dns]),
+    ...(hosts.length === 1 ? [] : ['To keep visitors away from a lost host: stellwerk ingress --help']),
   ];
 }

@@ -1,11 +1,10 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { type InterfaceAddress, systemAddresses } from '../../../cluster/own-addresses.ts';
+import { lastingAddresses, systemAddresses } from '../../../cluster/own-addresses.ts';
 import { plainIp } from '../../../cluster/wire/ips.ts';
-import { candidates, temporaryAddresses } from './addresses.ts';
+import { candidates } from './addresses.ts';
 import { askAddress } from './ask.ts';
 import { addressProblem, choosePlacement, type JoinPath, type Placement } from './placement.ts';
 
@@ -33,13 +32,6 @@ export async function findPlacement(
   const lasting = path === null ? null : { ...path, ownIp: lastingInstead(path.ownIp) };
   const { host, advertise } = choosePlacement({ given, configured, own, path: lasting });
   return { host: host ?? (advertise === null ? await chooseAddress() : await sourceFor(advertise)), advertise };
-}
-
-/** Without the temporary addresses of IPv6 (RFC 8981), which disappear within days. */
-function lastingAddresses(): readonly InterfaceAddress[] {
-  const list = '/proc/net/if_inet6';
-  const temporary = existsSync(list) ? temporaryAddresses(readFileSync(list, 'utf8')) : [];
-  return systemAddresses().filter(({ ip }) => !temporary.includes(ip));
 }
 
 /** The kernel prefers a temporary address as the source of a connection. */

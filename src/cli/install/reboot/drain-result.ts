@@ -1,5 +1,7 @@
 // Reads the output of `stellwerk hosts drain --json`, and decides whether the host may go down.
+
 import { type MoveRuns, runsText } from '../../apps/follow-move.ts';
+import type { Way } from '../../cluster/ingress/leaving.ts';
 import type { Work } from '../../cluster/nodes/drain-work.ts';
 import { jsonIn } from '../status.ts';
 
@@ -10,6 +12,10 @@ interface DrainLine extends Partial<Pick<Work, 'name' | 'app'>>, MoveRuns {
   readonly failure?: string;
   readonly empty?: boolean;
   readonly left?: readonly Work[];
+  /** Names the floating address, or DNS, that `text` is about. */
+  readonly ingress?: string;
+  readonly text?: string;
+  readonly visitors?: readonly Way[];
 }
 
 const read = (line: string): DrainLine | null => jsonIn(line);
@@ -18,6 +24,9 @@ const read = (line: string): DrainLine | null => jsonIn(line);
 export function drainProgress(line: string): string | null {
   const event = read(line);
   if (event === null) return line;
+  if (event.ingress !== undefined) return event.text ?? null;
+  const staying = event.visitors?.filter(({ stays }) => stays) ?? [];
+  if (staying.length > 0) return staying.map(({ pending }) => pending).join('; ');
   const { app, process, name, to, failure, awaited, late } = event;
   if (process !== undefined && (awaited ?? late)) return `${app}/${process}: ${runsText(event)}`;
   if (failure !== undefined) return `${app}/${process}: ${failure}`;
@@ -47,5 +56,7 @@ export function drainResult(output: string, force: boolean): DrainResult {
     return stays === null ? [`${name} has not left in time. See: stellwerk status ${app}`] : [];
   };
   const left = end.left ?? [];
-  return { staying: left, obstacles: left.flatMap(obstacleOf) };
+  const visitors = (force ? [] : (end.visitors ?? [])).filter(({ stays }) => !stays);
+  const pending = visitors.map((each) => `${each.pending}. --force reboots the host nevertheless`);
+  return { staying: left, obstacles: [...left.flatMap(obstacleOf), ...pending] };
 }

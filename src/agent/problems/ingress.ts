@@ -1,0 +1,75 @@
+import { type DnsStatus, holdersOf, type RouterView } from '../../apps/ingress/api.ts';
+import type { IngressFacts } from '../../apps/ingress/start.ts';
+import { groupBy } from '../../base/group-by.ts';
+import type { NodeFacts } from './facts.ts';
+import { declared } from './kinds/all.ts';
+import type { Finding } from './problem.ts';
+
+/** The host that watches the routers reports for all of them. */
+export function ingressFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
+  return apps?.ingress ? troublesOf(apps.ingress) : [];
+}
+
+export function troublesOf({ routers, addresses, dns }: IngressFacts): readonly Finding[] {
+  return [
+    ...addresses.flatMap((ip) => addressFindings(ip, routers)),
+    ...(addresses.length === 0 ? [] : routers.flatMap((router) => obstacleFindings(router, routers))),
+    ...(dns === null ? [] : dnsFindings(dns, routers)),
+  ];
+}
+
+function addressFindings(ip: string, routers: readonly RouterView[]): readonly Finding[] {
+  const holders = holdersOf(routers, ip);
+  const common = { host: null, subject: ip };
+  if (holders.length > 1) {
+    const message = `${holders.join(', ')} all have the floating address ${ip}, because they do not hear each other. Connections of visitors can break.`;
+    return [{ ...declared('address-split'), ...common, message }];
+  }
+  // A router whose agent is silent may have it.
+  if (holders.length === 0 && routers.every(({ holds, readiness }) => holds !== null || readiness === 'down'))
+    return [{ ...declared('address-unheld'), ...common, message: `No host has the floating address ${ip}.` }];
+  return routers.flatMap(({ hostname, floating }) => {
+    const failure = holders.includes(hostname) ? floating?.hookFailures[ip] : undefined;
+    const message = `This host has the floating address ${ip}, but the provider may route it elsewhere. The hook fails: ${failure}`;
+    return failure === undefined ? [] : [{ ...declared('address-hook', { ip }), host: hostname, subject: ip, message }];
+  });
+}
+
+function obstacleFindings(
+  { hostname: host, floating }: RouterView,
+  routers: readonly RouterView[],
+): readonly Finding[] {
+  if (floating === null) return [];
+  const { obstacle, hasHook } = floating;
+  if (obstacle !== null) {
+    const message = `This host cannot take a floating address: ${obstacle.text}.`;
+    return [{ ...declared('address-obstacle', { obstacle: obstacle.kind }), host, message }];
+  }
+  if (hasHook || !routers.some((each) => each.floating?.hasHook)) return [];
+  const message = 'This host lacks the hook for floating addresses, so the provider would not follow an address here.';
+  return [{ ...declared('address-obstacle', { obstacle: 'no-hook' }), host, message }];
+}
+
+function dnsFindings({ names }: DnsStatus, routers: readonly RouterView[]): readonly Finding[] {
+  const failing = groupBy(
+    names.filter(({ problem }) => problem !== null),
+    ({ provider }) => provider,
+  );
+  const stale = [...failing].map(([provider, all]) => ({
+    ...{ ...declared('dns-stale', { provider }), host: null, subject: provider },
+    message: `DNS does not follow the routers for ${all.map(({ name }) => name).join(', ')}: ${all[0]?.problem}`,
+  }));
+  const mixed = names
+    .filter(({ foreign }) => foreign.length > 0)
+    .map(({ name, foreign }) => ({
+      ...{ ...declared('dns-foreign'), host: null, subject: name },
+      message: `${name} also leads to ${foreign.join(', ')}, which no router has. The cluster leaves that record alone.`,
+    }));
+  const omitted = routers
+    .filter(({ addresses }) => addresses.length === 0)
+    .map(({ hostname: host }) => ({
+      ...{ ...declared('dns-omitted', { host }), host },
+      message: 'DNS does not lead visitors to this router, because it has only private addresses.',
+    }));
+  return [...stale, ...mixed, ...omitted];
+}

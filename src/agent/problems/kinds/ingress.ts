@@ -1,0 +1,61 @@
+import { hookPath, obstacleFix } from '../../../apps/ingress/admission.ts';
+import { advice, command, stellwerk } from '../../../base/advice.ts';
+import type { FloatingObstacle } from '../../../lithos/floating/api.ts';
+import { kind } from './declaration.ts';
+
+/** An address changes its host within 5 s, and the routers are asked every 3 s. */
+const afterMs = 10_000;
+
+export const ingressKinds = {
+  'address-unheld': kind({
+    severity: 'error',
+    afterMs,
+    page: 'peers',
+    advice: advice`${stellwerk('ingress')} shows the state of each router. The log of keepalived is in ${command('journalctl', '--identifier', 'Keepalived_vrrp')}`,
+    manual: 'no host has a [floating address](ingress.md#a-floating-address)',
+  }),
+  'address-split': kind({
+    severity: 'error',
+    afterMs,
+    page: 'peers',
+    advice: advice`Fix for ufw and firewalld, as root on each router: ${stellwerk('setup')}. In another firewall, such as that of the provider, allow VRRP (IP protocol 112) between the hosts.`,
+    manual: 'several hosts have the same floating address',
+  }),
+  'address-hook': kind<{ readonly ip: string }>({
+    severity: 'error',
+    afterMs,
+    page: 'host',
+    advice: ({ ip }) => advice`Run it there as root to see why: ${command(hookPath, ip)}`,
+    manual: 'the [hook](ingress.md#the-address-of-a-provider) fails on the host that has a floating address',
+  }),
+  'address-obstacle': kind<{ readonly obstacle: FloatingObstacle['kind'] | 'no-hook' }>({
+    severity: 'warning',
+    afterMs,
+    page: 'host',
+    advice: ({ obstacle }) =>
+      obstacle === 'no-hook' ? `Copy ${hookPath} from another router.` : obstacleFix(obstacle),
+    manual: 'a router cannot take a floating address, or lacks the hook that others have',
+  }),
+  'dns-stale': kind<{ readonly provider: string }>({
+    severity: 'error',
+    afterMs,
+    page: 'peers',
+    advice: ({ provider }) =>
+      advice`The cluster keeps trying. To give other credentials, repeat ${stellwerk('ingress', 'dns', provider)} with all names.`,
+    manual: 'the provider of a [name that follows the routers](ingress.md#dns-that-follows) fails',
+  }),
+  'dns-foreign': kind({
+    severity: 'warning',
+    afterMs,
+    page: 'peers',
+    advice: advice`Delete that record at the provider. If the address leads to a router, say so: ${stellwerk('ingress', 'router', 'HOST', 'IP')}`,
+    manual: 'such a name also has an address of no router',
+  }),
+  'dns-omitted': kind<{ readonly host: string }>({
+    severity: 'warning',
+    afterMs,
+    page: 'host',
+    advice: ({ host }) => advice`Give its public address: ${stellwerk('ingress', 'router', host, 'IP')}`,
+    manual: 'such a name omits a router because its public address is unknown',
+  }),
+};

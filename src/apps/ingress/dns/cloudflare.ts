@@ -1,0 +1,103 @@
+// Version 4 of Cloudflare's API. The variables are those of lego, so one file serves `acme dns` too.
+import { isObject, parseJson } from '../../../base/json.ts';
+import { version } from '../../../base/version.ts';
+import { plainIp } from '../../../cluster/wire/ips.ts';
+import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
+import type { Variables } from '../../certificates/credentials.ts';
+import type { DnsRecord } from './plan.ts';
+import { aliasError, possibleZones, recordType, requestMs, required, type Zones } from './provider.ts';
+
+interface Listed {
+  readonly id: string;
+  readonly type: string;
+  readonly name: string;
+  readonly content: string;
+  readonly ttl: number;
+  readonly proxied?: boolean;
+}
+
+/** The TTL 1 means "automatic", which is this for a record that is not proxied. */
+const automaticTtl = 300;
+const pageSize = 1000;
+
+export function cloudflareZones(variables: Variables): Zones {
+  const token = variables.CLOUDFLARE_DNS_API_TOKEN || required(variables, 'CF_DNS_API_TOKEN');
+  const zoneToken = variables.CLOUDFLARE_ZONE_API_TOKEN || variables.CF_ZONE_API_TOKEN || token;
+  const base = variables.CLOUDFLARE_BASE_URL ?? 'https://api.cloudflare.com/client/v4';
+  const zones = new Map<string, string>();
+
+  async function call(method: string, path: string, body?: object, bearer = token): Promise<unknown> {
+    const connector = connectorTo(`${base}${path}`);
+    const headers = {
+      authorization: `Bearer ${bearer}`,
+      'content-type': 'application/json',
+      'user-agent': `stellwerk/${version}`,
+    };
+    try {
+      const signal = AbortSignal.timeout(requestMs);
+      const reply = await connector.fetch({ method, headers, body: JSON.stringify(body) ?? null, signal });
+      return resultOf(reply.status, await reply.text());
+    } catch (error) {
+      const isLate = (error as Error).name === 'TimeoutError';
+      throw new Error(
+        `Cloudflare: ${isLate ? `no answer within ${requestMs / 1000} s` : fetchFailure(error as Error)}${connector.note}`,
+      );
+    } finally {
+      await connector.close();
+    }
+  }
+
+  async function recordsPath(name: string): Promise<string> {
+    for (const zone of zones.has(name) ? [] : possibleZones(name).slice(0, -1)) {
+      const [found] = (await call('GET', `/zones?name=${zone}`, undefined, zoneToken)) as readonly {
+        readonly id: string;
+      }[];
+      if (found === undefined) continue;
+      zones.set(name, found.id);
+      break;
+    }
+    if (!zones.has(name))
+      throw new Error(`Cloudflare shows this token no zone for ${name}. It needs Zone:Read and DNS:Edit for that zone`);
+    return `/zones/${zones.get(name)}/dns_records`;
+  }
+
+  return {
+    async read(name) {
+      const query = new URLSearchParams({ 'name.exact': name, per_page: `${pageSize}` });
+      const answer = await call('GET', `${await recordsPath(name)}?${query}`).catch((error: Error) => {
+        // A zone that was created again has another id.
+        zones.delete(name);
+        throw error;
+      });
+      const listed = (answer as readonly Listed[]).filter((each) => each.name.toLowerCase() === name);
+      if (listed.some(({ type }) => type === 'CNAME')) throw aliasError(name);
+      return listed.filter(({ type }) => type === 'A' || type === 'AAAA').map(recordOf);
+    },
+    async write(name, { added, retimed, removed }) {
+      const path = await recordsPath(name);
+      const fieldsOf = ({ address, ttl }: DnsRecord): object => ({
+        name,
+        type: recordType(address),
+        content: address,
+        ttl: ttl ?? 1,
+      });
+      for (const record of added) await call('POST', path, { ...fieldsOf(record), proxied: record.ttl === null });
+      for (const { id } of removed) await call('DELETE', `${path}/${id}`);
+      for (const record of retimed) await call('PATCH', `${path}/${record.id}`, fieldsOf(record));
+    },
+  };
+}
+
+function recordOf({ id, content, ttl, proxied }: Listed): DnsRecord {
+  return { id, address: plainIp(content), ttl: proxied ? null : ttl === 1 ? automaticTtl : ttl };
+}
+
+function resultOf(status: number, text: string): unknown {
+  const body = text.startsWith('{') ? parseJson(text) : null;
+  const { result, errors } = isObject(body) ? body : {};
+  if (status < 300 && result !== undefined && result !== null) return result;
+  const reasons = (Array.isArray(errors) ? errors : []).flatMap((each) =>
+    isObject(each) ? `${each.message} (${each.code})` : [],
+  );
+  throw new Error([`status ${status}`, ...reasons].join(': '));
+}

@@ -1,0 +1,196 @@
+// Keeps the records of all names on the ready routers. Only the host on duty has a follower.
+import { isDeepStrictEqual } from 'node:util';
+import { backoffMs } from '../../../base/backoff.ts';
+import { errorText } from '../../../base/error-text.ts';
+import { repeater } from '../../../base/repeater.ts';
+import type { Records } from '../../certificates/catalog.ts';
+import type { DnsStatus, NameStatus, RouterView } from '../api.ts';
+import { type IngressSettings, kinds, type Provider } from '../settings.ts';
+import { type Change, changeOf, changesAddresses, choiceOf, type DnsRecord, ownedAddresses } from './plan.ts';
+import type { OpenProvider, Zones } from './provider.ts';
+import { noStanding, remainingHoldMs, type Standing, standingAfter } from './standing.ts';
+
+export interface FollowerOptions {
+  readonly hostname: string;
+  readonly records: Pick<Records, 'setWithoutMajority'>;
+  readonly shared: () => IngressSettings;
+  readonly open: OpenProvider;
+  readonly hasDuty: () => boolean;
+  readonly log: (line: string) => void;
+  readonly nowMs?: () => number;
+}
+
+export interface DnsFollower {
+  /** Takes the result of a survey, and the routers that gossip has lost. */
+  see(routers: readonly RouterView[], lost: readonly string[]): void;
+  status(): DnsStatus;
+  stop(): void;
+}
+
+interface Name {
+  readonly name: string;
+  readonly provider: Provider;
+  /** As the provider has last listed them. */
+  records: readonly DnsRecord[] | null;
+  /** Until when resolvers may have an address that is no longer listed. */
+  readonly cachedUntil: Map<string, number>;
+  /** The same for an address that the last host on duty may have removed. */
+  earlierUntil: number;
+  dueAtMs: number;
+  failures: number;
+  problem: string | null;
+  isBusy: boolean;
+}
+
+/** Somebody may change the records by hand. */
+const auditMs = 60_000;
+const retries = { firstMs: 2_000, maxMs: 30_000 };
+
+export function dnsFollower(options: FollowerOptions): DnsFollower {
+  const { shared, records, log, nowMs = Date.now } = options;
+  const opened = new WeakMap<Provider, Zones>();
+  let standings = new Map<string, Standing>();
+  let routers: readonly RouterView[] = [];
+  let names: readonly Name[] = [];
+  let isStopped = false;
+
+  function changeFor({ provider }: Name, listed: readonly DnsRecord[]): Change {
+    const choice = choiceOf(routers.map((each) => ({ ...each, ...(standings.get(each.hostname) ?? noStanding) })));
+    return changeOf(listed, { choice, owned: ownedAddresses(routers, shared().owned), ttl: provider.ttl });
+  }
+
+  function isCurrent(entry: Name): boolean {
+    return entry.records !== null && entry.problem === null && !changesAddresses(changeFor(entry, entry.records));
+  }
+
+  /** New settings of a provider begin anew. */
+  function currentNames(): readonly Name[] {
+    names = shared().providers.flatMap((provider) =>
+      provider.names.map((name) => {
+        const known = names.find((each) => each.name === name && isDeepStrictEqual(each.provider, provider));
+        const fresh = { records: null, earlierUntil: 0, dueAtMs: 0, failures: 0, problem: null, isBusy: false };
+        return known ?? { name, provider, cachedUntil: new Map(), ...fresh };
+      }),
+    );
+    return names;
+  }
+
+  async function read(entry: Name, zones: Zones): Promise<readonly DnsRecord[]> {
+    const [before, listed] = [entry.records, await zones.read(entry.name)];
+    const expiryOf = (all: readonly DnsRecord[]): number =>
+      nowMs() + 1000 * Math.max(0, ...all.map(({ ttl }) => ttl ?? 0));
+    if (before === null) entry.earlierUntil = expiryOf(listed);
+    for (const { address } of before ?? []) {
+      if (!listed.some((each) => each.address === address)) entry.cachedUntil.set(address, expiryOf(before ?? []));
+    }
+    entry.records = listed;
+    // The next host on duty cannot see that the TTL was longer.
+    const formerExpiry = expiryOf(before ?? []);
+    if (formerExpiry > Math.max(expiryOf(listed) + 1000, shared().cachedUntil))
+      await records.setWithoutMajority({ [`${kinds.cached}/until`]: formerExpiry });
+    return listed;
+  }
+
+  async function follow(entry: Name): Promise<void> {
+    const zones = opened.get(entry.provider) ?? (await options.open(entry.provider));
+    opened.set(entry.provider, zones);
+    const change = changeFor(entry, await read(entry, zones));
+    if (!changesAddresses(change) && change.retimed.length === 0) return;
+    if (isStopped || !options.hasDuty() || !currentNames().includes(entry)) return;
+    await zones.write(entry.name, change);
+    const listed = (await read(entry, zones)).map(({ address }) => address);
+    const isDone =
+      change.added.every(({ address }) => listed.includes(address)) &&
+      !change.removed.some(({ address }) => listed.includes(address));
+    if (!isDone) throw new Error(`the provider has accepted a change, but lists ${listed.join(', ') || 'no address'}`);
+    if (changesAddresses(change)) log(`DNS: ${entry.name} leads to ${listed.join(', ')}`);
+  }
+
+  /** A provider that hangs must not delay the names of another one. */
+  async function attempt(entry: Name): Promise<void> {
+    entry.isBusy = true;
+    const problem = await follow(entry).then(() => null, errorText);
+    if (problem !== null && problem !== entry.problem) log(`DNS: ${entry.name}: ${problem}`);
+    entry.failures = problem === null ? 0 : entry.failures + 1;
+    entry.dueAtMs = nowMs() + (problem === null ? auditMs : backoffMs(retries, entry.failures));
+    Object.assign(entry, { problem, isBusy: false });
+  }
+
+  /** An address stays owned until no name lists it, because its host may be gone by then. */
+  async function recordOwners(): Promise<void> {
+    const [recorded, present] = [shared().owned, ownedAddresses(routers, new Map())];
+    const mayBeListed = (ip: string): boolean =>
+      names.some((each) => each.isBusy || !isCurrent(each) || each.records?.some(({ address }) => address === ip));
+    const changes = [
+      ...[...present].filter(([ip, hostname]) => recorded.get(ip) !== hostname),
+      ...[...recorded.keys()].filter((ip) => !present.has(ip) && !mayBeListed(ip)).map((ip) => [ip, null] as const),
+    ];
+    if (changes.length === 0) return;
+    await records.setWithoutMajority(Object.fromEntries(changes.map(([ip, owner]) => [`${kinds.owned}/${ip}`, owner])));
+  }
+
+  const loop = repeater(
+    async () => {
+      if (currentNames().length === 0) return null;
+      // A full disk must not keep a lost router in DNS.
+      const [recorded] = await Promise.allSettled([recordOwners()]);
+      for (const entry of currentNames()) {
+        const isDue = nowMs() >= entry.dueAtMs || (entry.problem === null && !isCurrent(entry));
+        if (isDue && !entry.isBusy) void attempt(entry);
+      }
+      if (recorded.status === 'rejected') throw recorded.reason;
+      return null;
+    },
+    (problem) => log(`DNS: ${problem}`),
+  );
+
+  function nameStatus(entry: Name): NameStatus {
+    const owned = ownedAddresses(routers, shared().owned);
+    const addresses = entry.records?.map(({ address }) => address).sort();
+    return {
+      name: entry.name,
+      provider: entry.provider.code,
+      listed: addresses?.filter((ip) => owned.has(ip)) ?? null,
+      foreign: addresses?.filter((ip) => !owned.has(ip)) ?? [],
+      isCurrent: isCurrent(entry),
+      problem: entry.problem,
+    };
+  }
+
+  /** Null: a name lists the router, or may. */
+  function cachedMs({ addresses }: RouterView): number | null {
+    if (names.some(({ records: all }) => all?.some(({ address }) => addresses.includes(address)) ?? true)) return null;
+    const ends = names.flatMap(({ cachedUntil, earlierUntil }) =>
+      addresses.map((ip) => cachedUntil.get(ip) ?? earlierUntil),
+    );
+    return addresses.length === 0 ? 0 : Math.max(nowMs(), shared().cachedUntil, ...ends) - nowMs();
+  }
+
+  return {
+    see(given, lost) {
+      routers = given;
+      standings = new Map(
+        given.map(({ hostname, readiness }) => [
+          hostname,
+          standingAfter(standings.get(hostname) ?? noStanding, { readiness, isLost: lost.includes(hostname) }, nowMs()),
+        ]),
+      );
+      loop.wake();
+    },
+    status() {
+      const damped = [...standings].filter(([, each]) => each.state === 'out' && each.readySinceMs !== null);
+      const all = currentNames().map(nameStatus);
+      const cached = routers.map((router) => [router.hostname, cachedMs(router)] as const);
+      return {
+        hostname: options.hostname,
+        names: all,
+        dampedMs: Object.fromEntries(damped.map(([hostname, each]) => [hostname, remainingHoldMs(each, nowMs())])),
+        cachedMs: Object.fromEntries(cached.flatMap(([hostname, ms]) => (ms === null ? [] : [[hostname, ms]]))),
+      };
+    },
+    stop() {
+      isStopped = true;
+      loop.stop();
+    },
+  };
+}

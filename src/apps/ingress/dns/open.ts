@@ -1,0 +1,31 @@
+// Loads the code of a DNS provider when a cluster uses it.
+import { join } from 'node:path';
+import { redactCredentials } from '../../../base/credentials.ts';
+import { errorText } from '../../../base/error-text.ts';
+import { shortened } from '../../../base/shortened.ts';
+import { checkedVariables, secretsIn } from '../../certificates/credentials.ts';
+import { keyFileOf } from '../../setup/keys.ts';
+import type { OpenProvider } from './provider.ts';
+
+/** Its errors contain no credentials. */
+export function providerOpener(configDir: string): OpenProvider {
+  return async ({ code, sealed }) => {
+    const { openCredentials } = await import('../../model/credentials.ts');
+    const text = openCredentials('ingress', sealed, keyFileOf(configDir, 'secrets'));
+    const variables = text === '{}' ? {} : checkedVariables(text);
+    const zones = await {
+      rfc2136: async () => (await import('./rfc2136.ts')).rfc2136Zones(variables),
+      cloudflare: async () => (await import('./cloudflare.ts')).cloudflareZones(variables),
+      hook: async () => (await import('./hook.ts')).hookZones(join(configDir, 'dns-hook'), variables),
+    }[code]();
+    // The name of a TSIG key is no secret, and often a part of the domain.
+    const { RFC2136_TSIG_KEY: _, ...hidden } = variables;
+    const redact = (error: unknown): never => {
+      throw new Error(shortened(redactCredentials(errorText(error), secretsIn(hidden)), 400));
+    };
+    return {
+      read: (name) => zones.read(name).catch(redact),
+      write: (name, change) => zones.write(name, change).catch(redact),
+    };
+  };
+}

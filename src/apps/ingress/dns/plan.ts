@@ -1,0 +1,98 @@
+// Decides which records a name should have.
+import { isIPv4 } from 'node:net';
+import type { RouterView } from '../api.ts';
+import type { Standing } from './standing.ts';
+
+export interface DnsRecord {
+  readonly address: string;
+  /** In seconds. Null: resolvers never see this record, because a CDN answers for the name. */
+  readonly ttl: number | null;
+  /** As the provider needs it. */
+  readonly id?: string;
+}
+
+export interface Choice {
+  /** The addresses of the best routers that there are. */
+  readonly serving: readonly string[];
+  /** These stay if they are listed. */
+  readonly undecided: readonly string[];
+}
+
+export interface Change {
+  /** All records of routers that the name has afterwards. */
+  readonly wanted: readonly DnsRecord[];
+  /** Those of them that are new. */
+  readonly added: readonly DnsRecord[];
+  /** Those of them that get another TTL. */
+  readonly retimed: readonly DnsRecord[];
+  readonly removed: readonly DnsRecord[];
+  readonly foreign: readonly DnsRecord[];
+}
+
+type Router = Pick<RouterView, 'readiness' | 'addresses'> & Pick<Standing, 'state'>;
+
+/** A router that flaps, or else a drained one, is better than none. */
+export function choiceOf(routers: readonly Router[]): Choice {
+  const addressesOf = (isMeant: (router: Router) => boolean): readonly string[] =>
+    routers.filter(isMeant).flatMap(({ addresses }) => addresses);
+  const tiers = [
+    addressesOf(({ state }) => state === 'in'),
+    addressesOf(({ readiness }) => readiness === 'ready'),
+    addressesOf(({ readiness }) => readiness === 'drained'),
+  ];
+  return {
+    serving: [...new Set(tiers.find(({ length }) => length > 0))],
+    undecided: addressesOf(({ state }) => state === 'unknown'),
+  };
+}
+
+/** From a single probe of each router. */
+export function firstChoice(routers: readonly RouterView[]): Choice {
+  return choiceOf(routers.map((router) => ({ ...router, state: router.readiness === 'ready' ? 'in' : 'out' })));
+}
+
+/** The present addresses of the routers, and the former ones that may still be listed. */
+export function ownedAddresses(
+  routers: readonly Pick<RouterView, 'hostname' | 'addresses'>[],
+  recorded: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  return new Map([
+    ...recorded,
+    ...routers.flatMap(({ hostname, addresses }) => addresses.map((ip) => [ip, hostname] as const)),
+  ]);
+}
+
+export function changeOf(
+  records: readonly DnsRecord[],
+  {
+    choice,
+    owned,
+    ttl,
+  }: { readonly choice: Choice; readonly owned: ReadonlyMap<string, unknown>; readonly ttl: number },
+): Change {
+  const own = records.filter(({ address }) => owned.has(address));
+  const foreign = records.filter((record) => !own.includes(record));
+  // Without any AAAA record, most visitors use IPv4. Without any A record, many have no address.
+  const hasSuccessor = (address: string): boolean => choice.serving.some((ip) => isIPv4(ip) || !isIPv4(address));
+  const staying = own.map(({ address }) => address).filter((ip) => choice.undecided.includes(ip) || !hasSuccessor(ip));
+  const wanted = [...new Set([...choice.serving, ...staying])].map((address): DnsRecord => {
+    const listed = own.find((record) => record.address === address);
+    // All records of one type share their TTL, so that of a foreign one must stay.
+    const shared = foreign.find((record) => isIPv4(record.address) === isIPv4(address));
+    const isProxied = (listed === undefined ? records : [listed]).some((record) => record.ttl === null);
+    return { ...listed, address, ttl: isProxied ? null : (shared?.ttl ?? ttl) };
+  });
+  const listedOf = ({ address }: DnsRecord): DnsRecord | undefined => own.find((record) => record.address === address);
+  return {
+    wanted,
+    added: wanted.filter((record) => listedOf(record) === undefined),
+    retimed: wanted.filter((record) => (listedOf(record) ?? record).ttl !== record.ttl),
+    removed: own.filter(({ address }) => !wanted.some((record) => record.address === address)),
+    foreign,
+  };
+}
+
+/** A provider may round a TTL, so only the addresses count. */
+export function changesAddresses({ added, removed }: Change): boolean {
+  return added.length + removed.length > 0;
+}

@@ -1,0 +1,52 @@
+// The shared records of ingress.
+import { createHash } from 'node:crypto';
+import type { FloatingAddress } from '../../lithos/floating/api.ts';
+import type { Records } from '../certificates/catalog.ts';
+import type { ProviderView } from './api.ts';
+
+export const kinds = {
+  /** By address: a FloatingAddress. */
+  floating: 'ingress-address',
+  /** By code: a Provider. */
+  provider: 'ingress-dns',
+  /** By machine id: the addresses that an administrator has given for a router. */
+  given: 'ingress-router',
+  /** By address: the hostname of its router. It is written before the address enters DNS, and removed after it has left. */
+  owned: 'ingress-owned',
+  /** `until`: when the records expire that had a longer TTL before the cluster took them over. */
+  cached: 'ingress-cached',
+} as const;
+
+export interface Provider extends ProviderView {
+  /** Its variables, as JSON. */
+  readonly sealed: string;
+}
+
+export interface IngressSettings {
+  readonly floating: readonly FloatingAddress[];
+  readonly providers: readonly Provider[];
+  readonly given: ReadonlyMap<string, readonly string[]>;
+  readonly owned: ReadonlyMap<string, string>;
+  readonly cachedUntil: number;
+}
+
+export function readSettings(records: Pick<Records, 'all'>): IngressSettings {
+  return {
+    floating: [...records.all(kinds.floating).values()] as FloatingAddress[],
+    providers: [...records.all(kinds.provider).values()] as unknown as Provider[],
+    given: records.all(kinds.given) as IngressSettings['given'],
+    owned: records.all(kinds.owned) as IngressSettings['owned'],
+    cachedUntil: Number(records.all(kinds.cached).get('until') ?? 0),
+  };
+}
+
+export function isUsed({ floating, providers }: IngressSettings): boolean {
+  return floating.length + providers.length > 0;
+}
+
+/** The id follows from the address, so two hosts that add different ones at the same time rarely choose the same. */
+export function newFloatingAddress(ip: string, others: readonly FloatingAddress[], random: Buffer): FloatingAddress {
+  let id = (createHash('sha256').update(ip).digest().readUInt16BE() % 255) + 1;
+  while (others.some((each) => each.id === id)) id = (id % 255) + 1;
+  return { ip, id, password: random.toString('base64').replace(/[+/]/g, '0').slice(0, 8) };
+}

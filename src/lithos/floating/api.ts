@@ -1,0 +1,43 @@
+// What the agent and the tree tell each other about floating addresses.
+import { dirname, join } from 'node:path';
+
+/** PUT /v1/floating of tree.sock. It replaces the previous table, and outlives the tree and a boot. */
+export interface FloatingTable {
+  readonly addresses: readonly FloatingAddress[];
+  /** The address of this host in the cluster. */
+  readonly own: string;
+  /** Those of the other routers. */
+  readonly peers: readonly string[];
+  /** The HTTP port of the router. Null: it has no site yet, so it does not run. */
+  readonly port: number | null;
+  readonly isDrained: boolean;
+}
+
+export type FloatingAddress = {
+  readonly ip: string;
+  /** The virtual router id of VRRP. */
+  readonly id: number;
+  /** Keeps out advertisements from senders that have not seen one. */
+  readonly password: string;
+};
+
+/** GET /v1/floating of tree.sock. */
+export interface FloatingStatus {
+  /** Null: this host can take an address. */
+  readonly obstacle: FloatingObstacle | null;
+  readonly hasHook: boolean;
+  /** The last output of a hook that fails, by address. */
+  readonly hookFailures: Readonly<Record<string, string>>;
+}
+
+export interface FloatingObstacle {
+  readonly kind: 'no-keepalived' | 'not-set-up' | 'no-interface' | 'failed';
+  readonly text: string;
+}
+
+export const maxFloatingAddresses = 8;
+
+/** The tree adds addresses to the host only if root has created this folder. It has the table and the hook. */
+export function floatingFolder(lithosMaster: string): string {
+  return join(dirname(lithosMaster), 'floating');
+}

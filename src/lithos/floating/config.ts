@@ -1,0 +1,76 @@
+// Writes keepalived.conf(5). Each address is a virtual router of its own, so a change of one does not disturb the others.
+import { isIPv4 } from 'node:net';
+import { readinessAddress } from '../doors/api.ts';
+import type { FloatingAddress, FloatingTable } from './api.ts';
+
+export interface Placement {
+  /** The interface with the host's address in the cluster. */
+  readonly link: string;
+  /** The interface for each floating address. */
+  readonly links: ReadonlyMap<string, string>;
+  /** The path of floating.sh. */
+  readonly script: string;
+  readonly hook: string;
+}
+
+/** All ready routers have the same priority, so one that returns does not take the address back. */
+const priorities = { ready: 250, drained: 200 } as const;
+
+export function keepalivedConfig(table: FloatingTable, placement: Placement): string {
+  // A lone router keeps the address whatever its state, because nobody else could serve.
+  const isChecked = table.port !== null && table.peers.length > 0;
+  const lines = [
+    ...block('global_defs', [
+      'enable_script_security',
+      'script_user root',
+      // A holder whose advertisements are late loses the address.
+      'vrrp_priority -20',
+      'max_auto_priority -1',
+      'vrrp_no_swap',
+      // A host that was cut off from the others may have announced the address without their knowledge.
+      'vrrp_garp_master_refresh 5',
+      'vrrp_higher_prio_send_advert true',
+    ]),
+    ...(isChecked ? checkOf(table, placement) : []),
+    ...table.addresses.flatMap((address) => instanceOf(address, table, placement, isChecked)),
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function block(head: string, lines: readonly string[]): readonly string[] {
+  return [`${head} {`, ...lines.map((line) => `  ${line}`), '}'];
+}
+
+/** It has no weight. A host that hears nobody would take the address with any priority, even if it cannot serve. */
+function checkOf({ port }: FloatingTable, { script }: Placement): readonly string[] {
+  const run = `script "/bin/bash ${script} check ${readinessAddress} ${port}"`;
+  return block('vrrp_script router', [run, 'interval 1', 'timeout 2', 'fall 3', 'rise 1']);
+}
+
+function instanceOf(
+  { ip, id, password }: FloatingAddress,
+  { own, peers, isDrained }: FloatingTable,
+  { link, links, script, hook }: Placement,
+  isChecked: boolean,
+): readonly string[] {
+  const follow = `"/bin/bash ${script} follow ${ip} ${hook}"`;
+  const address = `${ip}/${isIPv4(ip) ? 32 : 128} dev ${links.get(ip)}`;
+  // Version 3 has no password, and needs an address of its own family. For IPv6, the first one must be link-local.
+  const advertised = isIPv4(own) ? (isIPv4(ip) ? [address] : []) : [`fe80::5357:${id}/128`];
+  return block(`vrrp_instance stellwerk_${id}`, [
+    'state BACKUP',
+    `interface ${link}`,
+    `virtual_router_id ${id}`,
+    `priority ${priorities[isDrained ? 'drained' : 'ready']}`,
+    'advert_int 1',
+    ...(isIPv4(own) ? ['version 2', ...block('authentication', ['auth_type PASS', `auth_pass ${password}`])] : []),
+    // Many networks of providers carry no multicast.
+    ...(peers.length > 0 ? [`unicast_src_ip ${own}`, ...block('unicast_peer', peers)] : []),
+    ...(advertised.length > 0 ? block('virtual_ipaddress', advertised) : []),
+    ...(advertised.includes(address) ? [] : block('virtual_ipaddress_excluded', [address])),
+    ...(isChecked ? block('track_script', ['router']) : []),
+    `notify_master ${follow}`,
+    // Two hosts have had the address, and the other one may have called the provider last.
+    `notify_master_rx_lower_pri ${follow}`,
+  ]);
+}

@@ -1,0 +1,112 @@
+// Keeps keepalived equal to the table of floating addresses. Without addresses, there is no timer and no process.
+import { existsSync, rmSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import { findProgram } from '../../base/find-program.ts';
+import { isObject, parseJson } from '../../base/json.ts';
+import { repeater } from '../../base/repeater.ts';
+import { writeDurably } from '../../base/replace-file.ts';
+import { shortened } from '../../base/shortened.ts';
+import { readStoredFile } from '../../base/stored-file.ts';
+import type { MasterConfig } from '../config/master-config.ts';
+import { readIfThere } from '../instance/state-dirs.ts';
+import { type FloatingObstacle, type FloatingStatus, type FloatingTable, floatingFolder } from './api.ts';
+import { keepalivedConfig } from './config.ts';
+import { keepalivedIn } from './keepalived.ts';
+import { linkAround, linkOf } from './links.ts';
+import { parseFloatingTable } from './requests.ts';
+
+export interface Floating {
+  put(table: FloatingTable): void;
+  status(): FloatingStatus;
+  /** Hands the addresses over before the router stops. The stored table applies again to the next tree. */
+  shutdown(): void;
+  close(): void;
+}
+
+/** Until then, a keepalived that was killed leaves its addresses on two hosts. */
+const watchMs = 2_000;
+
+export function floatingAddresses(
+  master: Pick<MasterConfig, 'path' | 'runtimeDir'>,
+  warn: (message: string) => void,
+): Floating {
+  const folder = floatingFolder(master.path);
+  const [file, hook] = [join(folder, 'table.json'), join(folder, 'hook')];
+  const keepalived = keepalivedIn(join(master.runtimeDir, 'floating'));
+  // A backup has the file too, and the host of a drill must not take the address of the original.
+  const machine = readIfThere('/etc/machine-id')?.trim() ?? '';
+  let table = readStoredFile(file, (bytes) => storedTable(`${bytes}`, machine), warn);
+  let stored = table;
+  let isShutDown = false;
+  let placed: FloatingObstacle | null = null;
+
+  function lack(): FloatingObstacle | null {
+    if (findProgram('keepalived') === null) return { kind: 'no-keepalived', text: 'keepalived is not installed' };
+    return existsSync(folder) ? null : { kind: 'not-set-up', text: 'it is not set up for floating addresses' };
+  }
+
+  async function apply(wanted: FloatingTable): Promise<void> {
+    const interfaces = networkInterfaces();
+    const link = linkOf(interfaces, wanted.own);
+    placed = link === null ? { kind: 'no-interface', text: `no interface has its address ${wanted.own}` } : null;
+    if (link === null) return keepalived.stop();
+    // Linux accepts a routed address on any interface.
+    const links = new Map(wanted.addresses.map(({ ip }) => [ip, linkAround(interfaces, ip) ?? link]));
+    const config = keepalivedConfig(wanted, { link, links, script: keepalived.script, hook });
+    await keepalived.run(findProgram('keepalived') ?? '', config);
+  }
+
+  async function store(wanted: FloatingTable | null): Promise<void> {
+    if (wanted === stored || !existsSync(folder)) return;
+    if (wanted === null) rmSync(file, { force: true });
+    else await writeDurably(file, JSON.stringify({ version: 1, machine, ...wanted }), 0o600);
+    stored = wanted;
+  }
+
+  const loop = repeater(
+    async () => {
+      const wanted = table;
+      placed = null;
+      if (wanted === null || isShutDown || lack() !== null) await keepalived.stop();
+      else await apply(wanted);
+      // A full disk must not keep the host from taking an address.
+      await store(wanted);
+      return wanted === null ? null : watchMs;
+    },
+    (problem) => warn(`floating addresses: ${problem}`),
+  );
+  loop.wake();
+
+  return {
+    put(given) {
+      const next = given.addresses.length === 0 ? null : given;
+      if (JSON.stringify(next) === JSON.stringify(table)) return;
+      table = next;
+      loop.wake();
+    },
+    status() {
+      const failure = loop.problem();
+      const hookFailures = (table?.addresses ?? []).flatMap(({ ip }) => {
+        const output = keepalived.hookFailure(ip)?.trim().split('\n').slice(-2).join(' ');
+        return output === undefined ? [] : [[ip, shortened(output, 300)]];
+      });
+      return {
+        obstacle: lack() ?? placed ?? (failure === null ? null : { kind: 'failed', text: failure }),
+        hasHook: existsSync(hook),
+        hookFailures: Object.fromEntries(hookFailures),
+      };
+    },
+    shutdown() {
+      isShutDown = true;
+      loop.wake();
+    },
+    close: loop.stop,
+  };
+}
+
+function storedTable(text: string, machine: string): FloatingTable | null {
+  const value = parseJson(text);
+  if (!isObject(value) || value.version !== 1) throw new Error('its format is unknown');
+  return value.machine === machine ? parseFloatingTable(value) : null;
+}

@@ -1,0 +1,191 @@
+import { describe, expect, it } from 'vitest';
+import { troublesOf } from '../../../src/agent/problems/ingress.ts';
+import { type Candidate, whyNotFloating } from '../../../src/apps/ingress/admission.ts';
+import type { DnsStatus, IngressView, RouterView } from '../../../src/apps/ingress/api.ts';
+import { isOnDuty } from '../../../src/apps/ingress/duty.ts';
+import { type Observed, routerViews } from '../../../src/apps/ingress/routers.ts';
+import { addressesOn, namesOn } from '../../../src/cli/cluster/ingress/leaving.ts';
+import { domainFindings } from '../../../src/cli/host/doctor/domain-findings.ts';
+import { drainResult } from '../../../src/cli/install/reboot/drain-result.ts';
+import { linkAround } from '../../../src/lithos/floating/links.ts';
+import { parseFloatingTable } from '../../../src/lithos/floating/requests.ts';
+import { router } from './router.ts';
+
+const ip = '192.0.2.80';
+const holding = { holds: [ip] };
+const floating = (changed: object) => ({ floating: { obstacle: null, hasHook: false, hookFailures: {}, ...changed } });
+const lacking = floating({ obstacle: { kind: 'no-keepalived', text: 'keepalived is not installed' } });
+const providers = [{ code: 'hook', names: ['*.apps.test'], ttl: 60 }] as const;
+const viewOf = (routers: RouterView[], changed: Partial<IngressView> = {}): IngressView => ({
+  ...{ routers, addresses: [ip], providers: [], dns: null, domains: [], publicKey: null },
+  ...changed,
+});
+const dnsOf = (name: object = {}, cachedMs = {}): DnsStatus => ({
+  ...{ hostname: 'web1', dampedMs: {}, cachedMs },
+  names: [{ name: '*.apps.test', provider: 'hook', listed: [], foreign: [], isCurrent: true, problem: null, ...name }],
+});
+
+describe('the addresses of routers for DNS', () => {
+  const host = (number: number, addresses: string[] | null): Observed => ({
+    ...{
+      hostname: `web${number}`,
+      id: `${number}`,
+      address: `10.0.0.${number}`,
+      port: 80,
+      isDrained: false,
+      readiness: 'ready',
+    },
+    report: addresses && { readiness: 'ready', addresses, floating: null, dns: null },
+  });
+  const addressesOf = (hosts: Observed[], given = {}, owned = {}) =>
+    routerViews(hosts, {
+      floating: [{ ip, id: 1, password: '' }],
+      given: new Map(Object.entries(given)),
+      owned: new Map(Object.entries(owned)),
+    }).map(({ addresses }) => addresses);
+
+  it('are those of the cluster in a private network', () => {
+    expect(addressesOf([host(1, ['172.17.0.1']), host(2, null)])).toEqual([['10.0.0.1'], ['10.0.0.2']]);
+  });
+
+  it('are one public address of each family, and never a floating or private one beside them', () => {
+    const first = host(1, [ip, '2001:db8::1', '203.0.113.1', '203.0.113.9']);
+    expect(addressesOf([first, host(2, [])])).toEqual([['203.0.113.1', '2001:db8::1'], []]);
+  });
+
+  it('are the given ones, or for a silent agent the recorded ones', () => {
+    const found = addressesOf(
+      [host(1, ['203.0.113.1']), host(2, null)],
+      { 1: ['198.51.100.1'] },
+      { '203.0.113.2': 'web2' },
+    );
+    expect(found).toEqual([['198.51.100.1'], ['203.0.113.2']]);
+  });
+});
+
+it.each([
+  ['the leader', 'leader', 0, ['dead', 'dead'], true],
+  ['no follower', 'follower', 0, ['alive'], false],
+  ['the survivor of two hosts', 'none', 10_000, ['dead'], true],
+  ['nobody during an election', 'none', 9_000, ['dead'], false],
+  ['no host of a minority', 'none', 60_000, ['dead', 'dead'], false],
+] as const)('%s keeps DNS', (_, role, leaderlessMs, others, expected) => {
+  const members = others.map((liveness, at) => ({ id: `${at + 2}`, liveness }));
+  expect(isOnDuty({ id: '1', role, leaderlessMs, members, scheduled: members.length + 1 })).toBe(expected);
+});
+
+it('a new floating address must be free, reachable and possible on all routers', () => {
+  const why = (changed: Partial<Candidate>, force = false) =>
+    whyNotFloating(
+      ip,
+      [
+        { ...router(1), trial: 'free' },
+        { ...router(2), trial: 'free', ...changed },
+      ],
+      force,
+    );
+  expect(why({})).toBeNull();
+  expect(why({ trial: 'routed', ...floating({ hasHook: true }) })).toBeNull();
+  expect(why({ trial: 'taken' }, true)).toBeNull();
+  expect(why({ trial: 'own' }, true)).toContain('is an address of web2');
+  expect(why({ trial: null })).toContain('web2 does not answer');
+  expect(why(lacking as Partial<Candidate>)).toContain('apt-get install keepalived && stellwerk setup');
+});
+
+it('the tree refuses values that would change the meaning of the configuration', () => {
+  const table = { own: '10.0.0.1', peers: ['10.0.0.2', 'fd00::2'], port: 80, isDrained: false };
+  const parse = (changed: object) => () =>
+    parseFloatingTable({ ...table, addresses: [{ ip, id: 1, password: 'abcdefgh', ...changed }] });
+  expect(parse({})().peers).toEqual(['10.0.0.2']);
+  for (const bad of ['10.0.0.2', '10.82.0.1', '127.0.0.1', 'fe80::1', '2001:db8::1%\n}', `${ip}/8`])
+    expect(parse({ ip: bad })).toThrow();
+  expect(parse({ password: 'a\nnotify' })).toThrow();
+});
+
+it('a floating address goes to the interface whose network has it', () => {
+  const interfaces = {
+    eth0: [ip, '10.0.0.1'].map((address) => ({ address, cidr: `${address}/${address === ip ? 32 : 24}` })),
+    'eth1:a': [{ address: '192.0.2.1', cidr: '192.0.2.1/24' }],
+  };
+  expect([ip, '203.0.113.1'].map((each) => linkAround(interfaces, each))).toEqual(['eth1', null]);
+});
+
+it.each([
+  [[], viewOf([router(1, holding), router(2)])],
+  [['address-split'], viewOf([router(1, holding), router(2, holding)])],
+  [['address-unheld'], viewOf([router(1), router(2, { holds: null, readiness: 'down' })])],
+  [[], viewOf([router(1), router(2, { holds: null })])],
+  [['address-obstacle'], viewOf([router(1, holding), router(2, lacking as Partial<RouterView>)])],
+  [['address-obstacle'], viewOf([router(1, { ...holding, ...floating({ hasHook: true }) }), router(2)])],
+  [['dns-stale'], viewOf([router(1)], { addresses: [], dns: dnsOf({ problem: 'no answer' }) })],
+  [
+    ['dns-foreign', 'dns-omitted'],
+    viewOf([router(1, { addresses: [] })], { addresses: [], dns: dnsOf({ foreign: [ip] }) }),
+  ],
+])('finds the problems %j', (kinds, view) => expect(troublesOf(view).map(({ kind }) => kind)).toEqual(kinds));
+
+describe('a drain', () => {
+  const waysOf = (view: IngressView) => [...addressesOn('web1', view), ...namesOn('web1', view)];
+  const obstaclesOf = (view: IngressView, force = false) =>
+    drainResult(JSON.stringify({ empty: false, left: [], visitors: waysOf(view) }), force).obstacles;
+  const listed = { providers, dns: dnsOf() };
+
+  it('waits for the address and for DNS, and so does a reboot', () => {
+    const view = viewOf([router(1, holding), router(2)], listed);
+    expect(waysOf(view)).toMatchObject([
+      { way: ip, stays: false },
+      { way: 'DNS', stays: false },
+    ]);
+    expect([obstaclesOf(view).length, obstaclesOf(view, true).length]).toEqual([2, 0]);
+  });
+
+  it('does not wait if no other router is ready', () => {
+    const view = viewOf([router(1, holding), router(2, { readiness: 'down' })], listed);
+    expect([waysOf(view).map(({ stays }) => stays), obstaclesOf(view)]).toEqual([[true, true], []]);
+  });
+
+  it('waits for the hook of the next host, and for the TTL', () => {
+    const next = router(2, { ...holding, ...floating({ hookFailures: { [ip]: '' } }) });
+    expect(
+      waysOf(viewOf([router(1), next], { providers, dns: dnsOf({}, { web1: 5_000 }) })).map(({ pending }) => pending),
+    ).toEqual([
+      expect.stringContaining('the hook fails on web2'),
+      'Resolvers may lead visitors to web1 for another 5 s',
+    ]);
+  });
+});
+
+describe('doctor', () => {
+  const [routers, all] = [
+    [router(1), router(2)],
+    ['192.0.2.1', '192.0.2.2'],
+  ];
+  const judge = (addresses: string[], changed: Partial<IngressView> = {}, proxies: string[] = []) =>
+    domainFindings([{ domain: 'shop.apps.test', addresses, proxies }], viewOf(routers, { addresses: [], ...changed }))
+      .map(({ available, detail }) => `${available ? 'yes' : 'no'} ${detail}`)
+      .join();
+
+  it.each([
+    [/^no .*leads to no host, because DNS/, judge([])],
+    [/^no .*leads to no host, but to 203.0.113.1/, judge(['203.0.113.1'])],
+    [/^no .*also leads to 203.0.113.1/, judge([...all, '203.0.113.1'], { providers })],
+    [/^no .*leads only to web1, one of 2 routers/, judge(['192.0.2.1'])],
+    [/^no .*leads only to web1/, judge(['192.0.2.1'], { providers })],
+    [/^no .*web1, web2, also while one of them is down/, judge(all)],
+    [/^yes .*leads to web1$/, judge(['192.0.2.1'], { routers: [router(1)] })],
+    [/^yes .*follows the ready routers: web1, web2/, judge(all, { providers })],
+    [
+      /^yes .*follows the ready routers: web1$/,
+      judge(['192.0.2.1'], { providers, routers: [router(1), router(2, { readiness: 'down' })] }),
+    ],
+    [/^yes .*floating address/, judge([ip], { addresses: [ip] })],
+    [/^yes .*through a proxy/, judge(['203.0.113.1'], {}, ['203.0.113.1'])],
+  ])('says %s', (expected, text) => expect(text).toMatch(expected));
+
+  it('has one line for many domains with the same verdict', () => {
+    const lookups = [...'abcde'].map((name) => ({ domain: `${name}.test`, addresses: [], proxies: [] }));
+    expect(domainFindings(lookups, viewOf(routers))).toMatchObject([
+      { detail: expect.stringMatching(/^a.test, b.test, c.test and 2 more: /), fix: `point it to ${ip}` },
+    ]);
+  });
+});

@@ -1,0 +1,120 @@
+import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import type { RouterView } from '../../../src/apps/ingress/api.ts';
+import { dnsFollower } from '../../../src/apps/ingress/dns/follower.ts';
+import type { DnsRecord } from '../../../src/apps/ingress/dns/plan.ts';
+import type { Zones } from '../../../src/apps/ingress/dns/provider.ts';
+import { readSettings } from '../../../src/apps/ingress/settings.ts';
+import type { Json } from '../../../src/base/json.ts';
+import { router } from './router.ts';
+
+const [one, two] = [router(1), router(2)];
+
+/** The records and the zone outlast a follower, as they outlast a leader. */
+function world(listed: readonly DnsRecord[] = []) {
+  const stored = new Map<string, Json>([
+    ['ingress-dns/hook', { code: 'hook', names: ['shop.test'], ttl: 60, sealed: '' }],
+  ]);
+  const all = (kind: string) =>
+    new Map(
+      [...stored].flatMap(([key, value]) =>
+        key.startsWith(`${kind}/`) && value !== null ? [[key.slice(kind.length + 1), value] as const] : [],
+      ),
+    );
+  const state = { nowMs: 1e9, listed, requests: 0, fault: '' as '' | 'down' | 'ignores', hasDuty: true };
+  const zones: Zones = {
+    async read() {
+      state.requests++;
+      if (state.fault === 'down') throw new Error('no answer');
+      return state.listed;
+    },
+    async write(_, { wanted, foreign }) {
+      if (state.fault === '') state.listed = [...wanted, ...foreign];
+    },
+  };
+  function lead() {
+    const follower = dnsFollower({
+      ...{ hostname: 'web1', log: () => {}, nowMs: () => state.nowMs, hasDuty: () => state.hasDuty },
+      records: {
+        setWithoutMajority: async (changes) => Object.entries(changes).map(([key, value]) => stored.set(key, value)),
+      },
+      shared: () => readSettings({ all }),
+      open: async () => zones,
+    });
+    async function see(...routers: RouterView[]) {
+      state.nowMs += 3_000;
+      follower.see(routers, []);
+      await sleep(1).then(() => turn());
+      return follower.status();
+    }
+    return see;
+  }
+  return {
+    state,
+    lead,
+    owned: () => [...all('ingress-owned').keys()],
+    addresses: () => state.listed.map(({ address }) => address),
+  };
+}
+
+it('asks the provider only once a minute while nothing changes, and then repairs a change by hand', async () => {
+  const { state, lead, addresses } = world();
+  const see = lead();
+  await see(one, two);
+  [state.requests, state.listed] = [0, []];
+  for (let round = 0; round < 19; round++) await see(one, two);
+  expect(state.requests).toBe(0);
+  await see(one, two);
+  expect(addresses()).toEqual(['192.0.2.1', '192.0.2.2']);
+});
+
+it('removes the address of a host that has left the cluster under another leader, and then owns it no longer', async () => {
+  const { lead, addresses, owned } = world();
+  await lead()(one, two);
+  const see = lead();
+  await see(one);
+  expect(addresses()).toEqual(['192.0.2.1']);
+  await see(one);
+  expect(owned()).toEqual(['192.0.2.1']);
+});
+
+it('keeps owning such an address while the provider is down', async () => {
+  const { state, lead, addresses } = world();
+  const see = lead();
+  await see(one, two);
+  state.fault = 'down';
+  for (let round = 0; round < 3; round++) expect((await see(one)).names[0]?.problem).toBe('no answer');
+  state.fault = '';
+  for (let round = 0; round < 4; round++) await see(one);
+  expect(addresses()).toEqual(['192.0.2.1']);
+});
+
+it('counts the TTL from the removal, and a new leader from its first look', async () => {
+  const { lead } = world();
+  const [see, drained] = [lead(), router(2, { readiness: 'drained' })];
+  expect((await see(one, two)).cachedMs).toEqual({});
+  expect((await see(one, drained)).cachedMs).toEqual({ web2: 60_000 });
+  expect((await see(one, drained)).cachedMs).toEqual({ web2: 57_000 });
+  expect((await lead()(one, drained)).cachedMs).toEqual({ web2: 60_000 });
+});
+
+it('remembers that the records had a longer TTL before', async () => {
+  const { lead } = world([{ address: '192.0.2.2', ttl: 3600 }]);
+  await lead()(one, two);
+  expect((await lead()(one, router(2, { readiness: 'drained' }))).cachedMs).toEqual({ web2: 3_597_000 });
+});
+
+it('reports a provider that accepts a change without making it', async () => {
+  const { state, lead } = world();
+  state.fault = 'ignores';
+  expect((await lead()(one)).names).toMatchObject([
+    { isCurrent: false, problem: expect.stringContaining('lists no address') },
+  ]);
+});
+
+it('writes nothing after the host has lost its duty', async () => {
+  const { state, lead, addresses } = world();
+  state.hasDuty = false;
+  await lead()(one);
+  expect(addresses()).toEqual([]);
+});

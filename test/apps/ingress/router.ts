@@ -1,0 +1,17 @@
+import type { RouterView } from '../../../src/apps/ingress/api.ts';
+
+/** The ready router webN at 192.0.2.N. */
+export function router(number: number, changed: Partial<RouterView> = {}): RouterView {
+  const addresses = changed.addresses ?? [`192.0.2.${number}`];
+  const floating = { obstacle: null, hasHook: false, hookFailures: {} };
+  return {
+    hostname: `web${number}`,
+    port: 80,
+    readiness: 'ready',
+    addresses,
+    known: addresses,
+    holds: [],
+    floating,
+    ...changed,
+  };
+}
