@@ -8,7 +8,7 @@ export interface Placement {
   readonly link: string;
   /** The interface for each floating address. */
   readonly links: ReadonlyMap<string, string>;
-  /** The path of floating.sh. */
+  /** The words that run floating.sh. */
   readonly script: string;
   readonly hook: string;
 }
@@ -43,7 +43,7 @@ function block(head: string, lines: readonly string[]): readonly string[] {
 
 /** It has no weight. A host that hears nobody would take the address with any priority, even if it cannot serve. */
 function checkOf({ port }: FloatingTable, { script }: Placement): readonly string[] {
-  const run = `script "/bin/bash ${script} check ${readinessAddress} ${port}"`;
+  const run = `script "${script} check ${readinessAddress} ${port}"`;
   return block('vrrp_script router', [run, 'interval 1', 'timeout 2', 'fall 3', 'rise 1']);
 }
 
@@ -53,7 +53,7 @@ function instanceOf(
   { link, links, script, hook }: Placement,
   isChecked: boolean,
 ): readonly string[] {
-  const follow = `"/bin/bash ${script} follow ${ip} ${hook}"`;
+  const follow = `"${script} follow ${ip} ${hook}"`;
   const address = `${ip}/${isIPv4(ip) ? 32 : 128} dev ${links.get(ip)}`;
   // Version 3 has no password, and needs an address of its own family. For IPv6, the first one must be link-local.
   const advertised = isIPv4(own) ? (isIPv4(ip) ? [address] : []) : [`fe80::5357:${id}/128`];
@@ -65,7 +65,9 @@ function instanceOf(
     'advert_int 1',
     ...(isIPv4(own) ? ['version 2', ...block('authentication', ['auth_type PASS', `auth_pass ${password}`])] : []),
     // Many networks of providers carry no multicast.
-    ...(peers.length > 0 ? [`unicast_src_ip ${own}`, ...block('unicast_peer', peers)] : []),
+    `unicast_src_ip ${own}`,
+    // Without any peer, keepalived would change its mode when the second host joins, and drop the address for 3 s.
+    ...block('unicast_peer', peers.length > 0 ? peers : [isIPv4(own) ? '224.0.0.18' : 'ff02::12']),
     ...(advertised.length > 0 ? block('virtual_ipaddress', advertised) : []),
     ...(advertised.includes(address) ? [] : block('virtual_ipaddress_excluded', [address])),
     ...(isChecked ? block('track_script', ['router']) : []),

@@ -53,7 +53,7 @@ export function floatingAddresses(
     if (link === null) return keepalived.stop();
     // Linux accepts a routed address on any interface.
     const links = new Map(wanted.addresses.map(({ ip }) => [ip, linkAround(interfaces, ip) ?? link]));
-    const config = keepalivedConfig(wanted, { link, links, script: keepalived.script, hook });
+    const config = keepalivedConfig(wanted, { link, links, script: keepalived.script(), hook });
     await keepalived.run(findProgram('keepalived') ?? '', config);
   }
 

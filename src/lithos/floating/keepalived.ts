@@ -1,6 +1,6 @@
 // Runs the host's keepalived beside any other one. It outlives the tree, and the next tree finds it by its pid files.
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, realpathSync, rmSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,7 +11,8 @@ import { readIfThere } from '../instance/state-dirs.ts';
 import scriptText from './floating.sh';
 
 export interface Keepalived {
-  readonly script: string;
+  /** The words that run floating.sh. */
+  script(): string;
   /** Starts or reloads it, and replaces one that is frozen. Throws if it does not run afterwards. */
   run(program: string, config: string): Promise<void>;
   /** It hands its addresses over at once, and is asked to before this returns. */
@@ -74,7 +75,8 @@ export function keepalivedIn(folder: string): Keepalived {
   }
 
   return {
-    script,
+    // keepalived warns of a link in the path, and the folder may be mounted with noexec.
+    script: () => `${realpathSync('/bin/bash')} ${script}`,
     async run(program, config) {
       const running = pids();
       const isSound =
