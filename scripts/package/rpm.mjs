@@ -62,7 +62,7 @@ Requires: glibc >= ${needed('GLIBC')}, libgcc, libstdc++.so.6(GLIBCXX_${needed('
 Requires(post): coreutils, shadow-utils, systemd
 Requires(preun): coreutils, systemd
 Recommends: btrfs-progs, dnsmasq, gnupg2, restic, wireguard-tools, xz, zstd
-Suggests: bzip2, git, nginx, openssh-clients, openssh-server, slirp4netns, sudo
+Suggests: bzip2, git, keepalived, nginx, openssh-clients, openssh-server, slirp4netns, sudo
 
 %description
 ${description}

@@ -104,6 +104,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     sites: () => Object.keys(role()?.sites ?? {}),
     isDrained: (id) => records.get(`${drainedKind}/${id}`) !== null,
     isRemoved: isRemovedHost,
+    isServing: (hostname) => witness.absences().get(hostname) === 'serving',
     configDir: options.configDir,
     onChange: verwalter.onChange,
     log: warn,

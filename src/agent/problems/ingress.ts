@@ -1,6 +1,7 @@
 import { type DnsStatus, holdersOf, type RouterView } from '../../apps/ingress/api.ts';
 import type { IngressFacts } from '../../apps/ingress/start.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { handicapOf } from '../../lithos/floating/api.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
@@ -13,8 +14,8 @@ export function ingressFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Fin
 export function troublesOf({ routers, addresses, dns }: IngressFacts): readonly Finding[] {
   return [
     ...addresses.flatMap((ip) => addressFindings(ip, routers)),
-    ...(addresses.length === 0 ? [] : routers.flatMap((router) => obstacleFindings(router, routers))),
-    ...(dns === null ? [] : dnsFindings(dns, routers)),
+    ...(addresses.length === 0 ? [] : routers.flatMap((router) => obstacleFindings(router, routers, addresses))),
+    ...(dns === null ? [] : dnsFindings(dns, routers, addresses)),
   ];
 }
 
@@ -29,28 +30,39 @@ function addressFindings(ip: string, routers: readonly RouterView[]): readonly F
   if (holders.length === 0 && routers.every(({ holds, readiness }) => holds !== null || readiness === 'down'))
     return [{ ...declared('address-unheld'), ...common, message: `No host has the floating address ${ip}.` }];
   return routers.flatMap(({ hostname, floating }) => {
-    const failure = holders.includes(hostname) ? floating?.hookFailures[ip] : undefined;
+    const failure = holders.includes(hostname) ? floating?.hookResults[ip] : null;
     const message = `This host has the floating address ${ip}, but the provider may route it elsewhere. The hook fails: ${failure}`;
-    return failure === undefined ? [] : [{ ...declared('address-hook', { ip }), host: hostname, subject: ip, message }];
+    return !failure ? [] : [{ ...declared('address-hook', { ip }), host: hostname, subject: ip, message }];
   });
 }
 
 function obstacleFindings(
   { hostname: host, floating }: RouterView,
   routers: readonly RouterView[],
+  addresses: readonly string[],
 ): readonly Finding[] {
   if (floating === null) return [];
-  const { obstacle, hasHook } = floating;
+  const { obstacle } = floating;
   if (obstacle !== null) {
     const message = `This host cannot take a floating address: ${obstacle.text}.`;
     return [{ ...declared('address-obstacle', { obstacle: obstacle.kind }), host, message }];
   }
-  if (hasHook || !routers.some((each) => each.floating?.hasHook)) return [];
-  const message = 'This host lacks the hook for floating addresses, so the provider would not follow an address here.';
+  const isWorse = (ip: string): boolean =>
+    routers.some((each) => each.floating && handicapOf(each.floating, ip) < handicapOf(floating, ip));
+  const ip = addresses.find(isWorse);
+  if (ip === undefined) return [];
+  const lack = floating.routed.includes(ip)
+    ? 'is not in its network and has no hook'
+    : 'lacks the hook that other routers have';
+  const message = `This host takes ${ip} only as a last resort, because it ${lack}.`;
   return [{ ...declared('address-obstacle', { obstacle: 'no-hook' }), host, message }];
 }
 
-function dnsFindings({ names }: DnsStatus, routers: readonly RouterView[]): readonly Finding[] {
+function dnsFindings(
+  { names }: DnsStatus,
+  routers: readonly RouterView[],
+  floating: readonly string[],
+): readonly Finding[] {
   const failing = groupBy(
     names.filter(({ problem }) => problem !== null),
     ({ provider }) => provider,
@@ -60,6 +72,7 @@ function dnsFindings({ names }: DnsStatus, routers: readonly RouterView[]): read
     message: `DNS does not follow the routers for ${all.map(({ name }) => name).join(', ')}: ${all[0]?.problem}`,
   }));
   const mixed = names
+    .map(({ name, foreign }) => ({ name, foreign: foreign.filter((ip) => !floating.includes(ip)) }))
     .filter(({ foreign }) => foreign.length > 0)
     .map(({ name, foreign }) => ({
       ...{ ...declared('dns-foreign'), host: null, subject: name },
@@ -71,5 +84,12 @@ function dnsFindings({ names }: DnsStatus, routers: readonly RouterView[]): read
       ...{ ...declared('dns-omitted', { host }), host },
       message: 'DNS does not lead visitors to this router, because it has only private addresses.',
     }));
-  return [...stale, ...mixed, ...omitted];
+  const hookless = routers
+    .filter(({ hasDnsHook }) => hasDnsHook === false && names.some(({ provider }) => provider === 'hook'))
+    .map(({ hostname: host }) => ({
+      ...declared('dns-hook'),
+      host,
+      message: 'This host lacks the hook for DNS, so DNS would not follow while it leads.',
+    }));
+  return [...stale, ...mixed, ...omitted, ...hookless];
 }

@@ -13,7 +13,7 @@ export function obstacleFix(kind: FloatingObstacle['kind']): Advice {
     case 'not-set-up':
       return advice`Run there: ${stellwerk('setup')}`;
     case 'no-interface':
-      return advice`Check its network. Hosts behind a NAT cannot share an address; see ${stellwerk('ingress', 'dns', '--help')}`;
+      return 'Check its network. Hosts behind a NAT cannot share an address, and need DNS that follows (docs/ingress.md)';
     case 'failed':
       return advice`See there: ${command('journalctl', '--unit', 'lithos-tree')}`;
   }

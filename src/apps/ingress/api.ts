@@ -34,6 +34,8 @@ export interface RouterView {
   readonly addresses: readonly string[];
   /** All its addresses that are known, except the floating ones. */
   readonly known: readonly string[];
+  /** Null: its agent does not tell. */
+  readonly hasDnsHook: boolean | null;
   /** The floating addresses that it has. Null: its agent does not tell. */
   readonly holds: readonly string[] | null;
   /** Null: its agent or its tree does not tell. */
@@ -79,6 +81,12 @@ export interface DnsPlan {
   }[];
   /** The names that the provider had before, and that are no longer kept. */
   readonly dropped: readonly string[];
+}
+
+/** Why the provider may not route the address to this router, which has it. Null: it does, or there is no hook. */
+export function hookDelay({ floating }: RouterView, ip: string): string | null {
+  const result = floating?.hasHook ? floating.hookResults[ip] : null;
+  return result === null ? null : result === undefined ? 'has not ended yet' : `fails (${result})`;
 }
 
 export function holdersOf(routers: readonly RouterView[], ip: string): readonly string[] {

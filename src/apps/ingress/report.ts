@@ -1,6 +1,6 @@
 // What an agent tells the others about its router and its addresses.
 import { once } from 'node:events';
-import { connect, isIPv4 } from 'node:net';
+import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { lastingAddresses, systemAddresses } from '../../cluster/own-addresses.ts';
 import type { FloatingStatus } from '../../lithos/floating/api.ts';
@@ -14,8 +14,11 @@ export const trialPath = '/v1/peer/ingress-trial';
 
 export interface RouterReport {
   readonly readiness: Readiness;
-  /** Of its interfaces, including the floating ones that it has. */
+  /** Of its interfaces, except `holds`. */
   readonly addresses: readonly string[];
+  /** The floating addresses that it has, including removed ones. */
+  readonly holds: readonly string[];
+  readonly hasDnsHook: boolean;
   readonly floating: FloatingStatus | null;
   readonly dns: DnsStatus | null;
 }
@@ -25,7 +28,8 @@ export type AddressTrial = 'own' | 'routed' | 'taken' | 'free';
 
 export const probeMs = 1_500;
 /** The kernel gives up on ARP and NDP after 3 s. */
-export const trialMs = 4_500;
+const unansweredMs = { least: 2_000, most: 4_500 } as const;
+export const trialMs = unansweredMs.least + unansweredMs.most;
 
 export function interfaceAddresses(): readonly string[] {
   return lastingAddresses()
@@ -36,9 +40,17 @@ export function interfaceAddresses(): readonly string[] {
 export async function tryAddress(ip: string): Promise<AddressTrial> {
   if (systemAddresses().some((each) => each.ip === ip)) return 'own';
   if (linkAround(networkInterfaces(), ip) === null) return 'routed';
-  // A machine that drops the connection has still answered ARP, so only an unreachable address is free.
-  const socket = connect({ host: ip, port: 80, family: isIPv4(ip) ? 4 : 6, signal: AbortSignal.timeout(trialMs) });
+  // The first attempt may have joined a search of the kernel that was about to end.
+  const first = await attempt(ip);
+  return (first === 'early' ? await attempt(ip) : first) === 'free' ? 'free' : 'taken';
+}
+
+/** A machine that drops the connection has still answered ARP. A firewall can reject it with the error of a free address, but at once. */
+async function attempt(ip: string): Promise<'free' | 'early' | 'answered'> {
+  const startMs = performance.now();
+  const socket = connect({ host: ip, port: 80, signal: AbortSignal.timeout(unansweredMs.most) });
   const error = await once(socket, 'connect').catch((cause: NodeJS.ErrnoException) => cause);
   socket.destroy();
-  return error instanceof Error && error.code === 'EHOSTUNREACH' ? 'free' : 'taken';
+  if (!(error instanceof Error) || error.code !== 'EHOSTUNREACH') return 'answered';
+  return performance.now() - startMs < unansweredMs.least ? 'early' : 'free';
 }

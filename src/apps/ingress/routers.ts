@@ -45,7 +45,8 @@ export function routerViews(
       readiness: isDrained && readiness === 'ready' ? 'drained' : readiness,
       addresses: chosen.length > 0 || isPublic ? chosen : [address],
       known,
-      holds: report?.addresses.filter(isFloating) ?? null,
+      hasDnsHook: report?.hasDnsHook ?? null,
+      holds: report?.holds ?? null,
       floating: report?.floating ?? null,
     };
   });

@@ -12,7 +12,7 @@ import { drillOf } from '../model/drill.ts';
 import { isDomain } from '../router/names.ts';
 import { whyNotFloating } from './admission.ts';
 import { type DnsPlan, type IngressView, ingressPath, providerCodes, usualTtl } from './api.ts';
-import { changeOf, firstChoice, ownedAddresses } from './dns/plan.ts';
+import { changeOf, checkScope, firstChoice, ownedAddresses } from './dns/plan.ts';
 import type { OpenProvider } from './dns/provider.ts';
 import { reportPath, trialPath, tryAddress } from './report.ts';
 import { type RouterHost, routerViews } from './routers.ts';
@@ -131,7 +131,7 @@ async function setProvider(body: JsonObject, options: RouteOptions): Promise<Dns
   }
   const provider: Provider = { code, names: namesOf(body, others), ttl: ttlOf(body), sealed: String(body.sealed) };
   requireAllHosts(options);
-  const changes = await planOf(provider, options);
+  const changes = await planOf(provider, options, body.plan !== true);
   if (body.plan !== true) await options.records.set({ [key]: { ...provider } });
   return { changes, dropped: before?.names.filter((name) => !provider.names.includes(name)) ?? [] };
 }
@@ -154,8 +154,8 @@ function ttlOf({ ttl = usualTtl }: JsonObject): number {
   throw new RequestFailure(400, 'ttl: expected whole seconds, from 2 s to a day');
 }
 
-/** Reads each name, so that wrong credentials are never stored. */
-async function planOf(provider: Provider, options: RouteOptions): Promise<DnsPlan['changes']> {
+/** Wrong credentials must not wait for the loss of a host to show. So this reads each name, and can write a record as it is. */
+async function planOf(provider: Provider, options: RouteOptions, triesWriting: boolean): Promise<DnsPlan['changes']> {
   const routers = routerViews(await survey(options, options.routers()), options.shared());
   if (routers.length === 0) throw new RequestFailure(409, 'no host has a router');
   const [choice, owned] = [firstChoice(routers), ownedAddresses(routers, options.shared().owned)];
@@ -163,7 +163,12 @@ async function planOf(provider: Provider, options: RouteOptions): Promise<DnsPla
     const zones = await options.open(provider);
     return await Promise.all(
       provider.names.map(async (name) => {
-        const change = changeOf(await zones.read(name), { choice, owned, ttl: provider.ttl });
+        const records = await zones.read(name);
+        checkScope(name, records, choice);
+        const change = changeOf(records, { choice, owned, ttl: provider.ttl });
+        const own = records.filter((record) => !change.foreign.includes(record));
+        if (triesWriting && own.length > 0)
+          await zones.write(name, { ...change, wanted: own, added: [], retimed: own.slice(0, 1), removed: [] });
         const [added = [], wanted = [], removed = [], foreign = []] = (
           ['added', 'wanted', 'removed', 'foreign'] as const
         ).map((part) => change[part].map(({ address }) => address));

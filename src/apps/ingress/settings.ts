@@ -1,7 +1,9 @@
 // The shared records of ingress.
+
 import { createHash } from 'node:crypto';
 import type { FloatingAddress } from '../../lithos/floating/api.ts';
 import type { Records } from '../certificates/catalog.ts';
+import { drillOf } from '../model/drill.ts';
 import type { ProviderView } from './api.ts';
 
 export const kinds = {
@@ -30,7 +32,9 @@ export interface IngressSettings {
   readonly cachedUntil: number;
 }
 
-export function readSettings(records: Pick<Records, 'all'>): IngressSettings {
+/** A drill has the records of its original, but must not take its visitors. */
+export function readSettings(all: Pick<Records, 'all'>): IngressSettings {
+  const records = drillOf(all) ? { all: () => new Map() } : all;
   return {
     floating: [...records.all(kinds.floating).values()] as FloatingAddress[],
     providers: [...records.all(kinds.provider).values()] as unknown as Provider[],

@@ -1,20 +1,20 @@
 // Ingress as a part of the agent. Without a floating address or a DNS provider, it has no timer.
 
-import { isDeepStrictEqual } from 'node:util';
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { repeater } from '../../base/repeater.ts';
 import type { Route } from '../../http/route.ts';
-import type { FloatingTable } from '../../lithos/floating/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { Records } from '../certificates/catalog.ts';
-import { drillOf } from '../model/drill.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { AppsState } from '../model/state.ts';
 import { anyDomain } from '../router/names.ts';
-import { readinessAt } from '../router/readiness.ts';
+import { type Readiness, readinessAt } from '../router/readiness.ts';
 import type { DnsStatus, RouterView } from './api.ts';
 import { type DnsFollower, dnsFollower } from './dns/follower.ts';
-import { providerOpener } from './dns/open.ts';
+import { dnsHookOf, providerOpener } from './dns/open.ts';
 import { isOnDuty } from './duty.ts';
+import { tableFeeder } from './floating-table.ts';
 import { interfaceAddresses, probeMs, type RouterReport } from './report.ts';
 import { type RouterHost, routerViews } from './routers.ts';
 import { ingressRoutes } from './routes.ts';
@@ -31,6 +31,8 @@ export interface IngressOptions extends Pick<SurveyOptions, 'peers' | 'http'> {
   /** These take a machine id. */
   readonly isDrained: (id: string) => boolean;
   readonly isRemoved: (id: string) => boolean;
+  /** Whether the doors of a host answer whose agent is silent. */
+  readonly isServing: (hostname: string) => boolean;
   readonly configDir: string;
   /** Reports a new schedule and new settings. Returns a function that unsubscribes. */
   readonly onChange: (listener: () => void) => () => void;
@@ -51,19 +53,17 @@ export interface Ingress {
 }
 
 const surveyMs = 3_000;
-/** A tree that could not store the table forgets it at a restart. */
-const repeatMs = 10_000;
 
 export function startIngress(options: IngressOptions): Ingress {
   const { peers, records, state, settings, log } = options;
   const open = providerOpener(options.configDir);
-  const asking = { ...options, ownReport };
+  const asking = { ...options, ownReport, askRouter };
   let shared = readSettings(records);
-  let isDrill = drillOf(records) !== undefined;
+  /** A removed address stays on the host until the tree has taken it off. */
+  const floated = new Set(shared.floating.map(({ ip }) => ip));
   let follower: DnsFollower | null = null;
   let seen: Omit<IngressFacts, 'dns'> | null = null;
   let ledAtMs = performance.now();
-  let sent: FloatingTable | null = null;
 
   function routers(): readonly RouterHost[] {
     return Object.entries(state()?.hosts ?? {}).flatMap(([hostname, { id = '', address, router: port }]) =>
@@ -73,57 +73,45 @@ export function startIngress(options: IngressOptions): Ingress {
     );
   }
 
+  /** Without sites, nginx does not run. */
+  const isIdle = (): boolean => state() !== null && options.sites().length === 0;
+
+  async function askRouter({ hostname, address, port }: RouterHost): Promise<Readiness> {
+    return isIdle() ? (options.isServing(hostname) ? 'ready' : 'down') : readinessAt(address, port, probeMs);
+  }
+
   async function ownReport(): Promise<RouterReport> {
     const port = settings()?.router?.http;
-    const isIdle = options.sites().length === 0;
+    const ofTree = (async () => options.tree().floating())().catch(() => null);
     const [readiness, floating] = await Promise.all([
-      port === undefined ? ('down' as const) : isIdle ? ('ready' as const) : readinessAt('127.0.0.1', port, probeMs),
-      treeStatus().catch(() => null),
+      port === undefined ? ('down' as const) : isIdle() ? ('ready' as const) : readinessAt('127.0.0.1', port, probeMs),
+      Promise.race([ofTree, sleep(probeMs, null, { ref: false })]),
     ]);
-    return { readiness, floating, addresses: interfaceAddresses(), dns: follower?.status() ?? null };
-  }
-
-  async function treeStatus(): Promise<RouterReport['floating']> {
-    return options.tree().floating();
-  }
-
-  /** Null: the tree keeps what it has, because this agent lacks the knowledge. */
-  function floatingTable(): FloatingTable | null {
-    if (settings() === null || !records.isComplete(kinds.floating)) return null;
-    const isWanted = !isDrill && settings()?.router !== undefined && !options.isRemoved(peers.self.id);
-    if (!isWanted || shared.floating.length === 0)
-      return { addresses: [], own: '0.0.0.0', peers: [], port: null, isDrained: false };
-    const all = routers();
-    const own = all.find(({ id }) => id === peers.self.id);
-    if (own === undefined) return null;
+    const all = interfaceAddresses();
     return {
-      addresses: shared.floating,
-      own: own.address,
-      // A replacement may have got the address of a lost host.
-      peers: [...new Set(all.map(({ address }) => address))].filter((address) => address !== own.address).sort(),
-      port: options.sites().length === 0 ? null : own.port,
-      isDrained: own.isDrained,
+      ...{ readiness, floating, dns: follower?.status() ?? null },
+      addresses: all.filter((ip) => !floated.has(ip)),
+      holds: all.filter((ip) => floated.has(ip)),
+      hasDnsHook: existsSync(dnsHookOf(options.configDir)),
     };
   }
 
-  const feeder = repeater(async () => {
-    const table = floatingTable();
-    sent = table;
-    if (table === null) return null;
-    const isEmpty = table.addresses.length === 0;
-    // Other problems report a tree that is down or old.
-    const isTaken = await (async () => options.tree().putFloating(table))().then(
-      () => true,
-      () => false,
-    );
-    return isEmpty && isTaken ? null : isTaken || isEmpty ? repeatMs : surveyMs;
-  }, log);
+  const feeder = tableFeeder({
+    ...{ id: peers.self.id, routers, log },
+    addresses() {
+      const host = settings();
+      if (host === null || !records.isComplete(kinds.floating)) return null;
+      return host.router === undefined || options.isRemoved(peers.self.id) ? [] : shared.floating;
+    },
+    hasSites: () => !isIdle(),
+    put: async (table) => options.tree().putFloating(table),
+  });
 
   function hasDuty(): boolean {
     const { role } = peers.leadership();
     if (role !== 'none') ledAtMs = performance.now();
     const scheduled = Object.keys(state()?.hosts ?? {}).length;
-    if (isDrill || scheduled === 0 || options.isRemoved(peers.self.id)) return false;
+    if (scheduled === 0 || options.isRemoved(peers.self.id)) return false;
     const members = peers.members();
     return isOnDuty({ id: peers.self.id, role, leaderlessMs: performance.now() - ledAtMs, members, scheduled });
   }
@@ -150,20 +138,17 @@ export function startIngress(options: IngressOptions): Ingress {
     return Math.max(0, startMs + surveyMs - performance.now());
   }, log);
 
-  function feed(): void {
-    if (!isDeepStrictEqual(floatingTable(), sent)) feeder.wake();
-  }
-
   const unsubscribers = [
-    options.onChange(feed),
+    options.onChange(feeder.follow),
     records.onChange(() => {
       const wasUsed = isUsed(shared);
-      [shared, isDrill] = [readSettings(records), drillOf(records) !== undefined];
-      feed();
+      shared = readSettings(records);
+      for (const { ip } of shared.floating) floated.add(ip);
+      feeder.follow();
       if (wasUsed !== isUsed(shared)) watcher.wake();
     }),
   ];
-  feed();
+  feeder.follow();
   watcher.wake();
 
   return {

@@ -2,7 +2,7 @@
 
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import { readinessAt } from '../router/readiness.ts';
+import type { Readiness } from '../router/readiness.ts';
 import type { DnsStatus } from './api.ts';
 import { type AddressTrial, probeMs, type RouterReport, reportPath, trialMs, trialPath, tryAddress } from './report.ts';
 import type { Observed, RouterHost } from './routers.ts';
@@ -10,6 +10,8 @@ import type { Observed, RouterHost } from './routers.ts';
 export interface SurveyOptions {
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
   readonly http: Pick<PeerClient, 'getJson' | 'postOnce'>;
+  /** For a router whose agent does not answer. */
+  readonly askRouter: (host: RouterHost) => Promise<Readiness>;
   readonly ownReport: () => Promise<RouterReport>;
 }
 
@@ -33,7 +35,7 @@ export function survey(options: SurveyOptions, hosts: readonly RouterHost[]): Pr
   return Promise.all(
     hosts.map(async (host) => {
       const report = await reportOf(options, host.id);
-      return { ...host, report, readiness: report?.readiness ?? (await readinessAt(host.address, host.port, probeMs)) };
+      return { ...host, report, readiness: report?.readiness ?? (await options.askRouter(host)) };
     }),
   );
 }

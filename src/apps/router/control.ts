@@ -1,4 +1,5 @@
 // Observes and signals the running nginx. The template writes its configuration, and lithos starts it.
+
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shortRequest } from '../../http/short-request.ts';
@@ -6,6 +7,7 @@ import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import { connectionCloser } from './closing.ts';
 import { routerPath } from './layout.ts';
 import { featureReader, type NginxFeatures } from './nginx.ts';
+import { readinessPath, routerHeader } from './readiness.ts';
 import { type UpgradeOptions, type Upgrader, upgrader } from './upgrade.ts';
 
 export interface NginxControl extends Pick<Upgrader, 'problem'> {
@@ -86,9 +88,9 @@ export function nginxControl(
     },
     problem: upgrade.problem,
     async version() {
-      const url = `http://127.0.0.1:${router.http}/.well-known/stellwerk/ready`;
+      const url = `http://127.0.0.1:${router.http}${readinessPath}`;
       const answer = await shortRequest(url, { timeoutMs: 2_000 }).catch(() => null);
-      const version = answer?.headers['stellwerk-router']?.toString() ?? null;
+      const version = answer?.headers[routerHeader]?.toString() ?? null;
       if (lastVersion !== null && version !== null && version !== lastVersion) await sleep(overlapMs);
       lastVersion = version;
       return version;

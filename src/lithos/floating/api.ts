@@ -26,13 +26,20 @@ export interface FloatingStatus {
   /** Null: this host can take an address. */
   readonly obstacle: FloatingObstacle | null;
   readonly hasHook: boolean;
-  /** The last output of a hook that fails, by address. */
-  readonly hookFailures: Readonly<Record<string, string>>;
+  /** The addresses that are in no network of this host. */
+  readonly routed: readonly string[];
+  /** By address, since this host has taken it: null after a successful call of the hook, or how the last one has failed. */
+  readonly hookResults: Readonly<Record<string, string | null>>;
 }
 
 export interface FloatingObstacle {
   readonly kind: 'no-keepalived' | 'not-set-up' | 'no-interface' | 'failed';
   readonly text: string;
+}
+
+/** Visitors may not reach a host with a higher number at this address, so it takes the address only as a last resort. */
+export function handicapOf({ hasHook, routed }: Pick<FloatingStatus, 'hasHook' | 'routed'>, ip: string): number {
+  return hasHook ? 0 : routed.includes(ip) ? 2 : 1;
 }
 
 export const maxFloatingAddresses = 8;

@@ -1,9 +1,9 @@
 // Writes keepalived.conf(5). Each address is a virtual router of its own, so a change of one does not disturb the others.
 import { isIPv4 } from 'node:net';
 import { readinessAddress } from '../doors/api.ts';
-import type { FloatingAddress, FloatingTable } from './api.ts';
+import { type FloatingAddress, type FloatingStatus, type FloatingTable, handicapOf } from './api.ts';
 
-export interface Placement {
+export interface Placement extends Pick<FloatingStatus, 'hasHook' | 'routed'> {
   /** The interface with the host's address in the cluster. */
   readonly link: string;
   /** The interface for each floating address. */
@@ -13,8 +13,8 @@ export interface Placement {
   readonly hook: string;
 }
 
-/** All ready routers have the same priority, so one that returns does not take the address back. */
-const priorities = { ready: 250, drained: 200 } as const;
+/** Equally fit routers have the same priority, so one that returns does not take the address back. */
+const topPriority = 250;
 
 export function keepalivedConfig(table: FloatingTable, placement: Placement): string {
   // A lone router keeps the address whatever its state, because nobody else could serve.
@@ -50,7 +50,7 @@ function checkOf({ port }: FloatingTable, { script }: Placement): readonly strin
 function instanceOf(
   { ip, id, password }: FloatingAddress,
   { own, peers, isDrained }: FloatingTable,
-  { link, links, script, hook }: Placement,
+  { link, links, script, hook, ...fitness }: Placement,
   isChecked: boolean,
 ): readonly string[] {
   const follow = `"${script} follow ${ip} ${hook}"`;
@@ -61,7 +61,7 @@ function instanceOf(
     'state BACKUP',
     `interface ${link}`,
     `virtual_router_id ${id}`,
-    `priority ${priorities[isDrained ? 'drained' : 'ready']}`,
+    `priority ${topPriority - 2 * handicapOf(fitness, ip) - (isDrained ? 1 : 0)}`,
     'advert_int 1',
     ...(isIPv4(own) ? ['version 2', ...block('authentication', ['auth_type PASS', `auth_pass ${password}`])] : []),
     // Many networks of providers carry no multicast.

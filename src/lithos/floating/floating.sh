@@ -24,34 +24,40 @@ is_held() {
   [ -n "$(ip -o address show to "$1")" ]
 }
 
+# call_hook ADDRESS HOOK OUTPUT: prints how it has failed. The output may have credentials, so it stays on this host.
 call_hook() {
   if [ -n "$(find -L "$2" "${2%/*}" -maxdepth 0 \( ! -user root -o -perm /022 \))" ]; then
-    echo "$2 and its folder must belong to root, and nobody else may write to them"
-    return 1
+    echo 'the file and its folder must belong to root, and nobody else may write to them'
+    return
   fi
-  timeout --kill-after=5 30 "$2" "$1" < /dev/null || { echo "(exit code $?)" && return 1; }
+  timeout --kill-after=5 30 "$2" "$1" < /dev/null > "$3" 2>&1
+  local code=$?
+  case $code in
+    0) ;;
+    124 | 137) echo 'it has not ended within 30 s' ;;
+    *) echo "exit code $code" ;;
+  esac
 }
 
 # follow ADDRESS HOOK: calls the hook for as long as this host has the address. A later run replaces this one.
 follow() {
-  local own=$folder/$1 pause=0.3 next=5
+  # If two hosts take the address at once, one gives it up within the first pause.
+  local own=$folder/$1 pause=0.3 next=5 failure
   umask 077
   echo "$$" > "$own.follower"
+  # A host that hears another holder starts a run each second.
+  [ -z "$(find "$own.output" -newermt '-3 seconds' 2> /dev/null)" ] || pause=1.5
+  [ -s "$own.result" ] || rm -f "$own.result"
   exec 3> "$own.lock"
-  # If two hosts take the address at once, one gives it up within the first pause.
   while sleep "$pause" && flock 3 && [ "$(< "$own.follower")" = "$$" ]; do
-    if ! is_held "$1"; then
-      rm -f "$own.failure"
-      return
-    elif [ ! -e "$2" ]; then
-      rm -f "$own.failure"
-      pause=5
-    elif call_hook "$1" "$2" > "$own.output" 2>&1 3>&-; then
-      rm -f "$own.failure"
+    is_held "$1" || { rm -f "$own.result" && return; }
+    if [ -e "$2" ]; then
+      failure=$(call_hook "$1" "$2" "$own.output" 3>&-)
+      printf %s "$failure" > "$own.new" && mv "$own.new" "$own.result"
       # The second call comes early, because the last call of the former holder may have overtaken the first one.
-      pause=$next next=30
+      if [ -z "$failure" ]; then pause=$next next=30; else pause=3; fi
     else
-      mv "$own.output" "$own.failure"
+      rm -f "$own.result"
       pause=3
     fi
     flock --unlock 3

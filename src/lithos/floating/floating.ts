@@ -6,7 +6,6 @@ import { findProgram } from '../../base/find-program.ts';
 import { isObject, parseJson } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import { writeDurably } from '../../base/replace-file.ts';
-import { shortened } from '../../base/shortened.ts';
 import { readStoredFile } from '../../base/stored-file.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
@@ -38,6 +37,10 @@ export function floatingAddresses(
   const machine = readIfThere('/etc/machine-id')?.trim() ?? '';
   let table = readStoredFile(file, (bytes) => storedTable(`${bytes}`, machine), warn);
   let stored = table;
+  /** Without a table, a running keepalived continues until the agent has sent one. */
+  let isKnown = table !== null;
+  let routed: readonly string[] = [];
+  let unstored = '';
   let isShutDown = false;
   let placed: FloatingObstacle | null = null;
 
@@ -51,9 +54,12 @@ export function floatingAddresses(
     const link = linkOf(interfaces, wanted.own);
     placed = link === null ? { kind: 'no-interface', text: `no interface has its address ${wanted.own}` } : null;
     if (link === null) return keepalived.stop();
+    const around = wanted.addresses.map(({ ip }) => [ip, linkAround(interfaces, ip)] as const);
+    routed = around.flatMap(([ip, found]) => (found === null ? ip : []));
     // Linux accepts a routed address on any interface.
-    const links = new Map(wanted.addresses.map(({ ip }) => [ip, linkAround(interfaces, ip) ?? link]));
-    const config = keepalivedConfig(wanted, { link, links, script: keepalived.script(), hook });
+    const links = new Map(around.map(([ip, found]) => [ip, found ?? link]));
+    const placement = { link, links, routed, script: keepalived.script(), hook, hasHook: existsSync(hook) };
+    const config = keepalivedConfig(wanted, placement);
     await keepalived.run(findProgram('keepalived') ?? '', config);
   }
 
@@ -71,30 +77,34 @@ export function floatingAddresses(
       if (wanted === null || isShutDown || lack() !== null) await keepalived.stop();
       else await apply(wanted);
       // A full disk must not keep the host from taking an address.
-      await store(wanted);
+      await store(wanted).catch(({ message }: Error) => {
+        if (message !== unstored) warn(`after a boot, floating addresses will wait for the agent: ${message}`);
+        unstored = message;
+      });
       return wanted === null ? null : watchMs;
     },
     (problem) => warn(`floating addresses: ${problem}`),
   );
-  loop.wake();
+  if (isKnown) loop.wake();
 
   return {
     put(given) {
       const next = given.addresses.length === 0 ? null : given;
-      if (JSON.stringify(next) === JSON.stringify(table)) return;
-      table = next;
+      if (isKnown && JSON.stringify(next) === JSON.stringify(table)) return;
+      [table, isKnown] = [next, true];
       loop.wake();
     },
     status() {
       const failure = loop.problem();
-      const hookFailures = (table?.addresses ?? []).flatMap(({ ip }) => {
-        const output = keepalived.hookFailure(ip)?.trim().split('\n').slice(-2).join(' ');
-        return output === undefined ? [] : [[ip, shortened(output, 300)]];
+      const hookResults = (table?.addresses ?? []).flatMap(({ ip }) => {
+        const result = keepalived.hookResult(ip);
+        return result === null ? [] : [[ip, result || null]];
       });
       return {
         obstacle: lack() ?? placed ?? (failure === null ? null : { kind: 'failed', text: failure }),
         hasHook: existsSync(hook),
-        hookFailures: Object.fromEntries(hookFailures),
+        routed,
+        hookResults: Object.fromEntries(hookResults),
       };
     },
     shutdown() {

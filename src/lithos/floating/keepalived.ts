@@ -17,8 +17,8 @@ export interface Keepalived {
   run(program: string, config: string): Promise<void>;
   /** It hands its addresses over at once, and is asked to before this returns. */
   stop(): Promise<void>;
-  /** The last output of the hook, if it fails. */
-  hookFailure(ip: string): string | null;
+  /** Empty after a success, and null before the first result. */
+  hookResult(ip: string): string | null;
 }
 
 const waitMs = 5_000;
@@ -57,7 +57,7 @@ export function keepalivedIn(folder: string): Keepalived {
       const family = isIPv4(address.replace(/\/.*/, '')) ? '-4' : '-6';
       spawnSync(findProgram('ip') ?? 'ip', [family, 'address', 'delete', address, 'dev', link], { timeout: waitMs });
     }
-    for (const file of [configFile, ...pidFiles]) rmSync(file, { force: true });
+    rmSync(folder, { recursive: true, force: true });
   }
 
   function write(file: string, text: string): boolean {
@@ -88,6 +88,6 @@ export function keepalivedIn(folder: string): Keepalived {
       else if (isChanged) signal(running.slice(0, 1), 'SIGHUP');
     },
     stop: () => end('SIGTERM'),
-    hookFailure: (ip) => readIfThere(join(folder, `${ip}.failure`)),
+    hookResult: (ip) => readIfThere(join(folder, `${ip}.result`)),
   };
 }

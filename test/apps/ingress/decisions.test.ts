@@ -13,7 +13,9 @@ import { router } from './router.ts';
 
 const ip = '192.0.2.80';
 const holding = { holds: [ip] };
-const floating = (changed: object) => ({ floating: { obstacle: null, hasHook: false, hookFailures: {}, ...changed } });
+const floating = (changed: object) => ({
+  floating: { obstacle: null, hasHook: false, routed: [], hookResults: {}, ...changed },
+});
 const lacking = floating({ obstacle: { kind: 'no-keepalived', text: 'keepalived is not installed' } });
 const providers = [{ code: 'hook', names: ['*.apps.test'], ttl: 60 }] as const;
 const viewOf = (routers: RouterView[], changed: Partial<IngressView> = {}): IngressView => ({
@@ -35,7 +37,7 @@ describe('the addresses of routers for DNS', () => {
       isDrained: false,
       readiness: 'ready',
     },
-    report: addresses && { readiness: 'ready', addresses, floating: null, dns: null },
+    report: addresses && { readiness: 'ready', addresses, holds: [], hasDnsHook: false, floating: null, dns: null },
   });
   const addressesOf = (hosts: Observed[], given = {}, owned = {}) =>
     routerViews(hosts, {
@@ -117,10 +119,12 @@ it.each([
   [[], viewOf([router(1), router(2, { holds: null })])],
   [['address-obstacle'], viewOf([router(1, holding), router(2, lacking as Partial<RouterView>)])],
   [['address-obstacle'], viewOf([router(1, { ...holding, ...floating({ hasHook: true }) }), router(2)])],
+  [['address-obstacle'], viewOf([router(1, holding), router(2, floating({ routed: [ip] }))])],
+  [['dns-hook'], viewOf([router(1, { hasDnsHook: false })], { addresses: [], dns: dnsOf() })],
   [['dns-stale'], viewOf([router(1)], { addresses: [], dns: dnsOf({ problem: 'no answer' }) })],
   [
     ['dns-foreign', 'dns-omitted'],
-    viewOf([router(1, { addresses: [] })], { addresses: [], dns: dnsOf({ foreign: [ip] }) }),
+    viewOf([router(1, { addresses: [] })], { addresses: [], dns: dnsOf({ foreign: ['198.51.100.9'] }) }),
   ],
 ])('finds the problems %j', (kinds, view) => expect(troublesOf(view).map(({ kind }) => kind)).toEqual(kinds));
 
@@ -144,12 +148,20 @@ describe('a drain', () => {
     expect([waysOf(view).map(({ stays }) => stays), obstaclesOf(view)]).toEqual([[true, true], []]);
   });
 
+  it('does not count on a router without the hook, or on a silent agent having given the address up', () => {
+    expect(waysOf(viewOf([router(1, { ...holding, ...floating({ hasHook: true }) }), router(2)]))).toMatchObject([
+      { stays: true },
+    ]);
+    expect(waysOf(viewOf([router(1, { holds: null }), router(2)]))).toMatchObject([{ stays: false }]);
+    expect(waysOf(viewOf([router(1, { holds: null }), router(2, holding)]))).toEqual([]);
+  });
+
   it('waits for the hook of the next host, and for the TTL', () => {
-    const next = router(2, { ...holding, ...floating({ hookFailures: { [ip]: '' } }) });
+    const next = router(2, { ...holding, ...floating({ hasHook: true }) });
     expect(
       waysOf(viewOf([router(1), next], { providers, dns: dnsOf({}, { web1: 5_000 }) })).map(({ pending }) => pending),
     ).toEqual([
-      expect.stringContaining('the hook fails on web2'),
+      expect.stringContaining('the hook on web2 has not ended yet'),
       'Resolvers may lead visitors to web1 for another 5 s',
     ]);
   });

@@ -118,3 +118,19 @@ it('writes nothing after the host has lost its duty', async () => {
   await lead()(one);
   expect(addresses()).toEqual([]);
 });
+
+it('never replaces a public address by a private one', async () => {
+  const { lead, addresses } = world();
+  const see = lead();
+  await see(one);
+  expect((await see(router(2, { addresses: ['10.0.0.2'] }))).names[0]?.problem).toContain(
+    'stellwerk ingress router HOST IP',
+  );
+  expect(addresses()).toEqual(['192.0.2.1']);
+});
+
+it('also manages a record with the second address of a router', async () => {
+  const { lead, addresses } = world([{ address: '203.0.113.2', ttl: 60 }]);
+  await lead()(one, router(2, { readiness: 'drained', known: ['192.0.2.2', '203.0.113.2'] }));
+  expect(addresses()).toEqual(['192.0.2.1']);
+});

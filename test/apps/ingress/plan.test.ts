@@ -57,6 +57,11 @@ describe('the records of a name', () => {
     ).toEqual([[a], [b], [c], []]);
   });
 
+  it('take IPv4 from a drained router if the ready ones lack it', () => {
+    const drained = { state: 'out', readiness: 'drained', addresses: [c] } as const;
+    expect(choiceOf([{ state: 'in', readiness: 'ready', addresses: [six] }, drained]).serving).toEqual([six, c]);
+  });
+
   it('stay if no router is ready', () => expect(wantedOf([a, b, six], [])).toEqual([a, b, six]));
   it('keep an undecided router, but do not gain one', () => expect(wantedOf([a, b], [a], [b, c])).toEqual([a, b]));
   it('lose their last IPv6 address if IPv4 serves', () => expect(wantedOf([a, six], [b])).toEqual([b]));

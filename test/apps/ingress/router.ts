@@ -3,7 +3,7 @@ import type { RouterView } from '../../../src/apps/ingress/api.ts';
 /** The ready router webN at 192.0.2.N. */
 export function router(number: number, changed: Partial<RouterView> = {}): RouterView {
   const addresses = changed.addresses ?? [`192.0.2.${number}`];
-  const floating = { obstacle: null, hasHook: false, hookFailures: {} };
+  const floating = { obstacle: null, hasHook: false, routed: [], hookResults: {} };
   return {
     hostname: `web${number}`,
     port: 80,
@@ -11,6 +11,7 @@ export function router(number: number, changed: Partial<RouterView> = {}): Route
     addresses,
     known: addresses,
     holds: [],
+    hasDnsHook: true,
     floating,
     ...changed,
   };

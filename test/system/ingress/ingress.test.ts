@@ -10,7 +10,7 @@ import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
 import { startKnot } from '../router/knot.ts';
 
-const obstacle = clusterObstacle() ?? hostsObstacle('keepalived', 'knotd');
+const obstacle = clusterObstacle() ?? hostsObstacle('keepalived', 'knotd', 'nft', 'curl', 'pgrep');
 
 describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors of three hosts', () => {
   const [url, ip6] = ['http://shop.apps.test/', 'fd57::80'];
@@ -42,7 +42,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     cluster = new DeployCluster(3);
     ip = cluster.network.ipOf(80);
     for (const number of [0, 1, 2, 3]) cluster.network.ip(number, `address add fd57::1${number}/64 dev eth0 nodad`);
-    const records = `www 3600 A ${cluster.host(1).ip}\nwww 3600 TXT other\nold 77 A 192.0.2.9\n`;
+    const records = `www 3600 A ${cluster.host(1).ip}\nwww 3600 TXT other\nold 77 A 10.9.9.9\n`;
     knot = await startKnot(cluster.dir, { ip: cluster.network.ipOf(154), records });
     await cluster.start();
   });
@@ -52,7 +52,10 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     await cluster?.stop();
   });
 
-  it('refuses the address of a host, of another machine, and one that nothing routes to the hosts', async () => {
+  it('refuses the address of a host, of another machine behind a firewall, and one that nothing routes to the hosts', async () => {
+    const reject =
+      'table ip own { chain in { type filter hook input priority 0; tcp dport 80 reject with icmp type admin-prohibited; }; }';
+    cluster.network.run(0, ['nft', '-f', '-'], reject);
     const [own, taken, routed] = await Promise.all(
       [cluster.host(2).ip, cluster.network.ipOf(0), '192.0.2.80'].map((each) => ingress('address', each)),
     );
@@ -82,7 +85,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     const serial = await knot.serial();
     const [first, ...others] = ipsOf(cluster.hosts);
     expect((await succeed(dns('--plan', 'www.test', 'old.test'))).stdout).toBe(
-      `www.test: add ${others.join(', ')}; keep ${first}\nold.test: add ${first}, ${others.join(', ')}; leave alone 192.0.2.9\nNothing was changed.\n`,
+      `www.test: add ${others.join(', ')}; keep ${first}\nold.test: add ${first}, ${others.join(', ')}; leave alone 10.9.9.9\nNothing was changed.\n`,
     );
     expect(await dns('shop.example.com')).toMatchObject({ code: 1 });
     expect(await knot.serial()).toBe(serial);
@@ -120,7 +123,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
   it('reports a hook that fails, and repeats it', async () => {
     await cluster.until('the problem', async () => (await problems()).includes('address-hook'));
     const { code, stdout } = await ingress('list');
-    expect([code, stdout]).toEqual([1, expect.stringContaining('the token has expired (exit code 7)')]);
+    expect([code, stdout]).toEqual([1, expect.stringContaining('The hook fails: exit code 7')]);
     for (const each of cluster.hosts) writeHook(each);
     await cluster.until('its end', async () => !(await problems()).includes('address-hook'));
   });

@@ -25,7 +25,8 @@ export const ingressKinds = {
     severity: 'error',
     afterMs,
     page: 'host',
-    advice: ({ ip }) => advice`Run it there as root to see why: ${command(hookPath, ip)}`,
+    advice: ({ ip }) =>
+      advice`Its last output, as root on that host: ${command('cat', `/run/lithos/floating/${ip}.output`)}`,
     manual: 'the [hook](ingress.md#the-address-of-a-provider) fails on the host that has a floating address',
   }),
   'address-obstacle': kind<{ readonly obstacle: FloatingObstacle['kind'] | 'no-hook' }>({
@@ -33,8 +34,10 @@ export const ingressKinds = {
     afterMs,
     page: 'host',
     advice: ({ obstacle }) =>
-      obstacle === 'no-hook' ? `Copy ${hookPath} from another router.` : obstacleFix(obstacle),
-    manual: 'a router cannot take a floating address, or lacks the hook that others have',
+      obstacle === 'no-hook'
+        ? `Put the provider's hook at ${hookPath} there; see docs/ingress.md.`
+        : obstacleFix(obstacle),
+    manual: 'a router cannot take a floating address, or takes it only as a last resort',
   }),
   'dns-stale': kind<{ readonly provider: string }>({
     severity: 'error',
@@ -50,6 +53,13 @@ export const ingressKinds = {
     page: 'peers',
     advice: advice`Delete that record at the provider. If the address leads to a router, say so: ${stellwerk('ingress', 'router', 'HOST', 'IP')}`,
     manual: 'such a name also has an address of no router',
+  }),
+  'dns-hook': kind({
+    severity: 'warning',
+    afterMs,
+    page: 'host',
+    advice: 'Copy /etc/verwalter/dns-hook from another host.',
+    manual: 'a router lacks the [hook](ingress.md#other-providers) for such a name',
   }),
   'dns-omitted': kind<{ readonly host: string }>({
     severity: 'warning',

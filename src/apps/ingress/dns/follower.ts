@@ -6,7 +6,16 @@ import { repeater } from '../../../base/repeater.ts';
 import type { Records } from '../../certificates/catalog.ts';
 import type { DnsStatus, NameStatus, RouterView } from '../api.ts';
 import { type IngressSettings, kinds, type Provider } from '../settings.ts';
-import { type Change, changeOf, changesAddresses, choiceOf, type DnsRecord, ownedAddresses } from './plan.ts';
+import {
+  type Change,
+  type Choice,
+  changeOf,
+  changesAddresses,
+  checkScope,
+  choiceOf,
+  type DnsRecord,
+  ownedAddresses,
+} from './plan.ts';
 import type { OpenProvider, Zones } from './provider.ts';
 import { noStanding, remainingHoldMs, type Standing, standingAfter } from './standing.ts';
 
@@ -54,9 +63,12 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
   let names: readonly Name[] = [];
   let isStopped = false;
 
+  function choice(): Choice {
+    return choiceOf(routers.map((each) => ({ ...each, ...(standings.get(each.hostname) ?? noStanding) })));
+  }
+
   function changeFor({ provider }: Name, listed: readonly DnsRecord[]): Change {
-    const choice = choiceOf(routers.map((each) => ({ ...each, ...(standings.get(each.hostname) ?? noStanding) })));
-    return changeOf(listed, { choice, owned: ownedAddresses(routers, shared().owned), ttl: provider.ttl });
+    return changeOf(listed, { choice: choice(), owned: ownedAddresses(routers, shared().owned), ttl: provider.ttl });
   }
 
   function isCurrent(entry: Name): boolean {
@@ -94,7 +106,9 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
   async function follow(entry: Name): Promise<void> {
     const zones = opened.get(entry.provider) ?? (await options.open(entry.provider));
     opened.set(entry.provider, zones);
-    const change = changeFor(entry, await read(entry, zones));
+    const before = await read(entry, zones);
+    checkScope(entry.name, before, choice());
+    const change = changeFor(entry, before);
     if (!changesAddresses(change) && change.retimed.length === 0) return;
     if (isStopped || !options.hasDuty() || !currentNames().includes(entry)) return;
     await zones.write(entry.name, change);
@@ -118,7 +132,10 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
 
   /** An address stays owned until no name lists it, because its host may be gone by then. */
   async function recordOwners(): Promise<void> {
-    const [recorded, present] = [shared().owned, ownedAddresses(routers, new Map())];
+    const recorded = shared().owned;
+    const present = new Map(
+      routers.flatMap(({ hostname, addresses }) => addresses.map((ip) => [ip, hostname] as const)),
+    );
     const mayBeListed = (ip: string): boolean =>
       names.some((each) => each.isBusy || !isCurrent(each) || each.records?.some(({ address }) => address === ip));
     const changes = [
@@ -158,12 +175,12 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
   }
 
   /** Null: a name lists the router, or may. */
-  function cachedMs({ addresses }: RouterView): number | null {
+  function cachedMs({ known: addresses }: RouterView): number | null {
     if (names.some(({ records: all }) => all?.some(({ address }) => addresses.includes(address)) ?? true)) return null;
     const ends = names.flatMap(({ cachedUntil, earlierUntil }) =>
-      addresses.map((ip) => cachedUntil.get(ip) ?? earlierUntil),
+      addresses.map((ip) => Math.max(cachedUntil.get(ip) ?? 0, earlierUntil)),
     );
-    return addresses.length === 0 ? 0 : Math.max(nowMs(), shared().cachedUntil, ...ends) - nowMs();
+    return Math.max(nowMs(), shared().cachedUntil, ...ends) - nowMs();
   }
 
   return {

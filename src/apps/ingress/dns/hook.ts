@@ -33,14 +33,16 @@ export function hookZones(program: string, variables: Variables): Zones {
 
   async function run(...words: readonly string[]): Promise<string> {
     checkOwner(program);
-    const [first, ...rest] = withoutCapabilities(program);
+    // timeout(1) also ends the children of the hook.
+    const [first, ...rest] = [...withoutCapabilities('timeout'), '--signal=KILL', `${requestMs / 1000}`, program];
     return new Promise((resolve, reject) => {
-      const options = { env, cwd: '/', timeout: requestMs, killSignal: 'SIGKILL' } as const;
+      const options = { env, cwd: '/', timeout: 2 * requestMs, killSignal: 'SIGKILL' } as const;
       execFile(first, [...rest, ...words], options, (error, stdout, stderr) => {
         if (error === null) return resolve(stdout);
-        const outcome = error.killed
-          ? `has not ended within ${requestMs / 1000} s`
-          : `has failed (${error.code ?? error.signal})`;
+        const outcome =
+          error.signal === 'SIGKILL'
+            ? `has not ended within ${requestMs / 1000} s`
+            : `has failed (${error.code ?? error.signal})`;
         reject(
           new Error(
             [`${program} ${words.join(' ')} ${outcome}`, stderr.trim().split('\n').at(-1)].filter(Boolean).join(': '),

@@ -1,11 +1,20 @@
 // Loads the code of a DNS provider when a cluster uses it.
+
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { redactCredentials } from '../../../base/credentials.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { shortened } from '../../../base/shortened.ts';
 import { checkedVariables, secretsIn } from '../../certificates/credentials.ts';
 import { keyFileOf } from '../../setup/keys.ts';
 import type { OpenProvider } from './provider.ts';
+
+/** Each call of a hook is a process in the cgroup of the agent. */
+const maxCalls = 8;
+
+export function dnsHookOf(configDir: string): string {
+  return join(configDir, 'dns-hook');
+}
 
 /** Its errors contain no credentials. */
 export function providerOpener(configDir: string): OpenProvider {
@@ -16,16 +25,17 @@ export function providerOpener(configDir: string): OpenProvider {
     const zones = await {
       rfc2136: async () => (await import('./rfc2136.ts')).rfc2136Zones(variables),
       cloudflare: async () => (await import('./cloudflare.ts')).cloudflareZones(variables),
-      hook: async () => (await import('./hook.ts')).hookZones(join(configDir, 'dns-hook'), variables),
+      hook: async () => (await import('./hook.ts')).hookZones(dnsHookOf(configDir), variables),
     }[code]();
     // The name of a TSIG key is no secret, and often a part of the domain.
     const { RFC2136_TSIG_KEY: _, ...hidden } = variables;
     const redact = (error: unknown): never => {
       throw new Error(shortened(redactCredentials(errorText(error), secretsIn(hidden)), 400));
     };
+    const limit = pLimit(maxCalls);
     return {
-      read: (name) => zones.read(name).catch(redact),
-      write: (name, change) => zones.write(name, change).catch(redact),
+      read: (name) => limit(() => zones.read(name)).catch(redact),
+      write: (name, change) => limit(() => zones.write(name, change)).catch(redact),
     };
   };
 }

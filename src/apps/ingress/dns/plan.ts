@@ -1,5 +1,7 @@
 // Decides which records a name should have.
+
 import { isIPv4 } from 'node:net';
+import { scopeOf } from '../../certificates/check-rules.ts';
 import type { RouterView } from '../api.ts';
 import type { Standing } from './standing.ts';
 
@@ -40,8 +42,12 @@ export function choiceOf(routers: readonly Router[]): Choice {
     addressesOf(({ readiness }) => readiness === 'ready'),
     addressesOf(({ readiness }) => readiness === 'drained'),
   ];
+  const best = tiers.find(({ length }) => length > 0) ?? [];
   return {
-    serving: [...new Set(tiers.find(({ length }) => length > 0))],
+    // IPv6 is no substitute for IPv4, so that comes from the best routers which have it.
+    serving: [
+      ...new Set([...best, ...(tiers.map((tier) => tier.filter(isIPv4)).find(({ length }) => length > 0) ?? [])]),
+    ],
     undecided: addressesOf(({ state }) => state === 'unknown'),
   };
 }
@@ -51,15 +57,24 @@ export function firstChoice(routers: readonly RouterView[]): Choice {
   return choiceOf(routers.map((router) => ({ ...router, state: router.readiness === 'ready' ? 'in' : 'out' })));
 }
 
-/** The present addresses of the routers, and the former ones that may still be listed. */
+/** All addresses of the routers, and the former ones that may still be listed. */
 export function ownedAddresses(
-  routers: readonly Pick<RouterView, 'hostname' | 'addresses'>[],
+  routers: readonly Pick<RouterView, 'hostname' | 'known'>[],
   recorded: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
   return new Map([
     ...recorded,
-    ...routers.flatMap(({ hostname, addresses }) => addresses.map((ip) => [ip, hostname] as const)),
+    ...routers.flatMap(({ hostname, known }) => known.map((ip) => [ip, hostname] as const)),
   ]);
+}
+
+/** A private address is no successor for a public one. Throws if the routers have nothing else. */
+export function checkScope(name: string, records: readonly DnsRecord[], { serving }: Choice): void {
+  const listed = records.find(({ address }) => scopeOf(address) === 'public')?.address;
+  if (listed === undefined || serving.length === 0 || serving.some((ip) => scopeOf(ip) === 'public')) return;
+  throw new Error(
+    `${name} leads to the public address ${listed}, but only private ones are known for the routers. Give theirs: stellwerk ingress router HOST IP`,
+  );
 }
 
 export function changeOf(

@@ -1,22 +1,20 @@
 import { isIP } from 'node:net';
-import { holdersOf, type IngressView, ingressPath } from '../../../apps/ingress/api.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { holdersOf, hookDelay, type IngressView } from '../../../apps/ingress/api.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { plainIp } from '../../../cluster/wire/ips.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
-import { changeMs } from '../../apps/orders.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
-import { ingressView, troubleLines } from './view.ts';
+import { changeIngress, ingressView, troubleLines } from './view.ts';
 
 export interface AddressOptions extends WaitOptions {
   readonly force: boolean;
   readonly remove: boolean;
 }
 
-/** By then a host that hears no advertisement has taken the address too, and a quick hook has ended. */
+/** By then a host that hears no advertisement has taken the address too. */
 const settleMs = 4_000;
 
 export async function setAddress(
@@ -27,10 +25,7 @@ export async function setAddress(
   if (isIP(given) === 0 || given.includes('%'))
     throw new UsageError(`${given} is no IP address; give one without a prefix`);
   const ip = plainIp(given);
-  offered(
-    await session.cluster.post(`${ingressPath}/address`, { ip, force, remove }, { timeoutMs: changeMs }),
-    'ingress',
-  );
+  await changeIngress(session, 'address', { ip, force, remove });
   return inSteps('The change is stored. See: stellwerk ingress', () =>
     (remove ? awaitRelease : awaitHolder)(session, ip, deadline),
   );
@@ -40,7 +35,12 @@ async function awaitHolder({ cluster, print }: Session, ip: string, deadline: nu
   const progress = progressLine(process.stderr);
   progress.show(`waiting until one router has ${ip}`);
   const isFine = ({ routers }: IngressView): boolean =>
-    holdersOf(routers, ip).length === 1 && routers.every(({ floating }) => floating?.hookFailures[ip] === undefined);
+    holdersOf(routers, ip).length === 1 &&
+    routers.every((each) => !each.holds?.includes(ip) || hookDelay(each, ip) === null);
+  const isCalling = ({ routers }: IngressView): boolean =>
+    routers.some(
+      ({ holds, floating }) => holds?.includes(ip) && floating?.hasHook && floating.hookResults[ip] === undefined,
+    );
   let since = { state: '', ms: 0 };
   const view = await poll(
     deadline,
@@ -49,27 +49,24 @@ async function awaitHolder({ cluster, print }: Session, ip: string, deadline: nu
       const state = `${holdersOf(now.routers, ip)} ${isFine(now)}`;
       if (state !== since.state) since = { state, ms: performance.now() };
       // A lasting fault needs no waiting for the deadline.
-      return holdersOf(now.routers, ip).length > 0 && performance.now() - since.ms >= settleMs;
+      return holdersOf(now.routers, ip).length > 0 && !isCalling(now) && performance.now() - since.ms >= settleMs;
     },
   ).finally(progress.clear);
   const holders = holdersOf(view.routers, ip);
   const outcome = isFine(view)
     ? `${holders} has ${ip}. Point the domains of your apps to it.`
-    : `${ip} is stored as a floating address.`;
+    : `${ip} is stored as a floating address${isCalling(view) ? ', but the hook has not ended yet' : ''}.`;
   print({ ip, holders }, outcome, ...troubleLines({ ...view, addresses: [ip], providers: [], dns: null }));
   return isFine(view) ? exits.fine : exits.partly;
 }
 
 async function awaitRelease({ cluster, print }: Session, ip: string, deadline: number): Promise<number> {
-  // It is no floating address any more, so the hosts report it among their own.
-  const keepersOf = ({ routers }: IngressView): readonly string[] =>
-    routers.filter(({ known, holds }) => known.includes(ip) || holds?.includes(ip)).map(({ hostname }) => hostname);
   const view = await poll(
     deadline,
     () => ingressView(cluster),
-    (now) => keepersOf(now).length === 0,
+    (now) => holdersOf(now.routers, ip).length === 0,
   );
-  const keepers = keepersOf(view);
+  const keepers = holdersOf(view.routers, ip);
   const silent = view.routers.filter(({ holds }) => holds === null).map(({ hostname }) => hostname);
   const rest = [
     ...(keepers.length === 0 ? [] : [`${keepers.join(', ')} still has it. See there: systemctl status lithos-tree`]),

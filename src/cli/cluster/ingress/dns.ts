@@ -1,22 +1,13 @@
-import {
-  type DnsPlan,
-  type IngressView,
-  ingressPath,
-  type NameStatus,
-  type ProviderCode,
-} from '../../../apps/ingress/api.ts';
+import type { DnsPlan, IngressView, NameStatus, ProviderCode } from '../../../apps/ingress/api.ts';
 import { sealCredentials } from '../../../apps/model/credentials.ts';
-import { formatDuration } from '../../../base/quantities.ts';
-import { offered } from '../../../client/capabilities.ts';
 import { exits } from '../../../client/exits.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { appsWildcard, readVariables } from '../../apps/dns-options.ts';
-import { changeMs } from '../../apps/orders.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import type { RemoteOptions, WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
-import { ingressView, nameText, troubleLines } from './view.ts';
+import { changeIngress, ingressView, nameText, troubleLines } from './view.ts';
 
 export interface DnsOptions extends WaitOptions {
   readonly credentials?: string;
@@ -30,10 +21,6 @@ export interface RouterOptions extends RemoteOptions {
   readonly undo: boolean;
 }
 
-async function post({ cluster }: Session, name: string, body: object): Promise<unknown> {
-  return offered(await cluster.post(`${ingressPath}/${name}`, body, { timeoutMs: changeMs }), 'ingress');
-}
-
 export async function setProvider(
   session: Session,
   code: ProviderCode,
@@ -43,7 +30,7 @@ export async function setProvider(
   const { cluster, print } = session;
   const { plan, remove, credentials, ttl } = options;
   if (remove) {
-    const { dropped } = (await post(session, 'dns', { code, remove })) as DnsPlan;
+    const { dropped } = (await changeIngress(session, 'dns', { code, remove })) as DnsPlan;
     print(
       { code, removed: true, dropped },
       `The provider ${code} and its credentials are deleted.`,
@@ -57,7 +44,7 @@ export async function setProvider(
   if (publicKey === null) throw new Error('this host is not set up for apps; run there: stellwerk setup');
   const variables = code === 'hook' && credentials === undefined ? '{}' : await readVariables(credentials);
   const sealed = sealCredentials('ingress', variables, publicKey);
-  const answer = (await post(session, 'dns', {
+  const answer = (await changeIngress(session, 'dns', {
     code,
     names,
     sealed,
@@ -96,12 +83,9 @@ async function awaitNames({ cluster, print }: Session, code: ProviderCode, deadl
     (now) => isSettled(now, ({ isCurrent, problem }) => isCurrent || problem !== null),
   ).finally(progress.clear);
   const isFine = isSettled(view, ({ isCurrent, listed }) => isCurrent && Boolean(listed?.length));
-  const ttl = formatDuration(1000 * (view.providers.find((each) => each.code === code)?.ttl ?? 0));
   print(
     { code, names: namesOf(view) },
-    isFine
-      ? `These names follow the ready routers, with a TTL of ${ttl}:`
-      : `The provider ${code} is set, but not all names follow:`,
+    isFine ? 'These names follow the ready routers:' : `The provider ${code} is set, but not all names follow:`,
     ...namesOf(view).map((each) => `  ${nameText(each)}`),
     ...troubleLines({ ...view, addresses: [] }),
   );
@@ -109,7 +93,7 @@ async function awaitNames({ cluster, print }: Session, code: ProviderCode, deadl
 }
 
 export async function setRouter(session: Session, host: string, ips: readonly string[]): Promise<number> {
-  await post(session, 'router', { host, addresses: ips });
+  await changeIngress(session, 'router', { host, addresses: ips });
   const { addresses = [] } =
     (await ingressView(session.cluster)).routers.find(({ hostname }) => hostname === host) ?? {};
   session.print(

@@ -1,7 +1,10 @@
 // Decides what still leads visitors to a drained host.
+
 import { isIPv4 } from 'node:net';
-import { holdersOf, type IngressView, type RouterView } from '../../../apps/ingress/api.ts';
+import { hookDelay, type IngressView, type RouterView } from '../../../apps/ingress/api.ts';
 import { formatDuration } from '../../../base/quantities.ts';
+import { handicapOf } from '../../../lithos/floating/api.ts';
+import { noKeeperText } from './view.ts';
 
 export interface Way {
   /** A floating address, or `DNS`. */
@@ -15,19 +18,32 @@ export interface Way {
 }
 
 export function addressesOn(host: string, { routers, addresses }: IngressView): readonly Way[] {
-  const isAble = ({ hostname, readiness, floating }: RouterView): boolean =>
-    hostname !== host && readiness === 'ready' && !floating?.obstacle;
-  const stays = !routers.some(isAble);
-  return addresses.flatMap((ip) => {
-    if (holdersOf(routers, ip).includes(host))
-      return {
-        way: ip,
-        stays,
-        pending: `${ip} ${stays ? `stays on ${host}, because no other ready router can take it` : `is still on ${host}`}`,
-      };
-    const failing = routers.find(({ floating }) => floating?.hookFailures[ip] !== undefined)?.hostname;
-    const pending = `The provider may still route ${ip} to ${host}, because the hook fails on ${failing}`;
-    return failing === undefined ? [] : { way: ip, stays: false, pending };
+  const own = routers.find(({ hostname }) => hostname === host);
+  if (own === undefined) return [];
+  return addresses.flatMap((way) => {
+    const handicap = ({ floating }: RouterView): number => (floating === null ? 0 : handicapOf(floating, way));
+    const holder = routers.find((each) => each !== own && each.holds?.includes(way));
+    // A router that does not answer has given the address up.
+    if (own.holds?.includes(way) ?? (holder === undefined && own.readiness !== 'down')) {
+      const isAble = (each: RouterView): boolean =>
+        each !== own &&
+        each.readiness === 'ready' &&
+        !each.floating?.obstacle &&
+        (own.floating === null || handicap(each) <= handicap(own));
+      const stays = !routers.some(isAble);
+      const rest = stays
+        ? `stays on ${host}, because no other ready router can take it`
+        : `${own.holds ? 'is' : 'may be'} still on ${host}`;
+      return { way, stays, pending: `${way} ${rest}` };
+    }
+    const delay = holder && hookDelay(holder, way);
+    return delay
+      ? {
+          way,
+          stays: false,
+          pending: `The provider may still route ${way} to ${host}, because the hook on ${holder.hostname} ${delay}`,
+        }
+      : [];
   });
 }
 
@@ -35,7 +51,7 @@ export function namesOn(host: string, { routers, providers, dns }: IngressView):
   const own = routers.find(({ hostname }) => hostname === host)?.addresses;
   if (providers.length === 0 || own === undefined) return [];
   const way = 'DNS';
-  if (dns === null) return [{ way, stays: false, pending: 'No host keeps DNS, because the cluster has no leader' }];
+  if (dns === null) return [{ way, stays: false, pending: noKeeperText }];
   const cachedMs = dns.cachedMs[host];
   if (cachedMs === 0) return [];
   if (cachedMs !== undefined)

@@ -1,4 +1,5 @@
 // Asks for the state of ingress, and describes it.
+
 import { troublesOf } from '../../../agent/problems/ingress.ts';
 import {
   holdersOf,
@@ -12,12 +13,17 @@ import type { AgentClient } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
+import { changeMs } from '../../apps/orders.ts';
 import type { Session } from '../../remote/session.ts';
 
-export const noKeeperText = 'No host keeps DNS now, because the cluster has no leader. See: stellwerk status';
+export const noKeeperText = 'No host says that it keeps DNS. That needs a leader of version 0.4.0 or newer';
 
 export async function ingressView(cluster: Pick<AgentClient, 'get'>): Promise<IngressView> {
   return offered(await cluster.get(ingressPath), 'ingress') as IngressView;
+}
+
+export async function changeIngress({ cluster }: Session, name: string, body: object): Promise<unknown> {
+  return offered(await cluster.post(`${ingressPath}/${name}`, body, { timeoutMs: changeMs }), 'ingress');
 }
 
 export function troubleLines(view: IngressView): readonly string[] {
@@ -26,7 +32,7 @@ export function troubleLines(view: IngressView): readonly string[] {
       `${severity}: ${host ? `${host}: ` : ''}${message}`,
       `  ${advice}`,
     ]),
-    ...(view.providers.length > 0 && view.dns === null ? [noKeeperText] : []),
+    ...(view.providers.length > 0 && view.dns === null ? [`${noKeeperText}. See: stellwerk status`] : []),
   ];
 }
 

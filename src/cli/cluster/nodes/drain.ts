@@ -150,7 +150,11 @@ function reportRest(
     { host, empty: false, left, ...(visitors.length > 0 && { visitors }) },
     ...(stoppable.length === 0 ? [] : [restText(host, stoppable)]),
     ...visitors.map(({ pending }) => `${pending}.`),
-    ...(visitors.length === 0 ? [] : [`These visitors fail while ${host} is down. Repeat the command to wait again.`]),
+    ...(visitors.length === 0
+      ? []
+      : [
+          `These visitors fail while ${host} is down.${visitors.every(({ stays }) => stays) ? '' : ' Repeat the command to wait again.'}`,
+        ]),
   );
   if (others.length > 0)
     process.stderr.write(`${others.length} containers are still there: ${others.map(labelOf).join(', ')}\n`);

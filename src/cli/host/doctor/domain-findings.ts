@@ -10,6 +10,8 @@ export interface Lookup {
   readonly addresses: readonly string[];
   /** Those that no host has, but at which a router of this cluster has answered. */
   readonly proxies: readonly string[];
+  /** Those that no host has, and to which this host has no route. */
+  readonly unasked?: readonly string[];
   /** Why DNS has given no answer. */
   readonly failure?: string;
 }
@@ -29,7 +31,7 @@ export function isKnown(ip: string, { routers, addresses }: View): boolean {
   return addresses.includes(ip) || routers.some(({ known }) => known.includes(ip));
 }
 
-function verdictOf({ domain, addresses, proxies, failure }: Lookup, view: View): Verdict {
+function verdictOf({ domain, addresses, proxies, unasked = [], failure }: Lookup, view: View): Verdict {
   if (failure !== undefined)
     return { text: `not checked, because DNS does not answer (${failure})`, fix: 'check /etc/resolv.conf' };
   const targets = view.addresses.length > 0 ? view.addresses : view.routers.flatMap((each) => each.addresses);
@@ -42,13 +44,21 @@ function verdictOf({ domain, addresses, proxies, failure }: Lookup, view: View):
       text: 'leads to no host, because DNS has no address for it',
       fix: isManaged ? advice`see ${stellwerk('ingress')}` : point,
     };
-  const strays = addresses.filter((ip) => !isKnown(ip, view) && !proxies.includes(ip));
+  // A host without IPv6 cannot ask the second address of a CDN.
+  const strays = addresses.filter(
+    (ip) => !isKnown(ip, view) && !proxies.includes(ip) && !(proxies.length > 0 && unasked.includes(ip)),
+  );
+  if (strays.length > 0 && strays.every((ip) => unasked.includes(ip)))
+    return {
+      text: `leads to ${strays.join(', ')}, which no host has, and which this host cannot reach`,
+      fix: `unless that is your proxy, ${point}`,
+    };
   if (strays.length > 0) {
     const where = `${strays.join(', ')}, where no router of this cluster has answered`;
     const unless = advice`. If a NAT leads that address to a host, say so: ${stellwerk('ingress', 'router', 'HOST', 'IP')}`;
     return strays.length === addresses.length
-      ? { text: `leads to no host, but to ${where}`, fix: [point, unless] }
-      : { text: `also leads to ${where}`, fix: ['delete that record', unless] };
+      ? { text: `leads to no host, but to ${where}`, fix: [`unless that is your proxy, ${point}`, unless] }
+      : { text: `also leads to ${where}`, fix: ['unless that is your proxy, delete that record', unless] };
   }
   const hosts = view.routers
     .filter(({ known }) => known.some((ip) => addresses.includes(ip)))

@@ -45,14 +45,22 @@ async function lookUp(domain: string, view: IngressView, own: ShortAnswer | null
       .sort();
     const others = addresses.filter((ip) => !isKnown(ip, view));
     const results = await Promise.all(others.map((ip) => leadsHere(name, ip, own)));
-    return { domain, addresses, proxies: others.filter((_, at) => results[at]) };
+    return {
+      domain,
+      addresses,
+      proxies: others.filter((_, at) => results[at]),
+      unasked: others.filter((_, at) => results[at] === null),
+    };
   } catch (error) {
     return { domain, addresses: [], proxies: [], failure: (error as NodeJS.ErrnoException).code ?? 'no answer' };
   }
 }
 
-/** All routers of a cluster answer with the hash of its sites. Deployers choose the domains, so some addresses are not asked. */
-async function leadsHere(name: string, ip: string, own: ShortAnswer | null): Promise<boolean> {
+/**
+ * All routers of a cluster answer with the hash of its sites. Deployers choose the domains, so some addresses are not asked.
+ * Null: this host has no route there.
+ */
+async function leadsHere(name: string, ip: string, own: ShortAnswer | null): Promise<boolean | null> {
   if (scopeOf(ip) === 'forbidden') return false;
   const request = {
     path: readinessPath,
@@ -62,10 +70,14 @@ async function leadsHere(name: string, ip: string, own: ShortAnswer | null): Pro
     timeoutMs,
   };
   const urls = [`http://${joinAddr(ip, 80)}`, `https://${joinAddr(ip, 443)}`];
-  const answers = await Promise.all(urls.map((url) => shortRequest(url, request).catch(() => null)));
+  const answers = await Promise.all(
+    urls.map((url) => shortRequest(url, request).catch((error: NodeJS.ErrnoException) => error)),
+  );
+  if (answers.every((each) => each instanceof Error && ['ENETUNREACH', 'EADDRNOTAVAIL'].includes(each.code ?? '')))
+    return null;
   const expected = own?.headers[routerHeader];
   return answers.some((answer) => {
-    const hash = answer?.headers[routerHeader];
+    const hash = answer instanceof Error ? undefined : answer.headers[routerHeader];
     return hash !== undefined && hash === (expected ?? hash);
   });
 }

@@ -5,6 +5,10 @@ import { must } from '../setup/programs.ts';
 import { containerLinks, doorRange, type Needs, type Outcome } from './needs.ts';
 
 const comment = 'stellwerk';
+const withoutVrrp = {
+  detail: 'ufw has the rules for Stellwerk, except that for VRRP, which needs ufw 0.36.2',
+  fix: 'for floating addresses, run for each other router: ufw allow from IP',
+};
 
 /** Each is spelled as `ufw show added` prints it. */
 export function ufwRules(needs: Needs, deniesOutgoing: boolean): readonly string[] {
@@ -49,9 +53,9 @@ export function setUpUfw(needs: Needs): Outcome {
   const commands = ufwCommands(must('ufw', 'show', 'added'), wanted);
   for (const command of commands) must('ufw', ...command.split(' '));
   const isActive = /^ENABLED="?yes/m.test(readIfThere('/etc/ufw/ufw.conf') ?? '');
-  const notes = [
-    ...(lacksVrrp ? ['The rule for VRRP is missing, because it needs ufw 0.36.2; see docs/ingress.md.'] : []),
-    ...(isActive ? [] : ['It stays inactive; allow SSH before you enable it.']),
-  ];
-  return { isChanged: commands.length > 0, ...(notes.length > 0 && { note: notes.join(' ') }) };
+  return {
+    isChanged: commands.length > 0,
+    ...(!isActive && { note: 'It stays inactive; allow SSH before you enable it.' }),
+    ...(lacksVrrp && { obstacle: withoutVrrp }),
+  };
 }

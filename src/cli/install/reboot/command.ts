@@ -13,7 +13,7 @@ export function rebootCommand(): Command {
     .option('--keep-volumes', 'stop processes with volumes during the reboot instead of moving their data', false)
     .option(
       '--force',
-      'start despite errors or copies that are not current, and pass over containers that belong to no app',
+      'start despite errors or copies that are not current, and pass over containers that belong to no app, and over visitors that are still led to a host',
       false,
     )
     .option(
