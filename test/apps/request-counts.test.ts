@@ -2,6 +2,7 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { logChanges } from '../../src/apps/router/log-changes.ts';
 import { LogTail } from '../../src/apps/router/log-tail.ts';
 import { countLines, RequestCounts } from '../../src/apps/router/request-counts.ts';
 
@@ -58,4 +59,18 @@ it('reads each new line once while the log is renamed and truncated', () => {
   expect([after(`${path}.1`, 'd\n'), after(path, 'eee\n'), after(`${path}.1`, 'f\n')]).toEqual(['d\n', 'eee\n', 'f\n']);
   writeFileSync(path, '');
   expect(after(path, 'g\n')).toBe('g\n');
+});
+
+it('names the changed logs while they are few, and gives up watching busy ones', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'changes-'));
+  const changes = logChanges(dir);
+  onTestFinished(() => {
+    changes.close();
+    rmSync(dir, { recursive: true });
+  });
+  expect(changes.take()).toBeNull();
+  for (let index = 0; index < 100; index++) writeFileSync(join(dir, `app${index}.log`), '');
+  await expect.poll(changes.take).toBeNull();
+  appendFileSync(join(dir, 'app7.log'), 'a request\n');
+  await expect.poll(changes.take).toEqual(new Set(['app7']));
 });
