@@ -104,7 +104,7 @@ it.each([
   expect(upstreams.find(([, name]) => name === 'brief')?.[2]).toContain('keepalive_timeout 10ms;');
   expect(upstreams.map(([, name, body = '']) => [name, body.match(/keepalive \d+;/g) ?? []])).toEqual([
     ...['kept', 'brief'].map((name) => [name, ['keepalive 128;']]),
-    ...['fresh', 'stream', 'tries', 'reserve'].map((name) => [name, ofOthers]),
+    ...['fresh', 'stream', 'reserve'].map((name) => [name, ofOthers]),
   ]);
 });
 

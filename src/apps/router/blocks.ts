@@ -100,6 +100,7 @@ function pagesOf({ app, options }: Location, locations: readonly Location[]) {
 export function appPagesOf(locations: readonly Location[]) {
   return [...new Map(locations.map((location) => [location.app, location])).values()].map((location) => ({
     app: location.app,
+    has_files: locations.some(({ app, door }) => app === location.app && door === null),
     ...guardOf(location),
     headers: headersAt('/', location.options)
       .map(headerOf)

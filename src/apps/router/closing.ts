@@ -1,10 +1,10 @@
 // At a reload, nginx closes its idle connections, and a request that is just being sent on one of them fails. So busy
 // clients are first told to close their connections.
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HostSettings } from '../model/host-settings.ts';
+import { beginClosing, endClosing } from './calm.ts';
 import { routerPath } from './layout.ts';
 
 /** A connection that is not used within this time is unlikely to be used at the moment of the reload. */
@@ -23,7 +23,6 @@ export interface ConnectionCloser {
 }
 
 export function connectionCloser(settings: HostSettings, currentWorkers: () => readonly number[]): ConnectionCloser {
-  const file = routerPath(settings, 'closing');
   let isActive = false;
 
   async function end(old: readonly number[]): Promise<void> {
@@ -31,13 +30,14 @@ export function connectionCloser(settings: HostSettings, currentWorkers: () => r
     await sleep(afterMs);
     while (performance.now() < endMs && currentWorkers().some((pid) => old.includes(pid))) await sleep(lookMs);
     // The next look at the program removes the file too, and reports an error.
-    await rm(file, { force: true }).catch(() => {});
+    succeeds(() => endClosing(settings));
     isActive = false;
   }
 
   return {
     async around(reload) {
-      if (!hasRequests(settings) || !create(file)) return reload();
+      // A full disk must not prevent the reload.
+      if (!hasRequests(settings) || !succeeds(() => beginClosing(settings))) return reload();
       isActive = true;
       await sleep(beforeMs);
       const old = currentWorkers();
@@ -48,10 +48,9 @@ export function connectionCloser(settings: HostSettings, currentWorkers: () => r
   };
 }
 
-/** A full disk must not prevent the reload. */
-function create(file: string): boolean {
+function succeeds(action: () => void): boolean {
   try {
-    writeFileSync(file, '');
+    action();
     return true;
   } catch {
     return false;

@@ -7,16 +7,17 @@ import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
 import type { RouterRole } from '../model/sites.ts';
 import { isRestricted } from './blocks.ts';
+import { calmMarks } from './calm.ts';
 import { type HostResources, hostResources, type RouterLimits, routerLimits } from './capacity.ts';
 import { type ControlOptions, nginxControl } from './control.ts';
 import { routerFolders, routerPath } from './layout.ts';
+import { writeMarks } from './marks.ts';
 import type { NginxFeatures } from './nginx.ts';
 import { type Overload, overloadWatch } from './overload.ts';
 import { removeOtherPasswords, writePasswords } from './passwords.ts';
 import { writePauses } from './pause.ts';
 import { type RequestLogs, requestLogs } from './request-logs.ts';
 import { locationsOf, type Routing } from './routing.ts';
-import { writeSampleFiles } from './samples.ts';
 import { linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
 
 export interface RouterTarget extends Pick<RouterRole, 'paused' | 'states' | 'files'> {
@@ -69,6 +70,10 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
   let changedAtMs = 0;
   const samples = { wanted: [] as readonly string[], written: null as string | null };
 
+  function writeCalmMarks({ routing, paused }: RouterTarget): void {
+    writeMarks(routerPath(settings, 'calm'), calmMarks(routing.servers, Object.keys(paused), samples.wanted));
+  }
+
   function writeFiles(): void {
     if (wanted === null || (wanted === written && !missingImages.some(({ folder }) => existsSync(folder)))) return;
     const locations = locationsOf(wanted.routing);
@@ -76,6 +81,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     logs.follow(locations);
     writePasswords(routerPath(settings, 'passwords'), wanted.routing.passwords);
     writePauses(routerPath(settings, 'pause'), wanted, wanted.isDrained);
+    writeCalmMarks(wanted);
     missingImages = linkStaticFiles(settings, locations, wanted.files);
     written = wanted;
   }
@@ -106,7 +112,8 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
   async function step(): Promise<number | null> {
     writeFiles();
     if (written !== null && samples.written !== samples.wanted.join()) {
-      writeSampleFiles(routerPath(settings, 'samples'), samples.wanted);
+      writeMarks(routerPath(settings, 'samples'), samples.wanted);
+      writeCalmMarks(written);
       samples.written = samples.wanted.join();
     }
     if (written !== null && hasSites() && cleaned !== written.routing.version) {

@@ -5,13 +5,29 @@ import type { HostSettings } from '../model/host-settings.ts';
 /** Paths in the container of nginx. */
 export const inContainer = { router: '/router', images: '/apps', empty: '/empty' } as const;
 
-export const routerFolders = ['certificates', 'files', 'log', 'passwords', 'pause', 'run', 'samples', 'tmp'] as const;
+export const routerFolders = [
+  'calm',
+  'certificates',
+  'files',
+  'log',
+  'passwords',
+  'pause',
+  'run',
+  'samples',
+  'tmp',
+] as const;
 
 /**
- * `loaded.conf` is a copy of the configuration that nginx has read last. `processes.json` and `closing` belong to the
- * change to a new program (upgrade.ts).
+ * `loaded.conf` is a copy of the configuration that nginx has read last. `processes.json` belongs to the change to a
+ * new program (upgrade.ts). For `closing` and `open`, see calm.ts.
  */
-type RouterEntry = (typeof routerFolders)[number] | 'nginx.conf' | 'loaded.conf' | 'processes.json' | 'closing';
+type RouterEntry =
+  | (typeof routerFolders)[number]
+  | 'nginx.conf'
+  | 'loaded.conf'
+  | 'processes.json'
+  | 'closing'
+  | 'open';
 
 export function routerPath({ state }: Pick<HostSettings, 'state'>, entry: RouterEntry): string {
   return join(state, 'router', entry);

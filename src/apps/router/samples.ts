@@ -1,6 +1,4 @@
 // nginx looks for these files at each request, so a comparison of instances begins and ends without a reload.
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 
 /** A request that went to the address of one instance. */
 export interface Sample {
@@ -25,10 +23,8 @@ export function sampleFile(door: number, address: string): string {
   return `${door}-${address}`;
 }
 
-export function writeSampleFiles(folder: string, names: readonly string[]): void {
-  const [wanted, present] = [new Set(names), new Set(readdirSync(folder))];
-  for (const name of present) if (!wanted.has(name)) rmSync(join(folder, name));
-  for (const name of wanted) if (!present.has(name)) writeFileSync(join(folder, name), '');
+export function isSampleFileOf(door: number, file: string): boolean {
+  return file.startsWith(sampleFile(door, ''));
 }
 
 /**

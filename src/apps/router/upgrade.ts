@@ -1,11 +1,12 @@
 // Changes to the nginx program that the distribution has installed. upgrade-step.ts has the decisions.
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '../../base/replace-file.ts';
 import { startTimeOf } from '../../lithos/instance/process-identity.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
+import { beginClosing, endClosing } from './calm.ts';
 import { routerPath } from './layout.ts';
 import { workerWatch } from './lost-workers.ts';
 import { currentWorkersOf, hasManyOldWorkers, replacedFilesOf, stampOf, workersOf } from './masters.ts';
@@ -40,7 +41,6 @@ const restMs = 5_000;
 
 export function upgrader(settings: HostSettings, program: string, { treeStatus, rerender }: UpgradeOptions): Upgrader {
   const rosterFile = routerPath(settings, 'processes.json');
-  const closingFile = routerPath(settings, 'closing');
   const loadedFile = routerPath(settings, 'loaded.conf');
   let state = upgradeFrom(readRoster(rosterFile), performance.now());
   const workers = workerWatch();
@@ -95,8 +95,8 @@ export function upgrader(settings: HostSettings, program: string, { treeStatus, 
     if (isChanged) rerender();
     // The workers of this master end as after a reload. The master stays, so the tree does not start it again.
     send('SIGWINCH', state.roster.retiring);
-    if (state.phase === 'closing') writeFileSync(closingFile, '');
-    else if (before.phase !== 'closing') rmSync(closingFile, { force: true });
+    if (state.phase === 'closing') beginClosing(settings);
+    else if (before.phase !== 'closing') endClosing(settings);
     const isRestarting = [...masters.values()].some(({ failure, workers }) => failure !== null && workers.length === 0);
     if (loaded === null || state.roster.starting !== null || (state.phase === 'failed' && isRestarting)) return;
     if (state.roster.serving === before.roster.serving) writeFileSync(loadedFile, loaded);

@@ -1,3 +1,4 @@
+import { hashText } from '../../base/canonical-json.ts';
 import type { JsonObject } from '../../base/json.ts';
 import {
   doorAddress,
@@ -8,8 +9,9 @@ import {
   stickyAddresses,
 } from '../../lithos/doors/api.ts';
 import { appPagesOf, blocksOf, definitionsOf, isRestricted } from './blocks.ts';
+import { calmMarkOf } from './calm.ts';
 import type { RouterLimits } from './capacity.ts';
-import { anyDomain } from './names.ts';
+import { anyDomain, wildcardsOf } from './names.ts';
 import type { NginxFeatures } from './nginx.ts';
 import { locationsOf, type Routing, type Server } from './routing.ts';
 
@@ -20,6 +22,7 @@ export interface RouterFacts {
   readonly certificates: Readonly<Record<string, string>>;
   /** Of the ACME account. */
   readonly thumbprint: string | null;
+  readonly hostId: string;
 }
 
 const unknownNames: Server = { domain: anyDomain, tls: 'off', redirect: null, locations: [] };
@@ -39,9 +42,10 @@ function spellingsOf(name: string): readonly string[] {
 /** `machine.router` of templates. */
 export function routerVariables(
   routing: Routing,
-  { features, limits, certificates, thumbprint }: RouterFacts,
+  { features, limits, certificates, thumbprint, hostId }: RouterFacts,
 ): JsonObject {
-  const hasDefault = routing.servers.some(({ domain }) => domain === anyDomain);
+  const domains = new Set(routing.servers.map(({ domain }) => domain));
+  const servers = domains.has(anyDomain) ? routing.servers : [unknownNames, ...routing.servers];
   const files = new Map(Object.entries(certificates));
   const all = locationsOf(routing);
   const doors = new Set(all.flatMap(({ door }) => door ?? []));
@@ -49,6 +53,8 @@ export function routerVariables(
     ...features,
     version: routing.version,
     thumbprint,
+    /** Keeps the request ids of hosts apart. */
+    host_tag: hashText(hostId).slice(0, 7),
     limits,
     forged_headers: ownHeaders.flatMap((name) => spellingsOf(name).slice(1)),
     addresses: {
@@ -65,17 +71,20 @@ export function routerVariables(
       [...doors].map((door) => [door, all.some((each) => each.door === door && each.options.sticky)]),
     ),
     ...definitionsOf(all),
-    servers: [...(hasDefault ? [] : [unknownNames]), ...routing.servers].map(({ domain, redirect, locations }) => {
+    servers: servers.map(({ domain, redirect, locations }) => {
       const apps = [...new Set(locations.map(({ app }) => app))];
       const root = locations.find(({ prefix }) => prefix === '');
       return {
         domain,
         is_default: domain === anyDomain,
+        /** Without a server of its own on a port, it would be served by that of the wildcard. */
+        is_below_wildcard: wildcardsOf(domain).some((wildcard) => wildcard !== domain && domains.has(wildcard)),
         certificate: files.get(domain) ?? null,
         redirect: redirect && { ...redirect, has_certificate: files.has(redirect.domain) },
         apps,
         /** Its log gets the requests that are refused before a location is chosen. */
         main_app: root?.app ?? (apps.length === 1 ? (apps[0] ?? null) : null),
+        calm_mark: calmMarkOf(locations),
         has_root: root !== undefined,
         blocks: blocksOf(locations),
         app_pages: appPagesOf(locations),

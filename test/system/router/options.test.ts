@@ -41,6 +41,8 @@ const locked = { basicAuth: users, fallback: '/files/index.html', errorPages: pa
 const sites = {
   ...app('plain', {}),
   ...app('secure', { headers: { '/': { 'Strict-Transport-Security': 'max-age=60' } } }),
+  '*.secure.test': app('plain', {})['plain.test'] as Site,
+  'bare.secure.test': app('plain', {})['plain.test'] as Site,
   ...app('brief', { errorPages: pages }, brief),
   ...app('crash', {}, { door: crashDoor }),
   ...app('raw', { compress: false, retry: false, streamUploads: true }),
@@ -163,7 +165,8 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
       host.put(`apps/${name}/a/site/assets/app.js`, 'x'.repeat(2_000));
     }
     const { certificate, key } = selfSigned('DNS:secure.test');
-    for (const domain of ['secure.test', 'grpc.test', 'api.locked.test']) host.certify(domain, certificate + key);
+    for (const domain of ['secure.test', '*.secure.test', 'grpc.test', 'api.locked.test'])
+      host.certify(domain, certificate + key);
     const files = Object.fromEntries(names.map((name) => [name, [{ image: 'a', static: { '/files': '/site' } }]]));
     await host.serve({ sites, files });
     expect(host.router.problems()).toEqual([]);
@@ -405,6 +408,15 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
     expect((await seen('http://secure.test/', { headers })).headers['x-forwarded-proto']).toBe('https');
     expect((await seen('http://plain.test/', { headers })).headers['x-forwarded-proto']).toBe('http');
     expect(await statusOf('http://secure.test/', { headers: { 'x-forwarded-proto': 'http' } })).toBe(308);
+  });
+
+  it('refuses https for a domain without a certificate, also below a wildcard that has one', async () => {
+    const tls = { rejectUnauthorized: false };
+    expect(await statusOf('https://any.secure.test/', tls)).toBe(200);
+    for (const name of ['plain.test', 'bare.secure.test']) {
+      await expect(ask(`https://${name}/`, tls), name).rejects.toThrow(/alert/);
+      expect(await statusOf(`https://${name}/`, { ...tls, servername: 'secure.test' }), name).toBe(421);
+    }
   });
 
   it('keeps a reserve for each door while other apps have all connections, and names them', async () => {

@@ -9,7 +9,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { Agent, createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,6 +18,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import type { RouterRole, Site, SiteLocation } from '../../../src/apps/model/sites.ts';
 import { requestLogOf, routerPath } from '../../../src/apps/router/layout.ts';
 import { fullLogBytes } from '../../../src/apps/router/request-logs.ts';
+import { sampleFile } from '../../../src/apps/router/samples.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
 import { until } from '../../support/until.ts';
@@ -140,6 +141,15 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     });
   });
 
+  it('gives each request an id of its own, also on one connection', async () => {
+    const agent = new Agent({ keepAlive: true, maxSockets: 3 });
+    const answers = await Promise.all(Array.from({ length: 60 }, () => seen('http://shop.test/', { agent })));
+    agent.destroy();
+    const ids = answers.map(({ headers }) => headers['x-request-id']);
+    expect(new Set(ids).size).toBe(60);
+    for (const id of ids) expect(id).toMatch(new RegExp(`^${host.router.machine().host_tag}\\d{25}$`));
+  });
+
   it('repeats a POST only if it was not sent', async () => {
     expect(await seen('http://shop.test/blog', post)).toMatchObject({ bytes: 5 });
     expect(await statusOf('http://shop.test/crash', post)).toBe(502);
@@ -184,6 +194,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
 
   it('pauses an app and marks a drained host without a reload', async () => {
     const worker = await host.lastWorker();
+    await until(() => existsSync(routerPath(host.settings, 'open')));
     const message = 'Back at <b>5</b>"; $host }';
     await host.serve({ paused: { shop: message }, drained: true });
     expect(await host.ask('http://shop.test/', post)).toMatchObject({
@@ -198,6 +209,16 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await statusOf('http://shop.test/')).toBe(200);
     expect(await statusOf('http://shop.test/.well-known/stellwerk/ready')).toBe(200);
     expect(await host.lastWorker()).toBe(worker);
+  });
+
+  it('sends samples to their addresses without a reload', async () => {
+    const log = (): string => readFileSync(requestLogOf(host.settings, 'wild'), 'utf8');
+    host.router.sample([sampleFile(door, addresses.second)]);
+    await until(async () => {
+      await Promise.all(Array.from({ length: 20 }, () => host.ask('http://a.wild.test/')));
+      return log().includes(`" ${addresses.second}/first\n`);
+    });
+    host.router.sample([]);
   });
 
   it('switches static files when their image arrives, keeps earlier ones and does not reload', async () => {
