@@ -20,6 +20,8 @@ interface Speed {
   /** Requests per second with 50 connections. */
   readonly get: number;
   readonly post: number;
+  /** With the headers of a browser, which accepts gzip. Such a request cannot take the router's short path. */
+  readonly browser: number;
 }
 
 interface Peer {
@@ -69,6 +71,7 @@ export async function overhead(cluster: DeployCluster): Promise<readonly BenchRo
     return [
       { ...time, aim: '≤ peer + 0.05 ms', met },
       row('get', 'GET at full load', 'requests/s', { minRatio: share }),
+      row('browser', 'GET of a browser at full load', 'requests/s'),
       row('post', 'POST at full load', 'requests/s', { minRatio: share }),
     ];
   });
@@ -90,6 +93,7 @@ async function speedOf(cluster: DeployCluster, { ip }: Host, url: string): Promi
   return {
     medianMs: (await wrk(1)).medianMs,
     get: (await wrk(50)).perSecond,
+    browser: (await wrk(50, '-H', 'Accept: text/html,*/*;q=0.8', '-H', 'Accept-Encoding: gzip, br')).perSecond,
     post: (await wrk(50, '-s', script)).perSecond,
   };
 }

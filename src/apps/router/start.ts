@@ -99,7 +99,6 @@ export function startRouter(options: RouterOptions): Router {
         limits: host.limits(),
         certificates: certificates.files(),
         thumbprint,
-        hostId: options.peers.self.id,
       };
       if (made?.routing !== routing || !isDeepStrictEqual(made.facts, facts))
         made = { routing, facts, variables: routerVariables(routing, facts) };

@@ -1,4 +1,3 @@
-import { hashText } from '../../base/canonical-json.ts';
 import type { JsonObject } from '../../base/json.ts';
 import {
   doorAddress,
@@ -22,7 +21,6 @@ export interface RouterFacts {
   readonly certificates: Readonly<Record<string, string>>;
   /** Of the ACME account. */
   readonly thumbprint: string | null;
-  readonly hostId: string;
 }
 
 const unknownNames: Server = { domain: anyDomain, tls: 'off', redirect: null, locations: [] };
@@ -42,7 +40,7 @@ function spellingsOf(name: string): readonly string[] {
 /** `machine.router` of templates. */
 export function routerVariables(
   routing: Routing,
-  { features, limits, certificates, thumbprint, hostId }: RouterFacts,
+  { features, limits, certificates, thumbprint }: RouterFacts,
 ): JsonObject {
   const domains = new Set(routing.servers.map(({ domain }) => domain));
   const servers = domains.has(anyDomain) ? routing.servers : [unknownNames, ...routing.servers];
@@ -53,8 +51,6 @@ export function routerVariables(
     ...features,
     version: routing.version,
     thumbprint,
-    /** Keeps the request ids of hosts apart. */
-    host_tag: hashText(hostId).slice(0, 7),
     limits,
     forged_headers: ownHeaders.flatMap((name) => spellingsOf(name).slice(1)),
     addresses: {

@@ -91,9 +91,7 @@ headers: {X-A: '$a "b"', /app/: {X-B: ""}}`);
   });
 
   it('hide a restricted app from a template that knows only locations', () => {
-    const facts = { features: {}, certificates: {}, thumbprint: null, hostId: '' } as Parameters<
-      typeof routerVariables
-    >[1];
+    const facts = { features: {}, certificates: {}, thumbprint: null } as Parameters<typeof routerVariables>[1];
     const serverOf = (router: object) => (routerVariables(routed(router), facts).servers as readonly object[])[1];
     for (const router of [{ allow: ['192.0.2.1'] }, { basicAuth: { anna: hash } }])
       expect(serverOf(router)).toMatchObject({ locations: [], blocks: [{ app: 'shop' }] });

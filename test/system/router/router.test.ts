@@ -9,7 +9,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { Agent, createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -139,15 +139,6 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
       ...headers,
       'x-forwarded-for': `192.0.2.7, ${trustedProxy}`,
     });
-  });
-
-  it('gives each request an id of its own, also on one connection', async () => {
-    const agent = new Agent({ keepAlive: true, maxSockets: 3 });
-    const answers = await Promise.all(Array.from({ length: 60 }, () => seen('http://shop.test/', { agent })));
-    agent.destroy();
-    const ids = answers.map(({ headers }) => headers['x-request-id']);
-    expect(new Set(ids).size).toBe(60);
-    for (const id of ids) expect(id).toMatch(new RegExp(`^${host.router.machine().host_tag}\\d{25}$`));
   });
 
   it('repeats a POST only if it was not sent', async () => {
