@@ -3,10 +3,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { isObject, type Json, type JsonObject, objectOf } from '../../base/json.ts';
 import type { Narrowed } from '../../verwalter/policy.ts';
 import { type AppState, type AppsState, appsStateOf, specOf, stateKey } from '../model/state.ts';
+import { admissionOf } from './admission.ts';
 import { appOfKey, commonState, type Grounds, settledApps, sitesOf } from './settled.ts';
 
 /** A path to tables whose keys tell which app an entry belongs to. `*` stands for each key. */
 type Place = readonly [path: readonly string[], isSettled: (key: string) => boolean];
+
+/** Of 5 000 numbers. When they run short, it matters how many each app has. */
+const maxDoors = 4_000;
 
 /** Null: a round with this input must handle all apps. */
 function groundsOf(input: JsonObject): Grounds | null {
@@ -59,18 +63,25 @@ function roomOf(apps: readonly AppState[]): JsonObject {
   return Object.fromEntries(room);
 }
 
-/** Whether the round has done something that needs all apps: an action of its own, or a choice of port numbers. */
-function concernsAll(before: AppsState, after: AppsState): boolean {
-  const shared = (app: AppState | undefined): unknown => [
-    [app?.revision, app?.regression?.text],
-    [app?.doors, app?.side_doors],
-  ];
-  return (
-    !isDeepStrictEqual(commonState(before), commonState(after)) ||
-    Object.values(after.apps).some((app) => !isDeepStrictEqual(shared(before.apps[app.name]), shared(app))) ||
-    // The last digit of this text of place.lua depends on the order in which the reservations were added.
-    JSON.stringify(after).includes(' cores free')
-  );
+function doorsOf(apps: readonly AppState[]): readonly number[] {
+  return apps.flatMap(({ doors, side_doors = {} }) => [...Object.values(doors), ...Object.values(side_doors)]);
+}
+
+/** Whether the round has done something that needs all apps: an action of its own, or a choice of side doors. */
+function concernsAll(before: AppsState, after: AppsState, admitted: string | undefined): boolean {
+  const isUnexpected = (app: AppState): boolean => {
+    const { revision = 0, regression, side_doors }: Partial<AppState> = before.apps[app.name] ?? {};
+    const [last] = app.actions ?? [];
+    const isDeployed = app.name === admitted && last?.action === 'deploy' && last.revision === revision + 1;
+    const expected = [revision + Number(isDeployed), regression?.text, side_doors];
+    return !isDeepStrictEqual(expected, [app.revision, app.regression?.text, app.side_doors]);
+  };
+  return !isDeepStrictEqual(commonState(before), commonState(after)) || Object.values(after.apps).some(isUnexpected);
+}
+
+/** The last digit of this text of place.lua depends on the order in which the reservations were added. */
+function namesFreeCores(result: unknown): boolean {
+  return JSON.stringify(result).includes(' cores free');
 }
 
 /** Beside the roles of another scheduler, a host without a router gets its id only together with an app. */
@@ -84,9 +95,12 @@ function lacksMachineId(parent: Json, { nodes }: JsonObject): boolean {
 /** `last` is the input of the round whose result is the parent in `input`. */
 export function narrowRound(last: JsonObject, input: JsonObject): Narrowed | null {
   const [before, now] = [groundsOf(last), groundsOf(input)];
-  // Admission compares the addresses, ports and connections of all apps.
-  if (before === null || now === null || Object.keys(objectOf(input.actions)).length > 0) return null;
-  const settled = settledApps(before, now);
+  const [action, ...further] = Object.values(objectOf(input.actions));
+  if (before === null || now === null || further.length > 0) return null;
+  const admission = action === undefined ? undefined : admissionOf(action, now.state, input.runtime);
+  if (admission === null) return null;
+  if (doorsOf(Object.values(now.state.apps)).length + (admission?.doors ?? 0) > maxDoors) return null;
+  const settled = settledApps(before, now).filter(({ name }) => !admission?.concerned.has(name));
   if (settled.length === 0) return null;
   const names = new Set(settled.map(({ name }) => name));
   const sites = new Set(settled.flatMap((app) => [...sitesOf(now.state, app)]));
@@ -111,10 +125,12 @@ export function narrowRound(last: JsonObject, input: JsonObject): Narrowed | nul
       ...objectOf(inInput.reduce(without, input)),
       parents: [inSchedule.reduce(without, parent)],
       reserved: roomOf(settled),
+      reserved_doors: doorsOf(settled),
     },
-    widen(output) {
+    widen(output, answers) {
       const state = appsStateOf(output);
-      if (state === null || concernsAll(now.state, state) || lacksMachineId(parent, output)) return null;
+      if (state === null || concernsAll(now.state, state, admission?.app)) return null;
+      if (namesFreeCores([state, answers]) || lacksMachineId(parent, output)) return null;
       return inSchedule.reduce((all, place) => objectOf(restored(all, parent, place)), output);
     },
   };

@@ -67,9 +67,19 @@ export function schedulerInput(parts: InputParts): JsonObject {
     parts.nowMs,
   );
   if (timezones !== undefined) input.timezones = timezones;
-  // Uses the known hashes of the parents, because their data is most of the input.
-  input.seed = seedOf({ ...input, parents: parts.parents.map((parent) => parent.hash) });
+  // Uses the known hashes of the parents and the metadata, because they are most of the input.
+  const parents = parts.parents.map((parent) => parent.hash);
+  input.seed = seedOf({ ...input, parents, runtime: hashOfRuntime(parts.runtime) });
   return input;
+}
+
+/** The metadata is the same object until a file changes. */
+const runtimeHashes = new WeakMap<JsonObject, string>();
+
+function hashOfRuntime(runtime: JsonObject): string {
+  const hash = runtimeHashes.get(runtime) ?? hashText(JSON.stringify(runtime));
+  runtimeHashes.set(runtime, hash);
+  return hash;
 }
 
 /** 48 bits of the input's hash. Recordings contain the seed, so the slower canonical form is not needed. */

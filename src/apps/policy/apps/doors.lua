@@ -9,6 +9,8 @@ doors.address = '10.82.0.1'
 
 function doors.assign(round)
   local taken, missing, free = {}, {}, doors.count
+  -- The numbers of the apps that the agent has left out of this round; see narrow.ts.
+  for _, port in ipairs(round.input.reserved_doors or {}) do taken[port] = true end
   for _, app in pairs(round.apps) do
     local before, seen = app.doors, {}
     app.doors = {}

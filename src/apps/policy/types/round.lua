@@ -7,6 +7,7 @@
 ---@field parents? table<string, any>[] The last schedules, newest first.
 ---@field hosts? table<string, HostFacts>
 ---@field images? table<string, string[]>
+---@field reserved_doors? integer[] The doors and side doors of the apps that the round omits.
 ---@field time_scale? number
 ---@field timezones? table<string, any>
 
