@@ -1,4 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { type ByApp, keptByApp } from '../../src/apps/host/by-app.ts';
+import { type LocalInstance, localInstances } from '../../src/apps/host/containers.ts';
+import { type AppDoors, doorTable } from '../../src/apps/host/door-table.ts';
 import type { InstanceFacts } from '../../src/apps/host/facts.ts';
 import type { Release } from '../../src/apps/model/release.ts';
 import { appsStateOf } from '../../src/apps/model/state.ts';
@@ -7,6 +10,7 @@ import { hashJson } from '../../src/base/canonical-json.ts';
 import { type JsonObject, objectOf } from '../../src/base/json.ts';
 import { seeded } from '../../src/base/random.ts';
 import { runNarrowed } from '../../src/verwalter/round/narrow-round.ts';
+import { sharing } from '../../src/verwalter/schedule/patch.ts';
 import { ModelCluster, processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { isThorough } from '../support/thorough.ts';
 
@@ -28,13 +32,20 @@ const kinds: Record<string, (image: string) => Partial<Release>> = {
 class Twice extends ModelCluster {
   last: JsonObject | null = null;
   narrowed = 0;
+  sender: { sender_roles?: string[] } = {};
   /** The apps that Lua has seen in the last round. */
   seen: string[] = [];
+  /** As a host has it. */
+  #shared: JsonObject = {};
+  readonly #doors = keptByApp<AppDoors>();
+  readonly #instances = keptByApp<readonly LocalInstance[]>();
 
   override input(buttons: readonly object[]) {
-    const { hosts, ...rest } = super.input(buttons);
+    const { hosts, actions, ...rest } = super.input(buttons);
+    // A sender with limited rights needs the consent of the apps whose domains it uses.
+    const sent = buttons.map((button, index) => [index + 1, { button, ...this.sender }]);
     const withIds = Object.entries(objectOf(hosts)).map(([id, facts]) => [id, { ...objectOf(facts), id }]);
-    return { ...rest, hosts: Object.fromEntries(withIds) };
+    return { ...rest, actions: Object.fromEntries(sent), hosts: Object.fromEntries(withIds) };
   }
 
   override async round(...buttons: readonly object[]) {
@@ -42,6 +53,7 @@ class Twice extends ModelCluster {
     const narrowed = this.last && narrowRound(this.last, input);
     const answers = await super.round(...buttons);
     this.last = input;
+    this.#compareHostTables();
     this.seen = Object.keys(appsStateOf(((narrowed?.input.parents ?? this.parents) as JsonObject[])[0])?.apps ?? {});
     if (narrowed === null) return answers;
     let runs = 0;
@@ -53,12 +65,37 @@ class Twice extends ModelCluster {
     // The first comparison shows a difference better, and the second one covers the order of keys.
     if (text !== JSON.stringify(whole)) expect(outcome.ok && outcome.data).toEqual(whole);
     expect([text, outcome.ok && outcome.hash]).toEqual([JSON.stringify(whole), hashJson(whole)]);
+    expect(buttons.map((_, index) => outcome.ok && outcome.answers[index + 1])).toEqual(answers);
     if (runs === 1) this.narrowed++;
     return answers;
   }
 
+  /** A host also skips the unchanged apps. */
+  #compareHostTables() {
+    this.#shared = sharing(this.#shared, this.parents[0] ?? {});
+    const state = appsStateOf(this.#shared);
+    if (state === null) return;
+    const dead = new Map([...this.hosts].flatMap(([name, { isStuck }]) => (isStuck ? [[name, 0] as const] : [])));
+    const table = (kept?: ByApp<AppDoors>) => doorTable(state, 'h1', dead, this.nowMs, undefined, undefined, kept);
+    expect(table(this.#doors).version).toBe(table().version);
+    const requests = (locals: readonly LocalInstance[]) => JSON.stringify(locals.map(({ app: _, ...rest }) => rest));
+    expect(requests(localInstances(state, 'h1', undefined, this.#instances))).toBe(
+      requests(localInstances(state, 'h1')),
+    );
+  }
+
   deploy(app: string, image: string, more = {}) {
     return this.round({ ...this.upload(releaseOf(image, { app, ...kinds[app]?.(image) })), ...more });
+  }
+
+  /** Plans and deploys with the rights for this app only. Returns both answers. */
+  async offer(app: string, more: Partial<Release>) {
+    const release = releaseOf(`v${this.nowMs}`, { app, ...more });
+    this.sender = { sender_roles: [app] };
+    const planned = await this.round({ role: app, action: 'plan', release });
+    const deployed = await this.round(this.upload(release));
+    this.sender = {};
+    return [...planned, ...deployed];
   }
 
   async rounds(count: number) {
@@ -84,6 +121,12 @@ async function play(seed: number) {
     (step) => cluster.deploy(oneOf(Object.keys(kinds)), `v${step}`),
     (step) => cluster.deploy(oneOf(Object.keys(kinds)), `bad${step}`),
     (step) => cluster.deploy('heir', `v${step}`, { takeFrom: ['plain'] }),
+    () => {
+      const domain = oneOf(['shared.test', 'www.files.test', 'plain.test', 'other.test', 'a.wild.test', '*.wild.test']);
+      return cluster.offer(oneOf(['guest', 'plain', 'site']), {
+        routes: [{ domain, path: oneOf(['/', '/a']), process: 'web' }],
+      });
+    },
     () => press('scale', { process: 'web', instances: oneOf([0, 1, 2, 6]) }),
     () => press(oneOf(['restart', 'rollback', 'pause', 'resume', 'stop', 'start', 'remove'])),
     () => report({ failing: true, port: 3000 }),
@@ -144,9 +187,37 @@ describe('a round without the settled apps', { timeout: 120_000 }, () => {
     for (const app of ['plain', 'other', 'files']) await cluster.deploy(app, 'v1');
     await cluster.rounds(8);
     expect(cluster.seen).toEqual([]);
-    await cluster.deploy('plain', 'v2');
     const before = cluster.narrowed;
+    expect(await cluster.round({ role: 'plain', action: 'deploy', release: 'v9' })).toMatchObject([{ retry: true }]);
+    await cluster.offer('plain', {});
     await cluster.rounds(3);
-    expect([cluster.seen, cluster.narrowed - before]).toEqual([['plain'], 3]);
+    expect([cluster.seen, cluster.narrowed - before]).toEqual([['plain'], 6]);
+  });
+
+  it('gives a new app a door that no omitted app has', async () => {
+    const cluster = new Twice(1);
+    const processes = Object.fromEntries([...'abcdefghijkl', 'web'].map((name) => [name, processOf('v1')]));
+    await cluster.round(cluster.upload(releaseOf('v1', { app: 'many', processes })));
+    await cluster.rounds(8);
+    const before = cluster.narrowed;
+    await cluster.offer('plain', {});
+    expect([cluster.seen, cluster.narrowed - before]).toEqual([[], 2]);
+  });
+
+  it.each([
+    ['a domain', { domain: 'own.example' }, 'own.example'],
+    ['a wildcard', { domain: '*.own.example' }, 'a.own.example'],
+    ['a free path of a domain', { domain: 'a.own.example', path: '/own' }, '*.own.example'],
+    ['an unused default domain', { domain: 'own.example' }, 'owner.apps.test'],
+  ])('refuses %s of a settled app', async (_, owned, domain) => {
+    const cluster = new Twice(3);
+    await cluster.round({ role: 'hosts', action: 'domain', name: 'apps.test' });
+    await cluster.offer('owner', { routes: [{ path: '/', process: 'web', ...owned }] });
+    await cluster.deploy('plain', 'v1');
+    await cluster.rounds(8);
+    expect(cluster.seen).toEqual([]);
+    const text = expect.stringContaining('the app owner');
+    const answers = await cluster.offer('guest', { routes: [{ domain, path: '/a', process: 'web' }] });
+    expect(answers).toMatchObject([{ refusal: text }, { error: text }]);
   });
 });

@@ -6,6 +6,7 @@ import { sandboxOf } from '../model/names.ts';
 import { programIn } from '../model/programs.ts';
 import type { Release } from '../model/release.ts';
 import { type AppState, type AppsState, appsOf, containerName, type InstanceState, specOf } from '../model/state.ts';
+import { type ByApp, keptByApp } from './by-app.ts';
 import { type CheckPlace, type CheckRequest, checkRequestOf } from './check-request.ts';
 import type { Checker, CheckTarget } from './checker.ts';
 import type { InstanceFacts } from './facts.ts';
@@ -30,8 +31,9 @@ export function localInstances(
   state: AppsState,
   hostname: string,
   router?: CheckPlace['router'],
+  byApp: ByApp<readonly LocalInstance[]> = keptByApp(),
 ): readonly LocalInstance[] {
-  return appsOf(state).flatMap((app) =>
+  const instancesOf = (app: AppState): readonly LocalInstance[] =>
     Object.entries(app.instances).flatMap(([name, instance]) => {
       if (instance.host !== hostname || instance.finished) return [];
       const spec = specOf(app, instance.release);
@@ -39,8 +41,9 @@ export function localInstances(
       const request = checkRequestOf(state, app, instance, { hostname, router });
       const process = spec && checkedProcess(app, spec, instance, route !== undefined);
       return [{ app, name, container: containerName(app.name, name), instance, process, request }];
-    }),
-  );
+    });
+  const grounds = JSON.stringify([state.domain, hostname, router]);
+  return appsOf(state).flatMap((app) => byApp(app, grounds, () => instancesOf(app)));
 }
 
 function checkedProcess(

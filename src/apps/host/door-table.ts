@@ -1,16 +1,24 @@
 import { isIPv4 } from 'node:net';
 import { hashText } from '../../base/canonical-json.ts';
 import { can, levelOfHost } from '../../base/host-capabilities.ts';
-import type { Door, DoorTable } from '../../lithos/doors/api.ts';
+import type { Door, DoorTable, NamedProcess, Publication } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, appsOf, containerName, type InstanceState } from '../model/state.ts';
-import { namedProcesses, publications } from './name-table.ts';
+import { type ByApp, keptByApp } from './by-app.ts';
+import { type NameTableInput, namedProcesses, publications, sideDoorsOf } from './name-table.ts';
 import { doorSleep } from './sleep.ts';
 import { tunnelTable } from './tunnel.ts';
 import { isClosed, wayTo } from './ways.ts';
 
 /** Only the agent of a lost host may have ended. Requests that are under way there get this long. */
 const resetAfterMs = 1_500;
+
+/** The part of one app in a door table. */
+export interface AppDoors {
+  readonly doors: readonly Door[];
+  readonly names: readonly NamedProcess[];
+  readonly published: readonly Publication[];
+}
 
 /** The doors of one host. `dead` has the time at which its gossip has lost other hosts; this needs no leader. */
 export function doorTable(
@@ -20,6 +28,7 @@ export function doorTable(
   nowMs: number,
   reachedAt: ReadonlyMap<string, string> = new Map(),
   compared: ReadonlyMap<number, readonly string[]> = new Map(),
+  byApp: ByApp<AppDoors> = keptByApp(),
 ): DoorTable {
   const otherNames = Object.keys(state.hosts).filter((name) => name !== hostname);
   const others = new Map(otherNames.map((name) => [name, wayTo(state, hostname, name)]));
@@ -52,9 +61,8 @@ export function doorTable(
     });
     return all === undefined ? {} : { sampled: all };
   }
-  const apps = appsOf(state);
-  const doors = apps.flatMap((app) =>
-    Object.entries(app.doors).map(([name, port]): Door => {
+  function doorsOf(app: AppState): readonly Door[] {
+    return Object.entries(app.doors).map(([name, port]): Door => {
       const behind = serving(app, name, dead, (each) => each.port);
       return {
         port,
@@ -65,13 +73,25 @@ export function doorTable(
         ...sampled(app, port),
         ...doorSleep(app, name, behind),
       };
-    }),
-  );
-  const names = namedProcesses(apps, {
+    });
+  }
+  const forNames: NameTableInput = {
     hostname,
     remote,
     serving: (app, name) => serving(app, name, dead, (each) => each.port ?? each.ports),
+  };
+  const apps = appsOf(state);
+  const numbers = new Set(apps.flatMap((app) => Object.values(app.doors)));
+  const common = JSON.stringify([hostname, [...others], [...dead.keys()], [...compared]]);
+  const parts = apps.map((app) => {
+    const sideDoors = sideDoorsOf(app, numbers);
+    return byApp(app, `${common}${sideDoors}`, () => ({
+      doors: doorsOf(app),
+      names: namedProcesses(app, sideDoors, forNames),
+      published: publications(app),
+    }));
   });
+  const [doors, names] = [parts.flatMap((each) => each.doors), parts.flatMap((each) => each.names)];
   const used = new Set([...doors, ...names.flatMap(({ ports }) => ports)].flatMap((each) => Object.keys(each.remote)));
   const own = state.hosts[hostname]?.address ?? '';
   const tunnel = tunnelTable(state, hostname, reachedAt);
@@ -91,7 +111,7 @@ export function doorTable(
     }),
     doors,
     names,
-    published: state.hosts[hostname]?.router === undefined ? [] : publications(apps),
+    published: state.hosts[hostname]?.router === undefined ? [] : parts.flatMap((each) => each.published),
   };
   return { version: hashText(JSON.stringify(table)), ...table };
 }

@@ -47,10 +47,9 @@ function awaitsPreferred({ network, startedAtMs }: ContainerStatus, process: Che
 }
 
 function targetOf({ network }: ContainerStatus, { preferredPort }: CheckedProcess): Pick<InstanceFacts, 'target'> {
-  const ports = reachablePorts(network?.listens ?? []);
-  return preferredPort !== undefined && ports.length > 1 && ports.includes(preferredPort)
-    ? { target: preferredPort }
-    : {};
+  if (preferredPort === undefined || network === undefined || network.listens.length < 2) return {};
+  const ports = reachablePorts(network.listens);
+  return ports.length > 1 && ports.includes(preferredPort) ? { target: preferredPort } : {};
 }
 
 /** Whether the process can be ready without listening. */

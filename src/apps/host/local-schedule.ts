@@ -5,14 +5,17 @@ import type { Peers } from '../../verwalter/ports.ts';
 import { nameInSchedule } from '../../verwalter/render/variables.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { type AppsState, appsStateOf } from '../model/state.ts';
+import { keptByApp } from './by-app.ts';
 import { type LocalInstance, localInstances } from './containers.ts';
-import { doorTable } from './door-table.ts';
+import { type AppDoors, doorTable } from './door-table.ts';
 import type { Sampler } from './feedback/sampler.ts';
 import { type Absence, deadHosts } from './silence/decide.ts';
 
 /** The part of the schedule that concerns this host, together with what gossip knows about the other hosts. */
 export class LocalSchedule {
   readonly #peers: Pick<Peers, 'self' | 'members'>;
+  readonly #instancesByApp = keptByApp<readonly LocalInstance[]>();
+  readonly #doorsByApp = keptByApp<AppDoors>();
   #reachedAt: ReadonlyMap<string, string> = new Map();
   #hash = '';
   /** When the schedule last changed. */
@@ -52,11 +55,13 @@ export class LocalSchedule {
     this.#reachedAt = new Map([...this.#reachedAt, ...reachedAt]);
     this.dead = new Map(dead.map((name) => [name, this.dead.get(name) ?? nowMs]));
     this.#name = nameInSchedule(data, this.#peers.self);
-    this.locals = this.state === null ? [] : localInstances(this.state, this.#name, router);
+    this.locals = this.state === null ? [] : localInstances(this.state, this.#name, router, this.#instancesByApp);
     return true;
   }
 
   doorTable(nowMs: number, sampled: ReturnType<Sampler['doors']>): DoorTable | null {
-    return this.state && doorTable(this.state, this.#name, this.dead, nowMs, this.#reachedAt, sampled);
+    return (
+      this.state && doorTable(this.state, this.#name, this.dead, nowMs, this.#reachedAt, sampled, this.#doorsByApp)
+    );
   }
 }

@@ -12,28 +12,30 @@ export interface NameTableInput {
   readonly remote: (instances: readonly InstanceState[]) => NamedPort['remote'];
 }
 
-export function namedProcesses(apps: readonly AppState[], input: NameTableInput): readonly NamedProcess[] {
-  const doors = new Set(apps.flatMap((app) => Object.values(app.doors)));
-  return apps.flatMap((app) => {
-    const names = new Set(Object.values(app.specs).flatMap(({ processes }) => Object.keys(processes)));
-    // A leader of version 0.2.0 keeps the side doors without knowing them, and may give their numbers to doors.
-    const sideDoors = Object.entries(app.side_doors ?? {}).filter(([, number]) => !doors.has(number));
-    const local = Object.entries(app.instances).filter(
-      ([, { host, kind, stopping }]) => host === input.hostname && !kind && !stopping,
-    );
-    return [...names].sort().map((name) => ({
-      sandbox: sandboxOf(app.name),
-      name,
-      local: local.filter(([, { process }]) => process === name).map(([each]) => containerName(app.name, each)),
-      ports: namedPorts(app, name, sideDoors, input),
-    }));
-  });
+type SideDoors = readonly (readonly [key: string, number: number])[];
+
+/** A leader of version 0.2.0 keeps the side doors without knowing them, and may give their numbers to doors. */
+export function sideDoorsOf(app: AppState, doors: ReadonlySet<number>): SideDoors {
+  return Object.entries(app.side_doors ?? {}).filter(([, number]) => !doors.has(number));
+}
+
+export function namedProcesses(app: AppState, sideDoors: SideDoors, input: NameTableInput): readonly NamedProcess[] {
+  const names = new Set(Object.values(app.specs).flatMap(({ processes }) => Object.keys(processes)));
+  const local = Object.entries(app.instances).filter(
+    ([, { host, kind, stopping }]) => host === input.hostname && !kind && !stopping,
+  );
+  return [...names].sort().map((name) => ({
+    sandbox: sandboxOf(app.name),
+    name,
+    local: local.filter(([, { process }]) => process === name).map(([each]) => containerName(app.name, each)),
+    ports: namedPorts(app, name, sideDoors, input),
+  }));
 }
 
 function namedPorts(
   app: AppState,
   name: string,
-  sideDoors: readonly (readonly [key: string, number: number])[],
+  sideDoors: SideDoors,
   { serving, remote }: NameTableInput,
 ): readonly NamedPort[] {
   const [instances, door] = [serving(app, name), app.doors[name]];
@@ -52,14 +54,10 @@ function namedPorts(
 }
 
 /** The release that is being deployed comes second, because its instances take over before it serves. */
-export function publications(apps: readonly AppState[]): readonly Publication[] {
-  return apps.flatMap((app) => {
-    const [update] = app.updates;
-    const releases = new Set(
-      app.paused ? [] : [app.release, update?.outcome === 'running' ? update.release : undefined],
-    );
-    return [...releases]
-      .flatMap((release) => Object.entries(specOf(app, release)?.processes ?? {}))
-      .flatMap(([name, { publish = [] }]) => publish.map((each) => ({ ...each, sandbox: sandboxOf(app.name), name })));
-  });
+export function publications(app: AppState): readonly Publication[] {
+  const [update] = app.updates;
+  const releases = new Set(app.paused ? [] : [app.release, update?.outcome === 'running' ? update.release : undefined]);
+  return [...releases]
+    .flatMap((release) => Object.entries(specOf(app, release)?.processes ?? {}))
+    .flatMap(([name, { publish = [] }]) => publish.map((each) => ({ ...each, sandbox: sandboxOf(app.name), name })));
 }
