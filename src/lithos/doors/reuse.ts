@@ -1,7 +1,15 @@
+import type { Chain } from '../netlink/nft-table.ts';
+import type { Rule } from '../netlink/nft-terms.ts';
+
 /** Returns the result of `make`, or an earlier one if the key and the JSON of the inputs were the same. */
 export type Reuse = <T>(key: string, inputs: unknown, make: () => T) => T;
 
 export const noReuse: Reuse = (_key, _inputs, make) => make();
+
+/** A chain with a rule for each item. An unchanged one stays the same object, so its rules are not compared. */
+export function listChain<T>(name: string, items: readonly T[], ruleOf: (item: T) => Rule, reuse: Reuse): Chain {
+  return reuse(name, items, () => ({ name, rules: items.map(ruleOf) }));
+}
 
 interface Result {
   readonly inputs: string;

@@ -2,7 +2,7 @@
 import type { Chain } from '../netlink/nft-table.ts';
 import type { Rule } from '../netlink/nft-terms.ts';
 import { doorAddress, type Port } from './api.ts';
-import type { Reuse } from './reuse.ts';
+import { listChain, type Reuse } from './reuse.ts';
 import type { NameRoutes, Route, Routes } from './routes.ts';
 import {
   accept,
@@ -47,9 +47,10 @@ function preferLocal(route: Route): readonly Rule[] {
 }
 
 export function routeChains({ names, sideDoors, published }: Routes, reuse: Reuse): readonly Chain[] {
+  const addresses = names.map(({ address }) => address);
   return [
     ...names.map((each) => reuse(`name-${each.address}`, each, () => nameChain(each))),
-    { name: 'names', rules: names.map(({ address }) => [destination(address), goto(`name-${address}`)]) },
+    listChain('names', addresses, (address) => [destination(address), goto(`name-${address}`)], reuse),
     { name: 'side-doors', rules: sideDoors.flatMap(preferLocal) },
     { name: 'published', rules: published.flatMap(preferLocal) },
   ];

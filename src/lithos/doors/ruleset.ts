@@ -21,7 +21,8 @@ import {
   gatewayNetwork,
   routerNetwork,
 } from './networks.ts';
-import { noReuse, type Reuse } from './reuse.ts';
+import { portText } from './ports.ts';
+import { listChain, noReuse, type Reuse } from './reuse.ts';
 import { forwardPublished, passedOn, routeChains, toPort } from './route-chains.ts';
 import { allHosts, doorTargets, liveHosts, noRoutes, type Routes, remoteTargets, type Target } from './routes.ts';
 import {
@@ -99,9 +100,10 @@ export function rulesetOf(input: RulesetInput, reuse = noReuse): Ruleset {
         ways,
         routes,
         behind.flatMap(({ sources }) => sources),
+        reuse,
       ),
       ...behind.map(({ chain }) => chain),
-      ...doorLists(doors, routes),
+      ...doorLists(doors, routes, reuse),
       ...waitChains(input.leases),
       ...routeChains(routes, reuse),
       ...resolverChains(leases, nameServers, resolvers),
@@ -136,6 +138,7 @@ function translationChains(
   ways: readonly HostWay[],
   { published }: Routes,
   laneSources: readonly Rule[],
+  reuse: Reuse,
 ): readonly Chain[] {
   const toDoor = [destination(gatewayNetwork), tcp, anyDoor, goto('doors')];
   const leaves: Rule = [source(containerNetwork), { kind: 'destination', within: containerNetwork, not: true }];
@@ -181,7 +184,12 @@ function translationChains(
       ],
     },
     // A door can lead an instance to itself, and it would discard packets that come from its own address.
-    { name: 'hairpin', rules: leases.map(({ address }) => [source(address), destination(address), masquerade]) },
+    listChain(
+      'hairpin',
+      leases.map(({ address }) => address),
+      (address) => [source(address), destination(address), masquerade],
+      reuse,
+    ),
   ];
 }
 
@@ -217,12 +225,13 @@ function doorChain({ door, leases, local, remote }: Behind, destinations: readon
   };
 }
 
-function doorLists(doors: readonly Door[], { sideDoors }: Routes): readonly Chain[] {
-  return [
+function doorLists(doors: readonly Door[], { sideDoors }: Routes, reuse: Reuse): readonly Chain[] {
+  const ports = doors.map(({ port }) => port);
+  return reuse('doors', [ports, sideDoors.map(portText)], () => [
     {
       name: 'doors',
       rules: [
-        ...doors.map(({ port }) => [tcp, askedPort(port), goto(`door-${port}`)]),
+        ...ports.map((port) => [tcp, askedPort(port), goto(`door-${port}`)]),
         [source('@hosts'), goto('side-doors')],
       ],
     },
@@ -230,11 +239,11 @@ function doorLists(doors: readonly Door[], { sideDoors }: Routes): readonly Chai
     {
       name: 'shut',
       rules: [
-        ...doors.map(({ port }) => [tcp, askedPort(port), goto('refuse')]),
+        ...ports.map((port) => [tcp, askedPort(port), goto('refuse')]),
         ...sideDoors.map((each) => [...toPort(each), goto('refuse')]),
       ],
     },
-  ];
+  ]);
 }
 
 /**
@@ -324,7 +333,7 @@ function isolationChains(
   const forbid = goto('forbid');
   const count: Term = { kind: 'count', set: refusedSet.name };
   return [
-    {
+    reuse('containers', [refusals, leases.map(({ link, address }) => `${link} ${address}`)], () => ({
       name: 'containers',
       rules: [
         // Invalid packets are not translated, and their receiver could answer by resetting a valid connection.
@@ -337,7 +346,7 @@ function isolationChains(
         ...leases.map(({ link, address }): Rule => [{ kind: 'from', name: link }, source(address), goto(link)]),
         [goto('refuse')],
       ],
-    },
+    })),
     ...leases.map(chainOf),
     { name: 'enter', rules: [[translated, accept], [goto('refuse')]] },
     {
