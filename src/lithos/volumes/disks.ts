@@ -1,7 +1,7 @@
 // Measures how full the file systems with volumes are. Only the tree sees them as containers do: the agent has its own
 // mount namespace, and its scan knows neither tmpfs nor the quota of a folder.
 import { readdir, stat, statfs } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { LoadedConfigs } from '../config/load-desired.ts';
 import type { VolumeDisk } from '../tree/status.ts';
 import { isVolumeFolder, volumesDirs } from './folders.ts';
@@ -26,8 +26,20 @@ export async function measureDisks({ tops, dirs }: VolumePlaces): Promise<readon
     const first = disks.get(found.key) ?? found.disk;
     disks.set(found.key, { ...first, volumes: [...first.volumes, ...volumes] });
   };
-  for (const top of tops) await add(top);
+  const namesIn = new Map<string, ReadonlySet<string> | null>();
+  for (const top of tops) {
+    await add(top);
+    namesIn.set(
+      top,
+      await readdir(top).then(
+        (names) => new Set(names),
+        () => null,
+      ),
+    );
+  }
   for (const [sandbox, dir] of dirs) {
+    // Most apps have no folder, and each question about one would wake two threads.
+    if (namesIn.get(dirname(dir))?.has(basename(dir)) === false) continue;
     await add(dir);
     const entries = await readdir(dir, { withFileTypes: true }).catch(() => []);
     const names = entries.filter(isVolumeFolder).map(({ name }) => name);

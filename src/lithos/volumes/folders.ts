@@ -50,6 +50,8 @@ export function volumesDirs({ patterns, sandboxes }: LoadedConfigs): ReadonlyMap
 export function volumeCopies(dirs: ReadonlyMap<string, string>, holderOf: HolderOf): VolumeCopies {
   return Object.fromEntries(
     [...dirs].flatMap(([sandbox, dir]) => {
+      // Most apps have no folder, and the exception would cost ten times as much as this test.
+      if (!existsSync(dir)) return [];
       const names = entriesOf(dir).flatMap((each) =>
         isVolumeFolder(each) ? each.name : (volumeOfRecord(each.name) ?? []),
       );
