@@ -354,6 +354,8 @@ export interface ContainerAddon {
   ): { readonly entries: number; readonly bytes: number; readonly fingerprint: string } | NativeFailure;
   /** Keeps each page of this program and of its loaded libraries in memory from its first use on (mlock2(2)). */
   lockOwnCode(): true | NativeFailure;
+  /** Returns the free pages of malloc(3) to the system. */
+  trimMalloc(): void;
   /**
    * Keeps these files in memory instead of those of the last call, up to `maxBytes` in all. A file that fails does not
    * affect the others.

@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <link.h>
+#include <malloc.h>
 #include <memory>
 #include <optional>
 #include <span>
@@ -32,6 +33,11 @@ Napi::Value lockOwnCode(const Napi::CallbackInfo& info) {
   std::optional<Failure> failure;
   dl_iterate_phdr(lockSegments, &failure);
   return failure ? wrapFailure(info.Env(), *failure) : Napi::Boolean::New(info.Env(), true);
+}
+
+// glibc keeps free pages in the middle of its arenas, for example those of V8's compiler.
+void trimMalloc(const Napi::CallbackInfo&) {
+  malloc_trim(0);
 }
 
 struct Unmap {
@@ -86,6 +92,7 @@ Napi::Value lockFiles(const Napi::CallbackInfo& info) {
 
 void exportResidentCalls(Napi::Env env, Napi::Object exports) {
   exports.Set("lockOwnCode", Napi::Function::New(env, lockOwnCode));
+  exports.Set("trimMalloc", Napi::Function::New(env, trimMalloc));
   exports.Set("lockFiles", Napi::Function::New(env, lockFiles));
 }
 

@@ -1,4 +1,5 @@
-import { type AppState, appsOf, appsStateOf } from '../../apps/model/state.ts';
+import { type AppState, type AppsState, appsOf, appsStateOf } from '../../apps/model/state.ts';
+import { heapBursts, ownHeap } from '../../base/heap-bursts.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { Member } from '../../verwalter/ports.ts';
@@ -47,6 +48,17 @@ export function hurryRounds(
     clearTimeout(timer);
     for (const end of subscriptions) end();
   };
+}
+
+/** Lets the heap grow while apps change. Returns a function that stops this. */
+export function growHeapForUpdates(verwalter: Verwalter): () => void {
+  const expectWork = heapBursts(ownHeap());
+  let known: AppsState | null = null;
+  return verwalter.onChange(() => {
+    const state = appsStateOf(verwalter.schedule()?.data);
+    if (state !== null && (state !== known || verwalter.pendingActions().length > 0)) expectWork();
+    known = state;
+  });
 }
 
 function mayAwaitImage({ updates, processes, jobs }: AppState): boolean {

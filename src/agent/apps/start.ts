@@ -45,7 +45,7 @@ import { databaseTrial } from './database-trial.ts';
 import { imageRoutes } from './image-routes.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
-import { betterLeaders, hurryRounds } from './rounds.ts';
+import { betterLeaders, growHeapForUpdates, hurryRounds } from './rounds.ts';
 import { type AppRoutesOptions, appRoutes } from './routes.ts';
 import { saltingOf, secretRoutes } from './secrets.ts';
 
@@ -217,6 +217,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     () => stopped.abort(),
     ...[verwalter, peers, sync].map((source) => source.onChange(wakeOnNews)),
     hurryRounds(verwalter, sync, peers.self.hostname),
+    growHeapForUpdates(verwalter),
     verwalter.onChange(() => queueMicrotask(() => changes.check())),
     verwalter.onChange(noteLeadership),
     records.onChange(() => {

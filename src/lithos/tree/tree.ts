@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join, resolve } from 'node:path';
+import { heapBursts, ownHeap } from '../../base/heap-bursts.ts';
 import { nameProcess } from '../../base/process-name.ts';
 import { keepHeapSmall } from '../../base/small-heap.ts';
 import { formatProblem } from '../../config/problem.ts';
@@ -10,6 +11,7 @@ import { serviceManager } from '../../native/systemd.ts';
 import { folderProblems, foldersOf } from '../config/host-folders.ts';
 import { loadMaster } from '../config/master.ts';
 import type { LogLevel, MasterConfig } from '../config/master-config.ts';
+import type { DoorTable } from '../doors/api.ts';
 import { floatingAddresses } from '../floating/floating.ts';
 import { execs } from '../instance/exec.ts';
 import { knotMissing } from '../instance/knots.ts';
@@ -165,9 +167,15 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
 }
 
 function socketHandlers(tree: Supervisor, again: () => void) {
+  const expectWork = heapBursts(ownHeap(containerAddon().trimMalloc));
   return {
     ...tree,
+    putDoors(table: DoorTable) {
+      expectWork();
+      tree.putDoors(table);
+    },
     reload(only?: string) {
+      expectWork();
       const answer = tree.reload(only);
       // Users expect the installed version of the program to read changed configs.
       if (programChanged()) setTimeout(again, answerMs);

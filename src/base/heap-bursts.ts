@@ -1,0 +1,65 @@
+// With a small heap, V8's collector takes a third of the CPU time of a deployment. So a daemon lets its heap grow while
+// it has such work, and returns the memory afterwards.
+import { freemem } from 'node:os';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { allowHeapGrowth, canKeepHeapSmall } from './small-heap.ts';
+
+/** Longer than the pauses within a deployment. */
+export const burstEndMs = 15_000;
+/** Several times what a burst takes with 100 apps. A host with less keeps its heaps small. */
+const minAvailableBytes = 512 * 2 ** 20;
+/** V8 would go on to more than 100 MiB, which saves little more. Its own limit can be set only at the start. */
+const maxYoungBytes = 8 * 2 ** 20;
+
+export interface Heap {
+  availableBytes(): number;
+  /** Can be called repeatedly. */
+  allowGrowth(isAllowed: boolean): void;
+  shrink(): void;
+}
+
+let collect: (() => void) | undefined;
+
+function collectGarbage(): void {
+  if (collect === undefined) {
+    // Only a new context gets the function.
+    setFlagsFromString('--expose-gc');
+    collect = runInNewContext('gc') as () => void;
+    setFlagsFromString('--no-expose-gc');
+  }
+  collect();
+}
+
+/** Null if `keepHeapSmall` has no effect. `afterShrinking` can return the memory of malloc(3). */
+export function ownHeap(afterShrinking?: () => void): Heap | null {
+  if (!canKeepHeapSmall()) return null;
+  return {
+    availableBytes: () => Math.min(freemem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+    allowGrowth(isAllowed) {
+      const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.space_size ?? 0;
+      setFlagsFromString(`--semi-space-growth-factor=${isAllowed && young >= maxYoungBytes ? 1 : 2}`);
+      allowHeapGrowth(isAllowed);
+    },
+    shrink() {
+      collectGarbage();
+      afterShrinking?.();
+    },
+  };
+}
+
+/** Returns the function that announces work. */
+export function heapBursts(heap: Heap | null): () => void {
+  if (heap === null) return () => {};
+  let timer: NodeJS.Timeout | undefined;
+  const end = (): void => {
+    timer = undefined;
+    heap.allowGrowth(false);
+    heap.shrink();
+  };
+  return () => {
+    heap.allowGrowth(heap.availableBytes() >= minAvailableBytes);
+    clearTimeout(timer);
+    timer = setTimeout(end, burstEndMs).unref();
+  };
+}
