@@ -75,7 +75,7 @@ const outputRules: readonly Rule[] = [
   [/(?:error while loading shared libraries:|Error loading shared library) ([^\s:]+)/, missingLibrary],
   [/execve: (\S+): no such file or directory/i, missingInterpreter],
   [/([^\s:]+): (?:cannot execute: required file not found|\S+ bad interpreter)/, missingInterpreter],
-  [/\benv: (?:can't execute )?['‘]?([^\s:'’]+)['’]?: No such file/, missingProgram],
+  [/\benv: (?:can't execute )?['\u2018]?([^\s:'\u2019]+)['\u2019]?: No such file/, missingProgram],
   [/(?:^|: )([^\s:]+): (?:command )?not found$/, missingProgram],
   [new RegExp(`(?:must|need to|[Pp]lease) (?:specify|set|define|provide) (?:one of |the |an? )?${variable}`), unset],
   [/^\s*- ([A-Z][A-Z\d]*_ROOT_PASSWORD)$/, unset],

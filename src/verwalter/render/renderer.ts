@@ -7,6 +7,7 @@ import { type DeploymentLog, openIndexedLog, type RoleLog } from '../log/indexed
 import type { LogKeep } from '../log/retention.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import { fileDiff } from './file-diff.ts';
+import { LogTail } from './log-tail.ts';
 import {
   fingerprinter,
   fingerprintOf,
@@ -97,7 +98,6 @@ export interface Renderer {
 type RenderStatus = ReturnType<Renderer['status']>;
 
 const maxTrees = 32;
-const keptLogLines = 1000;
 const idAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 const deploymentIdLength = 24;
 
@@ -304,20 +304,19 @@ type LogEffect = Extract<
 /** Logs of deployments in files, and the newest lines of each role in memory. */
 function renderLogs({ logDir, logKeep }: RendererOptions, deploymentId: () => string | null) {
   const indexed = openIndexedLog({ dir: logDir, keep: logKeep, nowMs: Date.now });
-  const kept = new Map<string, string[]>();
+  const kept = new Map<string, LogTail>();
   let deployment: DeploymentLog | null = null;
   let role: RoleLog | null = null;
   const note = (name: string, line: string): void => {
-    const lines = kept.get(name) ?? [];
-    lines.push(`${new Date().toISOString()} ${deploymentId() ?? '-'} ${line}`);
-    if (lines.length > keptLogLines) lines.shift();
-    kept.set(name, lines);
+    const tail = kept.get(name) ?? new LogTail();
+    tail.add(`${new Date().toISOString()} ${deploymentId() ?? '-'} ${line}`);
+    kept.set(name, tail);
     role?.line(line);
   };
   return {
     note,
     role: (): RoleLog | null => role,
-    lines: (name: string): readonly string[] => kept.get(name) ?? [],
+    lines: (name: string): readonly string[] => kept.get(name)?.lines ?? [],
     names: (): readonly string[] => [...kept.keys()].sort(),
     problem: (): string | null => indexed.problem(),
     noteChange: (hash: string, sentence: string): void => indexed.changes(hash, [sentence]),

@@ -70,6 +70,11 @@ const debugShortSource = 44;
  */
 let spare: LuaInstance | undefined;
 
+/** Frees the pages that the largest round has used. */
+export function dropSpareVm(): void {
+  spare = undefined;
+}
+
 export function createVm(limits: VmLimits): LuaVm {
   const instance = spare !== undefined && spare.bytes().length <= limits.memoryBytes ? spare : instantiate(compile());
   spare = undefined;

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import { failingProgram, threadProgram } from '../../native/thread-program.ts';
 import { defaultLimits, runIfSmall, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
 import type { Library } from './library.ts';
-import { minMemoryBytes, readLua, useLua } from './lua-vm.ts';
+import { dropSpareVm, minMemoryBytes, readLua, useLua } from './lua-vm.ts';
 import { changeOf } from './repeated-input.ts';
 import type { WorkerAnswer, WorkerParts, WorkerQuestion } from './worker.ts';
 
@@ -32,6 +32,9 @@ export interface RunnerOptions {
 
 /** A thread needs about 10 MiB, and followers use it only to check that the scheduler loads. */
 const defaultIdleMs = 30_000;
+
+/** Exceeds the usual pause between rounds, so only a scheduler that rests loses its VM. */
+const spareVmMs = 12_000;
 
 /** The engine enforces the time limit. A thread that has not answered after this extra time is terminated. */
 const graceMs = 5000;
@@ -118,7 +121,9 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
 
   const inlineMs = Math.min(options.inlineMs ?? 0, limits.timeLimitMs);
   let isSmall = inlineMs > 0;
+  let unused: NodeJS.Timeout | undefined;
   const anywhere = async (request: RunnerRequest): Promise<SchedulerRun> => {
+    if (isSmall) unused = unused?.refresh() ?? setTimeout(dropSpareVm, spareVmMs).unref();
     const inline = isSmall ? runIfSmall({ ...request, library }, inlineMs) : null;
     if (inline !== null) return inline;
     const run = await once(request);
