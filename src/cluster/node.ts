@@ -84,6 +84,16 @@ export function nodeWakeMs(state: NodeState): number {
   return Math.min(state.gossip.wakeMs, electionWakeMs(state.election), state.nextPeersMs);
 }
 
+/** Longer than the pause between scans, each of which causes a step anyway. */
+const lonelyPauseMs = 5_000;
+
+/** Like `nodeWakeMs`. But the only node of a cluster has nobody to probe or to ping, so only its joins must be on time. */
+export function nodeSleepsUntilMs(state: NodeState, nowMs: number): number {
+  const { gossip, election } = state;
+  if (election.role.kind !== 'leader' || gossip.peers.size + election.peers.size > 0) return nodeWakeMs(state);
+  return Math.min(nowMs + lonelyPauseMs, ...[...gossip.joins.values()].map(({ nextMs }) => nextMs));
+}
+
 export function stepNode(state: NodeState, event: NodeEvent, env: Env): NodeStep {
   const run: Run = { env, gossip: state.gossip, election: state.election, out: [], changed: false };
   let { nextPeersMs } = state;

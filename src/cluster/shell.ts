@@ -8,7 +8,7 @@ import { lan } from './gossip/config.ts';
 import { type Leadership, leadershipOf } from './leadership.ts';
 import type { Announcement, ScheduleStamp } from './member.ts';
 import { openMemory } from './memory.ts';
-import { type NodeEvent, nodeWakeMs, startNode, stepNode } from './node.ts';
+import { type NodeEvent, nodeSleepsUntilMs, startNode, stepNode } from './node.ts';
 import { type ClusterOptions, checkOptions } from './options.ts';
 import { advertising, isWildcardAddr, type OwnAddresses, ownAddresses, systemAddresses } from './own-addresses.ts';
 import type { PacketCounts } from './packet-counts.ts';
@@ -167,8 +167,9 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       }
     }
     clearTimeout(timer);
+    const nowMs = clock.nowMs();
     // Timers count whole milliseconds. One that fires early would cause a step without effect, and another wake-up.
-    timer = setTimeout(step, Math.max(0, Math.ceil(nodeWakeMs(state) - clock.nowMs()) + 1), { kind: 'tick' });
+    timer = setTimeout(step, Math.max(0, Math.ceil(nodeSleepsUntilMs(state, nowMs) - nowMs) + 1), { kind: 'tick' });
   }
 
   function changed(): void {

@@ -66,7 +66,8 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
   readonly #options: ChannelOptions;
   readonly #waiting = new Map<number, Waiting>();
   readonly #head = Buffer.alloc(headBytes);
-  readonly #timer: NodeJS.Timeout;
+  /** Runs only while a time limit applies, because the channel between agent and mover is always open. */
+  #timer: NodeJS.Timeout | undefined;
   #onClosed: (reason: Error) => void = () => {};
   #reason: Error | null = null;
   #filling: Buffer = this.#head;
@@ -84,7 +85,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     this.closed = new Promise((resolve) => {
       this.#onClosed = resolve;
     });
-    this.#timer = setInterval(() => this.#checkTimes(), 1_000).unref();
+    if (options.idleMs !== undefined) this.#watchTimes();
     stream.on('data', (bytes: Buffer) => {
       try {
         this.#read(bytes);
@@ -110,6 +111,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
   ): Promise<Theirs[M][1]> {
     if (this.#reason !== null) return Promise.reject(this.#reason);
     const { maxBytes = this.#options.maxBytes, timeoutMs = Number.POSITIVE_INFINITY } = limits;
+    this.#watchTimes();
     this.#sequence = (this.#sequence + 1) >>> 0;
     return new Promise((resolve, reject) => {
       this.#waiting.set(this.#sequence, { resolve, reject, maxBytes, timeoutMs, sinceMs: performance.now() });
@@ -127,6 +129,10 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     this.#onClosed(reason);
   }
 
+  #watchTimes(): void {
+    this.#timer ??= setInterval(() => this.#checkTimes(), 1_000).unref();
+  }
+
   #checkTimes(): void {
     const nowMs = performance.now();
     const { stallMs = Number.POSITIVE_INFINITY, idleMs = Number.POSITIVE_INFINITY } = this.#options;
@@ -138,6 +144,9 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     }
     if (this.#waiting.size + this.#answering > 0) this.#usedMs = nowMs;
     else if (nowMs - this.#usedMs > idleMs) this.close();
+    if (this.#waiting.size > 0 || this.#options.idleMs !== undefined) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
   }
 
   #read(bytes: Buffer): void {

@@ -9,6 +9,7 @@ import { localPaths } from '../paths/local-paths.ts';
 import { type SleepControl, sleepers } from '../sleep/shell.ts';
 import type { Instance } from '../supervise/state.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import { nextIdleTickMs } from '../tree/idle-ticks.ts';
 import type { TunnelStatus } from '../tunnel/api.ts';
 import { hostTunnel } from '../tunnel/tunnel.ts';
 import {
@@ -70,7 +71,6 @@ export interface DoorNetwork extends Pick<PacketFilter, 'allow' | 'namesOf' | 'h
 
 /** Three missed rounds of checks. */
 const agentSilenceMs = 6_000;
-const idleLookMs = 1_000;
 /** For each instance, in the status. */
 const maxListed = 20;
 
@@ -119,7 +119,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
   function tick(): void {
     const now = performance.now();
     if (now >= inspectAtMs) {
-      inspectAtMs = now + idleLookMs;
+      inspectAtMs = nextIdleTickMs(now);
       attempt(filter.inspect);
     }
     if (leases.hasAgent() && now - checkedAtMs > agentSilenceMs) leases.judge(null);
@@ -146,7 +146,8 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     others.start();
     const atMs = Math.min(inspectAtMs, ...programs.all().map(({ lookAtMs }) => lookAtMs));
     clearTimeout(timer);
-    timer = setTimeout(tick, Math.max(1, Math.ceil(atMs - performance.now())));
+    // Timers count whole milliseconds, and one that fires early would have nothing to do.
+    timer = setTimeout(tick, Math.max(1, Math.ceil(atMs - performance.now()) + 1));
   }
 
   function release(name: string): void {

@@ -3,6 +3,7 @@ import { codeLock } from '../daemons/code-lock.ts';
 import { type DaemonWatch, daemonWatch } from '../daemons/watch.ts';
 import { fileFollower } from '../instance/follow-files.ts';
 import { logLimiter } from '../logs/log-limiter.ts';
+import { nextIdleTickMs } from '../tree/idle-ticks.ts';
 import type { MetricsFile } from '../tree/metrics.ts';
 import { orphanReaper } from '../tree/orphans.ts';
 import { runtimeFiles } from '../tree/runtime-files.ts';
@@ -33,9 +34,8 @@ export interface Chores extends Pick<DaemonWatch, 'freezes'> {
 export const busyTickMs = 50;
 /** Connections are waiting for this start. */
 const wakingTickMs = 10;
-const idleTickMs = 1_000;
-/** Files, logs and cgroups of all instances are examined at each idle tick, but not at each busy one. */
-const examineMs = 900;
+/** Files, logs and cgroups of all instances are examined at each idle tick, or at a busy one this much earlier. */
+const examineEarlyMs = 10;
 
 /** `restarts` counts the starts of trees and their reloads. */
 export function treeChores(options: ChoresOptions, shell: Shell, restarts: () => number): Chores {
@@ -69,7 +69,7 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
   }
 
   function examineInstances(): void {
-    examineAtMs = performance.now() + examineMs;
+    examineAtMs = nextIdleTickMs(performance.now()) - examineEarlyMs;
     followFiles();
     knots.lookForOomKills();
     attempt('limit of logs', () => limitLogs(state()));
@@ -93,7 +93,8 @@ export function treeChores(options: ChoresOptions, shell: Shell, restarts: () =>
     const unreported = [...state().instances.values()].filter(({ program, knot }) => knot !== null && program === null);
     if (unreported.some(({ name }) => network.statusOf(name).network?.sleep)) return wakingTickMs;
     if (unreported.length > 0 || leaves.hasReleased()) return busyTickMs;
-    return Math.min(idleTickMs, Math.max(1, (nextDeadlineMs(state()) ?? Number.POSITIVE_INFINITY) - nowMs()));
+    const idleMs = Math.ceil(nextIdleTickMs(performance.now()) - performance.now());
+    return Math.min(idleMs, Math.max(1, (nextDeadlineMs(state()) ?? Number.POSITIVE_INFINITY) - nowMs()));
   }
 
   function remember(): void {
