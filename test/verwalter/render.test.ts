@@ -11,6 +11,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -289,6 +290,12 @@ describe('rendering a role', () => {
       output: expect.stringContaining('invalid.yaml'),
     });
     expect(get('processes-dir/router.yaml')).toBe('{}');
+    put('runtime-dir/.keep', '');
+    const tree = createServer(({ url }, reply) =>
+      reply.end(JSON.stringify({ changed: url === '/v1/reload/router' ? [url] : [] })),
+    );
+    await new Promise<void>((resolve) => tree.listen(join(root, 'runtime-dir/tree.sock'), resolve));
+    expect(await switchTo('valid.yaml').finally(() => tree.close())).toMatchObject({ output: '1 instance changed\n' });
     put('sandboxes-dir/other.yaml', sandbox);
     expect(await switchTo('valid.yaml')).toBeNull();
   });

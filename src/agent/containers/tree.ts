@@ -122,7 +122,8 @@ export function directSwitch(master: string): DirectSwitch {
     const parts: string[] = [];
     const stream = { write: (text: string) => parts.push(text) };
     const code = await switchConfig(
-      { sandbox, file, master, verbose: false, plan: false },
+      // Each new domain renders the router, and the tree would stall while it parses the configs of all apps.
+      { sandbox, file, master, verbose: false, plan: false, isAlone: true },
       { stdout: stream, stderr: stream },
     );
     return { ok: code === 0, problem: code === 0 ? '' : 'refused', output: parts.join('') };

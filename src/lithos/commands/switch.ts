@@ -20,6 +20,8 @@ export interface SwitchOptions {
   readonly verbose: boolean;
   /** Change nothing, say what would change. */
   readonly plan: boolean;
+  /** The tree reads only this sandbox again. That always holds for the sandbox of a pattern. */
+  readonly isAlone?: boolean;
 }
 
 type Output = Readonly<Record<'stdout' | 'stderr', { write(text: string): unknown }>>;
@@ -33,8 +35,8 @@ export async function switchConfig(options: SwitchOptions, output: Output = proc
     output.stderr.write(`lithos switch: nothing was changed\n`);
     return 1;
   }
-  const only = patternOf(sandbox) === null ? undefined : sandbox;
-  if (only !== undefined) for (const each of warnings) output.stderr.write(`warning: ${formatProblem(each)}\n`);
+  const isOfPattern = patternOf(sandbox) !== null;
+  if (isOfPattern) for (const each of warnings) output.stderr.write(`warning: ${formatProblem(each)}\n`);
   const loaded = loadMaster(resolve(masterFile));
   if (loaded.kind === 'refused') return 1;
   if (options.plan) return tellPlan(loaded.master, sandbox, resolve(file), output);
@@ -46,7 +48,7 @@ export async function switchConfig(options: SwitchOptions, output: Output = proc
     output.stderr.write(`lithos switch: ${errorText(error)}\n`);
     return 1;
   }
-  return tell(loaded.master, verbose, only, output);
+  return tell(loaded.master, verbose, isOfPattern || options.isAlone ? sandbox : undefined, output);
 }
 
 /**
