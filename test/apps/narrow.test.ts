@@ -18,7 +18,12 @@ const range = { min: 1, max: 3, requests: 10 };
 const kinds: Record<string, (image: string) => Partial<Release>> = {
   plain: () => ({}),
   other: (image) => ({ processes: { web: processOf(image, { instances: 2 }), queue: processOf(image) } }),
-  files: () => ({ static: { '/assets': '/public' }, redirects: ['www.files.test'] }),
+  // With a single instance, it can also be settled on a single host.
+  files: (image) => ({
+    processes: { web: processOf(image, { instances: 1 }) },
+    static: { '/assets': '/public' },
+    redirects: ['www.files.test'],
+  }),
   site: () => ({ routes: [{ domain: 'shared.test', path: '/', process: 'web' }] }),
   blog: () => ({ routes: [{ domain: 'shared.test', path: '/blog', process: 'web' }] }),
   heir: () => ({ routes: [{ domain: 'plain.test', path: '/', process: 'web' }] }),
