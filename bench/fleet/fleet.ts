@@ -14,7 +14,7 @@ import { type Cost, costOver, costText } from './cost.ts';
 import { DockerHost } from './docker.ts';
 import { Lab, type Machine } from './lab.ts';
 import { measureSmallHost } from './small-host.ts';
-import { measureWaits, type Waits } from './waits.ts';
+import { type Deployments, measureDeployments, measureWaits, type Waits } from './waits.ts';
 
 const hostCount = Number(process.env.FLEET_HOSTS ?? 3);
 const [few, many] = [10, Number(process.env.FLEET_APPS ?? 100)];
@@ -32,6 +32,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
   const deb = builtPackage();
   const parts = {
     apps: measureApps,
+    change: measureChange,
     small: (lab: Lab) => measureSmallHost(lab, deb, restSeconds),
     nomad: (lab: Lab) => measureBesideNomad(lab, deb, besideNomad, restSeconds),
   };
@@ -53,10 +54,25 @@ function builtPackage(): string {
   return debianPackage();
 }
 
-async function measureApps(lab: Lab, deb: string): Promise<readonly BenchRow[]> {
+async function formCluster(lab: Lab, deb: string): Promise<FleetCluster> {
   const first = await lab.add('web1');
   const others = await Promise.all(Array.from({ length: hostCount - 1 }, (_, at) => lab.add(`web${at + 2}`)));
-  const cluster = await FleetCluster.form(lab, [first, ...others], deb);
+  return FleetCluster.form(lab, [first, ...others], deb);
+}
+
+/** The deployments of `measureApps`, without Docker, the measurements at rest and the reboot. */
+async function measureChange(lab: Lab, deb: string): Promise<readonly BenchRow[]> {
+  const cluster = await formCluster(lab, deb);
+  const withApps = async (count: number): Promise<Deployments> => {
+    await cluster.growTo(count);
+    await sleep(restSeconds * 1000);
+    return measureDeployments(cluster);
+  };
+  return deploymentRows(await withApps(1), await withApps(many));
+}
+
+async function measureApps(lab: Lab, deb: string): Promise<readonly BenchRow[]> {
+  const cluster = await formCluster(lab, deb);
   const [costs, reboots] = [new Peers<Cost>(), new Peers()];
   let docker: Promise<DockerHost> | undefined;
   const dockerWith = async (count: number): Promise<DockerHost> => {
@@ -95,8 +111,8 @@ async function measureApps(lab: Lab, deb: string): Promise<readonly BenchRow[]> 
   });
   const crowded = await measureWaits(cluster);
   // Like Docker's host, this one gets both cores. The others would use them to replace its instances.
-  await Promise.all(others.map((machine) => machine.powerOff()));
-  const reboot = await rebootSeconds(first, () => cluster.untilServing());
+  await Promise.all(cluster.hosts.slice(1).map((machine) => machine.powerOff()));
+  const reboot = await rebootSeconds(cluster.entry, () => cluster.untilServing());
   return [
     ...restRows({ none, some, all }, costs),
     ...waitRows(alone, crowded),
@@ -131,21 +147,26 @@ function restRows(
   ];
 }
 
-function waitRows(alone: Waits, crowded: Waits): readonly BenchRow[] {
-  const growth = (figure: string, key: keyof Waits, maxRatio: number): BenchRow =>
-    benchRow(
-      { ...own(`${figure}, ${many} apps`, crowded[key], 's'), peer: 'one app', peerValue: alone[key] },
-      { maxRatio },
-    );
-  const more = (apps: string, { first, change }: Waits): BenchRow =>
+function growthRow(figure: string, alone: number, crowded: number, maxRatio: number): BenchRow {
+  return benchRow({ ...own(`${figure}, ${many} apps`, crowded, 's'), peer: 'one app', peerValue: alone }, { maxRatio });
+}
+
+function deploymentRows(alone: Deployments, crowded: Deployments): readonly BenchRow[] {
+  const more = (apps: string, { first, change }: Deployments): BenchRow =>
     benchRow(own(`a first deployment takes longer by, ${apps}`, first - change, 's'), { maxValue: 1 });
   return [
     benchRow(own('one changed file until its first answer, one app', alone.change, 's'), { maxValue: 2 }),
-    growth('one changed file until its first answer', 'change', 1.3),
+    growthRow('one changed file until its first answer', alone.change, crowded.change, 1.3),
     more('one app', alone),
     more(`${many} apps`, crowded),
-    growth('status', 'status', 1.5),
-    growth('logs', 'logs', 1.5),
-    growth('the page of apps', 'page', 1.5),
+  ];
+}
+
+function waitRows(alone: Waits, crowded: Waits): readonly BenchRow[] {
+  return [
+    ...deploymentRows(alone, crowded),
+    growthRow('status', alone.status, crowded.status, 1.5),
+    growthRow('logs', alone.logs, crowded.logs, 1.5),
+    growthRow('the page of apps', alone.page, crowded.page, 1.5),
   ];
 }

@@ -6,9 +6,12 @@ import { secondsOf } from '../elapsed.ts';
 import { median } from '../row.ts';
 import { type FleetCluster, patiently } from './cluster.ts';
 
-export interface Waits {
+export interface Deployments {
   readonly change: number;
   readonly first: number;
+}
+
+export interface Waits extends Deployments {
   readonly status: number;
   readonly logs: number;
   readonly page: number;
@@ -58,6 +61,12 @@ export async function measureWaits(cluster: FleetCluster): Promise<Waits> {
     status: await medianOf('status', () => secondsOf(() => cluster.run('status'))),
     logs: await medianOf('logs', () => secondsOf(() => cluster.run('logs app1'))),
     page: await pageOfApps(cluster),
+    ...(await measureDeployments(cluster)),
+  };
+}
+
+export async function measureDeployments(cluster: FleetCluster): Promise<Deployments> {
+  return {
     change: await medianOf('one changed file', () => deployment(cluster, 'app1')),
     first: await medianOf('a first deployment', async (round) => {
       const app = `new${cluster.apps.length}-${round}`;
