@@ -338,9 +338,16 @@ export interface ContainerAddon {
   setXattr(path: string, name: string, value: Buffer): true | NativeFailure;
   /**
    * Mounts an overlay over `target` as root of a user namespace (overlayfs.rst, userxattr). `lowers`: uppermost first,
-   * at most 150. `upper` and `work` must be on the same file system, and `work` must be empty.
+   * at most 150. `upper` and `work` must be on the same file system, and `work` must be empty. Unless it
+   * `isVolatile`, its unmount flushes that whole file system.
    */
-  mountOverlay(lowers: readonly string[], upper: string, work: string, target: string): true | NativeFailure;
+  mountOverlay(
+    lowers: readonly string[],
+    upper: string,
+    work: string,
+    target: string,
+    isVolatile?: boolean,
+  ): true | NativeFailure;
   /** Whether a folder of an overlay's upper folder hides the lower ones. */
   isOpaque(path: Buffer): boolean;
   unmount(target: string): true | NativeFailure;

@@ -68,8 +68,9 @@ Napi::Value mountOverlay(const Napi::CallbackInfo& info) {
   if (work < 0) {
     return failureObject(info.Env(), Failure::of("mount overlay", "open", (upper < 0 ? upperPath : workPath).c_str()));
   }
+  const bool isVolatile = info[4].IsBoolean() && info[4].As<Napi::Boolean>().Value();
   const OverlayFolders folders = {
-      .lowers = lowers.data(), .lowerCount = lowers.size(), .upper = upper, .work = work};
+      .lowers = lowers.data(), .lowerCount = lowers.size(), .upper = upper, .work = work, .isVolatile = isVolatile};
   return outcome(info.Env(), mountAt(folders, info[3].As<Napi::String>().Utf8Value()));
 }
 

@@ -63,6 +63,7 @@ Result<Done> mountOverlayHere(const OverlayFolders& folders, const char* subject
   if (folders.upper >= 0) {
     options.folder(",upperdir=", folders.upper);
     options.folder(",workdir=", folders.work);
+    options.add(folders.isVolatile ? ",volatile" : "");
   }
   if (folders.lowerCount == 0 || options.full()) {
     return Failure::of(kOverlayStep, "mount", subject, E2BIG);

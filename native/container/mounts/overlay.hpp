@@ -14,6 +14,7 @@ struct OverlayFolders {
   std::size_t lowerCount = 0;
   int upper = -1; // on the same file system as `work`; -1: the mount is read-only
   int work = -1;
+  bool isVolatile = false; // neither fsync(2) nor the unmount waits for the disk
 };
 
 // The number of lower folders that fit into the one page of options of mount(2).

@@ -35,7 +35,8 @@ export class Overlays {
       const upper = join(folder, 'fs');
       const [work, root, empty] = [join(scratch, 'work'), join(scratch, 'root'), join(scratch, 'empty')];
       for (const each of [upper, work, root, empty]) mkdirSync(each, { recursive: true });
-      const mounted = addon.mountOverlay(lowers.length > 0 ? lowers : [empty], upper, work, root);
+      // Each step would otherwise wait for the writes of all programs. Layers are checked after a reboot.
+      const mounted = addon.mountOverlay(lowers.length > 0 ? lowers : [empty], upper, work, root, true);
       if (isFailure(mounted)) throw new Error(`${mounted.message}. ${advice}`);
       try {
         return await use(root);
