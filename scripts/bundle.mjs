@@ -211,6 +211,8 @@ export async function bundleTools(outdir = 'build/tools') {
       'soak-power-cuts-guest': 'test/soak/power-cuts/guest/main.ts',
     },
   });
-  await build({ ...program(outdir), entryPoints: { 'bench-build-program': 'bench/build/program.ts' } });
+  // Like the command `deploy`, it loads modules at their first use.
+  const plugins = [(await onDemand(build, { ...options(outdir), ...resident })).all];
+  await build({ ...program(outdir), entryPoints: { 'bench-build-program': 'bench/build/program.ts' }, plugins });
   appendHash(resolve(root, outdir, 'bench-build-program.cjs'));
 }

@@ -4,13 +4,14 @@ import { allowSlowHandshakes } from '../base/slow-handshakes.ts';
 
 export interface ShortAnswer {
   readonly status: number;
+  readonly statusText: string;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
 }
 
 const maxLength = 256 * 1024;
 
-/** One request on a connection of its own. `timeoutMs` limits the whole exchange. Follows no redirects. */
+/** One request, by default on a connection of its own. `timeoutMs` limits the whole exchange. Follows no redirects. */
 export async function shortRequest(
   url: string,
   { timeoutMs, body, ...options }: RequestOptions & { readonly timeoutMs: number; readonly body?: string },
@@ -29,7 +30,7 @@ export async function shortRequest(
       text += chunk;
       if (text.length > maxLength) throw new Error('the answer is too long');
     }
-    return { status: answer.statusCode ?? 0, headers: answer.headers, text };
+    return { status: answer.statusCode ?? 0, statusText: answer.statusMessage ?? '', headers: answer.headers, text };
   } finally {
     clearTimeout(timer);
   }

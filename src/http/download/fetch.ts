@@ -106,6 +106,12 @@ const plainReasons: ReadonlyMap<string | undefined, string> = new Map([
   ['UND_ERR_RES_CONTENT_LENGTH_MISMATCH', 'the connection ended before the file was complete'],
 ]);
 
+/** Whether `proxyAgent` may use a proxy. undici itself reads the variables in capitals. */
+export function hasProxy(environment: ReadonlyMap<string, string>): boolean {
+  const names = ['all_proxy', 'http_proxy', 'https_proxy', 'HTTP_PROXY', 'HTTPS_PROXY'];
+  return names.some((name) => environment.get(name) || process.env[name]);
+}
+
 /** Uses the proxies of the build's environment, or else those of this process. */
 export function proxyAgent(environment: ReadonlyMap<string, string>, idleMs?: number): EnvHttpProxyAgent {
   const value = (name: string): string | undefined => environment.get(name) ?? process.env[name];

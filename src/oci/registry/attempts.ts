@@ -1,10 +1,10 @@
 // Tells temporary failures of a server from refusals, and repeats the requests that met one.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Response } from 'undici';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { errorText } from '../../base/error-text.ts';
 import { formatDuration } from '../../base/quantities.ts';
+import type { Answer } from '../../http/download/client.ts';
 import { reasonOf } from '../../http/download/fetch.ts';
 import { retryAfterMs as parseRetryAfter } from '../../http/retry-after.ts';
 
@@ -46,7 +46,7 @@ const absentCodes = [
 ];
 
 /** The error for an answer that is not a success. `advice` ends its message. */
-export function answerError(answer: Response, message: string, advice = ''): Error {
+export function answerError(answer: Answer, message: string, advice = ''): Error {
   const { status, headers } = answer;
   if (status !== 408 && status !== 429 && status < 500) return new Error(message + advice);
   const retryAfterMs = parseRetryAfter(headers.get('retry-after'));
@@ -58,7 +58,7 @@ export function answerError(answer: Response, message: string, advice = ''): Err
 }
 
 /** The content of an answer. A download that ends early throws a temporary failure. */
-export async function* bodyOf(answer: Response): AsyncGenerator<Uint8Array> {
+export async function* bodyOf(answer: Answer): AsyncGenerator<Uint8Array> {
   try {
     yield* answer.body ?? [];
   } catch (error) {

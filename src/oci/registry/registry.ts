@@ -1,5 +1,4 @@
-import type { Response } from 'undici';
-import type { HttpClient } from '../../http/download/client.ts';
+import type { Answer, HttpClient } from '../../http/download/client.ts';
 import { isHub, type RegistryReference } from '../reference.ts';
 import { sha256 } from '../source.ts';
 import { answerError, bodyOf } from './attempts.ts';
@@ -14,7 +13,7 @@ export interface Repository {
   peek(reference: string): Promise<{ readonly status: number; readonly digest: string | null }>;
   /** Fetches the index or manifest for a tag or `sha256:…`, with its sha256. */
   manifest(reference: string): Promise<{ readonly digest: string; readonly bytes: Buffer }>;
-  blob(digest: string): Promise<Response>;
+  blob(digest: string): Promise<Answer>;
 }
 
 const manifestTypes = [
@@ -30,9 +29,11 @@ export function openRepository({ scheme, host, repository }: RegistryReference, 
   const base = `${scheme}://${host}/v2/${repository}`;
   let authorization: string | null = null;
   let login: Login | null = null;
-  const send = async (method: 'get' | 'head', url: string, accept: string): Promise<Response> => {
-    const ask = (): Promise<Response> =>
-      client[method](url, { accept, ...(authorization === null ? {} : { authorization }) });
+  const send = async (method: 'get' | 'head', url: string, accept: string): Promise<Answer> => {
+    const ask = (): Promise<Answer> => {
+      const headers = { accept, ...(authorization === null ? {} : { authorization }) };
+      return method === 'head' ? client.ask('HEAD', url, headers) : client.get(url, headers);
+    };
     const answer = await ask();
     const challenge = answer.headers.get('www-authenticate');
     if (answer.status !== 401 || (method === 'head' && challenge === null)) return answer;
@@ -41,13 +42,13 @@ export function openRepository({ scheme, host, repository }: RegistryReference, 
     authorization = await authorize(client, url, challenge, repository, login);
     return ask();
   };
-  const failure = async (answer: Response, url: string): Promise<Error> =>
+  const failure = async (answer: Answer, url: string): Promise<Error> =>
     answerError(
       answer,
       `${url}: ${await complaint(answer)}${loginHint(answer.status, login)}`,
       answer.status === 429 ? quotaHint(host, login) : '',
     );
-  const get = async (path: string, accept: string): Promise<Response> => {
+  const get = async (path: string, accept: string): Promise<Answer> => {
     const url = `${base}/${path}`;
     const answer = await send('get', url, accept);
     if (answer.ok) return answer;
@@ -121,7 +122,7 @@ async function authorize(
 }
 
 /** An identity token is exchanged as in "OAuth2 Token Authentication" of the "distribution" registry. */
-async function askForToken(client: HttpClient, address: string, login: Login | null): Promise<Response> {
+async function askForToken(client: HttpClient, address: string, login: Login | null): Promise<Answer> {
   if (login?.refreshToken) {
     const { url, form } = refreshRequest(address, login.refreshToken);
     const answer = await client.post(url, form);
@@ -129,11 +130,11 @@ async function askForToken(client: HttpClient, address: string, login: Login | n
     if (answer.status !== 404 && answer.status !== 405) return answer;
     await answer.body?.cancel();
   }
-  return client.get(address, login === null ? {} : { authorization: login.header });
+  return client.ask('GET', address, login === null ? {} : { authorization: login.header });
 }
 
 /** The status, and the first error in the response body if there is one. */
-async function complaint(answer: Response): Promise<string> {
+async function complaint(answer: Answer): Promise<string> {
   const status = `status ${answer.status} ${answer.statusText}`.trimEnd();
   try {
     const { errors } = JSON.parse((await limited(answer, maxManifestBytes, '')).toString('utf8')) as {
@@ -146,7 +147,7 @@ async function complaint(answer: Response): Promise<string> {
   }
 }
 
-export async function limited(answer: Response, maxBytes: number, url: string): Promise<Buffer> {
+export async function limited(answer: Answer, maxBytes: number, url: string): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of bodyOf(answer)) {
